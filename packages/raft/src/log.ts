@@ -121,7 +121,7 @@ export class RaftLog {
 
   /** Appends entries, replacing those at and above the first one's index; none of them may be committed. */
   append(entries: readonly Entry[]): number {
-    const [first] = entries;
+    const first = entries[0];
     if (first === undefined) return this.lastIndex();
     if (first.index <= this.committed) {
       throw new RaftError("bug", `after(${first.index - 1}) is out of range [committed(${this.committed})]`);
@@ -238,7 +238,7 @@ export class RaftLog {
 }
 
 function limited(entries: Entry[], maxSize: number): Entry[] {
-  if (maxSize !== noLimit) entries.length = countWithinSize(entries, maxSize);
+  if (entries.length > 1 && maxSize !== noLimit) entries.length = countWithinSize(entries, maxSize);
   return entries;
 }
 

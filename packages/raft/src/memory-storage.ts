@@ -40,7 +40,7 @@ export class MemoryStorage implements Storage {
     if (this.#entries.length === 0) return "unavailable";
     const first = this.#compactedIndex + 1;
     const entries = this.#entries.slice(lo - first, hi - first);
-    if (maxSize !== noLimit) entries.length = countWithinSize(entries, maxSize);
+    if (entries.length > 1 && maxSize !== noLimit) entries.length = countWithinSize(entries, maxSize);
     return entries;
   }
 
@@ -104,7 +104,7 @@ export class MemoryStorage implements Storage {
 
   /** Appends entries, replacing those at and above the first one's index; what is compacted already is skipped. */
   append(entries: readonly Entry[]): void {
-    const [firstEntry] = entries;
+    const firstEntry = entries[0];
     if (firstEntry === undefined) return;
     const skipped = Math.max(0, this.firstIndex() - firstEntry.index);
     if (skipped >= entries.length) return;

@@ -1,6 +1,6 @@
 import { describeId } from "./describe.js";
 import type { Inflights } from "./inflights.js";
-import type { ProgressState, ProgressStatus } from "./status.js";
+import type { Hold, ProgressState, ProgressStatus } from "./status.js";
 import type { NodeId } from "./types.js";
 
 const stateNames: Readonly<Record<ProgressState, string>> = {
@@ -29,6 +29,7 @@ export class Progress {
   /** In probe: an append is under way. In replicate: the inflight limit was reached. Ends with any answer. */
   flowPaused = false;
   isLearner: boolean;
+  hold: Hold = "nothing";
   /** Highest commit index in flight to the follower. */
   #sentCommit = 0;
 
@@ -50,6 +51,7 @@ export class Progress {
     copy.pendingSnapshot = this.pendingSnapshot;
     copy.recentActive = this.recentActive;
     copy.flowPaused = this.flowPaused;
+    copy.hold = this.hold;
     copy.#sentCommit = this.#sentCommit;
     return copy;
   }
@@ -60,11 +62,18 @@ export class Progress {
     this.match = match;
     this.next = next;
     this.recentActive = false;
+    this.hold = "nothing";
     this.#sentCommit = 0;
   }
 
   get paused(): boolean {
     return this.state === "snapshot" || this.flowPaused;
+  }
+
+  /** Whether the next append is held back, when the leader's log ends at `lastIndex`. */
+  isHeld(lastIndex: number): boolean {
+    if (this.hold === "nothing" || this.state !== "replicate") return false;
+    return this.hold === "appends" || this.next > lastIndex;
   }
 
   becomeProbe(): void {

@@ -165,7 +165,7 @@ export class Raft {
 
   /** Sends what the flow control lets through, and returns whether there was something to send. */
   maybeSendAppend(to: Progress, { evenIfEmpty }: { readonly evenIfEmpty: boolean }): boolean {
-    if (to.paused) return false;
+    if (to.paused || to.isHeld(this.log.lastIndex())) return false;
     const prevIndex = to.next - 1;
     const prevTerm = this.log.term(prevIndex);
     if (typeof prevTerm !== "number") return this.#maybeSendSnapshot(to);
@@ -180,6 +180,15 @@ export class Raft {
     to.sentEntries(entries.length, payloadsSize(entries));
     to.sentCommit(committed);
     return true;
+  }
+
+  /** See `RawNode.sendHeld`. */
+  sendHeld(to: Progress): void {
+    const { hold } = to;
+    to.hold = "nothing";
+    while (this.maybeSendAppend(to, { evenIfEmpty: false }));
+    if (to.canBumpCommit(this.log.committed)) this.sendAppend(to);
+    to.hold = hold;
   }
 
   #maybeSendSnapshot(to: Progress): boolean {

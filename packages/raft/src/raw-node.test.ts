@@ -44,6 +44,20 @@ describe("configuration", () => {
   });
 });
 
+test.each([
+  [8, 19],
+  [9, 10],
+  [12, 13],
+])("an election that is hastened after %i ticks without a leader begins at tick %i", (silentTicks, expected) => {
+  const node = new RawNode({ ...limits, id: 1n, storage: storageWith(votersTo(3)), random: () => 9 });
+  let ticks = 0;
+  for (; node.basicStatus().softState.raftState === RaftState.follower; ticks++) {
+    if (ticks === silentTicks) node.hastenElection();
+    node.tick();
+  }
+  expect(ticks).toBe(expected);
+});
+
 describe("bootstrap", () => {
   const peers = [1n, 2n, 3n].map((id) => ({ id, context: bytesOf(`peer ${id}`) }));
 

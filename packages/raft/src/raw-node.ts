@@ -10,10 +10,11 @@ import {
   storageAppendRespMessage,
   storageApplyRespMessage,
 } from "./messages.js";
+import type { Progress } from "./progress.js";
 import { Raft } from "./raft.js";
 import type { Ready } from "./ready.js";
 import { entriesSize } from "./size.js";
-import type { BasicStatus, Status } from "./status.js";
+import type { BasicStatus, Hold, Status } from "./status.js";
 import { propose } from "./step-leader.js";
 import {
   type ConfState,
@@ -283,6 +284,7 @@ export class RawNode {
     const { entries, hardState, snapshot, committedEntries } = ready;
     const hasHardState = hardState !== undefined && !isEmptyHardState(hardState);
     if (entries.length > 0 || hasHardState || snapshot !== undefined || raft.messagesAfterAppend.length > 0) {
+      const { term, vote, commit } = hardState ?? emptyHardState;
       const responses = raft.messagesAfterAppend;
       if (this.#needsAppendResp(ready)) responses.push(this.#appendResp(ready));
       messages.push(
@@ -291,7 +293,9 @@ export class RawNode {
           to: localAppendThread,
           from: raft.id,
           entries,
-          ...(hasHardState ? hardState : undefined),
+          term,
+          vote,
+          commit,
           snapshot,
           responses,
         }),
@@ -351,6 +355,27 @@ export class RawNode {
     this.#raft.step(createMessage({ type: MessageType.snapStatus, from: id, reject: outcome === "failure" }));
   }
 
+  /**
+   * Has a leader hold back appends to a follower, so that one message does for several. To Raft that is a slow network: it
+   * is always safe, but nothing is committed without the follower's part until `sendHeld` is called, which the application
+   * must do soon, also when it lifts a hold. A hold ends with the leadership. Not in etcd-io/raft.
+   */
+  hold(id: NodeId, hold: Hold): void {
+    const progress = this.#followerOf(id);
+    if (progress !== undefined) progress.hold = hold;
+  }
+
+  /** Sends a follower the entries and the commit index that it lacks, as far as flow control allows. Its hold stays. */
+  sendHeld(id: NodeId): void {
+    const progress = this.#followerOf(id);
+    if (progress !== undefined) this.#raft.sendHeld(progress);
+  }
+
+  #followerOf(id: NodeId): Progress | undefined {
+    const raft = this.#raft;
+    return raft.state === RaftState.leader && id !== raft.id ? raft.tracker.get(id) : undefined;
+  }
+
   /** Asks the leader, whoever that is, to hand over to `transferee`. */
   transferLeader(transferee: NodeId): void {
     this.#raft.step(createMessage({ type: MessageType.transferLeader, from: transferee }));
@@ -359,6 +384,21 @@ export class RawNode {
   /** Makes a follower forget its leader, so that it grants votes at once instead of after an election timeout. */
   forgetLeader(): void {
     this.#raft.step(createMessage({ type: MessageType.forgetLeader }));
+  }
+
+  /**
+   * For when a node with a shorter log has asked for pre-votes, which it cannot get here. A follower that has heard no leader
+   * for about the shortest election timeout waits no longer than that; a pre-candidate asks again at its next tick, as
+   * the other may have ignored it while it still trusted the leader. Not in etcd-io/raft.
+   */
+  hastenElection(): void {
+    const raft = this.#raft;
+    const { electionTick } = raft.config;
+    if (raft.state === RaftState.preCandidate) raft.electionElapsed = raft.randomizedElectionTimeout - 1;
+    // The other's ticks may be up to one ahead.
+    if (raft.state === RaftState.follower && raft.electionElapsed >= electionTick - 1) {
+      raft.randomizedElectionTimeout = electionTick;
+    }
   }
 
   /** Overrides the election timeout drawn last, in ticks; for tests and simulators. */
@@ -373,6 +413,10 @@ export class RawNode {
 
   get term(): number {
     return this.#raft.term;
+  }
+
+  get committed(): number {
+    return this.#raft.log.committed;
   }
 
   /** The leader of the term, as far as it is known; 0 without one. */

@@ -3,6 +3,12 @@ import type { ConfState, HardState, NodeId, SoftState } from "./types.js";
 /** `probe`: one append at a time, to find where the logs part. `replicate`: a stream. `snapshot`: waiting for one. */
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
+/**
+ * What a leader holds back of its stream to a follower. `commits`: appends that would only tell a commit index. `appends`:
+ * all of them. Heartbeats, probes and snapshots are never held.
+ */
+export type Hold = "nothing" | "commits" | "appends";
+
 /** What a leader knows of a follower, as a copy. */
 export interface ProgressStatus {
   readonly id: NodeId;
