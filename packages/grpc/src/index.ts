@@ -34,8 +34,9 @@ export {
 export { BoundPort, type BoundPortOptions, type PortPlace } from "./sockets/bound-port.js";
 export { type ChannelOptions, type ChannelState, GrpcChannel } from "./sockets/channel.js";
 export type { PlacesObserver } from "./sockets/connection-places.js";
+export { writeDirectly } from "./sockets/direct-write.js";
 export { inTurn } from "./sockets/in-turn.js";
 export { GrpcServer, type GrpcServerOptions, type ListenTarget, type PortService } from "./sockets/server.js";
 export { TlsDoor, type TlsDoorOptions, type TlsGuard, type TlsSource } from "./sockets/tls-door.js";
-export { flushAnswers } from "./sockets/turn-flush.js";
+export { flushAnswers, flushAnswersAfter } from "./sockets/turn-flush.js";
 export { GrpcError, type UnaryAnswer, type UnaryRequest, unary } from "./unary.js";

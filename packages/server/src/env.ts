@@ -19,7 +19,7 @@ export interface Clock {
   wallTime(): number;
   /** Runs `callback` once after `delayMs`. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Runs `callback` after the events of this loop turn, before timers. */
+  /** Runs `callback` after the events of this loop turn, before timers. A peer's message may be a turn by itself. */
   defer(callback: () => void): void;
 }
 

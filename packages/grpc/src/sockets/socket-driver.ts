@@ -6,7 +6,8 @@ import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { OnError } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
-import { ChunkPool } from "../core/output.js";
+import { ChunkPool, type OutputChunk } from "../core/output.js";
+import { writeDirectly } from "./direct-write.js";
 import type { NodeTimers } from "./node-timers.js";
 import { turnFlush } from "./turn-flush.js";
 
@@ -92,13 +93,27 @@ export class SocketDriver {
     const socket = this.#socket;
     if (socket.destroyed) return;
     const chunks = this.#connection.flush();
-    if (chunks.length > 1) socket.cork();
-    for (const { bytes, lengthBytes } of chunks) {
-      socket.write(bytes.subarray(0, lengthBytes), () => this.#onWritten(bytes, lengthBytes));
-    }
-    if (chunks.length > 1) socket.uncork();
+    if (chunks.length > 1) this.#writeAll(chunks);
+    else if (chunks.length === 1) this.#writeOne(chunks[0] as OutputChunk);
     if (this.#connection.over) this.#end();
     else this.#control();
+  }
+
+  #writeOne(chunk: OutputChunk): void {
+    const { bytes, lengthBytes } = chunk;
+    const written = writeDirectly(this.#socket, bytes, lengthBytes);
+    if (written === lengthBytes) this.#onWritten(bytes, lengthBytes);
+    else this.#queue(chunk, written);
+  }
+
+  #writeAll(chunks: readonly OutputChunk[]): void {
+    this.#socket.cork();
+    for (const chunk of chunks) this.#queue(chunk, 0);
+    this.#socket.uncork();
+  }
+
+  #queue({ bytes, lengthBytes }: OutputChunk, start: number): void {
+    this.#socket.write(bytes.subarray(start, lengthBytes), () => this.#onWritten(bytes, lengthBytes));
   }
 
   /** Called for failed writes too: the socket holds the bytes no longer. */

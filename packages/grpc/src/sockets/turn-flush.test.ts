@@ -27,6 +27,22 @@ test("flushes at once when asked to, and not again", async () => {
   expect(order).toEqual(["early", "late"]);
 });
 
+test("flushes right behind work that it was given, and what that flush wakes as ever", async () => {
+  const order: string[] = [];
+  const flushes = new TurnFlush();
+  const flush = (): void => {
+    order.push("first");
+    flushes.add({ flush: () => order.push("woken") });
+  };
+  flushes.runAfter(() => {
+    flushes.add({ flush });
+    order.push("work");
+  });
+  expect(order).toEqual(["work", "first"]);
+  await turn();
+  expect(order).toEqual(["work", "first", "woken"]);
+});
+
 test("what is woken by a flush is flushed too", async () => {
   const order: string[] = [];
   const flushes = new TurnFlush();

@@ -17,6 +17,7 @@ export interface Flushable {
 export class TurnFlush {
   #waiting: Flushable[] = [];
   #scheduled = false;
+  #isGathering = false;
   #refillsLeft = refillsMax;
   /** Are filled again in the next turn. */
   #later: Flushable[] = [];
@@ -24,6 +25,21 @@ export class TurnFlush {
   /** Flushes behind the promise jobs of this turn. To be called once until then. */
   add(socket: Flushable): void {
     this.#waiting.push(socket);
+    if (!this.#isGathering) this.#schedule();
+  }
+
+  /** Does `work`, and flushes right behind it, which spares Node's two queues of jobs. */
+  runAfter(work: () => void): void {
+    this.#isGathering = true;
+    try {
+      work();
+    } finally {
+      this.#isGathering = false;
+      this.run();
+    }
+  }
+
+  #schedule(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
     queueMicrotask(() =>
@@ -60,6 +76,11 @@ export class TurnFlush {
 
 /** Shared by all sockets of this process. */
 export const turnFlush: TurnFlush = new TurnFlush();
+
+/** Does `work`, and then writes the answers that it has made ready. */
+export function flushAnswersAfter(work: () => void): void {
+  turnFlush.runAfter(work);
+}
 
 /** Writes the answers of all servers that are ready now, which otherwise leave when the turn's work is done. */
 export function flushAnswers(): void {

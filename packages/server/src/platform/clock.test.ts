@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { nodeClock } from "./clock.js";
+import { inOwnTurn, nodeClock } from "./clock.js";
 
 test("what is put off runs in its order; what that puts off waits for the turn after", async () => {
   const order: string[] = [];
@@ -13,6 +13,30 @@ test("what is put off runs in its order; what that puts off waits for the turn a
   expect(order).toEqual(["one", "two"]);
   await new Promise((resolve) => setImmediate(resolve));
   expect(order).toEqual(["one", "two", "later"]);
+});
+
+test("an event with a turn of its own: what it puts off runs right behind it, unless others wait already", async () => {
+  const order: string[] = [];
+  const handle = (name: string): void => {
+    nodeClock.defer(() => {
+      order.push(`after ${name}`);
+      if (name === "one") nodeClock.defer(() => order.push("later"));
+    });
+    order.push(name);
+  };
+  inOwnTurn(handle, "one");
+  inOwnTurn(handle, "two");
+  expect(order.splice(0)).toEqual(["one", "after one", "two"]);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(order).toEqual(["later", "after two"]);
+});
+
+test("what such an event has put off before it threw still runs", async () => {
+  const fail = (callback: () => void): void => {
+    nodeClock.defer(callback);
+    throw new Error("of the event");
+  };
+  await new Promise<void>((resolve) => expect(() => inOwnTurn(fail, resolve)).toThrow("of the event"));
 });
 
 test("an exception keeps nothing else from running", async () => {

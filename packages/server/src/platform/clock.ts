@@ -1,9 +1,12 @@
 // The global of the same name asks a getter each time.
 import { performance } from "node:perf_hooks";
+import { flushAnswersAfter } from "@etcd-ts/grpc";
 import type { Clock, Timer } from "../env.js";
 
 /** What has been put off to the next turn. One `setImmediate` for all of it: each costs as much as many a callback. */
 let deferred: (() => void)[] = [];
+/** Within `inOwnTurn`, whose end does what an immediate would. */
+let isTurnOpen = false;
 
 /** Node's clocks and timers. */
 export const nodeClock: Clock = {
@@ -14,9 +17,31 @@ export const nodeClock: Clock = {
     return { cancel: () => clearTimeout(timeout) };
   },
   defer(callback: () => void): void {
-    if (deferred.push(callback) === 1) setImmediate(runDeferred);
+    if (deferred.push(callback) === 1 && !isTurnOpen) setImmediate(runTurn);
   },
 };
+
+/**
+ * Handles an event as if it were the last of the loop's turn: what `handle` puts off runs right behind it, which spares an
+ * immediate. When something has been put off already, all waits for that one's immediate, so that a busy member gathers.
+ */
+export function inOwnTurn<Event>(handle: (event: Event) => void, event: Event): void {
+  if (deferred.length > 0) return handle(event);
+  isTurnOpen = true;
+  try {
+    handle(event);
+  } catch (error) {
+    setImmediate(runTurn);
+    throw error;
+  } finally {
+    isTurnOpen = false;
+  }
+  if (deferred.length > 0) runTurn();
+}
+
+function runTurn(): void {
+  flushAnswersAfter(runDeferred);
+}
 
 /** What is put off meanwhile waits for the turn after. */
 function runDeferred(): void {
@@ -28,7 +53,7 @@ function runDeferred(): void {
   } finally {
     // After an exception the others run all the same, as they would have with immediates of their own.
     if (next < callbacks.length) {
-      if (deferred.length === 0) setImmediate(runDeferred);
+      if (deferred.length === 0) setImmediate(runTurn);
       deferred.unshift(...callbacks.slice(next));
     }
   }

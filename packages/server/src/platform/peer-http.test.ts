@@ -237,6 +237,25 @@ test("an open answer ends when the peer takes nothing of it", async () => {
   });
 });
 
+test("small pieces of an open answer arrive whole and in order, also those that the kernel did not take", async () => {
+  const pieces = Array.from({ length: 2000 }, (_, i) => Buffer.alloc(10_001, i));
+  const serve = (request: ServedRequest): void => {
+    const body = request.openBody(200, {}, 60_000);
+    for (const piece of pieces) body.write(piece);
+    body.end();
+  };
+  // With the usual limits: the first `fetch` takes its time between connecting and asking.
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const listener = await createNetwork().serve(url, serve);
+  try {
+    const answer = await fetch(url);
+    expect(answer.status).toBe(200);
+    expect(Buffer.from(await answer.arrayBuffer()).equals(Buffer.concat(pieces))).toBe(true);
+  } finally {
+    await listener.close();
+  }
+});
+
 function selfSigned(): PeerTls {
   const { certificate: cert, key } = issueCertificate({
     issuer: { organization: "test" },

@@ -8,7 +8,7 @@ import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
 import type { ConnectionOptions, TLSSocket, TlsOptions } from "node:tls";
-import { type BoundPort, inTurn, type TlsGuard } from "@etcd-ts/grpc";
+import { type BoundPort, inTurn, type TlsGuard, writeDirectly } from "@etcd-ts/grpc";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
 import { connectTo, openStream } from "./peer-stream.js";
@@ -151,18 +151,26 @@ function drained(outgoing: http.ClientRequest): Promise<void> {
   });
 }
 
+/** Where pieces are put together: the system copies what it takes of one, and `writeChunk` the rest. */
+const chunk = Buffer.allocUnsafeSlow(joinedBytesMax + 16);
+
 /**
- * A piece of a body as HTTP/1.1 puts it into its chunked encoding. Node writes length, bytes and end apart, a turn later,
- * which takes longer than all else that a heartbeat costs.
+ * Writes a piece of a body in HTTP/1.1's chunked encoding; false when the socket wants no more for now. Node writes length,
+ * bytes and end apart, a turn later, which takes longer than all else that a heartbeat costs.
  */
-function chunkOf(bytes: Uint8Array): Uint8Array {
-  const length = `${bytes.length.toString(16)}\r\n`;
-  const chunk = new Uint8Array(length.length + bytes.length + 2);
-  for (let i = 0; i < length.length; i++) chunk[i] = length.charCodeAt(i);
-  chunk.set(bytes, length.length);
-  chunk[chunk.length - 2] = carriageReturn;
-  chunk[chunk.length - 1] = lineFeed;
-  return chunk;
+function writeChunk(socket: Socket, bytes: Uint8Array): boolean {
+  const length = bytes.length.toString(16);
+  let end = 0;
+  for (; end < length.length; end++) chunk[end] = length.charCodeAt(end);
+  chunk[end++] = carriageReturn;
+  chunk[end++] = lineFeed;
+  chunk.set(bytes, end);
+  end += bytes.length;
+  chunk[end++] = carriageReturn;
+  chunk[end++] = lineFeed;
+  // A socket's timeout is put off only by what goes through its stream.
+  const written = socket.timeout ? 0 : writeDirectly(socket, chunk, end);
+  return written === end || socket.write(Buffer.from(chunk.subarray(written, end)));
 }
 
 function served(incoming: http.IncomingMessage, response: http.ServerResponse): ServedRequest {
@@ -192,7 +200,7 @@ function served(incoming: http.IncomingMessage, response: http.ServerResponse): 
         write(bytes) {
           // An empty piece would end the body.
           const isJoined = response.chunkedEncoding && bytes.length > 0 && bytes.length <= joinedBytesMax;
-          const isTaken = isJoined && socket !== null ? socket.write(chunkOf(bytes)) : response.write(bytes);
+          const isTaken = isJoined && socket !== null ? writeChunk(socket, bytes) : response.write(bytes);
           if ((socket?.writableLength ?? 0) > 0) limit();
           return isTaken;
         },

@@ -11,6 +11,7 @@
 import { isIP, connect as netConnect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as tlsConnect } from "node:tls";
 import type { PeerStream } from "../env.js";
+import { inOwnTurn } from "./clock.js";
 
 /** Where and how to connect. */
 export interface StreamPlace {
@@ -52,7 +53,10 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
     // Not cleared: what never holds anything then takes no memory.
     buffer: new Uint8Array(Buffer.allocUnsafeSlow(readBytesMax).buffer),
     callback(length: number, buffer: Uint8Array): boolean {
-      connection.onData(buffer.slice(0, length));
+      const bytes = buffer.slice(0, length);
+      // Behind a full buffer more is read at once.
+      if (length === readBytesMax) connection.onData(bytes);
+      else inOwnTurn(connection.onData, bytes);
       return true;
     },
   };
