@@ -3,6 +3,7 @@
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
+import { concatBytes } from "@etcd-ts/api";
 import { tryLock, unlock } from "fs-native-extensions";
 import { type Disk, DiskError, type DiskFile, type DiskLock, type OnSynced, type OpenMode } from "../env.js";
 import { SyncWorker, totalSize } from "./sync-worker.js";
@@ -208,17 +209,22 @@ class NodeDiskFile implements DiskFile {
   writeAndSyncNow(offset: number, bytes: readonly Uint8Array[]): void {
     const durableFd = this.#forDurableWrite();
     const beganMs = performance.now();
-    attemptNow("write", this.#path, () => {
-      let rest = bytes;
-      for (let at = offset; rest.length > 0; ) {
-        const written = fs.writevSync(durableFd ?? this.#fd, rest, at);
-        at += written;
-        rest = skipBytes(rest, written);
-      }
-    });
+    const size = this.#writeNow(durableFd ?? this.#fd, offset, bytes);
     const writtenMs = durableFd === undefined ? performance.now() : beganMs;
     if (durableFd === undefined) attemptNow("fdatasync", this.#path, () => fs.fdatasyncSync(this.#fd));
-    this.#onSynced(totalSize(bytes), writtenMs - beganMs, performance.now() - writtenMs);
+    this.#onSynced(size, writtenMs - beganMs, performance.now() - writtenMs);
+  }
+
+  /** Returns the size of `parts`, of which there is nearly always one. */
+  #writeNow(fd: number, offset: number, parts: readonly Uint8Array[]): number {
+    const bytes = parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
+    const size = bytes.length;
+    try {
+      for (let done = 0; done < size; ) done += fs.writeSync(fd, bytes, done, size - done, offset + done);
+    } catch (error) {
+      throw new DiskError("write", this.#path, codeOf(error), error);
+    }
+    return size;
   }
 
   async writeAndSync(offset: number, bytes: readonly Uint8Array[]): Promise<void> {

@@ -8,10 +8,10 @@
  */
 
 import { sizeVarint32, writeVarint32 } from "@etcd-ts/api";
-import { encodeEntry, sizeEntry } from "@etcd-ts/api/raftpb";
+import { encodeEntry, encodeHardState, sizeEntry, sizeHardState } from "@etcd-ts/api/raftpb";
 import type { Entry, HardState } from "@etcd-ts/raft";
 import type { Digest } from "../env.js";
-import { hardStateBytes, type SnapshotMark, snapshotMarkBytes } from "./messages.js";
+import { type SnapshotMark, snapshotMarkBytes } from "./messages.js";
 import { alignFrame, frameAlignment, RecordType, writeFrame } from "./record.js";
 
 /** A member that has just started may write little: each block is larger than the one before. */
@@ -22,9 +22,11 @@ const crcVarintSizeMax = 5;
 
 export class Framer {
   readonly #digest: Digest;
-  readonly #full: Uint8Array[] = [];
+  #full: Uint8Array[] = [];
   #block: Uint8Array = new Uint8Array(0);
   #nextBlockSizeBytes = firstBlockSizeBytes;
+  /** Of the block: where what has not been taken begins, and where it ends. */
+  #taken = 0;
   #used = 0;
   #fullBytes = 0;
   #crc: number;
@@ -42,7 +44,7 @@ export class Framer {
 
   /** Bytes framed since the last `take`. */
   get size(): number {
-    return this.#fullBytes + this.#used;
+    return this.#fullBytes + this.#used - this.#taken;
   }
 
   entry(entry: Entry): void {
@@ -53,7 +55,10 @@ export class Framer {
   }
 
   state(state: HardState): void {
-    this.#record(RecordType.state, hardStateBytes(state));
+    const size = sizeHardState(state);
+    const at = this.#reserve(size);
+    encodeHardState(state, this.#block, at);
+    this.#finish(RecordType.state, at, size);
   }
 
   metadata(bytes: Uint8Array): void {
@@ -74,11 +79,11 @@ export class Framer {
 
   /** What was framed since the last call, in order. The bytes never change. */
   take(): readonly Uint8Array[] {
-    const parts = [...this.#full, this.#block.subarray(0, this.#used)];
-    this.#full.length = 0;
+    const parts = this.#full;
+    parts.push(this.#block.subarray(this.#taken, this.#used));
+    this.#full = [];
     this.#fullBytes = 0;
-    this.#block = this.#block.subarray(this.#used);
-    this.#used = 0;
+    this.#taken = this.#used;
     return parts;
   }
 
@@ -93,10 +98,11 @@ export class Framer {
     const prefix = frameAlignment + 2 + 1 + crcVarintSizeMax + 1 + sizeVarint32(size);
     const needed = alignFrame(prefix + size);
     if (this.#used + needed > this.#block.length) {
-      if (this.#used > 0) this.#full.push(this.#block.subarray(0, this.#used));
-      this.#fullBytes += this.#used;
+      if (this.#used > this.#taken) this.#full.push(this.#block.subarray(this.#taken, this.#used));
+      this.#fullBytes = this.size;
       this.#block = new Uint8Array(Math.max(this.#nextBlockSizeBytes, needed));
       this.#nextBlockSizeBytes = Math.min(this.#nextBlockSizeBytes * blockGrowth, blockSizeBytesMax);
+      this.#taken = 0;
       this.#used = 0;
     }
     return this.#used + prefix;

@@ -6,7 +6,7 @@
  */
 
 import { isDecodeError, messageBytes } from "@etcd-ts/api";
-import { decodeEntry, decodeHardState, encodeHardState, sizeEntry, sizeHardState } from "@etcd-ts/api/raftpb";
+import { decodeEntry, decodeHardState, sizeEntry, sizeHardState } from "@etcd-ts/api/raftpb";
 import { decodeSnapshot, encodeSnapshot, sizeSnapshot } from "@etcd-ts/api/walpb";
 import type { ConfState, Entry, HardState } from "@etcd-ts/raft";
 
@@ -32,10 +32,6 @@ export function readEntry(bytes: Uint8Array): Entry | undefined {
   // A ConfChange is never empty; a ConfChangeV2 that leaves a joint configuration is.
   if (type === 1 && data === undefined) return undefined;
   return type === 0 || type === 1 || type === 2 ? { ...entry, type } : undefined;
-}
-
-export function hardStateBytes(state: HardState): Uint8Array {
-  return messageBytes({ size: sizeHardState, encode: encodeHardState }, state);
 }
 
 /** Undefined when `bytes` is no hard state. */
