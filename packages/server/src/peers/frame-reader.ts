@@ -92,7 +92,8 @@ export class FrameReader {
 
   #byteAt(at: number): number {
     let position = this.#offset + at;
-    for (const chunk of this.#chunks) {
+    for (let i = 0; i < this.#chunks.length; i++) {
+      const chunk = this.#chunks[i] as Uint8Array;
       if (position < chunk.length) return chunk[position] ?? 0;
       position -= chunk.length;
     }

@@ -75,10 +75,11 @@ export class StreamWriter {
   flush(): void {
     const attached = this.#attached;
     if (attached === undefined || attached.blocked || this.#queue.length === 0) return;
-    const parts = this.#queue.map((message) => attached.encoder.encode(message));
+    const { encoder } = attached;
+    const queue = this.#queue;
     this.#queue = [];
-    const [first] = parts;
-    const bytes = parts.length === 1 && first !== undefined ? first : concatBytes(parts);
+    const bytes =
+      queue.length === 1 ? encoder.encode(queue[0] as Message) : concatBytes(queue.map((each) => encoder.encode(each)));
     this.#write(attached, bytes);
   }
 
@@ -102,7 +103,10 @@ export class StreamWriter {
 
   #armHeartbeat(attached: Attached): void {
     this.#heartbeat?.cancel();
-    this.#heartbeat = this.#ports.clock.setTimer(this.#ports.heartbeatMs, () => {
+    const { clock, heartbeatMs } = this.#ports;
+    // At the same moments on all streams, so that an idle member wakes up once for them. A timer may fire a little early.
+    const restMs = heartbeatMs - (clock.now() % heartbeatMs);
+    this.#heartbeat = clock.setTimer(restMs < heartbeatMs / 10 ? restMs + heartbeatMs : restMs, () => {
       if (this.#attached !== attached) return;
       if (!attached.blocked) this.#write(attached, attached.encoder.encodeHeartbeat());
       this.#armHeartbeat(attached);

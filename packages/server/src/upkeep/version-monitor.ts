@@ -51,7 +51,7 @@ export class VersionMonitor {
 
   #check(): void {
     this.#updateStorageVersion();
-    if (this.#busy || this.#stopped || !this.#member.isLeader) return;
+    if (this.#busy || this.#stopped || !this.#member.isLeader || this.#isSettled) return;
     this.#busy = true;
     this.#versions()
       .then((versions) => this.#decide(versions))
@@ -61,6 +61,12 @@ export class VersionMonitor {
       .finally(() => {
         this.#busy = false;
       });
+  }
+
+  /** No answer of the others could change anything: the cluster's version never goes beyond this member's. */
+  get #isSettled(): boolean {
+    const { membership } = this.#member;
+    return membership.clusterVersion() === clusterVersionOf(serverVersion) && !membership.downgrade().enabled;
   }
 
   #decide(versions: readonly (string | undefined)[]): void {
