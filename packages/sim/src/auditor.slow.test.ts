@@ -37,7 +37,7 @@ function optionsOf(seed: number, leases: boolean): SimOptions {
     messageBytesMax: 1 << 20,
     starved: false,
     mayHoldUpPeers: false,
-    noticeHeldMs: 0,
+    heldMsMax: 0,
     headStart: false,
   };
 }

@@ -260,7 +260,7 @@ export class Cluster {
       inflightMessagesMax: options.inflightMessagesMax,
       applyUnitsPerTurn: options.applyUnitsPerTurn,
       mayHoldUpPeers: options.mayHoldUpPeers,
-      commitNotices: { heldMsMax: options.noticeHeldMs, quietAfterMs: options.noticeHeldMs > 1 ? 0 : 1000 },
+      pacing: { heldMsMax: options.heldMsMax, quietAfterMs: options.heldMsMax > 10 ? 0 : 1000 },
       // Small, so that records are also read from the database.
       recordRing: { ringSizeBytes: 64 * 1024, ringBufferBytes: 16 * 1024 },
       watch: {

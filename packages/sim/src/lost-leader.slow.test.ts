@@ -5,7 +5,7 @@ import { MemberMetrics } from "@etcd-ts/server/internal";
 import { describe, expect, test } from "vitest";
 import { Caller, type CallMethod, type CallOutcome } from "./client.js";
 import { Cluster, type Node } from "./cluster.js";
-import { drawOptions } from "./options.js";
+import { drawOptions, type Overrides } from "./options.js";
 import { SimRandom } from "./random.js";
 import { quietDisk } from "./sim-disk.js";
 import { bytesOf } from "./text.js";
@@ -21,10 +21,18 @@ class Story {
   readonly #caller: Caller;
   readonly #violations: string[] = [];
 
-  constructor(seed: number, { mayHoldUpPeers = false, headStart = false } = {}) {
+  constructor(seed: number, overrides: Overrides = {}) {
     const random = new SimRandom(seed, "stall");
     const drawn = drawOptions(seed, { members: 3, faults: [], operations: [] });
-    const options = { ...drawn, heartbeatMs, electionMs, mayHoldUpPeers, headStart };
+    const options = {
+      ...drawn,
+      heartbeatMs,
+      electionMs,
+      mayHoldUpPeers: false,
+      headStart: false,
+      heldMsMax: 10,
+      ...overrides,
+    };
     this.cluster = new Cluster(this.world, random.split("cluster"), options, {
       metrics: () => new MemberMetrics({ extensive: false }),
       violation: (reason) => this.#violations.push(reason),
@@ -177,6 +185,37 @@ describe.each([1, 2, 3, 4, 5])("the leader dies with requests, seed %i", (seed) 
     );
     expect(fates.get(kv.put.path)).toBe("etcdserver: request timed out, possibly due to previous leader failure");
     expect([...fates.values()]).not.toContain("lost");
+  });
+});
+
+describe.each([1, 2, 3, 4, 5])("a leader holds appends back from a spare, seed %i", (seed) => {
+  const heldMsMax = 200;
+
+  async function pacing(): Promise<{ story: Story; leader: Node; spare: Node; needed: Node }> {
+    const story = new Story(seed, { heldMsMax, preVote: true });
+    const leader = await story.leader();
+    const followers = story.cluster.nodes.filter((node) => node !== leader);
+    const lagOf = (node: Node): number => (leader.member?.appliedIndex ?? 0) - (node.member?.appliedIndex ?? 0);
+    await story.world.runUntil(story.world.now + electionMs);
+    for (let i = 0; i < 200; i++) {
+      expect(await story.put(leader)).toMatchObject({ kind: "ok" });
+      const [needed, spare] = followers.toSorted((a, b) => lagOf(a) - lagOf(b)) as [Node, Node];
+      if (lagOf(spare) >= lagOf(needed) + 4) return { story, leader, spare, needed };
+    }
+    throw new Error("no follower lags");
+  }
+
+  test("when the other follower dies, a write waits for one period", async () => {
+    const { story, leader, needed } = await pacing();
+    story.cluster.crash(needed, { losesPower: true, downMs: 1e9 });
+    expect(await story.put(leader, 1.5 * heldMsMax)).toMatchObject({ kind: "ok" });
+  });
+
+  test("when the leader dies, the other follower leads no later than the spare could have", async () => {
+    const { story, leader, spare, needed } = await pacing();
+    story.cluster.crash(leader, { losesPower: true, downMs: 1e9 });
+    await story.until("one gives up", 3 * electionMs, () => needed.member?.isLeader || spare.member?.leader === 0n);
+    await story.until("the other leads", 2 * heartbeatMs, () => needed.member?.isLeader === true);
   });
 });
 

@@ -95,8 +95,8 @@ export interface SimOptions {
   readonly applyUnitsPerTurn: number;
   /** Whether members of a cluster write their log in the loop while they have little to do; the disk then holds them up. */
   readonly mayHoldUpPeers: boolean;
-  /** Milliseconds for which a leader may hold back commit indexes; 0 = never, above 1 also while clients wait at followers. */
-  readonly noticeHeldMs: number;
+  /** Milliseconds for which a leader may hold back appends; 0 = never, above 10 also while clients wait at followers. */
+  readonly heldMsMax: number;
   /** Events that a watch stream holds before its watchers fall behind. */
   readonly watchEventsMax: number;
   /** Revisions in one step of catching up, and watchers in one round of it. */
@@ -171,7 +171,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     inflightMessagesMax: pick("inflightMessages", [2, 512, 512]),
     applyUnitsPerTurn: pick("applyUnits", [4, 3000, 3000]),
     mayHoldUpPeers: draw("mayHoldUpPeers").chance(0.4),
-    noticeHeldMs: pick("noticeHeld", [1, 1, 20, 200]),
+    heldMsMax: pick("noticeHeld", [10, 10, 50, 200]),
     watchEventsMax: pick("watchEvents", [1, 8, 16_384, 16_384]),
     watchSyncRevisions: pick("watchSyncRevisions", [1, 10, 1000]),
     watchSyncWatchers: pick("watchSyncWatchers", [1, 512]),

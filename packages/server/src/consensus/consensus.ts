@@ -29,10 +29,10 @@ import type { Refusal } from "../refusal.js";
 import type { Wal } from "../wal/wal.js";
 import { AppliedWaits } from "./applied-waits.js";
 import { type AppliedBackend, Applier, type ConfChangeOutcome } from "./applier.js";
-import { Audience, type CommitNoticeLimits } from "./commit-notices.js";
 import { HeadStart } from "./head-start.js";
 import { Leadership } from "./leadership.js";
 import { LogKeeper } from "./log-keeper.js";
+import { Audience, type PacingLimits } from "./pacing.js";
 import { type ProposalDone, Proposals } from "./proposals.js";
 import { RaftLoop } from "./raft-loop.js";
 import { type ReadDone, ReadIndexLoop } from "./read-index.js";
@@ -61,7 +61,7 @@ export interface ConsensusSettings {
   readonly applyUnitsPerTurn: number;
   /** See `RaftLoopOptions`. */
   readonly mayHoldUpPeers: boolean;
-  readonly commitNotices: CommitNoticeLimits;
+  readonly pacing: PacingLimits;
   /** See `HeadStart`. */
   readonly hastensFirstElection: boolean;
   readonly preVote: boolean;
@@ -138,7 +138,7 @@ export class Consensus {
     this.#ports = ports;
     this.ids = new RequestIds(parts.memberId, parts.clock.wallTime());
     this.#times = new OperationTimes(parts.metrics);
-    this.#audience = new Audience(parts.settings.commitNotices);
+    this.#audience = new Audience(parts.settings.pacing);
     this.#committedIndex = parts.log.firstIndex() - 1;
     this.#loop = this.#makeLoop();
     this.applier = this.#makeApplier();
@@ -247,7 +247,9 @@ export class Consensus {
     // Raft would take it for an answer of this member's own storage.
     if (isLocalTarget(message.from)) return;
     this.#loop.step(message);
-    if (message.type === MessageType.preVote && this.#isAheadOf(message)) this.#headStart.preferred();
+    if (message.type !== MessageType.preVote || !this.#isAheadOf(message)) return;
+    this.#headStart.preferred();
+    this.#loop.hastenElection();
   }
 
   /** Another member can be reached now. */
@@ -285,7 +287,7 @@ export class Consensus {
   // Wiring.
 
   #makeLoop(): RaftLoop {
-    const { raft, log, wal, clock, logger } = this.#parts;
+    const { raft, log, wal, clock, logger, settings } = this.#parts;
     const ports = this.#ports;
     return new RaftLoop({
       raft,
@@ -294,8 +296,9 @@ export class Consensus {
       clock,
       logger,
       electionTimeoutMs: this.electionTimeoutMs,
-      mayHoldUpPeers: this.#parts.settings.mayHoldUpPeers,
-      commitNotices: this.#parts.settings.commitNotices,
+      mayHoldUpPeers: settings.mayHoldUpPeers,
+      // Without pre-vote a spare that stands for election in vain would put off those that can win.
+      pacing: settings.preVote ? settings.pacing : { ...settings.pacing, heldMsMax: 0 },
       proposalBatchBytesMax,
       events: {
         softStateChanged: (state) => this.leadership.softStateChanged(state),

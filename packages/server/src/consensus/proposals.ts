@@ -137,7 +137,7 @@ export class Proposals {
 
   /** One at a time: until that one is applied, raft puts an empty entry in place of another. */
   #handOverConfChange(): void {
-    const [first] = this.#pendingConfChanges;
+    const first = this.#pendingConfChanges[0];
     if (first === undefined || !this.#ports.takesConfChanges()) return;
     const { loop } = this.#ports;
     if (loop.proposeConfChange(first.change) !== undefined) return;
@@ -188,6 +188,7 @@ export class Proposals {
       this.#term = term;
       this.#termSince = now;
     }
+    if (this.#waiting.count === 0 && this.#confChanges.count === 0) return;
     const isSettled = now - this.#termSince >= strayMs;
     this.#confChanges.end(
       (change) => isSettled && change.term !== undefined && change.term < term,

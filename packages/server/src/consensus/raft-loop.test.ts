@@ -2,7 +2,7 @@ import { createMessage, EntryType, MemoryStorage, MessageType, noLimit, RawNode 
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { writeBytesMax } from "./append-work.js";
-import { commitNoticeLimits } from "./commit-notices.js";
+import { pacingLimits } from "./pacing.js";
 import { RaftLoop } from "./raft-loop.js";
 
 const electionTick = 10;
@@ -41,7 +41,7 @@ const heartbeatOfLeader = createMessage({ type: MessageType.heartbeat, from: 2n,
 const limits = {
   electionTimeoutMs: 1000,
   mayHoldUpPeers: true,
-  commitNotices: commitNoticeLimits,
+  pacing: pacingLimits,
   proposalBatchBytesMax: 1_000_000,
 };
 

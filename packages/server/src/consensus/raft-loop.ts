@@ -39,8 +39,8 @@ import {
 import type { Clock, Logger } from "../env.js";
 import { inLoopBytesMax } from "../wal/wal.js";
 import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
-import { type CommitNoticeLimits, CommitNotices, quietAnswer } from "./commit-notices.js";
 import { DiskStall } from "./disk-stall.js";
+import { Pacing, type PacingLimits, quietAnswer } from "./pacing.js";
 import { WritePlace } from "./write-place.js";
 
 /** The log as raft reads it; the loop appends to it what the WAL has made durable. */
@@ -105,7 +105,7 @@ export interface RaftLoopOptions {
   readonly electionTimeoutMs: number;
   /** Whether a write may hold up the loop while other members wait for this one. */
   readonly mayHoldUpPeers: boolean;
-  readonly commitNotices: CommitNoticeLimits;
+  readonly pacing: PacingLimits;
   /** Encoded bytes of proposals in one message to raft. */
   readonly proposalBatchBytesMax: number;
 }
@@ -138,7 +138,7 @@ export class RaftLoop {
   #stopped = false;
   #softState: SoftState = { lead: none, raftState: RaftState.follower };
   readonly #stall: DiskStall;
-  readonly #notices: CommitNotices;
+  readonly #pacing: Pacing;
   readonly #place = new WritePlace();
   /** Reads that have joined this turn. */
   #reads = 0;
@@ -156,7 +156,8 @@ export class RaftLoop {
     this.#mayHoldUpPeers = options.mayHoldUpPeers;
     this.#batchBytesMax = options.proposalBatchBytesMax;
     this.#stall = new DiskStall(options);
-    this.#notices = new CommitNotices(options.clock, options.commitNotices, (messages) => this.#send(messages));
+    const { raft, clock } = options;
+    this.#pacing = new Pacing({ raft, clock, released: () => this.#pokeIfNeeded() }, options.pacing);
   }
 
   get softState(): SoftState {
@@ -192,12 +193,18 @@ export class RaftLoop {
     this.poke();
   }
 
+  hastenElection(): void {
+    this.#raft.hastenElection();
+  }
+
   step(message: Message): void {
     if (this.#stopped) return;
     const isRequest = message.type === MessageType.prop || message.type === MessageType.readIndex;
     if (isRequest && this.isSuspended) return;
-    if (this.isLeader && (isRequest || message.type === MessageType.heartbeatResp)) this.#notices.heard(message);
+    if (this.isLeader && (isRequest || message.type === MessageType.heartbeatResp)) this.#pacing.heard(message);
+    const { committed } = this.#raft;
     const refusal = this.#raft.step(message);
+    if (message.type === MessageType.appResp && this.#raft.committed > committed) this.#pacing.committed(message.from);
     if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new Error(refusal.message));
     this.#pokeIfNeeded();
   }
@@ -248,12 +255,15 @@ export class RaftLoop {
   }
 
   applyConfChange(change: ConfChange): ConfState {
+    // The next quorum may need a spare.
+    this.#pacing.release();
     const state = this.#raft.applyConfChange(change);
     this.poke();
     return state;
   }
 
   transferLeader(to: NodeId): void {
+    this.#pacing.release();
     this.#raft.transferLeader(to);
     this.poke();
   }
@@ -284,7 +294,7 @@ export class RaftLoop {
   /** No turn runs after this; a write under way ends without effect. */
   stop(): void {
     this.#stopped = true;
-    this.#notices.drop();
+    this.#pacing.end();
   }
 
   #turn(): void {
@@ -336,7 +346,7 @@ export class RaftLoop {
   #handle(ready: Ready): void {
     if (ready.softState !== undefined) {
       this.#softState = ready.softState;
-      if (!this.isLeader) this.#notices.drop();
+      if (!this.isLeader) this.#pacing.end();
       this.#events.softStateChanged(ready.softState);
       this.#hasNewProposals = this.#proposals.length > 0;
     }
@@ -348,9 +358,7 @@ export class RaftLoop {
       else if ((this.isLeader || this.hasAudience) && this.#applyWork.length === 0) this.#apply(message);
       else this.#applyWork.push(message);
     }
-    if (toPeers.length === 0) return;
-    if (this.isLeader) this.#notices.pass(toPeers);
-    else this.#send(toPeers);
+    if (toPeers.length > 0) this.#send(toPeers);
   }
 
   #withSign(message: Message): Message {
@@ -391,7 +399,7 @@ export class RaftLoop {
 
   /** The commit index alone waits in the log for the next write; true when that was all there was to write. */
   #noteCommit(): boolean {
-    const [message] = this.#appendWork;
+    const message = this.#appendWork[0];
     if (message === undefined || this.#writing || this.#appendWork.length > 1) return false;
     if (message.entries.length > 0 || message.snapshot !== undefined || !this.#writer.note(message)) return false;
     this.#finishWrite(takeAppendWork(this.#appendWork));
@@ -425,7 +433,8 @@ export class RaftLoop {
     }
     if (bytes > inLoopBytesMax) return false;
     const reads = count === 0 ? 0 : this.#reads + this.#events.otherWork();
-    return this.#place.isLoop({ entries: count, reads, hasPeers: this.hasPeers });
+    const isQuiet = !this.hasAudience && !this.isLeader;
+    return this.#place.isLoop({ entries: count, reads, hasPeers: this.hasPeers, isQuiet });
   }
 
   #startWrite(): void {

@@ -24,9 +24,13 @@ export interface TurnLoad {
   readonly reads: number;
   /** Other members wait for this one. */
   readonly hasPeers: boolean;
+  /** A follower without clients. */
+  readonly isQuiet?: boolean;
 }
 
 const fewEntries = 4;
+/** A quiet follower may be sent the writes of some milliseconds together (pacing.ts), and still has little to do. */
+const fewEntriesIfQuiet = 32;
 /** A disk that takes longer for a write is slow. */
 const fastWriteMs = 0.8;
 /** The way to the thread and back on an idle machine. */
@@ -55,7 +59,7 @@ export class WritePlace {
   #wary = 0;
 
   /** To be asked once for each turn's writes. */
-  isLoop({ entries, reads, hasPeers }: TurnLoad): boolean {
+  isLoop({ entries, reads, hasPeers, isQuiet = false }: TurnLoad): boolean {
     if (hasPeers && this.#wary > 0) {
       this.#wary--;
       return false;
@@ -64,7 +68,7 @@ export class WritePlace {
     if (entries === 0) return true;
     this.#entries += (entries - this.#entries) * averageWeight;
     this.#reads += (reads - this.#reads) * averageWeight;
-    if (hasPeers) return this.#isLoopFreeFor(entries);
+    if (hasPeers) return this.#isLoopFreeFor(entries, isQuiet ? fewEntriesIfQuiet : fewEntries);
     if (this.#isLoopBetter(entries) || ++this.#sinceLoop >= probeInterval) {
       this.#sinceLoop = 0;
       return true;
@@ -72,8 +76,8 @@ export class WritePlace {
     return false;
   }
 
-  #isLoopFreeFor(entries: number): boolean {
-    if (entries > fewEntries || this.#entries > fewEntries || this.#writeMs > heldUpMsMax) return false;
+  #isLoopFreeFor(entries: number, few: number): boolean {
+    if (entries > few || this.#entries > few || this.#writeMs > heldUpMsMax) return false;
     return !this.#isHoldingReads;
   }
 

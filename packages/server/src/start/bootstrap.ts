@@ -11,7 +11,7 @@ import type { MvccOptions, WatchHubOptions } from "@etcd-ts/store";
 import type { Database } from "../backend/database.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { applyUnitsPerTurn } from "../consensus/applier.js";
-import { type CommitNoticeLimits, commitNoticeLimits } from "../consensus/commit-notices.js";
+import { type PacingLimits, pacingLimits } from "../consensus/pacing.js";
 import type { DiskLock, Env } from "../env.js";
 import { Member } from "../member/member.js";
 import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
@@ -47,8 +47,8 @@ export interface MemberLimits {
   readonly applyUnitsPerTurn?: number;
   /** Whether the log may be written in the loop although there are other members, see write-place.ts. */
   readonly mayHoldUpPeers?: boolean;
-  /** How long followers may wait to hear of a commit index, see commit-notices.ts. */
-  readonly commitNotices?: CommitNoticeLimits;
+  /** How long followers may wait for appends, see pacing.ts. */
+  readonly pacing?: PacingLimits;
   readonly watch?: Omit<WatchHubOptions, "onWork">;
   /** How many of the latest records are kept in memory. */
   readonly recordRing?: Pick<MvccOptions, "ringSizeBytes" | "ringBufferBytes">;
@@ -144,7 +144,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     warningUnaryRequestMs: config.warningUnaryRequestMs,
     applyUnitsPerTurn: memberLimits.applyUnitsPerTurn ?? applyUnitsPerTurn,
     mayHoldUpPeers: memberLimits.mayHoldUpPeers ?? true,
-    commitNotices: memberLimits.commitNotices ?? commitNoticeLimits,
+    pacing: memberLimits.pacing ?? pacingLimits,
     hastensFirstElection: config.initialElectionTickAdvance,
     preVote: config.preVote,
   };

@@ -8,7 +8,7 @@ export const museumOverrides: Overrides = {
   requestsPerSecond: 5,
   starved: false,
   mayHoldUpPeers: false,
-  noticeHeldMs: 0,
+  heldMsMax: 0,
   headStart: false,
 };
 

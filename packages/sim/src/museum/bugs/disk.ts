@@ -110,7 +110,7 @@ export const diskBugs: readonly Bug[] = [
     find: "await commitBackend();",
     replace: "",
     replay: {
-      seed: 1,
+      seed: 10,
       overrides: {
         ...alone,
         faults: ["kill"],
@@ -127,7 +127,7 @@ export const diskBugs: readonly Bug[] = [
     find: "`); await disk.syncDirectory(directory); }",
     replace: "`); }",
     replay: {
-      seed: 94,
+      seed: 121,
       overrides: { ...lagging, faults: ["isolate", "power-loss", "disk-slow"], faultIntervalMs: 300 },
     },
   },

@@ -72,7 +72,7 @@ export const leasesBugs: readonly Bug[] = [
     find: "if (!lessor.isExpired(id, clock.now())) continue;",
     replace: "",
     replay: {
-      seed: 22,
+      seed: 46,
       overrides: {
         ...small,
         faults: ["disk-slow"],

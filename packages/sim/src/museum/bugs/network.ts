@@ -20,7 +20,7 @@ export const networkBugs: readonly Bug[] = [
     file: "server/src/peers/silence.ts",
     find: "this.#timer = setSilenceTimer(this.#clock, limitMs, () => this.#controller.abort(new SilenceError(limitMs)));",
     replace: "",
-    replay: { seed: 93, overrides: silentSnapshots },
+    replay: { seed: 97, overrides: silentSnapshots },
   },
   {
     name: "silent-sender-awaited",

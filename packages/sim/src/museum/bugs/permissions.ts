@@ -63,7 +63,7 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/auth-table.ts",
     find: "this.#rows = new AuthRows(backend); this.#grants.clear();",
     replace: "this.#rows = new AuthRows(backend);",
-    replay: { seed: 314, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
+    replay: { seed: 363, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
   },
   {
     name: "auth-revision-not-stored",

@@ -40,7 +40,7 @@ export const raftBugs: readonly Bug[] = [
     find: "else if (message.term < this.term && message.term !== 0) {",
     replace: "else if (message.term < this.term && message.term !== 0 && message.type !== MessageType.app) {",
     replay: {
-      seed: 1,
+      seed: 5,
       overrides: { ...small, faults: ["isolate", "mute"], leaderChance: 0.8, heartbeatMs: 20, electionMs: 100 },
     },
   },

@@ -11,7 +11,7 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!round.ids.has(new DataView(context.buffer, context.byteOffset, 8).getBigUint64(0))) {",
     replace: "if (false) {",
     replay: {
-      seed: 22,
+      seed: 40,
       overrides: {
         ...small,
         faults: ["one-way"],
@@ -41,7 +41,7 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!raft.committedInOwnTerm()) raft.readsBeforeFirstCommit.push(message); else ",
     replace: "",
     replay: {
-      seed: 26,
+      seed: 28,
       overrides: {
         ...small,
         faults: ["kill", "disk-slow"],
