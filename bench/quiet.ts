@@ -5,12 +5,14 @@
  * Processor time tells more than the clock here: a scheduler makes wait who uses more than its share.
  */
 
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { startBusy, stopBusy } from "../harness/busy.js";
 import { runClosedLoop } from "../harness/generator/closed-loop.js";
 import { benchmarkKeys } from "../harness/generator/key-space.js";
 import { PutWork, Steps } from "../harness/generator/kv-work.js";
-import { Member } from "../harness/member.js";
+import { Member, memberEnvironment } from "../harness/member.js";
 import { Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
 import { type Line, median } from "./table.js";
@@ -32,6 +34,8 @@ interface Measure {
   readonly run: Run;
 }
 
+/** What a start may take more than that of Node alone. */
+const startCpuMsMax = 100;
 const firstPuts = 500;
 const laterPuts = 1000;
 /** By then V8 has optimised most of what a put runs. */
@@ -39,20 +43,22 @@ const settledPuts = 4000;
 const paced = { connections: 10, streams: 1, everyMs: 200 };
 /** Beside busy processes a start takes long. */
 const readyTimeoutMs = 300_000;
-/**
- * After the last member of a cluster has started, for each second that is measured: V8 goes on optimising for minutes where
- * little runs. `--seconds 20` shows a cluster that has been idle for long.
- */
-const settledAfterMs = 10_000;
+/** An idle cluster is left alone for so long, for each second of a run, and then measured for as long again. */
+const idleMs = 10_000;
 /** Between the last write and a power cut. */
 const restMs = 1000;
 
 const measures: readonly Measure[] = [
-  ...[0, 16, 40].map((busyProcesses) => ({
+  {
     rows: [
-      { name: "start to ready, empty directory, CPU", unit: "ms", target: 3 } as const,
-      { name: "start to ready, empty directory", unit: "ms", target: 3 } as const,
+      { name: `start to ready, CPU; peer: node -e 0 and ${startCpuMsMax} ms`, unit: "ms", target: 1 },
+      { name: "start to ready and the first /health, CPU; peer: the same", unit: "ms", target: 1 },
     ],
+    busyProcesses: 0,
+    run: startCpu,
+  },
+  ...[0, 16, 40].map((busyProcesses) => ({
+    rows: [{ name: "start to ready, empty directory", unit: "ms", target: 3 } as const],
     busyProcesses,
     run: startToReady,
   })),
@@ -143,10 +149,34 @@ async function startToReady(options: Parameters<Run>[0]): Promise<readonly numbe
   const startedMs = performance.now();
   const member = await Member.start({ ...options, readyTimeoutMs });
   try {
-    return [member.cpuSeconds() * 1000, performance.now() - startedMs];
+    return [performance.now() - startedMs];
   } finally {
     await member.close();
   }
+}
+
+/** Until the member logs that it is ready, and until it has answered. Node alone is given the same variables. */
+async function startCpu(options: Parameters<Run>[0]): Promise<readonly number[]> {
+  if (options.name === "peer") {
+    const tell = "const { user, system } = process.cpuUsage(); fs.writeSync(1, String(user + system))";
+    const ms = Number(execFileSync(process.execPath, ["-e", tell], { env: memberEnvironment })) / 1000;
+    return [ms + startCpuMsMax, ms + startCpuMsMax];
+  }
+  let readyMs = Number.NaN;
+  const onLog = (piece: Buffer, { pid }: Member): void => {
+    if (piece.includes("ready to serve client requests")) readyMs = threadsCpuMs(pid);
+  };
+  const member = await Member.start({ ...options, flags: ["--log-level", "info"], onLog });
+  const answeredMs = threadsCpuMs(member.pid);
+  await member.close();
+  return [readyMs, answeredMs];
+}
+
+/** Of the threads that live; finer than `Member.cpuSeconds`, which counts in hundredths. */
+function threadsCpuMs(pid: number): number {
+  const nsOf = (thread: string): number =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1"), 10);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nsOf(thread), 0) / 1e6;
 }
 
 async function withTrio<T>(options: Parameters<Run>[0], use: (trio: Trio) => Promise<T>): Promise<T> {
@@ -206,10 +236,10 @@ function restart(options: Parameters<Run>[0]): Promise<readonly number[]> {
 
 function idle(options: Parameters<Run>[0]): Promise<readonly number[]> {
   return withTrio(options, async (trio) => {
-    await delay(settledAfterMs * secondsPerRun);
+    await delay(idleMs * secondsPerRun);
     const cpuSeconds = trio.cpuSeconds();
-    await delay(secondsPerRun * 1000);
-    const share = (trio.cpuSeconds() - cpuSeconds) / secondsPerRun / trio.members.length;
+    await delay(idleMs * secondsPerRun);
+    const share = ((trio.cpuSeconds() - cpuSeconds) * 1000) / (idleMs * secondsPerRun) / trio.members.length;
     return [share * 100, trio.rssBytes() / trio.members.length / 2 ** 20];
   });
 }

@@ -31,6 +31,8 @@ export interface MemberOptions {
   /** Variables besides those of this process. */
   readonly environment?: Readonly<Record<string, string>>;
   readonly readyTimeoutMs?: number;
+  /** Is shown what the process writes to standard error, as it comes. */
+  readonly onLog?: (piece: Buffer, member: Member) => void;
   /** Clients are served over TLS with this certificate, which this process also shows as a client. */
   readonly tls?: CertificateFiles;
 }
@@ -52,6 +54,9 @@ const clockTicksPerSecond = 100;
 
 /** Certificates that a machine's owner wants Node to trust besides take each process 45 ms, and no member needs them. */
 const { NODE_EXTRA_CA_CERTS: _, ...environment } = process.env;
+
+/** The variables that members are started with. */
+export const memberEnvironment: NodeJS.ProcessEnv = environment;
 
 /** Processes that must not outlive this one. */
 const running = new Set<ChildProcess>();
@@ -156,6 +161,7 @@ export class Member {
     this.#child = child;
     running.add(child);
     const log = createWriteStream(this.logFile, { flags: "a" });
+    child.stderr.on("data", (piece: Buffer) => this.#options.onLog?.(piece, this));
     child.stdout.pipe(log, { end: false });
     child.stderr.pipe(log, { end: false });
     let failure: Error | undefined;
