@@ -1,10 +1,9 @@
 // What the launchers share. npm's `prepare` compiles the packages and bundles the programs, a launcher never does.
 // These files are CommonJS: starting Node's other loader would take a tenth of a program's start.
-const { subscribe } = require("node:diagnostics_channel");
 const { readFileSync, statSync } = require("node:fs");
 const { createRequire } = require("node:module");
 const { dirname, join } = require("node:path");
-const { cachedDataVersionTag, setFlagsFromString } = require("node:v8");
+const { cachedDataVersionTag } = require("node:v8");
 const { Script, constants } = require("node:vm");
 
 const bundled = ["api", "raft", "store", "grpc", "client", "server", "ctl"];
@@ -38,46 +37,6 @@ function run(file) {
   return script;
 }
 
-/**
- * Until a member is ready V8 optimises what reads the log and the database, which never runs again. Functions that are not
- * copied into each other take half the time to optimise, but those that serve would be slower for good: V8's own value
- * follows, the same in both versions.
- */
-function inlineLess() {
-  // Node 24 gains nothing by it, and V8 complains aloud of a flag that it does not know.
-  if (!/^v(20|22)\./.test(process.version)) return;
-  const copiedBytecode = "--max-inlined-bytecode-size-cumulative";
-  setFlagsFromString(`${copiedBytecode}=0`);
-  subscribe("etcd-ts.ready", () => setFlagsFromString(`${copiedBytecode}=920`));
-}
-
-/**
- * V8 throws away all optimised code that reads bytes once a process has handed a first buffer over, as the database does
- * to its thread after some hundred writes. Handing one over before anything is optimised saves compiling twice.
- */
-function handBufferOver() {
-  const buffer = new ArrayBuffer(1);
-  structuredClone(buffer, { transfer: [buffer] });
-}
-
-/**
- * V8's quick optimising compiler, which Node has since version 24, waits until a function has run some hundred times. A
- * fresh cluster's first writes take a sixth less time when it begins sooner; even sooner would cost memory.
- */
-function optimiseSooner() {
-  // Where this was tried: V8 complains aloud of a flag that it does not know.
-  if (!/^v(24|26)\./.test(process.version)) return;
-  setFlagsFromString("--invocation-count-for-maglev=100");
-  setFlagsFromString("--minimum-invocations-after-ic-update=100");
-}
-
-/** For a program that goes on: see the three functions above. Call it once the program's modules are loaded. */
-function tuneEngine() {
-  handBufferOver();
-  inlineLess();
-  optimiseSooner();
-}
-
 /** Another version of Node, or other flags of V8, look for another file. */
 function codeCachePath(bundle) {
   return `${bundle}.${cachedDataVersionTag().toString(16)}.cache`;
@@ -103,4 +62,4 @@ function changed(path) {
   return statSync(join(__dirname, path), { throwIfNoEntry: false })?.mtimeMs;
 }
 
-module.exports = { start, run, codeCachePath, tuneEngine };
+module.exports = { start, run, codeCachePath };

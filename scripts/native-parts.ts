@@ -37,7 +37,15 @@ const replaced: Readonly<Record<string, string>> = {
   // Loaded with the first block that is large enough.
   "@node-rs/crc32": `
     ${load}
-    exports.crc32c = (bytes, crc) => load("@node-rs/crc32").crc32c(bytes, crc);`,
+    let library;
+    function find() {
+      try {
+        return load("@node-rs/crc32-" + process.platform + "-" + process.arch + "-gnu");
+      } catch {
+        return load("@node-rs/crc32");
+      }
+    }
+    exports.crc32c = (bytes, crc) => (library ??= find()).crc32c(bytes, crc);`,
   // Loaded with the first password.
   "@node-rs/bcrypt": `
     ${load}
@@ -50,6 +58,9 @@ const replaced: Readonly<Record<string, string>> = {
     Object.defineProperty(exports, "DgramSocket", { get: () => load("node-unix-socket").DgramSocket });`,
   // lmdb's default encoding, which no table here has.
   msgpackr: "exports.Encoder = undefined;",
+  // pino's own outputs: it is always given one of ours.
+  "sonic-boom": "module.exports = class {};",
+  "thread-stream": "module.exports = class {};",
 };
 
 /** Reads lmdb's keys that are text, which no table here has: code that is made at run time, within reach of all of a bundle. */

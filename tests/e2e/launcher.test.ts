@@ -116,6 +116,58 @@ test("a member asks for short turns by whatever the system has for it", async ()
   }
 });
 
+test("V8 knows all flags that a member sets, and optimises once there is work", () => {
+  const work = `
+    require("node:diagnostics_channel").channel("etcd-ts.ready").publish();
+    const next = (n) => n + 1;
+    const work = () => {
+      for (let i = 0; i < 1e5; ) i = next(i);
+      if (isOptimised()) process.stdout.write("optimised");
+      else setImmediate(work);
+    };
+    const isOptimised = () => require("node:fs").readFileSync(process.env.TRACE, "utf8").includes("TURBOFAN");
+    work();`;
+  file("server/bundle/etcd.cjs", `(function (exports, require) { setImmediate(() => {${work}})\n})`, 1000);
+  const trace = join(directory, "trace");
+  writeFileSync(trace, "");
+  const flags = ["--trace-opt", "--redirect-code-traces", `--redirect-code-traces-to=${trace}`];
+  const { stdout, stderr } = spawnSync(process.execPath, [...flags, join(directory, "bin/etcd")], {
+    encoding: "utf8",
+    env: { ...process.env, TRACE: trace },
+    timeout: 30_000,
+  });
+  expect(stderr).toBe("");
+  expect(stdout).toMatch(/optimised$/);
+});
+
+test("a member counts as busy after lasting work, and never by idling", () => {
+  const engine: { onceBusy(busy: () => void, usedMs: () => number): void } = createRequire(import.meta.url)(
+    join(directory, "bin/engine.js"),
+  );
+  vi.useFakeTimers();
+  try {
+    const busy = vi.fn();
+    let usedMs = 100;
+    const use = (share: number, seconds: number): void => {
+      for (let i = 0; i < 10 * seconds; i++) {
+        usedMs += 100 * share;
+        vi.advanceTimersByTime(100);
+      }
+    };
+    engine.onceBusy(busy, () => usedMs);
+    // The rest of the start, and later a garbage collection.
+    for (let i = 0; i < 3; i++) {
+      use(0.15, 1);
+      use(0.015, 600);
+    }
+    expect(busy).not.toHaveBeenCalled();
+    use(0.06, 10);
+    expect([busy.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
 function mayRaise(): boolean {
   const own = getPriority();
   try {

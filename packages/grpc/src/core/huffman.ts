@@ -26,14 +26,17 @@ const endOfString = 256;
 const stateCount = 256;
 const noSymbol = 0x100;
 const failed = 0x200;
-/** `steps[state * 16 + nibble]` = next state << 16 | symbol, noSymbol or failed. */
-const steps: Int32Array = new Int32Array(stateCount * 16);
+/** Tree nodes: children[node * 2 + bit] is an inner node, or -1 - symbol; 0 is not yet known (the root is no child). */
+const children: Int32Array = new Int32Array(stateCount * 2 + 2);
+/**
+ * `steps[state * 16 + nibble]` = next state << 16 | symbol, noSymbol or failed; -1 until the step is first taken, as
+ * headers take few of them and every start would pay for all.
+ */
+const steps: Int32Array = new Int32Array(stateCount * 16).fill(-1);
 /** 1 for the states in which a string may end: the bits since the last symbol are at most seven, all ones. */
 const mayEnd: Uint8Array = new Uint8Array(stateCount);
 
 function buildTables(): void {
-  // Tree nodes: children[node * 2 + bit] is an inner node, or -1 - symbol; 0 is not yet known (the root is no child).
-  const children = new Int32Array(stateCount * 2 + 2);
   let nodeCount = 1;
   const symbols = codeLengths.map((_, symbol) => symbol);
   symbols.sort((a, b) => (codeLengths[a] as number) - (codeLengths[b] as number) || a - b);
@@ -54,9 +57,6 @@ function buildTables(): void {
   }
   assert(nodeCount === stateCount, "the code is complete: 257 leaves have 256 inner nodes");
 
-  for (let state = 0; state < stateCount; state++) {
-    for (let nibble = 0; nibble < 16; nibble++) steps[state * 16 + nibble] = walk(children, state, nibble);
-  }
   let node = 0;
   for (let depth = 0; depth <= 7; depth++) {
     mayEnd[node] = 1;
@@ -64,7 +64,13 @@ function buildTables(): void {
   }
 }
 
-function walk(children: Int32Array, state: number, nibble: number): number {
+function stepOf(state: number, nibble: number): number {
+  const at = state * 16 + nibble;
+  if (steps[at] === -1) steps[at] = walk(state, nibble);
+  return steps[at] as number;
+}
+
+function walk(state: number, nibble: number): number {
   let node = state;
   let symbol = noSymbol;
   for (let bit = 3; bit >= 0; bit--) {
@@ -92,10 +98,10 @@ export function huffmanDecode(bytes: Uint8Array, start: number, end: number, tar
   for (let i = start; i < end; i++) {
     const byte = bytes[i] as number;
     if (length + 2 > target.length) return -2;
-    let step = steps[state * 16 + (byte >> 4)] as number;
+    let step = stepOf(state, byte >> 4);
     if ((step & 0xffff) < noSymbol) target[length++] = step;
     else if ((step & failed) !== 0) return -1;
-    step = steps[(step >> 16) * 16 + (byte & 15)] as number;
+    step = stepOf(step >> 16, byte & 15);
     if ((step & 0xffff) < noSymbol) target[length++] = step;
     else if ((step & failed) !== 0) return -1;
     state = step >> 16;

@@ -218,12 +218,14 @@ export function envelopeBytes(watcher: Watcher, header: Uint8Array, isFragment: 
 }
 
 /** Fields of the ids that nearly all watchers have, made once: a member may hold millions of watchers. */
-const commonIdFields: readonly Uint8Array[] = Array.from({ length: 1024 }, (_, id) => encodeIdField(BigInt(id)));
+const commonIdFields = new Array<Uint8Array | undefined>(1024).fill(undefined);
 
 /** Field `watch_id`; empty for 0, ten bytes of varint for a negative id. Shared: not to be changed. */
 export function encodeWatchId(id: bigint): Uint8Array {
-  const common = id >= 0n && id < commonIdFields.length ? commonIdFields[Number(id)] : undefined;
-  return common ?? encodeIdField(id);
+  if (id < 0n || id >= commonIdFields.length) return encodeIdField(id);
+  const at = Number(id);
+  commonIdFields[at] ??= encodeIdField(id);
+  return commonIdFields[at];
 }
 
 function encodeIdField(id: bigint): Uint8Array {
