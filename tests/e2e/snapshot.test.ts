@@ -41,7 +41,8 @@ async function expectAlike(cluster: Cluster): Promise<void> {
 }
 
 test("a member that was held up goes on where it was, and so do its watches", async () => {
-  const cluster = await Cluster.start({ kinds: ["ours", "ours", "ours"], flags: cutsItsLog });
+  // Without pre-vote nothing is paced: each write is an append of its own, so that few fill what may be in flight.
+  const cluster = await Cluster.start({ kinds: ["ours", "ours", "ours"], flags: [...cutsItsLog, "--pre-vote=false"] });
   try {
     const [first, , behind] = cluster.members;
     if (first === undefined || behind === undefined) throw new Error("no such member");

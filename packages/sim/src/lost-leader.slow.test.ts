@@ -18,6 +18,7 @@ const stallMs = 30_000;
 class Story {
   readonly world = new World();
   readonly cluster: Cluster;
+  readonly logged = new Set<string>();
   readonly #caller: Caller;
   readonly #violations: string[] = [];
 
@@ -37,7 +38,7 @@ class Story {
       metrics: () => new MemberMetrics({ extensive: false }),
       violation: (reason) => this.#violations.push(reason),
       turned: () => {},
-      log: () => {},
+      log: (_node, _level, message) => void this.logged.add(message),
     });
     this.#caller = new Caller(this.world, random.split("caller"), 0.3);
     this.cluster.start();
@@ -192,7 +193,7 @@ describe.each([1, 2, 3, 4, 5])("a leader holds appends back from a spare, seed %
   const heldMsMax = 200;
 
   async function pacing(): Promise<{ story: Story; leader: Node; spare: Node; needed: Node }> {
-    const story = new Story(seed, { heldMsMax, preVote: true });
+    const story = new Story(seed, { heldMsMax, preVote: true, snapshotCatchupEntries: 2, inflightMessagesMax: 512 });
     const leader = await story.leader();
     const followers = story.cluster.nodes.filter((node) => node !== leader);
     const lagOf = (node: Node): number => (leader.member?.appliedIndex ?? 0) - (node.member?.appliedIndex ?? 0);
@@ -204,6 +205,12 @@ describe.each([1, 2, 3, 4, 5])("a leader holds appends back from a spare, seed %
     }
     throw new Error("no follower lags");
   }
+
+  test("the spare needs no snapshot, however little of the log is kept", async () => {
+    const { story, leader } = await pacing();
+    for (let i = 0; i < 350; i++) expect(await story.put(leader)).toMatchObject({ kind: "ok" });
+    expect(story.logged).not.toContain("applied snapshot");
+  });
 
   test("when the other follower dies, a write waits for one period", async () => {
     const { story, leader, needed } = await pacing();

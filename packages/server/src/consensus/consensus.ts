@@ -442,6 +442,7 @@ export class Consensus {
         catchupEntries: settings.snapshotCatchupEntries,
         maxWals: settings.maxWals,
         memoryBytesMax: logMemoryBytesMax,
+        beforeCut: () => this.#loop.sendHeld(),
         commitBackend: () => this.#ports.commitBackend(),
         failed: (error) => this.#ports.failed(error),
       },

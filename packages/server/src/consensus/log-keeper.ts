@@ -32,6 +32,8 @@ export interface LogKeeperOptions {
   readonly memoryBytesMax: number;
   /** Resolves when the database durably holds what is applied now. */
   commitBackend(): Promise<void>;
+  /** Entries are about to be forgotten: a follower that they were held back from would need a snapshot. */
+  beforeCut(): void;
   failed(error: Error): void;
 }
 
@@ -148,6 +150,7 @@ export class LogKeeper {
     const { log } = this.#options;
     const to = Math.max(index - this.#options.catchupEntries, this.#indexAboveMemoryLimit());
     if (to < log.firstIndex()) return;
+    this.#options.beforeCut();
     // A follower that needs what is cut gets the database, which holds everything applied.
     log.createSnapshot(index, undefined, confState);
     log.compact(to);

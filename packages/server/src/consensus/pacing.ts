@@ -110,17 +110,20 @@ export class Pacing {
     }
   }
 
+  /** Sends all that is held, and goes on holding. */
+  sendHeld(): void {
+    if (this.#timer === undefined) return;
+    for (const id of this.#held) this.#ports.raft.sendHeld(id);
+    this.#ports.released();
+  }
+
   /** Sends all that is held, and holds nothing until commits follow each other closely again. */
   release(): void {
     if (this.#timer === undefined) return;
-    const { raft } = this.#ports;
+    for (const id of this.#held) this.#ports.raft.hold(id, "nothing");
+    this.sendHeld();
     this.#timer.cancel();
     this.#timer = undefined;
-    for (const id of this.#held) {
-      raft.hold(id, "nothing");
-      raft.sendHeld(id);
-    }
-    this.#ports.released();
   }
 
   /** This member leads no more, which has ended all holds in raft, or stops. */
@@ -148,8 +151,7 @@ export class Pacing {
     this.#commits = 0;
     this.#timer = this.#ports.clock.setTimer(this.#heldMsMax, () => {
       if (this.#commits < commitsMin) return this.release();
-      for (const id of this.#held) this.#ports.raft.sendHeld(id);
-      this.#ports.released();
+      this.sendHeld();
       this.#beginPeriod();
     });
   }

@@ -193,6 +193,10 @@ export class RaftLoop {
     this.poke();
   }
 
+  sendHeld(): void {
+    this.#pacing.sendHeld();
+  }
+
   hastenElection(): void {
     this.#raft.hastenElection();
   }
