@@ -27,7 +27,7 @@ import type { BufferedBackend } from "../backend/buffered-backend.js";
 import type { Clock } from "../env.js";
 import type { AnswerHeaders } from "../member/answer-headers.js";
 import type { LongRead, Requests } from "../member/requests.js";
-import { shownMessage, shownText } from "../telemetry/shown-request.js";
+import { shownSummary, shownText } from "../telemetry/shown-request.js";
 import type { Context } from "./context.js";
 import { type Handlers, unary } from "./method.js";
 import { range } from "./range.js";
@@ -126,7 +126,7 @@ function readOnlyTxn(member: KvMember, context: Context, bytes: Uint8Array): voi
   const request = kv.txn.request.decode(bytes);
   const read: LongRead<TxnResult> = {
     type: "ReadonlyTxn",
-    describe: () => shownText(shownMessage(kv.txn.request.typeName, request)),
+    describe: () => shownText(shownSummary(kv.txn.request.typeName, request)),
     isSerializable: isSerializableTxn(request),
     keptBytes: bytes.length,
     refusal: (auth, caller) => auth.refuse(caller, { kind: "requestTxn", value: request }, noLeases),

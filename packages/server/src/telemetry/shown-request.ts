@@ -16,23 +16,44 @@ const secretNames: ReadonlySet<string> = new Set(["password", "hashedPassword", 
 const keyBytesMax = 1024;
 /** Operations of a transaction, and the like. */
 const itemsMax = 128;
+/** Of all lists of a summary together: what a transaction without nested ones may have. Nested, they hold 100 000. */
+const summaryItemsMax = 3 * itemsMax;
+
+/** How many items of lists may still be shown. */
+interface Room {
+  items: number;
+}
 
 /** What a message says, without its values. `typeName` e.g. `etcdserverpb.PutRequest`. */
 export function shownMessage(typeName: string, message: object): Shown {
+  return shownWithin({ items: Number.POSITIVE_INFINITY }, typeName, message);
+}
+
+/** The same for who needs only to recognise a request: of a very large one, the beginning. */
+export function shownSummary(typeName: string, message: object): Shown {
+  return shownWithin({ items: summaryItemsMax }, typeName, message);
+}
+
+function shownWithin(room: Room, typeName: string, message: object): Shown {
   const shown: Record<string, ShownValue> = {};
   for (const field of messageDescriptors[typeName] ?? []) {
     const value = fieldValue(field, message as Readonly<Record<string, unknown>>);
     if (isAbsent(value) || secretNames.has(field.name)) continue;
     if (field.kind === "bytes" && field.name === "value") shown["value_size"] = (value as Uint8Array).length;
-    else if (field.repeated === true) shown[field.name] = shownItems(field, value as readonly unknown[]);
-    else shown[field.name] = shownField(field, value);
+    else if (field.repeated === true) shown[field.name] = shownItems(room, field, value as readonly unknown[]);
+    else shown[field.name] = shownField(room, field, value);
   }
   return shown;
 }
 
-function shownItems(field: FieldDescriptor, items: readonly unknown[]): readonly ShownValue[] {
-  const shown = items.slice(0, itemsMax).map((item) => shownField(field, item));
-  return items.length > itemsMax ? [...shown, `and ${items.length - itemsMax} more`] : shown;
+function shownItems(room: Room, field: FieldDescriptor, items: readonly unknown[]): readonly ShownValue[] {
+  const shown: ShownValue[] = [];
+  for (const item of items) {
+    if (shown.length === itemsMax || room.items === 0) return [...shown, `and ${items.length - shown.length} more`];
+    room.items--;
+    shown.push(shownField(room, field, item));
+  }
+  return shown;
 }
 
 function fieldValue(field: FieldDescriptor, message: Readonly<Record<string, unknown>>): unknown {
@@ -46,10 +67,10 @@ function isAbsent(value: unknown): boolean {
   return (value instanceof Uint8Array || Array.isArray(value)) && value.length === 0;
 }
 
-function shownField({ kind, type = "" }: FieldDescriptor, value: unknown): ShownValue {
+function shownField(room: Room, { kind, type = "" }: FieldDescriptor, value: unknown): ShownValue {
   switch (kind) {
     case "message":
-      return shownMessage(type, value as object);
+      return shownWithin(room, type, value as object);
     case "bytes":
       return keyText(value as Uint8Array);
     case "enum":

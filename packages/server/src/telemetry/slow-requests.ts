@@ -16,7 +16,7 @@ import type { Stages } from "../consensus/timeline.js";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { CallStory, CallTeller } from "./call-stories.js";
-import { shownMessage, shownText } from "./shown-request.js";
+import { shownSummary, shownText } from "./shown-request.js";
 
 export interface SlowRequestPorts {
   readonly clock: Clock;
@@ -57,6 +57,8 @@ export class SlowRequests {
   /** The entry that was applied last, and how long that took. */
   #entry: Entry | undefined;
   #applyMs = 0;
+  /** Its request, once a line has told of it. */
+  #request: ShownRequest | undefined;
 
   constructor(ports: SlowRequestPorts) {
     this.#ports = ports;
@@ -67,7 +69,8 @@ export class SlowRequests {
   applied(entry: Entry, outcome: Outcome, ms: number): void {
     this.#entry = entry;
     this.#applyMs = ms;
-    if (ms > this.#ports.applyMsMax) this.#logApply(ms, "", requestOf(entry).text, refusalOf(outcome));
+    this.#request = ms > this.#ports.applyMsMax ? requestOf(entry) : undefined;
+    if (this.#request !== undefined) this.#logApply(ms, "", this.#request.text, refusalOf(outcome));
   }
 
   /** The request of the entry applied last came in by `call`, `ms` ago. */
@@ -75,7 +78,7 @@ export class SlowRequests {
     const entry = this.#entry;
     if (entry === undefined) return;
     const { clock, applyMsMax } = this.#ports;
-    const { operation, text } = requestOf(entry);
+    const { operation, text } = this.#request ?? requestOf(entry);
     const now = clock.now();
     if (ms > applyMsMax) this.#logSteps(operation, text, now - ms, this.writeSteps(now));
     if (call !== undefined && isOfKeys(call.path)) this.call(call, ms, text);
@@ -182,10 +185,15 @@ export class SlowCalls implements CallTeller {
   }
 }
 
+interface ShownRequest {
+  readonly operation: string;
+  readonly text: string;
+}
+
 /** The request in an entry, without values. */
-function requestOf({ data }: Entry): { readonly operation: string; readonly text: string } {
+function requestOf({ data }: Entry): ShownRequest {
   if (data === undefined) return { operation: "", text: "" };
-  const { header = {}, ...request } = shownMessage("etcdserverpb.InternalRaftRequest", decodeInternalRaftRequest(data));
+  const { header = {}, ...request } = shownSummary("etcdserverpb.InternalRaftRequest", decodeInternalRaftRequest(data));
   const [operation = ""] = Object.keys(request);
   return { operation: operation === "txn" ? "transaction" : operation, text: shownText({ header, ...request }) };
 }

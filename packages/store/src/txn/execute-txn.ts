@@ -159,6 +159,7 @@ function* chooseTask(request: TxnRequest, ports: TxnPorts): Task<Chosen> {
   let succeeded = true;
   let compared = 0;
   for (const compare of request.compare) {
+    if (ports.budget.spent) yield;
     ports.budget.left--;
     compared++;
     if (yield* compareTask(ports.before, compare, ports.budget)) continue;
@@ -220,6 +221,7 @@ function* executeTask(chosen: Chosen, txn: WriteTxn | undefined, ports: TxnPorts
   const responses: OpResult[] = [];
   let nestedAt = 0;
   for (const { request } of chosen.ops) {
+    if (ports.budget.spent) yield;
     ports.budget.left--;
     switch (request?.kind) {
       case "requestRange":

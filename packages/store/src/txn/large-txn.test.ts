@@ -63,6 +63,17 @@ test("nor are keys whose values are kept", () => {
   expect(cost(many) / cost(few)).toBeLessThan(growthMax);
 });
 
+test.each([
+  ["puts", { success: [within(puts(1000))] }],
+  ["ranges without keys to delete", { success: deletes(1000) }],
+  ["comparisons", { compare: numbers(1000).map((i) => ({ key: bytes(`p${i}`) })) }],
+])("a thousand %s are applied in slices, between which nobody sees them", (_what, txn) => {
+  const betweenSteps = (): void => expect(store.mvcc.currentRevision()).toBe(1);
+  const store: StoreFixture = new StoreFixture({ budget: 100, betweenSteps });
+  expect(store.apply({ txn })).toMatchObject({ kind: "txn", succeeded: true });
+  expect(store.steps).toBeGreaterThanOrEqual(10);
+});
+
 test("transactions nested in each other hand up what they touch, which is found there", () => {
   let nested = within([...deletes(2), ...puts(2)]);
   for (const outer of ["x", "y", "z"]) {
