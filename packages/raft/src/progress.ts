@@ -76,6 +76,11 @@ export class Progress {
     return this.hold === "appends" || this.next > lastIndex;
   }
 
+  /** The commit index for the next append, when the leader's is `committed`. */
+  commitToSend(committed: number): number {
+    return this.hold === "commits" && this.state === "replicate" ? this.#sentCommit : committed;
+  }
+
   becomeProbe(): void {
     const pendingSnapshot = this.state === "snapshot" ? this.pendingSnapshot : 0;
     this.#enter("probe");

@@ -175,7 +175,7 @@ export class Raft {
     const entries = mayCarry ? this.log.entriesFrom(to.next, this.config.maxSizePerMessage) : [];
     if (!evenIfEmpty && (entries === "compacted" || entries.length === 0)) return false;
     if (entries === "compacted") return this.#maybeSendSnapshot(to);
-    const { committed } = this.log;
+    const committed = to.commitToSend(this.log.committed);
     this.messages.push(appMessage({ from: this.id, term: this.term }, to.id, prevIndex, prevTerm, entries, committed));
     to.sentEntries(entries.length, payloadsSize(entries));
     to.sentCommit(committed);

@@ -4,8 +4,8 @@ import type { ConfState, HardState, NodeId, SoftState } from "./types.js";
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
 /**
- * What a leader holds back of its stream to a follower. `commits`: appends that would only tell a commit index. `appends`:
- * all of them. Heartbeats, probes and snapshots are never held.
+ * What a leader holds back of its stream to a follower. `commits`: new commit indexes, so that it applies many entries
+ * at once. `appends`: entries too. Heartbeats, probes and snapshots are never held.
  */
 export type Hold = "nothing" | "commits" | "appends";
 

@@ -104,8 +104,8 @@ export interface ConsensusPorts {
   install(snapshot: Snapshot, installed: () => void): void;
   /** A turn has ended: what it made ready for clients leaves now. */
   afterTurn(): void;
-  /** The turn is about to be held up by the disk. */
-  beforeBlocking(): void;
+  /** What is ready for clients is not to wait for the rest of the turn. */
+  flushAnswers(): void;
   ticked(now: number): void;
   /** Watch events since the start, one for each watcher that got it. */
   eventsTotal(): number;
@@ -320,7 +320,7 @@ export class Consensus {
         wantsTurn: () => this.#reads.wantsRound,
         otherWork: () => this.#newEvents() / eventsPerRead,
         afterTurn: () => ports.afterTurn(),
-        beforeBlocking: () => ports.beforeBlocking(),
+        flushAnswers: () => ports.flushAnswers(),
       },
     });
   }

@@ -15,6 +15,8 @@ class Leader {
   readonly raft: RawNode;
   readonly pacing: Pacing;
   readonly #sent: string[] = [];
+  /** The commit index in the last append to each follower. */
+  readonly toldCommits = new Map<bigint, number>();
   /** The last entry that each follower was sent. */
   readonly #reached = new Map<bigint, number>();
 
@@ -63,9 +65,10 @@ class Leader {
     while (this.raft.hasReady()) {
       const ready = this.raft.ready();
       this.#storage.append(ready.entries);
-      for (const { type, to, index, entries } of ready.messages) {
+      for (const { type, to, index, entries, commit } of ready.messages) {
         if (type !== MessageType.app) continue;
         this.#sent.push(`${to}:${entries.length}`);
+        this.toldCommits.set(to, commit);
         this.#reached.set(to, index + entries.length);
       }
       this.raft.advance();
@@ -98,6 +101,18 @@ test.each([
   [[3n], "2:1 2:0"],
 ])("only of quiet followers is anything held: %s", (quiet, sent) => {
   expect(new Leader(quiet).write(20)).toBe(sent);
+});
+
+test("a follower of the quorum hears of commits at the end of a period, or as soon as it asks for something", () => {
+  const leader = pacingLeader();
+  const untold = (): number => leader.raft.committed - (leader.toldCommits.get(2n) ?? 0);
+  expect(untold()).toBe(3);
+  vi.advanceTimersByTime(heldMsMax);
+  expect(untold()).toBe(0);
+  leader.write(2);
+  expect(untold()).toBe(2);
+  leader.pacing.heard(createMessage({ type: MessageType.readIndex, from: 2n }));
+  expect(untold()).toBe(0);
 });
 
 test("all that is held leaves at the end of each period, and a period without commits is the last", () => {

@@ -1,7 +1,7 @@
 /**
  * While commits follow each other closely, a leader saves messages. The followers that make its quorum are sent entries at
- * once, but hear of a commit index with the next of them. The others, the spares, are sent what has come together once in a
- * period: one wake-up and one sync for many writes.
+ * once, but hear of the commit index once in a period. The others, the spares, are sent their entries only then as
+ * well: one wake-up and one sync for many writes.
  *
  * Clients of such a follower would hear of a write up to a period later. So this is done only to quiet ones, for which nobody
  * waits, as each says itself in its answers to heartbeats. Members of Go etcd never say so, and are sent all at once.

@@ -53,7 +53,7 @@ const unheard = {
   failed: none,
   beforeTurn: () => 0,
   afterTurn: none,
-  beforeBlocking: none,
+  flushAnswers: none,
   written: none,
 };
 

@@ -89,10 +89,8 @@ export interface RaftLoopEvents {
   otherWork(): number;
   /** After them: what the turn made ready for clients leaves now. */
   afterTurn(): void;
-  /**
-   * The turn is about to be held up by the disk: what is ready for clients, reads above all, should not wait for it.
-   */
-  beforeBlocking(): void;
+  /** What is ready for clients is to leave now, and not wait for the rest of the turn. */
+  flushAnswers(): void;
 }
 
 export interface RaftLoopOptions {
@@ -387,18 +385,21 @@ export class RaftLoop {
   }
 
   #apply(message: Message): void {
-    this.#events.committed(message.entries, () => this.#deliver(message.responses));
+    this.#events.committed(message.entries, () => {
+      // A lone writer is on its way with the next write while raft does its books.
+      if (this.hasPeers && message.entries.length === 1) this.#events.flushAnswers();
+      this.#deliver(message.responses);
+    });
   }
 
   #deliver(responses: readonly Message[]): void {
     if (this.#stopped) return;
     const toPeers: Message[] = [];
     const self = this.#raft.id;
-    for (const response of responses) {
-      if (response.to === self) this.step(response);
-      else toPeers.push(response);
-    }
+    for (const response of responses) if (response.to !== self) toPeers.push(response);
+    // These first: a leader waits for them.
     if (toPeers.length > 0) this.#events.send(toPeers);
+    for (const response of responses) if (response.to === self) this.step(response);
   }
 
   /** The commit index alone waits in the log for the next write; true when that was all there was to write. */
@@ -415,7 +416,8 @@ export class RaftLoop {
     if (this.#writing || this.#appendWork.length === 0 || (this.hasPeers && !this.#mayHoldUpPeers)) return false;
     if (!this.#writer.canSaveNow || !this.#isLoopTheBetterPlace()) return false;
     const work = takeAppendWork(this.#appendWork);
-    this.#events.beforeBlocking();
+    // Reads above all should not wait for the disk.
+    this.#events.flushAnswers();
     const startedAt = this.#clock.now();
     const synced = this.#writer.saveNow(work.hardState, work.entries);
     if (synced) {

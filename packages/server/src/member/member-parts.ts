@@ -101,7 +101,7 @@ export interface MemberParts extends MemberState {
   makeLive(database: Database): Live;
   readonly metrics: MemberMetrics;
   readonly transport: PeerTransport | undefined;
-  /** Sends the answers that are ready: the loop is about to be held up. */
+  /** Sends the answers that are ready, without waiting for the end of the turn. */
   flushAnswers(): void;
   /** The member cannot go on; called once. */
   failed(error: Error): void;

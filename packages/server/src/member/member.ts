@@ -394,7 +394,7 @@ export class Member {
       termBegan: () => this.#termBegan(),
       install: (snapshot, installed) => this.#installer.install(snapshot, installed),
       afterTurn: () => this.flushQueue.runNow(),
-      beforeBlocking: () => this.#parts.flushAnswers(),
+      flushAnswers: () => this.#parts.flushAnswers(),
       ticked: (now) => {
         this.#notifyProgress(now);
         this.lastHour.ticked(now);
