@@ -44,11 +44,12 @@ function buildTables(): void {
   let length = 0;
   for (const symbol of symbols) {
     const bits = codeLengths[symbol] as number;
-    code *= 2 ** (bits - length);
+    // No code has more than 30 bits.
+    code <<= bits - length;
     length = bits;
     let node = 0;
     for (let bit = bits - 1; bit > 0; bit--) {
-      const at = node * 2 + (Math.floor(code / 2 ** bit) & 1);
+      const at = node * 2 + ((code >> bit) & 1);
       if (children[at] === 0) children[at] = nodeCount++;
       node = children[at] as number;
     }

@@ -10,8 +10,6 @@ import type { ConsoleFile } from "../http/console.js";
 /** Beside the bundled programs, whichever way this one was started; the bundle puts its own place here. */
 const directory = fileURLToPath(new URL("../../bundle/console/", import.meta.url));
 
-const compress = promisify(gzip);
-
 export async function readConsoleFile(name: string): Promise<ConsoleFile | undefined> {
   let plain: Uint8Array;
   try {
@@ -21,5 +19,5 @@ export async function readConsoleFile(name: string): Promise<ConsoleFile | undef
     throw error;
   }
   const tag = createHash("sha256").update(plain).digest("base64url").slice(0, 16);
-  return { plain, gzip: await compress(plain, { level: 9 }), tag };
+  return { plain, gzip: await promisify(gzip)(plain, { level: 9 }), tag };
 }

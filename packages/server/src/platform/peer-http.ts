@@ -5,7 +5,12 @@
 
 import { once } from "node:events";
 import http from "node:http";
-import https from "node:https";
+import {
+  createServer as createTlsServer,
+  Agent as TlsAgent,
+  type Server as TlsServer,
+  request as tlsRequest,
+} from "node:https";
 import type { Socket } from "node:net";
 import type { ConnectionOptions, TLSSocket, TlsOptions } from "node:tls";
 import { type BoundPort, inTurn, type TlsGuard, writeDirectly } from "@etcd-ts/grpc";
@@ -51,9 +56,12 @@ function flatten(headers: http.IncomingHttpHeaders): Record<string, string> {
   return flat;
 }
 
+const agentOptions = { keepAlive: true, maxFreeSockets: 8 };
+
 interface Agents {
   readonly http: http.Agent;
-  readonly https: https.Agent;
+  /** Made when it is first needed: see scripts/later-builtins.ts. */
+  https?: TlsAgent;
 }
 
 /** The URL of a unix socket has no place for a path: it ends where what the peer protocol asks for begins. */
@@ -81,8 +89,9 @@ function request(
 ): http.ClientRequest {
   const common = { method: options.method, headers: options.headers, maxHeaderSize: headerBytesMax };
   const { url, isSecure, ...socket } = placeOf(options.url);
+  if (isSecure) agents.https ??= new TlsAgent(agentOptions);
   const outgoing = isSecure
-    ? https.request(url, { ...common, ...socket, ...tls?.client(), agent: agents.https })
+    ? tlsRequest(url, { ...common, ...socket, ...tls?.client(), agent: agents.https })
     : http.request(url, { ...common, ...socket, agent: agents.http });
   // A connection reset during the answer is an error of the request too, when nobody waits for it any more: the answer
   // itself ends with an error then.
@@ -223,10 +232,7 @@ export function createNetwork(
   limits: ConnectionLimits = defaultLimits,
   ports: ReadonlyMap<string, BoundPort> = new Map(),
 ): Network {
-  const agents = {
-    http: new http.Agent({ keepAlive: true, maxFreeSockets: 8 }),
-    https: new https.Agent({ keepAlive: true, maxFreeSockets: 8 }),
-  };
+  const agents: Agents = { http: new http.Agent(agentOptions) };
   return {
     post: (options) => sendPost(options, tls, agents),
 
@@ -310,11 +316,11 @@ function servePort(
 }
 
 /** Serves a connection when its handshake is done and the guard lets it in. */
-function tlsServer(tls: PeerTls, limits: http.ServerOptions, serve: Handler): https.Server {
+function tlsServer(tls: PeerTls, limits: http.ServerOptions, serve: Handler): TlsServer {
   const admitted = new WeakMap<Socket, Promise<boolean>>();
   let certified = tls.server();
   const options = { ...limits, ...certified, handshakeTimeout: handshakeTimeoutMs };
-  const server = https.createServer(options, async (incoming, response) => {
+  const server = createTlsServer(options, async (incoming, response) => {
     if (await admitted.get(incoming.socket)) serve(incoming, response);
     else incoming.socket.destroy();
   });
