@@ -65,6 +65,8 @@ const measures: readonly Measure[] = [
   ...[0, 4].map((busyProcesses) => ({
     rows: [
       { name: `3 members: first ${firstPuts} sequential puts, each`, unit: "ms", target: 1.2 } as const,
+      // No goal names these, but they are the ones that share the cores with V8's compilers.
+      { name: `3 members: sequential puts ${firstPuts} to ${laterPuts}, each`, unit: "ms", target: 1.2 } as const,
       { name: `3 members: sequential puts from ${laterPuts} on, each`, unit: "ms", target: 0.8 } as const,
       { name: `3 members: sequential puts from ${settledPuts} on, each`, unit: "ms", target: 0.8 } as const,
       { name: `3 members: CPU of the first ${firstPuts} puts, each`, unit: "ms", target: 1 } as const,
@@ -199,10 +201,10 @@ function sequentialPuts(options: Parameters<Run>[0]): Promise<readonly number[]>
     const cpuSeconds = trio.cpuSeconds();
     const first = await puts(firstPuts);
     const cpuMs = ((trio.cpuSeconds() - cpuSeconds) * 1000) / firstPuts;
-    await puts(laterPuts - firstPuts);
+    const next = await puts(laterPuts - firstPuts);
     const later = await puts(laterPuts);
     await puts(settledPuts - 2 * laterPuts);
-    return [first, later, await puts(laterPuts), cpuMs];
+    return [first, next, later, await puts(laterPuts), cpuMs];
   });
 }
 

@@ -26,9 +26,15 @@ function goBeforeOthers() {
   } catch {
     // Only root may, or who was given the right.
   }
-  if (process.platform !== "linux" || getPriority() > 0 || !hasOrdinaryScheduling()) return;
-  // Not sooner, as it would delay the start by 5 ms.
-  subscribe("etcd-ts.ready", askForShortTurns);
+  if (process.platform !== "linux" || getPriority() > 0) return;
+  // Not sooner: it takes 5 ms, by which it would delay a member that has nobody to wait for.
+  let hasAsked = false;
+  const ask = () => {
+    if (!hasAsked && hasOrdinaryScheduling()) askForShortTurns();
+    hasAsked = true;
+  };
+  subscribe("etcd-ts.joining", ask);
+  subscribe("etcd-ts.ready", ask);
 }
 
 /** Neither a realtime process nor one for idle times, which would be made an ordinary one. */

@@ -1,17 +1,21 @@
 // What the launchers share. npm's `prepare` compiles the packages and bundles the programs, a launcher never does.
 // These files are CommonJS: starting Node's other loader would take a tenth of a program's start.
-const { readFileSync, statSync } = require("node:fs");
+const { closeSync, openSync, readSync, statSync } = require("node:fs");
 const { createRequire } = require("node:module");
 const { dirname, join } = require("node:path");
 const { cachedDataVersionTag } = require("node:v8");
 const { Script, constants } = require("node:vm");
 
 const bundled = ["api", "raft", "store", "grpc", "client", "server", "ctl"];
+const mayBeMissing = { throwIfNoEntry: false };
 
-/** Starts a program from its bundle; from the modules when they were compiled after the bundle was made. */
-function start(name, { bundle, modules }) {
-  if (isFresh(bundle)) run(join(__dirname, bundle));
-  else if (changed(modules) !== undefined) void import(join(__dirname, modules));
+/**
+ * Starts a program from its bundle; from the modules when they were compiled after the bundle was made. `around` is given
+ * a function that loads the program, and calls it. It may set V8's flags: the kept code has been taken by then.
+ */
+function start(name, { bundle, modules, around = atOnce }) {
+  if (isFresh(bundle)) run(join(__dirname, bundle), around);
+  else if (changed(modules) !== undefined) around(() => void import(join(__dirname, modules)));
   else {
     process.stderr.write(`${name}: not built yet, run \`npm run build\` first\n`);
     process.exit(1);
@@ -22,19 +26,23 @@ function start(name, { bundle, modules }) {
  * Runs a bundle with the code that V8 made of it in the build, if that was by this version of Node: nothing is parsed
  * and compiled then. V8 itself refuses what is not its own, and compiles as ever.
  */
-function run(file) {
-  // A bundle is ASCII, which is read and kept at a byte a character.
-  const script = new Script(readFileSync(file, "latin1"), {
+function run(file, around = atOnce) {
+  const { source, cachedData } = readProgram(file);
+  const script = new Script(source, {
     filename: file,
-    cachedData: readIfThere(codeCachePath(file)),
+    cachedData,
     importModuleDynamically: constants?.USE_MAIN_CONTEXT_DEFAULT_LOADER,
   });
   const module = { exports: {}, loaded: true };
   const require = createRequire(file);
   // What a program loads later is given the program itself.
   require.cache[file] = module;
-  script.runInThisContext()(module.exports, require, module, file, dirname(file));
+  around(() => script.runInThisContext()(module.exports, require, module, file, dirname(file)));
   return script;
+}
+
+function atOnce(load) {
+  load();
 }
 
 /** Another version of Node, or other flags of V8, look for another file. */
@@ -42,11 +50,29 @@ function codeCachePath(bundle) {
   return `${bundle}.${cachedDataVersionTag().toString(16)}.cache`;
 }
 
-function readIfThere(path) {
+/** Both files pass through one buffer: touching fresh memory takes longer than reading them. */
+function readProgram(file) {
+  const cache = codeCachePath(file);
+  const buffer = Buffer.allocUnsafeSlow(Math.max(statSync(file).size, statSync(cache, mayBeMissing)?.size ?? 0));
+  // A bundle is ASCII, which is kept at a byte a character.
+  const source = readInto(buffer, file).toString("latin1");
   try {
-    return readFileSync(path);
+    return { source, cachedData: readInto(buffer, cache) };
   } catch {
-    return undefined;
+    return { source };
+  }
+}
+
+function readInto(buffer, path) {
+  const fd = openSync(path);
+  try {
+    for (let size = 0; ; ) {
+      const count = readSync(fd, buffer, size, buffer.length - size, size);
+      if (count === 0) return buffer.subarray(0, size);
+      size += count;
+    }
+  } finally {
+    closeSync(fd);
   }
 }
 
@@ -59,7 +85,7 @@ function isFresh(bundle) {
 
 /** When a file was last written, in milliseconds; undefined when there is none. */
 function changed(path) {
-  return statSync(join(__dirname, path), { throwIfNoEntry: false })?.mtimeMs;
+  return statSync(join(__dirname, path), mayBeMissing)?.mtimeMs;
 }
 
 module.exports = { start, run, codeCachePath };

@@ -1,6 +1,7 @@
 /** What a launcher starts: the bundle, unless the compiler ran after it was made. */
 
 import { spawnSync } from "node:child_process";
+import { channel } from "node:diagnostics_channel";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { getPriority, setPriority, tmpdir } from "node:os";
@@ -116,16 +117,16 @@ test("a member asks for short turns by whatever the system has for it", async ()
   }
 });
 
-test("V8 knows all flags that a member sets, and optimises once there is work", () => {
+test("V8 knows all flags that a member sets, and optimises once there is work, also what was hot before", () => {
   const work = `
-    require("node:diagnostics_channel").channel("etcd-ts.ready").publish();
+    for (const stage of ["joining", "ready"]) require("node:diagnostics_channel").channel("etcd-ts." + stage).publish({ appliedIndex: 0 });
     const next = (n) => n + 1;
     const work = () => {
       for (let i = 0; i < 1e5; ) i = next(i);
       if (isOptimised()) process.stdout.write("optimised");
       else setImmediate(work);
     };
-    const isOptimised = () => require("node:fs").readFileSync(process.env.TRACE, "utf8").includes("TURBOFAN");
+    const isOptimised = () => /JSFunction work .*TURBOFAN/.test(require("node:fs").readFileSync(process.env.TRACE, "utf8"));
     work();`;
   file("server/bundle/etcd.cjs", `(function (exports, require) { setImmediate(() => {${work}})\n})`, 1000);
   const trace = join(directory, "trace");
@@ -140,10 +141,19 @@ test("V8 knows all flags that a member sets, and optimises once there is work", 
   expect(stdout).toMatch(/optimised$/);
 });
 
+test("a member collects its garbage before it joins others", () => {
+  const work = `
+    const garbage = new WeakRef({});
+    setImmediate(() => {
+      require("node:diagnostics_channel").channel("etcd-ts.joining").publish();
+      process.stdout.write(String(garbage.deref()));
+    });`;
+  file("server/bundle/etcd.cjs", `(function (exports, require) {${work}\n})`, 1000);
+  const isTuned = [20, 22, 24].includes(Number.parseInt(process.versions.node, 10));
+  expect(launch("etcd")).toBe(isTuned ? "undefined" : "[object Object]");
+});
+
 test("a member counts as busy after lasting work, and never by idling", () => {
-  const engine: { onceBusy(busy: () => void, usedMs: () => number): void } = createRequire(import.meta.url)(
-    join(directory, "bin/engine.js"),
-  );
   vi.useFakeTimers();
   try {
     const busy = vi.fn();
@@ -154,19 +164,41 @@ test("a member counts as busy after lasting work, and never by idling", () => {
         vi.advanceTimersByTime(100);
       }
     };
-    engine.onceBusy(busy, () => usedMs);
+    engine().onceBusy(busy, () => usedMs);
     // The rest of the start, and later a garbage collection.
     for (let i = 0; i < 3; i++) {
       use(0.15, 1);
       use(0.015, 600);
     }
     expect(busy).not.toHaveBeenCalled();
-    use(0.06, 10);
+    use(0.06, 15);
     expect([busy.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
   } finally {
     vi.useRealTimers();
   }
 });
+
+test("or at once when writes rush in, which those of its earlier lives are not", () => {
+  vi.useFakeTimers();
+  try {
+    const busy = vi.fn();
+    const member = { appliedIndex: 1_000_000 };
+    engine().onceBusy(busy, () => 100);
+    channel("etcd-ts.ready").publish(member);
+    for (const entries of [200, 200, 200, 400]) {
+      expect(busy).not.toHaveBeenCalled();
+      member.appliedIndex += entries;
+      vi.advanceTimersToNextTimer();
+    }
+    expect(busy).toHaveBeenCalledOnce();
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+function engine(): { onceBusy(busy: () => void, usedMs: () => number): void } {
+  return createRequire(import.meta.url)(join(directory, "bin/engine.js"));
+}
 
 function mayRaise(): boolean {
   const own = getPriority();

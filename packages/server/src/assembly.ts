@@ -23,6 +23,8 @@ export interface AssemblyOptions extends Omit<BootstrapOptions, "makeTransport">
 
 export interface AssembledMember extends Omit<OpenedMember, "peers"> {
   readonly peers: PeerNetwork;
+  /** Whether it knows of other members as it starts. */
+  readonly hasPeers: boolean;
   readonly versions: VersionMonitor;
   readonly corruption: CorruptionMonitor;
   /** Connects to the other members and serves them at `listenUrls`. The member itself is started after that. */
@@ -46,6 +48,7 @@ export async function assembleMember(
   return {
     ...opened,
     peers,
+    hasPeers: firstPeers.size > 1 || member.membership.members().length > 1,
     versions: new VersionMonitor(member, () => peers.versions()),
     corruption: new CorruptionMonitor(corruptionOptions(env, member, config)),
     connect: (listenUrls) => peers.start(member, firstPeers, listenUrls),

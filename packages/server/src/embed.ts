@@ -48,6 +48,8 @@ export interface StartOptions {
   readonly env?: Omit<Env, "network"> & Partial<Pick<Env, "network">>;
   /** The member could not go on; it answers nothing any more. By default the process exits. */
   readonly onFailure?: (error: Error) => void;
+  /** Its data are open; next it joins the others, who will wait for its loop. */
+  readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
 }
 
 /** Starts a member and answers when it is ready. Rejects with the fault that kept it from starting. */
@@ -67,6 +69,7 @@ export async function startMember(given: MemberConfig, options: StartOptions = {
       removed: () => end.removed(),
     });
     const { member } = assembled;
+    options.onOpened?.(assembled);
     const clients = new ClientPorts(env, config, member, access);
     const backups = scheduledBackups(member, config);
     const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);

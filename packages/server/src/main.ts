@@ -8,6 +8,8 @@ import { configFilePath, loadConfig } from "./config/load-config.js";
 import type { MemberConfig } from "./config/member-config.js";
 import type { Etcd } from "./embed.js";
 import type { Env } from "./env.js";
+import type { NodeEnv } from "./platform/env.js";
+import { blockingCalls, pooledCalls } from "./platform/file-calls.js";
 import { defaultHost } from "./platform/host.js";
 import { serverVersion } from "./version.js";
 
@@ -18,7 +20,12 @@ async function main(): Promise<void> {
   const parser = configFilePath(start) === "" ? undefined : await import("./config/config-file.js");
   const loaded = loadConfig({
     ...start,
-    host: { defaultHost: defaultHost() },
+    host: {
+      // Asked only for a member that listens everywhere.
+      get defaultHost() {
+        return defaultHost();
+      },
+    },
     readFile: (path, notes) => {
       if (parser === undefined) throw new Error(`${path} is not the file that was named`);
       return parser.readConfigFile(readFileSync(path, "utf8"), notes);
@@ -50,7 +57,7 @@ async function main(): Promise<void> {
     case "run": {
       const { createNodeEnv } = await import("./platform/env.js");
       const { log } = loaded.config;
-      let env: ReturnType<typeof createNodeEnv>;
+      let env: NodeEnv;
       try {
         env = createNodeEnv({ logLevel: log.level, log });
       } catch (error) {
@@ -84,7 +91,7 @@ function logStrays({ logger, process: port }: Pick<Env, "logger" | "process">): 
   });
 }
 
-async function run(config: MemberConfig, env: Omit<Env, "network">): Promise<void> {
+async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
   let etcd: Etcd | undefined;
   let stopping = false;
   const stop = (signal: "SIGTERM" | "SIGINT"): void => {
@@ -106,9 +113,15 @@ async function run(config: MemberConfig, env: Omit<Env, "network">): Promise<voi
   env.process.onSignal("SIGINT", () => stop("SIGINT"));
   try {
     const { startMember } = await import("./embed.js");
-    etcd = await startMember(config, { env });
-    // To the launcher, which runs V8 with other settings until then.
-    channel("etcd-ts.ready").publish(undefined);
+    env.disk.calls = blockingCalls;
+    const onOpened = ({ hasPeers }: { readonly hasPeers: boolean }): void => {
+      env.disk.calls = pooledCalls;
+      // To the launcher, which has chores that are better done before an election than among the first requests.
+      if (hasPeers) channel("etcd-ts.joining").publish(undefined);
+    };
+    etcd = await startMember(config, { env, onOpened });
+    // To the launcher, which runs V8 with other settings until then, and then looks at its `appliedIndex`.
+    channel("etcd-ts.ready").publish(etcd.member);
     if (process.env["NOTIFY_SOCKET"]) {
       const { notifyReady } = await import("./platform/service-manager.js");
       await notifyReady(process.env["NOTIFY_SOCKET"], env.logger);

@@ -210,10 +210,12 @@ function reachable(
   advertised: readonly MemberUrl[],
   listening: readonly MemberUrl[],
   isDefault: boolean,
-  { defaultHost }: HostFacts,
+  host: HostFacts,
 ): readonly MemberUrl[] {
   const [first] = listening;
-  if (!isDefault || defaultHost === undefined || first?.host !== "0.0.0.0") return advertised;
+  if (!isDefault || first?.host !== "0.0.0.0") return advertised;
+  const { defaultHost } = host;
+  if (defaultHost === undefined) return advertised;
   const result = parseUrlList(`http://${defaultHost.includes(":") ? `[${defaultHost}]` : defaultHost}:${first.port}`);
   return result.kind === "ok" ? result.value : advertised;
 }

@@ -1,18 +1,17 @@
 /** Files of the real file system. Failures are `DiskError`s with the system's name of the failure. */
 
-import * as fs from "node:fs";
+import fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
 import { concatBytes } from "@etcd-ts/api";
 import { tryLock, unlock } from "fs-native-extensions";
 import { type Disk, DiskError, type DiskFile, type DiskLock, type OnSynced, type OpenMode } from "../env.js";
+import { type FileCalls, pooledCalls, unlessMissing } from "./file-calls.js";
 import { SyncWorker, totalSize } from "./sync-worker.js";
 
-const open = promisify(fs.open);
 const read = promisify(fs.read);
 const writev = promisify(fs.writev);
 const fdatasync = promisify(fs.fdatasync);
-const fsync = promisify(fs.fsync);
 const ftruncate = promisify(fs.ftruncate);
 const fstat = promisify(fs.fstat);
 const close = promisify(fs.close);
@@ -31,41 +30,43 @@ const openFlags: Readonly<Record<OpenMode, number>> = {
 
 export class NodeDisk implements Disk {
   onSynced: OnSynced = () => {};
+  /** Open files are read, written and synced off the loop whichever these are. */
+  calls: FileCalls = pooledCalls;
   readonly #syncWorker = new SyncWorker();
   readonly #told: OnSynced = (bytes, writeMs, syncMs) => this.onSynced(bytes, writeMs, syncMs);
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    const fd = await attempt("open", path, () => open(path, openFlags[mode], fileMode));
+    const fd = await attempt("open", path, () => this.calls.open(path, openFlags[mode], fileMode));
     return new NodeDiskFile(fd, path, mode === "read" ? undefined : this.#syncWorker, this.#told);
   }
 
   async readFile(path: string): Promise<Uint8Array | undefined> {
-    return await attempt("read", path, () => unlessMissing(fs.promises.readFile(path), undefined));
+    return await attempt("read", path, () => unlessMissing(this.calls.readFile(path), undefined));
   }
 
   async list(path: string): Promise<readonly string[]> {
-    const names = await attempt("list", path, () => unlessMissing(fs.promises.readdir(path), []));
+    const names = await attempt("list", path, () => unlessMissing(this.calls.readdir(path), []));
     return names.sort();
   }
 
   async exists(path: string): Promise<boolean> {
     try {
-      await fs.promises.stat(path);
-      return true;
+      return (await this.calls.stat(path)) !== undefined;
     } catch (error) {
       // Below a file there is nothing.
-      if (codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR") return false;
+      if (codeOf(error) === "ENOTDIR") return false;
       throw new DiskError("stat", path, codeOf(error), error);
     }
   }
 
   async mode(path: string): Promise<number> {
-    const stat = await attempt("stat", path, () => fs.promises.stat(path));
+    const stat = await attempt("stat", path, () => this.calls.stat(path));
+    if (stat === undefined) throw new DiskError("stat", path, "ENOENT");
     return stat.mode & 0o777;
   }
 
   async makeDirectory(path: string): Promise<void> {
-    const first = await makeDirectories(path).catch((error: NodeJS.ErrnoException) => {
+    const first = await makeDirectories(path, this.calls).catch((error: NodeJS.ErrnoException) => {
       throw new DiskError("mkdir", error.path ?? path, codeOf(error), error);
     });
     const made = first === undefined ? Number.POSITIVE_INFINITY : first.length;
@@ -89,19 +90,19 @@ export class NodeDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await attempt("rename", from, () => fs.promises.rename(from, to));
+    await attempt("rename", from, () => this.calls.rename(from, to));
   }
 
   async remove(path: string): Promise<void> {
-    await attempt("remove", path, () => fs.promises.rm(path, { recursive: true, force: true }));
+    await attempt("remove", path, () => this.calls.remove(path));
   }
 
   async syncDirectory(path: string): Promise<void> {
-    const fd = await attempt("open", path, () => open(path, fs.constants.O_RDONLY));
+    const fd = await attempt("open", path, () => this.calls.open(path, fs.constants.O_RDONLY));
     try {
-      await attempt("fsync", path, () => fsync(fd));
+      await attempt("fsync", path, () => this.calls.fsync(fd));
     } finally {
-      await close(fd);
+      await this.calls.close(fd);
     }
   }
 
@@ -109,7 +110,7 @@ export class NodeDisk implements Disk {
     // Bun ends the process at the native call (oven-sh/bun#18546).
     if (process.versions["bun"] !== undefined)
       throw new Error("a data directory needs Node: Bun cannot lock it; a member with `memory` runs on both");
-    const fd = await attempt("open", path, () => open(path, openFlags.write, fileMode));
+    const fd = await attempt("open", path, () => this.calls.open(path, openFlags.write, fileMode));
     // An open file description lock: held against other opens of the file, even by this process, and gone with it.
     if (!tryLock(fd)) {
       await close(fd);
@@ -131,21 +132,21 @@ export class NodeDisk implements Disk {
  * Makes a directory and its parents, mode 0700; returns the first that was made. `mkdir` with `recursive` would go on for
  * ever where a directory takes no other, as /proc does. Rejects with the system's error, which names the one at fault.
  */
-export async function makeDirectories(path: string): Promise<string | undefined> {
+export async function makeDirectories(path: string, calls: FileCalls = pooledCalls): Promise<string | undefined> {
   const missing: string[] = [];
-  for (let at = resolve(path); !(await isDirectory(at)); at = dirname(at)) missing.push(at);
+  for (let at = resolve(path); !(await isDirectory(at, calls)); at = dirname(at)) missing.push(at);
   for (const directory of missing.toReversed()) {
-    await fs.promises.mkdir(directory, { mode: directoryMode }).catch(async (error: unknown) => {
+    await calls.mkdir(directory, directoryMode).catch(async (error: unknown) => {
       // Another process may have made it meanwhile.
-      if (codeOf(error) !== "EEXIST" || !(await isDirectory(directory))) throw error;
+      if (codeOf(error) !== "EEXIST" || !(await isDirectory(directory, calls))) throw error;
     });
   }
   return missing.at(-1);
 }
 
 /** False when there is nothing. */
-async function isDirectory(path: string): Promise<boolean> {
-  const stat = await unlessMissing(fs.promises.stat(path), undefined);
+async function isDirectory(path: string, calls: FileCalls): Promise<boolean> {
+  const stat = await calls.stat(path);
   if (stat === undefined || stat.isDirectory()) return stat !== undefined;
   throw Object.assign(new Error(`${path} is no directory`), { code: "ENOTDIR", path });
 }
@@ -305,15 +306,6 @@ function skipBytes(parts: readonly Uint8Array[], count: number): readonly Uint8A
   }
   const [partial, ...others] = parts.slice(first);
   return partial === undefined ? [] : [partial.subarray(rest), ...others];
-}
-
-async function unlessMissing<T, U>(work: Promise<T>, missing: U): Promise<T | U> {
-  try {
-    return await work;
-  } catch (error) {
-    if (codeOf(error) === "ENOENT") return missing;
-    throw error;
-  }
 }
 
 async function attempt<T>(operation: string, path: string, work: () => Promise<T>): Promise<T> {

@@ -18,8 +18,12 @@ export interface NodeEnvOptions {
   readonly log?: Omit<LogConfig, "level">;
 }
 
+export interface NodeEnv extends Omit<Env, "network"> {
+  readonly disk: NodeDisk;
+}
+
 /** The world as Node gives it. The network is made apart, since it needs the member's certificates. */
-export function createNodeEnv(options: NodeEnvOptions = {}): Omit<Env, "network"> {
+export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
   const { logLevel = "info", log = { format: "json", outputs: ["stderr"], rotation: undefined } } = options;
   const level = logLevel === "panic" || logLevel === "fatal" ? "error" : logLevel;
   return {

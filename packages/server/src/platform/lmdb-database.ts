@@ -8,10 +8,10 @@
  * No iterator outlives `scan`, as an open one would keep its own.
  */
 
-import { existsSync } from "node:fs";
-import { open as openFile, rm } from "node:fs/promises";
+import { constants, existsSync, unlink, writeFile } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { promisify } from "node:util";
 import type { Worker } from "node:worker_threads";
 import { type Database as LmdbTable, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from "lmdb";
 import {
@@ -34,6 +34,7 @@ import {
   startCommitWorker,
   type TableStats,
 } from "./commit-worker.js";
+import { pooledCalls, unlessMissing } from "./file-calls.js";
 
 /** lmdb-js's limit for 4 KiB pages. */
 const keySizeMax = 1978;
@@ -93,7 +94,10 @@ export async function openLmdbDatabase(directory: string, options: DatabaseOptio
   try {
     if (!existsSync(join(directory, dataFile))) await probeSpace(join(directory, probeFile));
     const root = open<Uint8Array, Uint8Array>(directory, { ...databaseOptions, mapSize });
-    const tables = tableNames.map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions));
+    // Or each new table would be a transaction of its own, with two syncs.
+    const tables = root.transactionSync(() =>
+      tableNames.map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions)),
+    );
     await syncFile(join(directory, dataFile));
     return new LmdbDatabase(directory, { mapSize, freeMin }, root, tables);
   } catch (error) {
@@ -114,25 +118,19 @@ async function reasonOf(directory: string, error: unknown): Promise<unknown> {
 /** lmdb-js crashes the process when a full disk does not take the first pages of a new file. */
 async function probeSpace(path: string): Promise<void> {
   try {
-    const file = await openFile(path, "w", 0o600);
-    try {
-      await file.writeFile(new Uint8Array(probeBytes));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await promisify(writeFile)(path, new Uint8Array(probeBytes), { mode: 0o600, flush: true });
   } finally {
-    await rm(path, { force: true });
+    await unlessMissing(promisify(unlink)(path), undefined);
   }
 }
 
-/** lmdb-js makes a file and its tables without a sync. */
+/** lmdb-js makes a file without a sync. */
 async function syncFile(path: string): Promise<void> {
-  const file = await openFile(path, "r+");
+  const fd = await pooledCalls.open(path, constants.O_RDWR);
   try {
-    await file.sync();
+    await pooledCalls.fsync(fd);
   } finally {
-    await file.close();
+    await pooledCalls.close(fd);
   }
 }
 
