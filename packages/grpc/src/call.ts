@@ -160,3 +160,9 @@ export type MethodHandler = (
 
 /** Methods by path. */
 export type ServiceTable = ReadonlyMap<string, MethodHandler>;
+
+/** How a call ends whose answer is larger than a message may be. Source: grpc-go server.go sendResponse. */
+export function tooLargeToSend(sizeBytes: number, sizeMax: number): Status {
+  const message = `grpc: trying to send message larger than max (${sizeBytes} vs. ${sizeMax})`;
+  return { code: StatusCode.resourceExhausted, message };
+}

@@ -22,6 +22,7 @@ export {
   type StreamReceiver,
   sizeOfPieces,
   slowClient,
+  tooLargeToSend,
 } from "./call.js";
 export { type ConnectionLimits, clientLimits, type KeepaliveLimits, serverLimits } from "./core/limits.js";
 export type { HttpBodyReceiver, HttpExchange, HttpHandler, HttpHeaders } from "./http.js";

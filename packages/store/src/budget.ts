@@ -3,6 +3,9 @@
  * the budget, or goes away and comes back later. One unit is about one key touched: 0.2 to 2 µs.
  */
 
+/** How many bytes of records cost as much as one key. */
+const bytesPerUnit = 2048;
+
 export class Budget {
   /** Units left in this slice. A task may overdraw it by one step. */
   left: number;
@@ -13,6 +16,11 @@ export class Budget {
 
   get spent(): boolean {
     return this.left <= 0;
+  }
+
+  /** Takes what it costs to read, copy or compare so many bytes. */
+  spendOnBytes(bytes: number): void {
+    this.left -= bytes / bytesPerUnit;
   }
 }
 
@@ -29,21 +37,27 @@ export function runToEnd<Result>(task: Task<Result>): Result {
 
 /** How many elements are sorted in one uninterruptible piece: about 2 ms of strings. */
 const sortRunLength = 4096;
+const sortRunBytes = 1 << 20;
 
 /** The order of keys: latin1 strings compare as their bytes. For `sortTask`. */
 export function compareKeys(left: string, right: string): number {
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-/** Sorts `items` stably into a new array, in slices. `compare` as for `Array.prototype.sort`. */
+/**
+ * Sorts `items` stably into a new array, in slices. `compare` as for `Array.prototype.sort`; one that reads many bytes spends
+ * the budget on them, and `comparedBytesMax` says how many they are at most.
+ */
 export function* sortTask<Item>(
   items: readonly Item[],
   compare: (left: Item, right: Item) => number,
   budget: Budget,
+  comparedBytesMax = 0,
 ): Task<Item[]> {
+  const runLength = Math.min(sortRunLength, Math.ceil(sortRunBytes / comparedBytesMax));
   let runs: Item[][] = [];
-  for (let lo = 0; lo < items.length; lo += sortRunLength) {
-    const run = items.slice(lo, lo + sortRunLength);
+  for (let lo = 0; lo < items.length; lo += runLength) {
+    const run = items.slice(lo, lo + runLength);
     run.sort(compare);
     runs.push(run);
     budget.left -= run.length;
@@ -71,7 +85,8 @@ function* mergeTask<Item>(
   let leftAt = 0;
   let rightAt = 0;
   while (leftAt < left.length || rightAt < right.length) {
-    const pieceEnd = merged.length + sortRunLength;
+    const pieceStart = merged.length;
+    const pieceEnd = pieceStart + sortRunLength;
     while (merged.length < pieceEnd && leftAt < left.length && rightAt < right.length) {
       const leftItem = left[leftAt] as Item;
       const rightItem = right[rightAt] as Item;
@@ -82,12 +97,13 @@ function* mergeTask<Item>(
         merged.push(rightItem);
         rightAt++;
       }
+      if (budget.spent) break;
     }
     if (rightAt === right.length)
       while (merged.length < pieceEnd && leftAt < left.length) merged.push(left[leftAt++] as Item);
     if (leftAt === left.length)
       while (merged.length < pieceEnd && rightAt < right.length) merged.push(right[rightAt++] as Item);
-    budget.left -= sortRunLength / 4;
+    budget.left -= (merged.length - pieceStart) / 4;
     if (budget.spent) yield;
   }
   return merged;

@@ -120,7 +120,7 @@ export {
   checkRangeSizes,
   checkTxn,
 } from "./txn/check-request.js";
-export { isReadOnlyTxn, isSerializableTxn, type TxnPorts, txnTask } from "./txn/execute-txn.js";
+export { answerBytesMax, isReadOnlyTxn, isSerializableTxn, type TxnPorts, txnTask } from "./txn/execute-txn.js";
 export type { OpResult, PutResult, Refused, TxnResult } from "./txn/outcome.js";
 export { startReadTxn } from "./txn/read-txn.js";
 export { type HeaderFields, ResponseHeaders } from "./watch/response-headers.js";

@@ -11,6 +11,7 @@ import {
   type StreamReceiver,
   sizeOfPieces,
   slowClient,
+  tooLargeToSend,
 } from "../call.js";
 import type { Http2Connection } from "./connection.js";
 import { type AnswerHead, answerHead, okFrame, trailersBlock, trailersOnlyBlock } from "./grpc-answer.js";
@@ -452,8 +453,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     const { connection } = this.#config;
     const sizeMax = connection.limits.sendMessageBytesMax;
     if (sizeBytes > sizeMax) {
-      const message = `grpc: trying to send message larger than max (${sizeBytes} vs. ${sizeMax})`;
-      this.end({ code: StatusCode.resourceExhausted, message });
+      this.end(tooLargeToSend(sizeBytes, sizeMax));
       return false;
     }
     if (connection.withinCaps(this.#stream)) return true;

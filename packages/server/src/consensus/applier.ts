@@ -165,6 +165,7 @@ export class Applier {
         const entry = batch.entries[batch.next] as Entry;
         const done = this.#apply(entry, units);
         if (!done) return this.#schedule();
+        if (entry.type === EntryType.normal) units = this.#ports.machine.budgetLeft;
         units -= entryUnits + (entry.data?.length ?? 0) / 1024;
         batch.next++;
         this.#index = entry.index;

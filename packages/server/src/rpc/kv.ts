@@ -2,7 +2,9 @@
 
 import { InternalField, kv, messageBytes } from "@etcd-ts/api";
 import { PutRequestSpans, scanPutRequest } from "@etcd-ts/api/etcdserverpb";
+import { tooLargeToSend } from "@etcd-ts/grpc";
 import {
+  answerBytesMax,
   type CompactionOutcome,
   checkDeleteRange,
   checkPutSizes,
@@ -140,7 +142,10 @@ const noLeases = { keysOf: (): readonly string[] => [] };
 
 function respondTxn(member: KvMember, { call }: Context, result: TxnResult): void {
   const header = member.headers.parts;
-  respondResult(call, result, sizeTxnResponse(header, result), (target, offset, splices) => {
+  const sizeBytes = sizeTxnResponse(header, result);
+  // Not left to the transport: a call within the process has no limit, and would be given ranges that were not read.
+  if (sizeBytes > answerBytesMax) return call.end(tooLargeToSend(sizeBytes, answerBytesMax));
+  respondResult(call, result, sizeBytes, (target, offset, splices) => {
     encodeTxnResponse(header, result, target, offset, splices);
   });
 }

@@ -135,6 +135,11 @@ export class StateMachine {
     return this.#running !== undefined;
   }
 
+  /** What the last `apply` or `resume` has left of its budget; less than 0 if it took more. */
+  get budgetLeft(): number {
+    return this.#budget.left;
+  }
+
   /** Kind of the request applied last or under way; undefined when it had none. */
   get requestField(): InternalField | undefined {
     return this.#span.field;
@@ -167,6 +172,7 @@ export class StateMachine {
    */
   apply(entry: AppliedEntry, options: ApplyOptions, budget: number): Outcome | undefined {
     assert(!this.busy, "one entry is applied at a time");
+    this.#budget.left = budget;
     this.#span.id = 0n;
     this.#span.field = undefined;
     const { data = emptyBytes } = entry;
@@ -175,7 +181,6 @@ export class StateMachine {
     if (data.length === 0) return this.#finish(entry.index, entry.term, empty);
     scanInternalRequest(data, 0, data.length, this.#span);
     assert(this.#span.id !== 0n, "an entry carries the id of its request");
-    this.#budget.left = budget;
     const dispatched = this.#dispatch(data, entry.index, options);
     if ("kind" in dispatched) return this.#finish(entry.index, entry.term, dispatched);
     this.#running = { index: entry.index, term: entry.term, task: dispatched };
@@ -293,7 +298,7 @@ export class StateMachine {
     const allowed = this.#quota.allows(this.#backend, costOfKeyValue(keyEnd - keyStart, valueEnd - valueStart));
     const refused = mayBeRefused(put) ? refusePut(this.#mvcc.view(), this.#leases, key, put) : undefined;
     if (refused !== undefined) return this.#refuse(refused);
-    const result = executePut(this.#begin(), key, data.subarray(valueStart, valueEnd), put);
+    const result = executePut(this.#begin(), key, data.subarray(valueStart, valueEnd), put, this.#budget);
     return allowed ? result : this.#refuse("noSpace");
   }
 
@@ -311,7 +316,7 @@ export class StateMachine {
     const reason = this.#refusal({ kind: "requestDeleteRange", value: request });
     if (reason !== undefined) return this.#refuse(reason);
     const interval = intervalOf(request.key, request.rangeEnd);
-    if (interval.point) return this.#begin().deletePoint(interval.lo, request);
+    if (interval.point) return this.#begin().deletePoint(interval.lo, request, this.#budget);
     return this.#begin().deleteTask(interval, request, this.#budget);
   }
 

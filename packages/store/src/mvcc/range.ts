@@ -235,9 +235,6 @@ export function* visitLive(
   }
 }
 
-/** How many bytes of records cost as much as one key. */
-export const bytesPerUnit = 2048;
-
 function* readInKeyOrder(read: Read): Task<RangeResult> {
   const { index, records, request, atRevision, interval, budget, arena } = read;
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
@@ -245,7 +242,7 @@ function* readInKeyOrder(read: Read): Task<RangeResult> {
   let lastSlot = -1;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
     if (request.keysOnly) appendKeyOnly(arena, index.keyOf(slot), index.located);
-    else budget.left -= records.append(index.located, arena, recordChunkTag) / bytesPerUnit;
+    else budget.spendOnBytes(records.append(index.located, arena, recordChunkTag));
     lastSlot = slot;
     return ++kvCount < limit;
   });
@@ -277,6 +274,7 @@ function* readSelected(read: Read): Task<RangeResult> {
   /** A buffer for each would be much work for the collector of garbage. */
   const chunks = new ByteArena();
   let count = 0;
+  let valueBytesMax = 0;
   let lastVisited: string | undefined;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
     count++;
@@ -285,22 +283,26 @@ function* readSelected(read: Read): Task<RangeResult> {
     const { main, sub, created, version, position } = index.located;
     if (!passesFilters(request, main, created)) return true;
     const chunk = byValue ? chunks.last(records.append(index.located, chunks, recordChunkTag)) : undefined;
-    if (chunk !== undefined) budget.left -= chunk.length / bytesPerUnit;
+    if (chunk !== undefined) budget.spendOnBytes(chunk.length);
     const value = chunk === undefined ? emptyBytes : decodeRecord(recordOfChunk(chunk)).value;
+    valueBytesMax = Math.max(valueBytesMax, value.length);
     selected.push({ key, main, sub, created, version, position, chunk, value });
     return selected.length < selectedMax;
   });
   if (selected.length === selectedMax && lastVisited !== undefined) {
     count += yield* index.countTask(keyAfter(lastVisited), interval.hi, atRevision, budget);
   }
-  const compare = comparison(request);
-  const sorted = compare === undefined ? selected : yield* sortTask(selected, compare, budget);
+  const compare = comparison(request, budget);
+  const sorted = compare === undefined ? selected : yield* sortTask(selected, compare, budget, valueBytesMax);
   const more = request.limit > 0 && sorted.length > request.limit;
   if (more) sorted.length = request.limit;
   for (const entry of sorted) {
     if (request.keysOnly) appendStripped(arena, entry);
-    else if (entry.chunk !== undefined) arena.append(entry.chunk, 0, entry.chunk.length);
-    else budget.left -= records.append(entry, arena, recordChunkTag) / bytesPerUnit;
+    else if (entry.chunk === undefined) budget.spendOnBytes(records.append(entry, arena, recordChunkTag));
+    else {
+      arena.append(entry.chunk, 0, entry.chunk.length);
+      budget.spendOnBytes(entry.chunk.length);
+    }
     budget.left--;
     if (budget.spent) yield;
   }
@@ -317,13 +319,13 @@ function passesFilters(request: RangeRequest, modRevision: number, createRevisio
 }
 
 /** How the selected keys are ordered; undefined when they already are. */
-function comparison(request: RangeRequest): ((left: Selected, right: Selected) => number) | undefined {
-  const ascending = ascendingComparison(request.sortTarget);
+function comparison(request: RangeRequest, budget: Budget): ((left: Selected, right: Selected) => number) | undefined {
+  const ascending = ascendingComparison(request.sortTarget, budget);
   if (request.sortOrder === sortOrder.descend) return (left, right) => ascending(right, left);
   return request.sortTarget === sortTarget.key ? undefined : ascending;
 }
 
-function ascendingComparison(target: number): (left: Selected, right: Selected) => number {
+function ascendingComparison(target: number, budget: Budget): (left: Selected, right: Selected) => number {
   switch (target) {
     case sortTarget.version:
       return (left, right) => left.version - right.version;
@@ -332,7 +334,10 @@ function ascendingComparison(target: number): (left: Selected, right: Selected) 
     case sortTarget.mod:
       return (left, right) => left.main - right.main;
     case sortTarget.value:
-      return (left, right) => compareBytes(left.value, right.value);
+      return (left, right) => {
+        budget.spendOnBytes(Math.min(left.value.length, right.value.length));
+        return compareBytes(left.value, right.value);
+      };
     default:
       return (left, right) => (left.key < right.key ? -1 : left.key > right.key ? 1 : 0);
   }

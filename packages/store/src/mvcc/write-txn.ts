@@ -12,7 +12,7 @@ import type { Change } from "../watch/source.js";
 import { ByteArena } from "./byte-arena.js";
 import type { KeyIndex } from "./key-index.js";
 import type { OperationCounts } from "./operation-counts.js";
-import { bytesPerUnit, type KeyInterval, type ReadBounds, visitLive } from "./range.js";
+import { type KeyInterval, type ReadBounds, visitLive } from "./range.js";
 import { ReadView } from "./read-view.js";
 import type { RecordStore } from "./record-store.js";
 
@@ -190,13 +190,13 @@ export class WriteTxn {
 
   /** Deletes the live keys of an interval, in key order. */
   *deleteTask(interval: KeyInterval, options: { readonly prevKv: boolean }, budget: Budget): Task<DeleteResult> {
-    if (interval.point) return this.deletePoint(interval.lo, options);
+    if (interval.point) return this.deletePoint(interval.lo, options, budget);
     this.#countDelete(options);
     const readRevision = this.currentRevision;
     const prevKvs = new ByteArena();
     let deleted = 0;
     const deleteOne = (slot: number): boolean => {
-      if (options.prevKv) budget.left -= this.#records.append(this.#index.located, prevKvs, prevKvsTag) / bytesPerUnit;
+      if (options.prevKv) budget.spendOnBytes(this.#records.append(this.#index.located, prevKvs, prevKvsTag));
       budget.left -= tombstoneUnits;
       this.#tombstone(this.#index.keyOf(slot), slot);
       deleted++;
@@ -207,7 +207,7 @@ export class WriteTxn {
   }
 
   /** Deletes one key if it is live, as a range of one. */
-  deletePoint(key: string, options: { readonly prevKv: boolean }): DeleteResult {
+  deletePoint(key: string, options: { readonly prevKv: boolean }, budget: Budget): DeleteResult {
     this.#countDelete(options);
     const slot = this.#index.slotOf(key);
     if (slot < 0 || !this.#index.locate(slot, this.currentRevision)) {
@@ -216,7 +216,7 @@ export class WriteTxn {
     let prevKvs: Pieces = emptyBytes;
     if (options.prevKv) {
       const arena = new ByteArena();
-      this.#records.append(this.#index.located, arena, prevKvsTag);
+      budget.spendOnBytes(this.#records.append(this.#index.located, arena, prevKvsTag));
       prevKvs = arena.view();
     }
     this.#tombstone(key, slot);

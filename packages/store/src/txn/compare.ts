@@ -12,22 +12,22 @@ import { decodeRecord } from "../records/record.js";
 
 /** Whether every live key of the comparison's range satisfies it; a range without keys is compared as zeros. */
 export function* compareTask(view: ReadView, compare: Compare, budget: Budget): Task<boolean> {
-  if (isSingleKey(compare.rangeEnd)) return compareKey(view, compare);
+  if (isSingleKey(compare.rangeEnd)) return compareKey(view, compare, budget);
   const interval = intervalOf(compare.key, compare.rangeEnd);
   let found = false;
   let holdsForAll = true;
   yield* view.visitTask(interval, budget, (_key, at) => {
     found = true;
-    holdsForAll = holds(compare, signOf(view, compare, at));
+    holdsForAll = holds(compare, signOf(view, compare, at, budget));
     return holdsForAll;
   });
   return found ? holdsForAll : holdsWithoutKey(compare);
 }
 
 /** The comparison of a single key. */
-export function compareKey(view: ReadView, compare: Compare): boolean {
+export function compareKey(view: ReadView, compare: Compare, budget: Budget): boolean {
   const at = view.locate(latin1FromBytes(compare.key));
-  return at === undefined ? holdsWithoutKey(compare) : holds(compare, signOf(view, compare, at));
+  return at === undefined ? holdsWithoutKey(compare) : holds(compare, signOf(view, compare, at, budget));
 }
 
 /** There is no value to compare with, so a comparison of values fails, whatever it asks. */
@@ -53,13 +53,14 @@ function holds(compare: Compare, sign: number): boolean {
 }
 
 /** The stored field compared with the operand: negative, zero or positive. */
-function signOf(view: ReadView, compare: Compare, at: Located): number {
-  if (compare.target === Compare_CompareTarget.VALUE) {
-    const operand = compare.targetUnion?.kind === "value" ? compare.targetUnion.value : emptyBytes;
-    return compareBytes(decodeRecord(view.record(at)).value, operand);
-  }
-  const lease = compare.target === Compare_CompareTarget.LEASE ? decodeRecord(view.record(at)).lease : 0n;
-  return signWith(compare, at, lease);
+function signOf(view: ReadView, compare: Compare, at: Located, budget: Budget): number {
+  const { target, targetUnion } = compare;
+  if (target !== Compare_CompareTarget.VALUE && target !== Compare_CompareTarget.LEASE)
+    return signWith(compare, at, 0n);
+  const { value, lease } = decodeRecord(view.record(at));
+  budget.spendOnBytes(value.length);
+  if (target === Compare_CompareTarget.LEASE) return signWith(compare, at, lease);
+  return compareBytes(value, targetUnion?.kind === "value" ? targetUnion.value : emptyBytes);
 }
 
 /** An operand of another target than the compared one counts as zero. */

@@ -5,6 +5,7 @@
 import type { Reason } from "@etcd-ts/api";
 import { assert } from "@etcd-ts/api";
 import type { PutRequest } from "@etcd-ts/api/etcdserverpb";
+import type { Budget } from "../budget.js";
 import type { ReadView } from "../mvcc/read-view.js";
 import type { WriteTxn } from "../mvcc/write-txn.js";
 import { decodeRecord, recordOfChunk } from "../records/record.js";
@@ -36,13 +37,20 @@ export function refusePut(view: ReadView, leases: LeaseLookup, key: string, opti
 }
 
 /** Executes a put that `refusePut` let through. `newValue` is copied. */
-export function executePut(txn: WriteTxn, key: string, newValue: Uint8Array, options: PutOptions): PutResult {
+export function executePut(
+  txn: WriteTxn,
+  key: string,
+  newValue: Uint8Array,
+  options: PutOptions,
+  budget: Budget,
+): PutResult {
   let value = newValue;
   let lease = options.lease;
   let prevKv: Uint8Array | undefined;
   if (readsPrevious(options)) {
     txn.countRange();
     const previous = txn.view().get(key);
+    budget.spendOnBytes(previous?.length ?? 0);
     if (options.ignoreValue || options.ignoreLease) {
       assert(previous !== undefined, "a put that keeps value or lease has a previous record");
       const record = decodeRecord(recordOfChunk(previous));

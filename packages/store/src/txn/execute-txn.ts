@@ -12,10 +12,19 @@ import type { OperationCounts } from "../mvcc/operation-counts.js";
 import { intervalOf, isPlainGet } from "../mvcc/range.js";
 import type { ReadView } from "../mvcc/read-view.js";
 import type { DeleteResult, WriteTxn } from "../mvcc/write-txn.js";
+import { sizePieces } from "../records/pieces.js";
 import { compareKey, compareTask } from "./compare.js";
 import { DeletedKeys } from "./deleted-keys.js";
 import { executePut, type LeaseLookup, mayBeRefused, readsPrevious, refusePut } from "./execute-put.js";
 import type { OpResult, Refused, TxnResult } from "./outcome.js";
+
+/**
+ * What one gRPC message holds. Once a transaction's ranges have gathered more, the rest are not read: its result must then be
+ * refused as too large. Source: etcd v3rpc maxSendBytes.
+ */
+export const answerBytesMax: number = 2 ** 31 - 1;
+/** From this size on a range's records are not copied into the transaction's answer, which may have thousands of them. */
+const ownPieceBytesMin = 16 * 1024;
 
 export interface TxnPorts {
   /** The store before the transaction. */
@@ -49,7 +58,11 @@ function allOps({ success, failure }: TxnRequest, test: (op: RequestOp) => boole
 }
 
 /** Runs a transaction up to, but not including, the publication of its revision. */
-export function* txnTask(request: TxnRequest, ports: TxnPorts): Task<TxnResult | Refused> {
+export function* txnTask(
+  request: TxnRequest,
+  ports: TxnPorts,
+  bytesMax: number = answerBytesMax,
+): Task<TxnResult | Refused> {
   const chosen = yield* chooseTask(request, ports);
   const reason = refuseOps(chosen, ports, new DeletedKeys());
   const txn = reason === undefined ? ports.begin?.() : undefined;
@@ -57,7 +70,7 @@ export function* txnTask(request: TxnRequest, ports: TxnPorts): Task<TxnResult |
   const isRead = reason === undefined && txn === undefined;
   ports.counts.read(checksOf(chosen) + (isRead ? chosen.ops.length : 0));
   if (reason !== undefined) return { kind: "refused", reason };
-  const responses = yield* executeTask(chosen, txn, ports);
+  const responses = yield* executeTask(chosen, txn, { ...ports, bytesLeft: bytesMax });
   const revision = txn === undefined ? ports.before.currentRevision : txn.currentRevision;
   return { kind: "txn", revision, succeeded: chosen.succeeded, responses };
 }
@@ -76,7 +89,7 @@ export function runSmallTxn(request: TxnRequest, ports: TxnPorts): TxnResult | R
   let compared = 0;
   for (const compare of request.compare) {
     compared++;
-    succeeded = compareKey(ports.before, compare);
+    succeeded = compareKey(ports.before, compare, ports.budget);
     if (!succeeded) break;
   }
   const ops = succeeded ? request.success : request.failure;
@@ -93,11 +106,13 @@ export function runSmallTxn(request: TxnRequest, ports: TxnPorts): TxnResult | R
         break;
       case "requestPut":
         assert(txn !== undefined, "a transaction that puts is no read");
-        responses.push(executePut(txn, latin1FromBytes(request.value.key), request.value.value, request.value));
+        responses.push(
+          executePut(txn, latin1FromBytes(request.value.key), request.value.value, request.value, ports.budget),
+        );
         break;
       case "requestDeleteRange":
         assert(txn !== undefined, "a transaction that deletes is no read");
-        responses.push(txn.deletePoint(latin1FromBytes(request.value.key), request.value));
+        responses.push(txn.deletePoint(latin1FromBytes(request.value.key), request.value, ports.budget));
         break;
       default:
         assert(false, "a small transaction has no other operations");
@@ -133,6 +148,7 @@ function executeGet(txn: WriteTxn | undefined, request: RangeRequest, ports: Txn
   txn?.countRange();
   const result = view.getCopy(request);
   assert(result.kind === "range", "the revisions of a transaction's ranges were checked before");
+  ports.budget.spendOnBytes(sizePieces(result.kvs));
   return result;
 }
 
@@ -217,7 +233,12 @@ function refuseRange(before: ReadView, request: RangeRequest): Reason | undefine
   return request.revision < before.compactRevision ? "compacted" : undefined;
 }
 
-function* executeTask(chosen: Chosen, txn: WriteTxn | undefined, ports: TxnPorts): Task<OpResult[]> {
+interface Execution extends TxnPorts {
+  /** What ranges may still gather. */
+  bytesLeft: number;
+}
+
+function* executeTask(chosen: Chosen, txn: WriteTxn | undefined, ports: Execution): Task<OpResult[]> {
   const responses: OpResult[] = [];
   let nestedAt = 0;
   for (const { request } of chosen.ops) {
@@ -229,7 +250,9 @@ function* executeTask(chosen: Chosen, txn: WriteTxn | undefined, ports: TxnPorts
         break;
       case "requestPut":
         assert(txn !== undefined, "a transaction that puts is no read");
-        responses.push(executePut(txn, latin1FromBytes(request.value.key), request.value.value, request.value));
+        responses.push(
+          executePut(txn, latin1FromBytes(request.value.key), request.value.value, request.value, ports.budget),
+        );
         break;
       case "requestDeleteRange":
         assert(txn !== undefined, "a transaction that deletes is no read");
@@ -248,13 +271,15 @@ function* executeTask(chosen: Chosen, txn: WriteTxn | undefined, ports: TxnPorts
   return responses;
 }
 
-function* executeRange(txn: WriteTxn | undefined, request: RangeRequest, ports: TxnPorts): Task<OpResult> {
+function* executeRange(txn: WriteTxn | undefined, request: RangeRequest, ports: Execution): Task<OpResult> {
   const view = txn === undefined ? ports.before : txn.view();
-  if (!ports.wantsResult) return unread(view);
+  if (!ports.wantsResult || ports.bytesLeft < 0) return unread(view);
   txn?.countRange();
   const result = yield* view.rangeTask(request, ports.budget);
   assert(result.kind === "range", "the revisions of a transaction's ranges were checked before");
-  return result;
+  const { kvs } = result;
+  ports.bytesLeft -= sizePieces(kvs);
+  return kvs instanceof Uint8Array && kvs.length >= ownPieceBytesMin ? { ...result, kvs: [kvs] } : result;
 }
 
 /** What stands for the result of a range that nobody waits for. */
