@@ -9,6 +9,7 @@ import { createClientHandler, createMetricsHandler, type HandlerParts } from "./
 import { createConsole, lastHourHandler } from "./http/console.js";
 import { createGateway } from "./http/gateway.js";
 import { hostRule } from "./http/hosts.js";
+import { oneAtATime } from "./http/one-at-a-time.js";
 import type { Member } from "./member/member.js";
 import { memberProbe } from "./member/probe.js";
 import { MetricsRegistry } from "./metrics/registry.js";
@@ -65,6 +66,7 @@ export class ClientPorts {
       tellers: this.#tellers(member),
     });
     const registry = new MetricsRegistry(member.metrics, {
+      turns: member.clock,
       refresh: () => {
         member.refreshMetrics();
         pressure.refreshMetrics();
@@ -184,7 +186,11 @@ function clientServer(
     // Without the gateway there is nothing that the page could ask.
     console:
       config.enableConsole && config.enableGrpcGateway
-        ? createConsole({ read: readConsoleFile, lastHour: lastHourHandler(lastHour) })
+        ? oneAtATime(
+            env.clock,
+            () => pressure.answers.admits({ ended: false }),
+            createConsole({ read: readConsoleFile, lastHour: lastHourHandler(lastHour) }),
+          )
         : undefined,
   });
   const limits = {

@@ -14,13 +14,16 @@ const sliceMs = 3;
 /** Works for one slice: the result, once there is one, undefined before. Not called after that. */
 export type Slice<Result> = () => Result | undefined;
 
+/** What puts a slice off to a later turn. */
+export type Turns = Pick<Clock, "defer">;
+
 /** Carries work to its end, its first slice at once. Returns a function that gives it up; `slice` must not throw. */
-export function runSlices<Result>(clock: Clock, slice: Slice<Result>, done: (result: Result) => void): () => void {
+export function runSlices<Result>(turns: Turns, slice: Slice<Result>, done: (result: Result) => void): () => void {
   let isGivenUp = false;
   const step = (): void => {
     if (isGivenUp) return;
     const result = slice();
-    if (result === undefined) clock.defer(step);
+    if (result === undefined) turns.defer(step);
     else done(result);
   };
   step();
@@ -87,6 +90,7 @@ export class Slices {
   }
 }
 
-function deferred(clock: Clock): Promise<void> {
-  return new Promise((resolve) => clock.defer(resolve));
+/** Resolves in a later turn. */
+export function deferred(turns: Turns): Promise<void> {
+  return new Promise((resolve) => turns.defer(resolve));
 }

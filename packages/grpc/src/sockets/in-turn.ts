@@ -20,7 +20,8 @@ export function inTurn(listener: Listener): Listener {
       response.once("close", () => {
         const next = socket.destroyed ? undefined : waiting.get(socket)?.shift();
         if (next === undefined) waiting.delete(socket);
-        else next();
+        // Answers that the system takes at once would else follow each other within one turn.
+        else setImmediate(() => socket.destroyed || next());
       });
       listener(request, response);
     };

@@ -183,6 +183,20 @@ describe("one port for all protocols", () => {
     expect(begun.length).toBe(1);
   });
 
+  it("leaves the loop to others between two requests that were sent ahead", async () => {
+    const order: string[] = [];
+    const { port } = await start({
+      http: (exchange) => {
+        order.push(exchange.target);
+        setImmediate(() => order.push("turn"));
+        exchange.respond(200, {}, "");
+      },
+    });
+    new RawClient(port).socket.write([1, 2].map((i) => `GET /${i} HTTP/1.1\r\nhost: a\r\n\r\n`).join(""));
+    await until(() => order.length === 4);
+    expect(order).toEqual(["/1", "turn", "/2", "turn"]);
+  });
+
   it("recognises a preface that comes byte by byte", async () => {
     const { port } = await start();
     const client = new RawClient(port);

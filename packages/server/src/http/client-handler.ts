@@ -5,7 +5,7 @@ import { shownCommandLine } from "../config/shown-values.js";
 import type { Logger } from "../env.js";
 import { serverVersion } from "../version.js";
 import { type AccessOptions, withAccess } from "./access.js";
-import { answering, answeringGet, type HttpAnswer } from "./answer.js";
+import { answering, answeringGet, type HttpAnswer, plainError } from "./answer.js";
 import { guarding, type MemberHandler } from "./guarded-exchange.js";
 import { type HealthCounts, type HealthProbe, healthRoutes } from "./health.js";
 import { createRouter } from "./router.js";
@@ -50,7 +50,8 @@ export interface ProcessFacts {
 
 export interface MetricsSource {
   readonly contentType: string;
-  exposition(): Promise<string>;
+  /** Undefined when too many are asked for at once. */
+  exposition(): Promise<string | undefined>;
 }
 
 export interface HandlerParts {
@@ -97,11 +98,11 @@ function metricsRoutes({
     ...healthRoutes({ probe, counts, logger }),
     [
       "/metrics",
-      answering(async () => ({
-        status: 200,
-        headers: { "content-type": metrics.contentType },
-        body: await metrics.exposition(),
-      })),
+      answering(async () => {
+        const body = await metrics.exposition();
+        if (body === undefined) return plainError(503, "too many scrapes at once");
+        return { status: 200, headers: { "content-type": metrics.contentType }, body };
+      }),
     ],
   ];
 }

@@ -10,6 +10,7 @@ import type { Clock } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
 import { runSlices, unitSlices } from "../slices.js";
+import type { TurnShare } from "./turn-share.js";
 
 /** Source: etcd lease.ErrNotPrimary, which reaches the client unmapped. */
 const notPrimary: Refusal = { code: 2, message: "not a primary lessor" };
@@ -17,6 +18,7 @@ const appliedWaitMs = 1000;
 
 export interface LeasePorts {
   readonly clock: Clock;
+  readonly share: TurnShare;
   readonly counts: Pick<MemberMetrics, "leasesRenewed">;
   readonly lessor: Lessor;
   isLeader(): boolean;
@@ -79,17 +81,22 @@ export class Leases {
   timeToLiveHere(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
     this.#ports.waitApplied(appliedWaitMs, (reached) => {
       if (!reached) return done({ refusal: "timeoutWaitAppliedIndex" });
-      const { lessor, clock } = this.#ports;
-      const found: TimeToLiveResult = lessor.timeToLive(id, clock.now());
-      if (found.kind === "leaseNotFound") return done({ refusal: "leaseNotFound" });
-      if (found.kind === "notPrimary") return done({ refusal: "leaderChanged" });
-      const { ttl, grantedTtl } = found;
-      if (!keys) return done({ ttl, grantedTtl, keys: [] });
-      const sort = unitSlices(function* (budget) {
-        return yield* sortTask(yield* lessor.keysTask(id, budget), compareKeys, budget);
-      });
-      runSlices(clock, sort, (sorted) => done({ ttl, grantedTtl, keys: sorted }));
+      if (keys) this.#ports.share.run(() => this.#lookAt(id, keys, done));
+      else this.#lookAt(id, keys, done);
     });
+  }
+
+  #lookAt(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
+    const { lessor, clock, share } = this.#ports;
+    const found: TimeToLiveResult = lessor.timeToLive(id, clock.now());
+    if (found.kind === "leaseNotFound") return done({ refusal: "leaseNotFound" });
+    if (found.kind === "notPrimary") return done({ refusal: "leaderChanged" });
+    const { ttl, grantedTtl } = found;
+    if (!keys) return done({ ttl, grantedTtl, keys: [] });
+    const sort = unitSlices(function* (budget) {
+      return yield* sortTask(yield* lessor.keysTask(id, budget), compareKeys, budget);
+    });
+    runSlices(share, sort, (sorted) => done({ ttl, grantedTtl, keys: sorted }));
   }
 
   #renewHere(id: bigint, done: (result: RenewAnswer) => void, afterCheckpoint = false): void {

@@ -49,6 +49,7 @@ import { logMembership } from "./membership-log.js";
 import { OwnRequests } from "./own-requests.js";
 import { Requests } from "./requests.js";
 import { SnapshotInstaller } from "./snapshot-installer.js";
+import { TurnShare } from "./turn-share.js";
 
 const snapshotComes: Refusal = { code: 14, message: "etcdserver: a snapshot of the leader replaces the database" };
 /** Source: etcd server.go HealthInterval. */
@@ -80,6 +81,7 @@ export class Member {
   readonly headers: AnswerHeaders;
   /** What calls may ask. */
   readonly requests: Requests;
+  readonly share: TurnShare;
   readonly #parts: MemberParts;
   #live: Live;
   readonly #consensus: Consensus;
@@ -96,6 +98,7 @@ export class Member {
     this.clusterId = parts.clusterId;
     this.memberId = parts.memberId;
     this.clock = parts.clock;
+    this.share = new TurnShare(parts.clock);
     this.random = parts.random;
     this.logger = parts.logger;
     this.digest = parts.digest;
@@ -422,6 +425,7 @@ export class Member {
     return new Requests({
       times: new ReadTimes(clock, metrics),
       slow: this.slow,
+      share: this.share,
       appliedAtMs: () => this.#consensus.applier.appliedAtMs,
       auth,
       quota,
@@ -453,6 +457,7 @@ export class Member {
     const { clock, lessor, transport, metrics } = this.#parts;
     return new Leases({
       clock,
+      share: this.share,
       counts: metrics,
       lessor,
       isLeader: () => this.isLeader,

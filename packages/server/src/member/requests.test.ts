@@ -9,6 +9,7 @@ import type { Asker, Caller } from "./asker.js";
 import { type RequestPorts, Requests } from "./requests.js";
 import { noAuth } from "./testing/no-auth.js";
 import { unseen } from "./testing/unseen.js";
+import { TurnShare } from "./turn-share.js";
 
 /** Keeps what it is told. */
 class FakeAsker implements Asker {
@@ -48,6 +49,9 @@ let proposed: {
 let confirming: ReadDone[];
 let auth: { -readonly [Key in keyof AuthPort]: AuthPort[Key] };
 let requests: Requests;
+let share: TurnShare;
+let nowMs: number;
+let deferred: (() => void)[];
 
 beforeEach(() => {
   asker = new FakeAsker();
@@ -55,12 +59,16 @@ beforeEach(() => {
   proposed = [];
   confirming = [];
   auth = { ...noAuth };
-  const clock = { now: () => 0, defer: (callback: () => void) => callback() } as Clock;
+  nowMs = 0;
+  deferred = [];
+  const clock = { now: () => nowMs, defer: (callback: () => void) => void deferred.push(callback) } as Clock;
+  share = new TurnShare(clock);
   const ports: RequestPorts = {
     auth,
     quota: { allows: () => hasRoom } as unknown as Quota,
     backend: () => ({}) as never,
     clock,
+    share,
     ...unseen(clock),
     lessor: {} as Lessor,
     propose: (field, request, sender, done) => void proposed.push({ field, request, sender, done }),
@@ -180,6 +188,66 @@ describe("read", () => {
     const long = { ...about, type: "Range", isSerializable: true, start } as const;
     requests.readLong(asker, long, answer);
     expect(asker.told).toEqual(["authOldRevision"]);
+  });
+
+  describe("many that each end within their first slice", () => {
+    function ask(name: string, keptBytes = 0): void {
+      auth.revision = asker.caller.authRevision;
+      const step = (): string => {
+        nowMs += 4;
+        if (name === "bug") throw new Error(name);
+        return name;
+      };
+      const start = () => ({ step }) as unknown as SlicedRead<string>;
+      requests.readLong(asker, { ...about, type: "Range", isSerializable: true, keptBytes, start }, answer);
+    }
+
+    /** What each turn has answered, from this one on. */
+    function turns(): string[] {
+      const told = [asker.told.splice(0).join()];
+      while (deferred.length > 0) {
+        for (const callback of deferred.splice(0)) callback();
+        told.push(asker.told.splice(0).join());
+      }
+      return told;
+    }
+
+    test("are spread over turns, in the order in which they came", () => {
+      for (const name of ["a", "b", "c", "d", "bug", "e", "f"]) ask(name);
+      expect(turns()).toEqual(["a,b,c", "d,Error: bug,e", "f"]);
+    });
+
+    test.each([
+      ["is gone", { ended: true }],
+      ["has not taken its answers", { hasRoom: false }],
+    ])("are not read for a client that %s meanwhile", (_what, change) => {
+      for (const name of "abcd") ask(name);
+      Object.assign(asker, change);
+      expect(turns()).toEqual(["a,b,c", ""]);
+    });
+
+    test.each([
+      [20_000, 0],
+      [64, 1 << 20],
+    ])("are refused behind %d of %d bytes, until those are done", (count, keptBytes) => {
+      for (let i = 0; i < 3 + count + 1; i++) ask("a", keptBytes);
+      expect(turns()[0]).toBe("a,a,a,requestTooManyRequests");
+      expect(share.isFull).toBe(false);
+    });
+
+    test("hashes wait among them, and let go of their revision when they are given up", () => {
+      const hash = { step: () => "hash", cancel: () => answer("let go") } as unknown as SlicedRead<string>;
+      for (const name of "abc") ask(name);
+      requests.inSlices(hash, (result) => answer(String(result)));
+      requests.inSlices(hash, (result) => answer(String(result)))();
+      expect(turns()).toEqual(["a,b,c,let go", "hash"]);
+    });
+
+    test("do not wait again for what they begin themselves", () => {
+      for (const name of "abcd") share.run(() => ask(name));
+      share.defer(() => ask("e"));
+      expect(turns()).toEqual(["a,b,c", "d,e"]);
+    });
   });
 
   // Found beside Go etcd: a transaction without operations, by a user whose token was made before a grant.

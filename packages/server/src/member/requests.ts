@@ -30,6 +30,7 @@ import { runSlices, unitSlices } from "../slices.js";
 import type { SlowRequests } from "../telemetry/slow-requests.js";
 import type { Asker, Caller } from "./asker.js";
 import { LongReads } from "./long-reads.js";
+import type { TurnShare } from "./turn-share.js";
 
 /** The outcome of that kind; several kinds may share a type. */
 type OutcomeOf<Kind, Each = Outcome> = Each extends { readonly kind: infer Kinds }
@@ -98,6 +99,7 @@ export interface RequestPorts {
   readonly slow: Pick<SlowRequests, "msMax" | "read" | "write">;
   linearizableRead(done: ReadDone): void;
   readonly clock: Clock;
+  readonly share: TurnShare;
   readonly lessor: Pick<Lessor, "keysTask">;
   /** Tells the cluster that this member's database is full; `done` when all know it. */
   raiseNoSpace(done: () => void): void;
@@ -156,8 +158,22 @@ export class Requests {
 
   /** As `read`, in slices; given up when the asker is gone. */
   readLong<Result>(asker: Asker, read: LongRead<Result>, done: (result: Result) => void): void {
-    if (read.isSerializable) this.#readInSlices(asker, read, done);
-    else this.confirm(asker, () => this.#readInSlices(asker, read, done), read.type);
+    const begin = (): void => this.inTurn(asker, read.keptBytes, () => this.#readInSlices(asker, read, done));
+    if (read.isSerializable) begin();
+    else this.confirm(asker, begin, read.type);
+  }
+
+  /** Calls `begin`, which may take a slice's time, in a turn that has time for it; refuses when too many wait for one. */
+  inTurn(asker: Asker, keptBytes: number, begin: () => void): void {
+    const { share } = this.#ports;
+    if (share.isFull) return asker.refuse("requestTooManyRequests");
+    share.run(() => {
+      try {
+        if (!asker.ended) begin();
+      } catch (error) {
+        asker.failed(error);
+      }
+    }, keptBytes);
   }
 
   /**
@@ -165,7 +181,21 @@ export class Requests {
    * too many wait. Returns a function that gives it up.
    */
   inSlices<Result>(read: SlicedRead<Result>, done: (result: Result | undefined) => void): () => void {
-    return this.#longReads.run(read, done);
+    const { share } = this.#ports;
+    let isGivenUp = false;
+    let giveUp = (): void => {
+      isGivenUp = true;
+      read.cancel();
+    };
+    if (share.isFull) {
+      giveUp();
+      done(undefined);
+    } else {
+      share.run(() => {
+        if (!isGivenUp) giveUp = this.#longReads.run(read, done);
+      });
+    }
+    return () => giveUp();
   }
 
   /** `done` is called once the state is linearizable, unless the asker has gone. `type`: what it is for, if measured. */
@@ -200,7 +230,7 @@ export class Requests {
    * slices: leases may have any number of keys.
    */
   whenKeysAllowed(asker: Asker, access: Access, asked: LeasedKeys, done: () => void): void {
-    const { auth, clock, lessor } = this.#ports;
+    const { auth, share, lessor } = this.#ports;
     const { caller } = asker;
     if (!auth.isEnabled || (caller !== undefined && auth.refuseAdmin(caller) === undefined)) return done();
     const stranger = this.refusalTo(asker, "user");
@@ -215,7 +245,7 @@ export class Requests {
       }
       return { refusal: auth.revision === revision ? undefined : "authOldRevision" };
     });
-    runSlices(clock, judge, ({ refusal }) => {
+    runSlices(share, judge, ({ refusal }) => {
       if (asker.ended) return;
       if (refusal === undefined) done();
       else asker.refuse(refusal);

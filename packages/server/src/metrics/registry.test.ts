@@ -4,10 +4,12 @@ import { exponentialBounds, formatBound, Histogram } from "./histogram.js";
 import { MemberMetrics } from "./member-metrics.js";
 import { MetricsRegistry } from "./registry.js";
 
+const turns = { defer: setImmediate };
+
 async function expose(change: (metrics: MemberMetrics) => void, extensive = false): Promise<readonly string[]> {
   const metrics = new MemberMetrics({ extensive });
-  const registry = new MetricsRegistry(metrics, { refresh: () => change(metrics) });
-  return (await registry.exposition()).split("\n");
+  const registry = new MetricsRegistry(metrics, { turns, refresh: () => change(metrics) });
+  return (await registry.exposition())?.split("\n") ?? [];
 }
 
 test("plain numbers", async () => {
@@ -106,8 +108,28 @@ test("a scrape that fails while it loads does not fail the next one", async () =
   const registerProcess = async (): Promise<void> => {
     if (isFull) throw new Error("too many open files");
   };
-  const registry = new MetricsRegistry(new MemberMetrics({ extensive: false }), { refresh: () => {}, registerProcess });
+  const registry = new MetricsRegistry(new MemberMetrics({ extensive: false }), {
+    turns,
+    refresh: () => {},
+    registerProcess,
+  });
   await expect(registry.exposition()).rejects.toThrow("too many open files");
   isFull = false;
   expect(await registry.exposition()).toContain("etcd_server_has_leader 0");
+});
+
+test("scrapes get a turn each, and are refused behind a thousand", async () => {
+  const deferred: (() => void)[] = [];
+  const registry = new MetricsRegistry(new MemberMetrics({ extensive: false }), {
+    turns: { defer: (callback) => void deferred.push(callback) },
+    refresh: () => {},
+  });
+  const scrapes = Array.from({ length: 1001 }, () => registry.exposition());
+  expect(await scrapes[1000]).toBeUndefined();
+  for (const scrape of scrapes.slice(0, 2)) {
+    await new Promise(setImmediate);
+    expect(deferred.length).toBe(1);
+    deferred.pop()?.();
+    expect(await scrape).toContain('promhttp_metric_handler_requests_total{code="503"} 1\n');
+  }
 });

@@ -4,11 +4,15 @@
  */
 
 import type { Registry } from "prom-client";
+import { deferred, type Turns } from "../slices.js";
 import { type Family, families, type Series } from "./families.js";
 import { formatBound, type Histogram } from "./histogram.js";
 import type { MemberMetrics } from "./member-metrics.js";
 
+const scrapesUnderWayMax = 1000;
+
 export interface MetricsRegistryOptions {
+  readonly turns: Turns;
   /** Called before each exposition, so that fields which mirror a state can be brought up to date. */
   readonly refresh: () => void;
   /** Adds the families of the process, which only the real zone can read. */
@@ -23,15 +27,29 @@ export class MetricsRegistry {
   #registry: Promise<Registry> | undefined;
   #scrapes = 0;
   #scrapesUnderWay = 0;
+  #scrapesRefused = 0;
+  #lastScrape: Promise<unknown> = Promise.resolve();
 
   constructor(metrics: MemberMetrics, options: MetricsRegistryOptions) {
     this.#metrics = metrics;
     this.#options = options;
   }
 
-  async exposition(): Promise<string> {
+  /** Takes milliseconds, so one is made in a turn, however many are asked for. Undefined when too many wait. */
+  async exposition(): Promise<string | undefined> {
+    if (this.#scrapesUnderWay >= scrapesUnderWayMax) {
+      this.#scrapesRefused++;
+      return undefined;
+    }
     this.#scrapesUnderWay++;
+    const scrape = this.#lastScrape.then(() => this.#scrape());
+    this.#lastScrape = Promise.allSettled([scrape]);
+    return await scrape;
+  }
+
+  async #scrape(): Promise<string> {
     try {
+      await deferred(this.#options.turns);
       const registry = await this.#loaded();
       this.#options.refresh();
       const text = await registry.metrics();
@@ -82,7 +100,7 @@ export class MetricsRegistry {
         read: () => [
           { labels: ["200"], value: this.#scrapes },
           { labels: ["500"], value: 0 },
-          { labels: ["503"], value: 0 },
+          { labels: ["503"], value: this.#scrapesRefused },
         ],
       },
     ];

@@ -24,6 +24,7 @@ beforeEach(() => {
     backend: () => ({}) as never,
     clock: {} as never,
     lessor: {} as never,
+    share: {} as never,
     ...unseen({ now: () => 0 } as Clock),
     propose: (field, request, _sender, done) => void proposed.push({ field, request: request.slice(), done }),
     linearizableRead: (done) => done(undefined),
@@ -99,4 +100,15 @@ test("a physical compaction is answered once its work is done and in the databas
   for (const flushed of flushes) flushed();
   await Promise.resolve();
   expect(kv.compact.response.decode(call.answers[0]!)).toMatchObject({ header: { ...header, revision: 9 } });
+});
+
+test("a transaction's answer that no message can hold is refused, whatever carries the call", () => {
+  const call = ask(
+    kv.txn,
+    messageBytes(kv.txn.request, { success: [{ request: { kind: "requestPut", value: { key } } }] }),
+  );
+  const kvs = new Array<Uint8Array>(2048).fill(new Uint8Array(1 << 20));
+  const range = { kind: "range", revision: 5, count: 1, more: false, kvs, kvCount: 1, lastKey: "a" } as const;
+  proposed[0]?.done({ kind: "txn", revision: 5, succeeded: true, responses: [range] });
+  expect(call.status).toEqual({ code: 8, message: expect.stringMatching(/larger than max \(\d+ vs. 2147483647\)$/) });
 });

@@ -17,7 +17,7 @@ const keepAlivesPendingMax = 1024;
 /** What the lease service needs of the member. */
 export type LeaseMember = Pick<
   Member,
-  "clock" | "headerFields" | "ids" | "leases" | "lessor" | "metrics" | "mvcc" | "requests"
+  "clock" | "headerFields" | "ids" | "leases" | "lessor" | "metrics" | "mvcc" | "requests" | "share"
 >;
 
 export function leaseServices(member: LeaseMember): Handlers {
@@ -44,6 +44,7 @@ export function leaseServices(member: LeaseMember): Handlers {
     }),
 
     unary(lease.leaseTimeToLive, (context, request, respond) => {
+      if (request.keys && member.share.isFull) return context.refuse("requestTooManyRequests");
       member.leases.timeToLive(request.id, request.keys, (result) => {
         const header = member.headerFields(member.mvcc.currentRevision());
         if ("refusal" in result) {
@@ -53,7 +54,7 @@ export function leaseServices(member: LeaseMember): Handlers {
         const { ttl, grantedTtl, keys } = result;
         // Whoever may not read a key must not learn its name.
         member.requests.whenKeysAllowed(context, "read", { keys }, () => {
-          respondList(member.clock, context.call, lease.leaseTimeToLive.response, {
+          respondList(member.share, context.call, lease.leaseTimeToLive.response, {
             head: { header, id: request.id, ttl, grantedTtl },
             items: keys,
             partOf: (part) => ({ keys: part.map(bytesFromLatin1) }),
@@ -62,19 +63,21 @@ export function leaseServices(member: LeaseMember): Handlers {
       });
     }),
 
-    unary(lease.leaseLeases, (context) => {
-      const leases = (budget: Budget): Task<bigint[]> => member.lessor.listTask(budget);
-      member.requests.whenKeysAllowed(context, "read", { leases }, () => {
-        respondList(member.clock, context.call, lease.leaseLeases.response, {
-          head: { header: member.headerFields(member.mvcc.currentRevision()) },
-          items: leases,
-          partOf: (ids) => ({ leases: ids.map((id) => ({ id })) }),
-        });
-      });
-    }),
+    unary(lease.leaseLeases, (context) => member.requests.inTurn(context, 0, () => listLeases(member, context))),
 
     [lease.leaseKeepAlive.path, { kind: "stream", open: (context) => keepAlive(member, context) }],
   ]);
+}
+
+function listLeases(member: LeaseMember, context: Context): void {
+  const leases = (budget: Budget): Task<bigint[]> => member.lessor.listTask(budget);
+  member.requests.whenKeysAllowed(context, "read", { leases }, () => {
+    respondList(member.share, context.call, lease.leaseLeases.response, {
+      head: { header: member.headerFields(member.mvcc.currentRevision()) },
+      items: leases,
+      partOf: (ids) => ({ leases: ids.map((id) => ({ id })) }),
+    });
+  });
 }
 
 /**

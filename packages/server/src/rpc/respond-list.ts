@@ -6,8 +6,7 @@
 import { type MessageCodec, messageBytes } from "@etcd-ts/api";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { Budget, Task } from "@etcd-ts/store";
-import type { Clock } from "../env.js";
-import { runSlices, unitSlices } from "../slices.js";
+import { runSlices, type Turns, unitSlices } from "../slices.js";
 
 /** Items of one part: less than a millisecond of work. */
 const partItems = 1024;
@@ -22,13 +21,13 @@ export interface ListAnswer<Init, Item> {
 }
 
 export function respondList<M, Init, Item>(
-  clock: Clock,
+  turns: Turns,
   call: ServerCall,
   codec: MessageCodec<M, Init>,
   answer: ListAnswer<Init, Item>,
 ): void {
   const encode = unitSlices((budget) => encodeTask(codec, answer, budget));
-  call.onCancel(runSlices(clock, encode, (pieces) => call.respondPieces(pieces)));
+  call.onCancel(runSlices(turns, encode, (pieces) => call.respondPieces(pieces)));
 }
 
 function* encodeTask<M, Init, Item>(

@@ -1,0 +1,26 @@
+import { expect, test } from "vitest";
+import { guarding } from "./guarded-exchange.js";
+import { oneAtATime } from "./one-at-a-time.js";
+import { ask } from "./testing/fake-exchange.js";
+
+test("each request has a turn of its own; too many, and those without room, are refused", async () => {
+  let turn = 0;
+  const defer = (callback: () => void): unknown =>
+    setImmediate(() => {
+      turn++;
+      callback();
+    });
+  const paced = oneAtATime(
+    { defer },
+    () => turn !== 2,
+    (exchange) => {
+      if (turn === 3) throw new Error("a bug");
+      exchange.respond(200, {}, `turn ${turn}`);
+    },
+  );
+  const handler = guarding(paced, { log: () => undefined });
+  const answers = await Promise.all(Array.from({ length: 257 }, () => ask(handler, "/")));
+  const told = answers.map(({ status, body }) => (status === 200 ? body : status));
+  expect(told.slice(0, 4)).toEqual(["turn 1", 503, 500, "turn 4"]);
+  expect(told.slice(255)).toEqual(["turn 256", 503]);
+});
