@@ -11,6 +11,8 @@ const newcomerPauseMs = 250;
 export interface Answers {
   readonly count: number;
   readonly slowestMs: number;
+  /** The longest wait for the list of members on an open connection. It waits for no other request: heartbeats are as late. */
+  readonly silentMs: number;
   /** Texts of errors, each once. */
   readonly failures: readonly string[];
 }
@@ -21,18 +23,19 @@ export class HonestClients {
   readonly #work: Promise<unknown>;
   #count = 0;
   #slowestMs = 0;
+  #silentMs = 0;
   #isOver = false;
 
   constructor(options: EtcdClientOptions) {
     this.#options = { ...options, timeoutMs: patienceMs, dialTimeoutMs: patienceMs };
-    this.#work = Promise.all([this.#stay(), this.#comeAndGo()]);
+    this.#work = Promise.all([this.#stay(), this.#comeAndGo(), this.#probe()]);
   }
 
   /** Lets them end what they are at. */
   async stop(): Promise<Answers> {
     this.#isOver = true;
     await this.#work;
-    return { count: this.#count, slowestMs: this.#slowestMs, failures: [...this.#failures] };
+    return { count: this.#count, slowestMs: this.#slowestMs, silentMs: this.#silentMs, failures: [...this.#failures] };
   }
 
   async #stay(): Promise<void> {
@@ -51,6 +54,20 @@ export class HonestClients {
       client.close();
       await sleep(newcomerPauseMs);
     }
+  }
+
+  /** Failures are for the others to tell. */
+  async #probe(): Promise<void> {
+    const client = new EtcdClient(this.#options);
+    const ask = (): Promise<unknown> => client.cluster.memberList({ linearizable: false }).catch(() => undefined);
+    await ask();
+    while (!this.#isOver) {
+      const startedMs = performance.now();
+      await ask();
+      this.#silentMs = Math.max(this.#silentMs, performance.now() - startedMs);
+      await sleep(pauseMs);
+    }
+    client.close();
   }
 
   async #time(call: () => Promise<unknown>): Promise<void> {

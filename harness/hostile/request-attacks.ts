@@ -63,20 +63,34 @@ export function nest(ops: readonly RequestOpInit[]): RequestOpInit[] {
 }
 
 const largeKey = utf8("hostile/large");
+const largeValue = Buffer.alloc(1_400_000, "v");
+const allLarge = { key: largeKey, rangeEnd: utf8("hostile/large~") };
 
-async function putLarge(victim: Victim): Promise<void> {
+/** Under `largeKey`; more than one under that with their numbers behind it. */
+async function putLarge(victim: Victim, count = 1): Promise<void> {
   const connection = await Connection.open(victim, () => undefined);
-  const { path, message } = callOf(kv.put, { key: largeKey, value: Buffer.alloc(1_400_000, "v") });
-  await new Promise<void>((resolve) => {
-    connection.unary(path, message, message.length, { onMessage: () => undefined, onEnd: () => resolve() });
-  });
+  for (let i = 0; i < count; i++) {
+    const key = i === 0 ? largeKey : Buffer.concat([largeKey, utf8(String(i))]);
+    const { path, message } = callOf(kv.put, { key, value: largeValue });
+    await new Promise<void>((resolve) => {
+      connection.unary(path, message, message.length, { onMessage: () => undefined, onEnd: () => resolve() });
+    });
+  }
   connection.close();
 }
 
-/** 320 times the large value: 459 MB for 17 KB. */
-function readLarge(): TxnRequestInit {
+/** The same call again and again, once there are `values` large ones. */
+function overLarge(call: Call, { values, callers }: { values: number; callers: number }): Attack["run"] {
+  return async (victim, endsAtMs) => {
+    await putLarge(victim, values);
+    await callInLoops(victim, { connections: 1, callers, endsAtMs }, () => call);
+  };
+}
+
+/** So many times the large value; 320 are 459 MB. */
+function readLarge(times = 320): TxnRequestInit {
   const read: RequestOpInit = { request: { kind: "requestRange", value: { key: largeKey } } };
-  return { success: nest(Array.from({ length: 320 }, () => read)) };
+  return { success: nest(Array.from({ length: times }, () => read)) };
 }
 
 async function readOverGateway({ host, port }: Victim, endsAtMs: number): Promise<void> {
@@ -114,6 +128,8 @@ function createOrCancel(i: number): WatchRequestInit {
 
 const firstByValue = { ...everything, sortOrder: 1, sortTarget: 4, limit: 1 } as const;
 const greater = { ...everything, target: 0, result: 1, targetUnion: { kind: "version", value: 0 } } as const;
+const hasValue = { ...allLarge, target: 3, result: 3 } as const;
+const smallPut: RequestOpInit = { request: { kind: "requestPut", value: { key: utf8("hostile") } } };
 
 export const requestAttacks: Readonly<Record<string, Attack>> = {
   "gateway-answer": {
@@ -153,10 +169,47 @@ export const requestAttacks: Readonly<Record<string, Attack>> = {
     what: "transactions that compare all of 50 000 keys 20 times, 4 at a time",
     keys: 50_000,
     run: (victim, endsAtMs) => {
-      const put: RequestOpInit = { request: { kind: "requestPut", value: { key: utf8("hostile") } } };
-      const txn = callOf(kv.txn, { compare: Array.from({ length: 20 }, () => greater), success: [put] });
+      const txn = callOf(kv.txn, { compare: Array.from({ length: 20 }, () => greater), success: [smallPut] });
       return callInLoops(victim, { connections: 1, callers: 4, endsAtMs }, () => txn);
     },
+  },
+  "middling-txns": {
+    what: "transactions that read 2 000 keys and write one, from 2 000 callers",
+    keys: 2000,
+    run: flood(kv.txn, () => ({ compare: [{ ...hasValue, ...everything }], success: [smallPut] }), 200),
+  },
+  "middling-ranges": {
+    what: "the first of 1 500 keys by value, asked for by 2 000 callers",
+    keys: 1500,
+    run: flood(kv.range, () => firstByValue, 200),
+  },
+  "middling-hashes": {
+    what: "hashes of 1 500 keys, asked for by 5 000 callers",
+    keys: 1500,
+    run: flood(maintenance.hashKv, () => ({}), 500),
+  },
+  "large-compares": {
+    what: "transactions that compare 100 values of 1.4 MB 128 times",
+    run: overLarge(callOf(kv.txn, { compare: Array.from({ length: 128 }, () => hasValue) }), {
+      values: 100,
+      callers: 4,
+    }),
+  },
+  "large-sorts": {
+    what: "the first of 100 equal values of 1.4 MB, by value",
+    run: overLarge(callOf(kv.range, { ...firstByValue, ...allLarge }), { values: 100, callers: 4 }),
+  },
+  "kept-values": {
+    what: "puts of 20 bytes that keep a value of 1.4 MB, from 100 callers",
+    run: overLarge(callOf(kv.put, { key: largeKey, ignoreValue: true }), { values: 1, callers: 100 }),
+  },
+  "large-gets": {
+    what: "a value of 1.4 MB, asked for by 1 000 callers",
+    run: overLarge(callOf(kv.range, { key: largeKey }), { values: 1, callers: 1000 }),
+  },
+  "endless-answer": {
+    what: "100 KB ask for 7 GB, more than a message can hold",
+    run: overLarge(callOf(kv.txn, readLarge(5000)), { values: 1, callers: 1 }),
   },
   "sorted-ranges": {
     what: "the first of 50 000 keys by value, asked for by 500 callers",
@@ -204,6 +257,14 @@ export const requestAttacks: Readonly<Record<string, Attack>> = {
   watches: {
     what: "watches of everything, as many as are taken, and none cancelled",
     run: streamFlood(watch.watch, () => watchAll),
+  },
+  "watched-puts": {
+    what: "the same, and in the second half puts from 500 callers",
+    run: async (victim, endsAtMs) => {
+      const watching = streamFlood(watch.watch, () => watchAll)(victim, endsAtMs);
+      await sleep((endsAtMs - performance.now()) / 2);
+      await Promise.all([watching, flood(kv.put, () => ({ key: utf8("hostile") }))(victim, endsAtMs)]);
+    },
   },
   "watch-history": {
     what: "500 watches of all from the first revision on, opened again and again",

@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { connect as connectOverTls } from "node:tls";
 import { gzipSync } from "node:zlib";
 import { kv, maintenance, watch } from "@etcd-ts/api";
+import { encodeHeaderBlock } from "@etcd-ts/grpc/internal";
 import { Flag, FrameType, SettingsId } from "../generator/frames.js";
 import { type Attack, sleep, sleepUntil, type Victim } from "./attack.js";
 import { callHeaders, callMessage, dial, frame, greeting, send, settings } from "./raw-client.js";
@@ -114,6 +115,28 @@ async function unreadSnapshots(victim: Victim, endsAtMs: number): Promise<void> 
   await sleepUntil(endsAtMs);
 }
 
+/** So many requests on each of 50 connections. */
+function pipeline(count: number): Attack["run"] {
+  return async (victim, endsAtMs) => {
+    const requests = Buffer.from("GET /metrics HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n".repeat(count));
+    const sockets = await Promise.all(Array.from({ length: 50 }, () => dial(victim, false)));
+    // Until all are accepted, so that their requests come in one turn.
+    await sleep(200);
+    for (const socket of sockets) if (socket !== undefined) void send(socket, requests);
+    await sleepUntil(endsAtMs);
+  };
+}
+
+/** A hundred requests at once on each of 50 connections of HTTP/2. */
+async function getMany(path: string, victim: Victim, endsAtMs: number): Promise<void> {
+  const headers = { ":method": "GET", ":scheme": "http", ":path": path, ":authority": victim.host };
+  const block = encodeHeaderBlock(Object.entries(headers).map(([name, value]) => ({ name, value })));
+  const request = (i: number): Uint8Array =>
+    frame(FrameType.headers, Flag.endHeaders | Flag.endStream, 2 * i + 1, block);
+  await dialMany(victim, 50, Buffer.concat([greeting, ...Array.from({ length: 100 }, (_, i) => request(i))]));
+  await sleepUntil(endsAtMs);
+}
+
 export const transportAttacks: Readonly<Record<string, Attack>> = {
   calm: {
     what: "nothing: what the honest clients cost by themselves",
@@ -169,14 +192,12 @@ export const transportAttacks: Readonly<Record<string, Attack>> = {
     what: "the same on the port between members",
     run: ({ host, peerPort }, endsAtMs) => drip({ host, port: peerPort }, endsAtMs),
   },
-  pipelining: {
-    what: "HTTP/1.1 requests for all metrics, one behind the other, answers unread",
-    run: async (victim, endsAtMs) => {
-      const requests = Buffer.from("GET /metrics HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n".repeat(1000));
-      const sockets = await Promise.all(Array.from({ length: 50 }, () => dial(victim, false)));
-      for (const socket of sockets) if (socket !== undefined) void send(socket, requests);
-      await sleepUntil(endsAtMs);
-    },
+  pipelining: { what: "HTTP/1.1 requests for all metrics, one behind the other, answers unread", run: pipeline(1000) },
+  "short-pipelines": { what: "the same, but no more than a connection may have waiting", run: pipeline(100) },
+  scrapes: { what: "5 000 requests for all metrics at once", run: (...order) => getMany("/metrics", ...order) },
+  "console-files": {
+    what: "the same for the console's script",
+    run: (...order) => getMany("/console/console.js", ...order),
   },
   "gzip-bombs": { what: "requests of 58 MB in 58 KB, 20 at a time", run: bombs },
   "large-headers": { what: "calls with 10 KB of headers each, as fast as they are taken", run: largeHeaders },

@@ -73,9 +73,10 @@ function holds({ end, failures, slowestMs }: Outcome, go: Outcome | undefined): 
   return end === undefined && failures.length === 0 && (slowestMs <= heldMsMax || isNoSlower);
 }
 
-function textOf({ end, perSecond, slowestMs, cpuSeconds, rssMb, failures }: Outcome): string {
+function textOf({ end, perSecond, slowestMs, silentMs, cpuSeconds, rssMb, failures }: Outcome): string {
   const answers = `${perSecond.under.toFixed(0)} answers/s (${perSecond.before.toFixed(0)} before)`;
-  const figures = `${answers}, slowest ${slowestMs.toFixed(0)} ms, CPU ${cpuSeconds.toFixed(1)} s, ${rssMb.toFixed(0)} MB`;
+  const waits = `slowest ${slowestMs.toFixed(0)} ms, silent for ${silentMs.toFixed(0)} ms`;
+  const figures = `${answers}, ${waits}, CPU ${cpuSeconds.toFixed(1)} s, ${rssMb.toFixed(0)} MB`;
   const faults = [...failures.map((text) => `failed: ${text}`), ...(end === undefined ? [] : [`ENDED: ${end}`])];
   return [figures, ...faults].join("; ");
 }
