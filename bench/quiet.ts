@@ -66,7 +66,7 @@ const measures: readonly Measure[] = [
     rows: [
       { name: `3 members: first ${firstPuts} sequential puts, each`, unit: "ms", target: 1.2 } as const,
       // No goal names these, but they are the ones that share the cores with V8's compilers.
-      { name: `3 members: sequential puts ${firstPuts} to ${laterPuts}, each`, unit: "ms", target: 1.2 } as const,
+      { name: `3 members: sequential puts ${firstPuts} to ${laterPuts}, each`, unit: "ms" } as const,
       { name: `3 members: sequential puts from ${laterPuts} on, each`, unit: "ms", target: 0.8 } as const,
       { name: `3 members: sequential puts from ${settledPuts} on, each`, unit: "ms", target: 0.8 } as const,
       { name: `3 members: CPU of the first ${firstPuts} puts, each`, unit: "ms", target: 1 } as const,

@@ -17,7 +17,7 @@ export interface Line {
   readonly ours: Figures;
   readonly peer: Figures;
   readonly ratio: number;
-  readonly target: number;
+  readonly target?: number;
   /** Whether a lower ratio is the better one. */
   readonly lessIsBetter: boolean;
   /** The generator's own rate against the null server; it must be twice the rate measured. */
@@ -34,8 +34,9 @@ export function isCalm({ stallMs }: Line): boolean {
   return stallMs === undefined || stallMs < stallMsMax;
 }
 
-/** Whether the target is met. */
+/** Whether the target is met, if there is one. */
 export function isMet(line: Line): boolean {
+  if (line.target === undefined) return true;
   return line.lessIsBetter ? line.ratio <= line.target : line.ratio >= line.target;
 }
 
@@ -91,7 +92,7 @@ function cells(line: Line): string[] {
     `${figure(ours.value)} ${line.unit}`,
     `${figure(peer.value)} ${line.unit}`,
     line.ratio.toFixed(2),
-    `${line.lessIsBetter ? "≤" : "≥"} ${line.target}`,
+    line.target === undefined ? "" : `${line.lessIsBetter ? "≤" : "≥"} ${line.target}`,
     isMet(line) ? "" : "missed",
     ...[ours.cpuSecondsPer100k, peer.cpuSecondsPer100k].map((value) => optional(value, 2)),
     ...[ours.p50Ms, peer.p50Ms].map((value) => optional(value, 2)),

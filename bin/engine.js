@@ -97,7 +97,7 @@ function onceBusy(busy, usedMs = processorMs) {
   let beforeMs = usedMs();
   // About what optimising will cost: a burst of work that costs less is over sooner without. What the start has taken so
   // far tells how quick this machine is.
-  const allowanceMs = 4 * beforeMs;
+  const allowanceMs = 3 * beforeMs;
   let excessMs = 0;
   let member = { appliedIndex: 0 };
   let indexBefore = 0;

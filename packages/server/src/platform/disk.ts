@@ -30,7 +30,7 @@ const openFlags: Readonly<Record<OpenMode, number>> = {
 
 export class NodeDisk implements Disk {
   onSynced: OnSynced = () => {};
-  /** Open files are read, written and synced off the loop whichever these are. */
+  /** Only for names and directories: they do not change where an open file is read, written and synced. */
   calls: FileCalls = pooledCalls;
   readonly #syncWorker = new SyncWorker();
   readonly #told: OnSynced = (bytes, writeMs, syncMs) => this.onSynced(bytes, writeMs, syncMs);
