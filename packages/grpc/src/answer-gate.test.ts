@@ -29,11 +29,12 @@ class Bench {
     this.gate = new AnswerGate(clock, { ...budget, ...limits }, (error) => this.events.push(String(error)));
   }
 
-  read(name: string, { connectionUnsentBytes = 0, bytes = 0, ended = false } = {}): void {
+  read(name: string, { connectionUnsentBytes = 0, bytes = 0, ended = false, ms = 0 } = {}): void {
     const reader = { ended, connectionUnsentBytes };
     const read = (): void => {
       this.events.push(name);
       this.gate.add(bytes);
+      this.nowMs += ms;
     };
     if (this.gate.admits(reader)) read();
     else this.gate.wait(reader, 10, { read, refuse: () => this.events.push(`${name} refused`) });
@@ -69,6 +70,16 @@ test("an answer larger than the budget passes, and who comes then waits until it
   bench.gate.add(-1400);
   expect(bench.turn()).toEqual(["d"]);
   expect([bench.gate.heldBytes, bench.gate.waitingCount]).toEqual([0, 0]);
+});
+
+test("readers that take long are let go over several turns, and hold up no others meanwhile", () => {
+  const bench = new Bench();
+  bench.gate.add(1000);
+  for (const name of "abc") bench.read(name, { ms: 6 });
+  bench.gate.add(-1000);
+  expect(bench.turn()).toEqual(["a", "b"]);
+  bench.read("d");
+  expect(bench.turn()).toEqual(["d", "c"]);
 });
 
 test("who waits too long is refused, and who is gone is forgotten", () => {

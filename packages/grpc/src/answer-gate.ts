@@ -51,6 +51,8 @@ export type GateClock = InProcessScheduler;
 
 /** While somebody waits for the others' bytes, `onStuck` is called this often. */
 const stuckLookMs = 1000;
+/** Readers that have waited are let go for this long in a turn: each may take milliseconds, and there may be a thousand. */
+const turnMs = 10;
 
 export class AnswerGate {
   /** To end what is not taken: otherwise one client that reads nothing could keep all others from reading. */
@@ -137,19 +139,23 @@ export class AnswerGate {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#crowded = false;
+    const untilMs = this.#clock.now() + turnMs;
     for (const waiter of waiting) {
       const { reader, read } = waiter;
       if (reader.ended) this.#waitingBytes -= waiter.requestBytes;
-      else if (this.admits(reader)) {
+      else if (!this.admits(reader)) {
+        if (this.#connectionHasRoom(reader)) this.#crowded = true;
+        this.#waiting.push(waiter);
+      } else if (this.#clock.now() >= untilMs) {
+        this.#waiting.push(waiter);
+        this.#planLook();
+      } else {
         this.#waitingBytes -= waiter.requestBytes;
         try {
           read();
         } catch (error) {
           this.#onError(error);
         }
-      } else {
-        if (this.#connectionHasRoom(reader)) this.#crowded = true;
-        this.#waiting.push(waiter);
       }
     }
   }

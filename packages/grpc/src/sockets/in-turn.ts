@@ -29,6 +29,16 @@ export function inTurn(listener: Listener): Listener {
     if (queue === undefined) {
       waiting.set(socket, []);
       begin();
-    } else if (queue.push(begin) > waitingMax) socket.destroy();
+    } else if (queue.push(begin) > waitingMax) cutOff(socket);
   };
+}
+
+/**
+ * Node would go on making requests of what it has read, thousands of them. Its parser stops when it is told that another
+ * protocol follows, for which there is no public way. Source: Node lib/_http_server.js, parserOnIncoming.
+ */
+function cutOff(socket: Socket & { readonly parser?: { onIncoming: () => number } | null }): void {
+  const anotherProtocolFollows = 2;
+  if (socket.parser) socket.parser.onIncoming = () => anotherProtocolFollows;
+  socket.destroy();
 }

@@ -158,13 +158,13 @@ export class Requests {
 
   /** As `read`, in slices; given up when the asker is gone. */
   readLong<Result>(asker: Asker, read: LongRead<Result>, done: (result: Result) => void): void {
-    const begin = (): void => this.inTurn(asker, read.keptBytes, () => this.#readInSlices(asker, read, done));
+    const begin = (): void => this.withinShare(asker, read.keptBytes, () => this.#readInSlices(asker, read, done));
     if (read.isSerializable) begin();
     else this.confirm(asker, begin, read.type);
   }
 
   /** Calls `begin`, which may take a slice's time, in a turn that has time for it; refuses when too many wait for one. */
-  inTurn(asker: Asker, keptBytes: number, begin: () => void): void {
+  withinShare(asker: Asker, keptBytes: number, begin: () => void): void {
     const { share } = this.#ports;
     if (share.isFull) return asker.refuse("requestTooManyRequests");
     share.run(() => {

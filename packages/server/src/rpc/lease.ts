@@ -63,7 +63,7 @@ export function leaseServices(member: LeaseMember): Handlers {
       });
     }),
 
-    unary(lease.leaseLeases, (context) => member.requests.inTurn(context, 0, () => listLeases(member, context))),
+    unary(lease.leaseLeases, (context) => member.requests.withinShare(context, 0, () => listLeases(member, context))),
 
     [lease.leaseKeepAlive.path, { kind: "stream", open: (context) => keepAlive(member, context) }],
   ]);
