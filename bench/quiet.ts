@@ -69,6 +69,8 @@ const measures: readonly Measure[] = [
       { name: `3 members: sequential puts ${firstPuts} to ${laterPuts}, each`, unit: "ms" } as const,
       { name: `3 members: sequential puts from ${laterPuts} on, each`, unit: "ms", target: 0.8 } as const,
       { name: `3 members: sequential puts from ${settledPuts} on, each`, unit: "ms", target: 0.8 } as const,
+      // Compiling that is only moved from one of these stretches to another gains nothing here.
+      { name: `3 members: first ${2 * laterPuts} sequential puts, each`, unit: "ms" } as const,
       { name: `3 members: CPU of the first ${firstPuts} puts, each`, unit: "ms", target: 1 } as const,
     ],
     busyProcesses,
@@ -204,7 +206,8 @@ function sequentialPuts(options: Parameters<Run>[0]): Promise<readonly number[]>
     const next = await puts(laterPuts - firstPuts);
     const later = await puts(laterPuts);
     await puts(settledPuts - 2 * laterPuts);
-    return [first, next, later, await puts(laterPuts), cpuMs];
+    const together = (first * firstPuts + next * (laterPuts - firstPuts) + later * laterPuts) / (2 * laterPuts);
+    return [first, next, later, await puts(laterPuts), together, cpuMs];
   });
 }
 

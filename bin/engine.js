@@ -9,10 +9,14 @@ const nodeMajor = Number.parseInt(process.versions.node, 10);
 /** Of one core: an idle member takes less. */
 const idleShareMax = 0.03;
 /** From one look at the processor time to the next: while some work has been done lately, and while none has. */
-const lookMs = 200;
+const lookMs = 100;
 const idleLookMs = 1000;
-/** From one look to the next: more than a fresh cluster does for one writer in `lookMs`. */
-const rushEntries = 300;
+/**
+ * A rush of writes is so many entries beyond a calm rate. All members see it together, while by processor time a follower
+ * would begin to compile when its leader has just finished, and writers would be slowed twice.
+ */
+const rushEntries = 400;
+const calmEntriesPerMs = 0.1;
 
 /**
  * What pays only for a member that has work. The optimising compiler takes 6 MB and more once it has run; and on a busy
@@ -97,8 +101,9 @@ function onceBusy(busy, usedMs = processorMs) {
   let beforeMs = usedMs();
   // About what optimising will cost: a burst of work that costs less is over sooner without. What the start has taken so
   // far tells how quick this machine is.
-  const allowanceMs = 3 * beforeMs;
+  const allowanceMs = 5 * beforeMs;
   let excessMs = 0;
+  let excessEntries = 0;
   let member = { appliedIndex: 0 };
   let indexBefore = 0;
   subscribe("etcd-ts.ready", (ready) => {
@@ -106,12 +111,12 @@ function onceBusy(busy, usedMs = processorMs) {
     indexBefore = member.appliedIndex;
   });
   const look = (passedMs) => {
-    const isRush = member.appliedIndex - indexBefore >= rushEntries;
+    excessEntries = Math.max(0, excessEntries + member.appliedIndex - indexBefore - calmEntriesPerMs * passedMs);
     indexBefore = member.appliedIndex;
     const nowMs = usedMs();
     excessMs = Math.max(0, excessMs + nowMs - beforeMs - idleShareMax * passedMs);
     beforeMs = nowMs;
-    if (isRush || excessMs >= allowanceMs) busy();
+    if (excessEntries >= rushEntries || excessMs >= allowanceMs) busy();
     else lookAfter(excessMs > 0 ? lookMs : idleLookMs);
   };
   const lookAfter = (ms) => setTimeout(look, ms, ms).unref();

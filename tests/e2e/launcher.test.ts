@@ -171,21 +171,21 @@ test("a member counts as busy after lasting work, and never by idling", () => {
       use(0.015, 600);
     }
     expect(busy).not.toHaveBeenCalled();
-    use(0.06, 15);
+    use(0.06, 20);
     expect([busy.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
   } finally {
     vi.useRealTimers();
   }
 });
 
-test("or at once when writes rush in, which those of its earlier lives are not", () => {
+test("or by a rush of writes, which neither calm ones are, nor those of its earlier lives", () => {
   vi.useFakeTimers();
   try {
     const busy = vi.fn();
     const member = { appliedIndex: 1_000_000 };
     engine().onceBusy(busy, () => 100);
     channel("etcd-ts.ready").publish(member);
-    for (const entries of [200, 200, 200, 400]) {
+    for (const entries of [...Array.from({ length: 60 }, () => 50), 300, 300]) {
       expect(busy).not.toHaveBeenCalled();
       member.appliedIndex += entries;
       vi.advanceTimersToNextTimer();
