@@ -6,7 +6,7 @@ const { dirname, join } = require("node:path");
 const { cachedDataVersionTag } = require("node:v8");
 const { Script, constants } = require("node:vm");
 
-const bundled = ["api", "raft", "store", "grpc", "client", "server", "ctl"];
+const bundled = ["api", "raft", "store", "grpc", "client", "server", "bbolt", "backup", "cli", "ctl", "utl", "proxy"];
 const mayBeMissing = { throwIfNoEntry: false };
 
 /**

@@ -31,8 +31,8 @@ const bundles: readonly Bundle[] = [
     directory: "packages/server/bundle",
     programs: {
       etcd: "packages/server/dist/main.js",
-      etcdutl: "packages/server/dist/etcdutl/main.js",
-      proxies: "packages/server/dist/proxies/main.js",
+      etcdutl: "packages/utl/dist/main.js",
+      proxies: "packages/proxy/dist/main.js",
     },
     libraries: { lmdb: "lmdb" },
   },

@@ -1,4 +1,4 @@
-/** docs/errors.md, made from the error table. */
+/** docs/reference/errors.md, made from the error table. */
 
 import { errorSpecs, reasons } from "@etcd-ts/api";
 

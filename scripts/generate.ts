@@ -1,4 +1,4 @@
-/** `npm run generate`: lints proto/, writes the modules in `generatedDirectories` from it, and docs/errors.md from the error table. */
+/** `npm run generate`: lints proto/, writes the modules in `generatedDirectories` from it, and docs/reference/errors.md from the error table. */
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -49,8 +49,8 @@ async function main(root: string): Promise<void> {
   for (const [path, content] of files) writeFileSync(join(root, path), content);
   // Loaded late: it depends on the built package, which a broken generated file must not keep from being replaced.
   const { errorsPage } = await import("./errors-page.js");
-  writeFileSync(join(root, "docs/errors.md"), errorsPage());
-  console.log(`${files.size} files in ${generatedDirectories.join(", ")}, docs/errors.md`);
+  writeFileSync(join(root, "docs/reference/errors.md"), errorsPage());
+  console.log(`${files.size} files in ${generatedDirectories.join(", ")}, docs/reference/errors.md`);
 }
 
 if (process.argv[1]?.endsWith("generate.js")) await main(process.cwd());

@@ -8,7 +8,7 @@ export interface Row {
   observe(kind: Kind): Promise<string>;
   /** What has to be seen; of Go's too, unless `go` says otherwise. */
   readonly expected: string;
-  /** What Go's member does instead: docs/compat.md, or the row's issue, says why ours does not. */
+  /** What Go's member does instead: docs/reference/differences.md, or the row's issue, says why ours does not. */
   readonly go?: string;
   /** Go's member has no part in it. */
   readonly isOurs?: boolean;

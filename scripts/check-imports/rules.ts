@@ -15,7 +15,7 @@ import {
   packageArrows,
   serverFences,
   serverWalls,
-  storeRooms,
+  storeLayers,
   zoneOf,
 } from "./zones.js";
 
@@ -108,19 +108,19 @@ function checkRelative(path: string, name: string, { typeOnly }: { readonly type
     return { rule: "fence", message: `harness/ imports packages only (${name})` };
   }
   if (to !== from || isTest(path)) return undefined;
-  const room = roomOf(path);
-  const entered = roomOf(target);
-  if (room === undefined || entered === undefined || room === entered) return undefined;
+  const own = directoryOf(path);
+  const entered = directoryOf(target);
+  if (own === undefined || entered === undefined || own === entered) return undefined;
   const isFenced =
-    (from === "server" && (typeOnly ? serverWalls : serverFences)[room]?.includes(entered) === true) ||
-    (from === "store" && storeRooms[room]?.includes(entered) === false);
+    (from === "server" && (typeOnly ? serverWalls : serverFences)[own]?.includes(entered) === true) ||
+    (from === "store" && storeLayers[own]?.includes(entered) === false);
   if (!isFenced) return undefined;
-  return { rule: "fence", message: `${from}'s ${room}/ must not import ${entered}/ (${name})` };
+  return { rule: "fence", message: `${from}'s ${own}/ must not import ${entered}/ (${name})` };
 }
 
-/** The directory in a package's `src` that a file lies in, at whatever depth. */
-function roomOf(path: string): string | undefined {
-  return /^packages\/[^/]+\/src\/([^/]+)\//.exec(path)?.[1];
+/** The directory in a package's `src` that a file lies in, at whatever depth; `storage` and `observability` only group. */
+function directoryOf(path: string): string | undefined {
+  return /^packages\/[^/]+\/src\/(?:storage\/|observability\/)?([^/]+)\//.exec(path)?.[1];
 }
 
 function checkSibling(path: string, name: string, manifests: ReadonlyMap<string, Manifest>): Found {

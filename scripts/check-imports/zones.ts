@@ -1,5 +1,5 @@
 /**
- * The house's rules as data: which package may import which, which directories of the server may import which, and
+ * The import rules as data: which package may import which, which directories of the server may import which, and
  * what each zone may touch. ARCHITECTURE.md says the same in prose.
  */
 
@@ -12,26 +12,28 @@ export const packageArrows: Readonly<Record<string, readonly string[]>> = {
   raft: [],
   store: ["api"],
   grpc: [],
-  server: ["api", "raft", "store", "grpc", "backup"],
+  server: ["api", "raft", "store", "grpc", "bbolt", "backup", "cli"],
   client: ["api", "grpc"],
-  backup: ["api", "store", "client"],
-  ctl: ["client", "api", "backup"],
+  bbolt: ["api", "store"],
+  cli: [],
+  backup: ["api", "store", "bbolt", "client"],
+  ctl: ["api", "backup", "cli", "client"],
+  utl: ["api", "raft", "store", "bbolt", "backup", "cli", "server"],
+  proxy: ["api", "store", "grpc", "client", "cli", "server"],
   console: [],
   sim: ["api", "raft", "store", "grpc", "server", "client", "backup", "ctl"],
 };
 
 /**
  * Further arrows, for some files only: the server reaches the client for locks, elections, the embedded client and
- * discovery; the programs beside the member read their command lines as etcdctl does.
+ * discovery.
  */
 export const fileArrows: readonly { readonly file: RegExp; readonly package: string }[] = [
   { file: /^packages\/server\/src\/.*(lock|election|own-client|embed|discovery-client)[^/]*\.ts$/, package: "client" },
-  { file: /^packages\/server\/src\/proxies\/grpc\/[^/]*\.ts$/, package: "client" },
-  { file: /^packages\/server\/src\/(etcdutl|proxies)\/.*\.ts$/, package: "ctl" },
 ];
 
-/** The rooms of a member that runs. */
-const members = ["consensus", "member", "start", "upkeep"] as const;
+/** The directories of a running member. */
+const members = ["consensus", "member", "bootstrap", "maintenance"] as const;
 
 /**
  * Directories of `packages/server/src` and what of it they must not import: rpc → member → consensus → {wal, snapshot, peers} → env.
@@ -41,30 +43,30 @@ export const serverFences: Readonly<Record<string, readonly string[]>> = {
   auth: ["backend", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
   backend: ["config", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
   config: ["backend", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  consensus: ["backend", "http", "member", "peers", "platform", "rpc", "snapshot", "start", "upkeep"],
+  consensus: ["backend", "http", "member", "peers", "platform", "rpc", "snapshot", "bootstrap", "maintenance"],
   http: ["backend", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  member: ["http", "platform", "rpc", "start"],
+  member: ["http", "platform", "rpc", "bootstrap"],
   metrics: ["backend", "config", "http", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
   peers: ["http", ...members, "platform", "rpc", "wal"],
   platform: [...members, "rpc"],
-  rpc: ["platform", "start", "wal"],
+  rpc: ["platform", "bootstrap", "wal"],
   snapshot: ["http", ...members, "peers", "platform", "rpc"],
-  start: ["http", "platform", "rpc"],
+  bootstrap: ["http", "platform", "rpc"],
   tls: ["backend", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  upkeep: ["http", "platform", "rpc", "start"],
+  maintenance: ["http", "platform", "rpc", "bootstrap"],
   wal: ["backend", "http", ...members, "peers", "platform", "rpc", "snapshot"],
 };
 
-/** Not even a type of these may be imported: the room must be understood, and tested, without them. */
+/** Not even a type of these may be imported: the directory must be understood, and tested, without them. */
 export const serverWalls: Readonly<Record<string, readonly string[]>> = {
-  consensus: ["member", "start", "upkeep"],
+  consensus: ["member", "bootstrap", "maintenance"],
 };
 
 /**
- * Rooms of `packages/store/src` and all that each may import of the others, types included, so that none of them is in a
- * ring: records ← watch ← mvcc ← txn ← answers. A room without a row stands above these and may import any.
+ * Directories of `packages/store/src` and all that each may import of the others, types included, so that none of them is in a
+ * cycle: records ← watch ← mvcc ← txn ← answers. A directory without a row stands above these and may import any.
  */
-export const storeRooms: Readonly<Record<string, readonly string[]>> = {
+export const storeLayers: Readonly<Record<string, readonly string[]>> = {
   alarm: [],
   answers: ["mvcc", "records", "txn"],
   lease: [],
@@ -84,10 +86,10 @@ const zoneRules: readonly { readonly path: RegExp; readonly zone: Zone }[] = [
   { path: /^packages\/grpc\/src\/sockets\//, zone: "real" },
   { path: /^packages\/grpc\/src\//, zone: "ported" },
   {
-    path: /^packages\/server\/src\/(platform\/|proxies\/|(.*\/)?main\.ts$|.*\.worker\.ts$)/,
+    path: /^packages\/server\/src\/(platform\/|(.*\/)?main\.ts$|.*\.worker\.ts$)/,
     zone: "real",
   },
-  { path: /^packages\/(server\/src|backup\/src\/bbolt)\//, zone: "ported" },
+  { path: /^packages\/(server|bbolt|utl)\/src\/(?!main\.ts$)/, zone: "ported" },
 ];
 
 export function zoneOf(path: string): Zone {

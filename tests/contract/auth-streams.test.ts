@@ -1,6 +1,6 @@
 /**
  * Calls that go on while their user loses what he needs for them: a watch, a keepalive and a wait for a lock, held against
- * our member and Go etcd. Where the two differ, docs/compat.md says why.
+ * our member and Go etcd. Where the two differ, docs/reference/differences.md says why.
  */
 
 import { bytesFromLatin1, lease, lock, type Method, messageBytes, reasonOfMessage, watch } from "@etcd-ts/api";

@@ -11,6 +11,6 @@ it("generated modules are those of proto/: run `npm run generate`", () => {
   }
 });
 
-it("docs/errors.md is that of the error table: run `npm run generate`", () => {
-  expect(readFileSync("docs/errors.md", "utf8")).toBe(errorsPage());
+it("docs/reference/errors.md is that of the error table: run `npm run generate`", () => {
+  expect(readFileSync("docs/reference/errors.md", "utf8")).toBe(errorsPage());
 });

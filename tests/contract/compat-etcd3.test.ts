@@ -1,4 +1,4 @@
-/** Where `@etcd-ts/client/compat/etcd3` does otherwise than the npm package `etcd3`: the tables of docs/etcd3.md. */
+/** Where `@etcd-ts/client/compat/etcd3` does otherwise than the npm package `etcd3`: the tables of docs/guides/etcd3.md. */
 
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";

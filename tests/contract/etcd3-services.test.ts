@@ -110,7 +110,7 @@ it("maintenance", async () => {
   expect(await maintenance.alarm({ action: "Get" })).toEqual({ header, alarms: [] });
   expect(await maintenance.defragment()).toHaveProperty("header");
   expect(await maintenance.hash()).toEqual({ header, hash: expect.any(Number) });
-  // The package itself cannot call it: see docs/etcd3.md.
+  // The package itself cannot call it: see docs/guides/etcd3.md.
   await maintenance.hashKV({ revision: 0 }).catch(() => {});
   await expect(maintenance.moveLeader({ targetID: 1 })).rejects.toThrow("etcdserver: bad leader transferee");
   expect(await maintenance.downgrade({ action: "Validate", version: "3.6.0" })).toEqual({ header, version: "3.7" });

@@ -1,6 +1,6 @@
 /**
  * HTTP of the client port, Go etcd's answers beside ours: the same requests to both, compared in status, headers and
- * body. Ids, terms and sizes are left out, and what `docs/compat.md` says is different on purpose is not asked.
+ * body. Ids, terms and sizes are left out, and what `docs/reference/differences.md` says is different on purpose is not asked.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** The examples of docs/sdk.md: compiled as they are written, and run. */
+/** The examples of docs/guides/sdk.md: compiled as they are written, and run. */
 
 import { execFile, spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { expect, it } from "vitest";
 import { subject } from "../../harness/client-servers.js";
 import { repository } from "../../harness/repository.js";
 
-const page = readFileSync(join(repository, "docs/sdk.md"), "utf8");
+const page = readFileSync(join(repository, "docs/guides/sdk.md"), "utf8");
 const examples = Array.from(page.matchAll(/```ts\n([\s\S]*?)```/g), ([, code]) => code ?? "");
 
 /** What stands before the examples, which are functions of their own. */

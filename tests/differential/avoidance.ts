@@ -61,7 +61,7 @@ export class Avoidance {
   avoids(operation: Operation): boolean {
     switch (operation.kind) {
       case "call":
-        // Ours ends the watches of who may not read any more: see docs/compat.md.
+        // Ours ends the watches of who may not read any more: see docs/reference/differences.md.
         if (changesPermissions(operation)) return this.#streams.size > 0;
         return operation.path === compact && this.#avoidsCompaction(Number(operation.request["revision"] ?? 0));
       case "watch":

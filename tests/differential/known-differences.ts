@@ -1,6 +1,6 @@
 /**
  * Where our answers are meant to differ from Go etcd's. Each difference carries a program that shows it; a run fails if
- * the program shows none, so that this table cannot outlive its reasons. See docs/compat.md.
+ * the program shows none, so that this table cannot outlive its reasons. See docs/reference/differences.md.
  */
 
 import type { Outcome } from "./endpoint.js";

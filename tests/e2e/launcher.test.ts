@@ -42,7 +42,7 @@ function launch(name: string): string {
 const programs = {
   etcd: { bundle: "server/bundle/etcd.cjs", modules: "server/dist/main.js" },
   etcdctl: { bundle: "ctl/bundle/etcdctl.cjs", modules: "ctl/dist/main.js" },
-  etcdutl: { bundle: "server/bundle/etcdutl.cjs", modules: "server/dist/etcdutl/main.js" },
+  etcdutl: { bundle: "server/bundle/etcdutl.cjs", modules: "utl/dist/main.js" },
 } as const;
 
 test.each(Object.entries(programs))("%s starts its bundle while that is newest", (name, { bundle, modules }) => {

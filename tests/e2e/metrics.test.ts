@@ -26,7 +26,7 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_network_snapshot_receive_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
   etcd_network_snapshot_send_failures: ["peers/snapshot-transfer.test.ts", "successes: 0, failures: 1"],
   etcd_network_snapshot_send_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
-  etcd_ts_backup_failures_total: ["upkeep/backup-schedule.test.ts", "failures: 1"],
+  etcd_ts_backup_failures_total: ["maintenance/backup-schedule.test.ts", "failures: 1"],
   etcd_ts_audit_lines_dropped_total: ["platform/logger.test.ts", "lines.onDropped = "],
   etcd_ts_client_answer_bytes: ["rpc/client-pressure.test.ts", "metrics.answerBytesHeld"],
   etcd_ts_client_connections_dismissed_total: ["rpc/client-pressure.test.ts", "connectionsDismissed: 3"],

@@ -322,7 +322,7 @@ function withoutGrpcLog(text: string): string {
 }
 
 /**
- * Our server closes the connection where Go's sends a TLS alert first, as docs/compat.md says; what the client meets then
+ * Our server closes the connection where Go's sends a TLS alert first, as docs/reference/differences.md says; what the client meets then
  * is chance.
  */
 function likeOurs(text: string): string {

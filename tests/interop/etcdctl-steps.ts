@@ -27,7 +27,7 @@ export interface Step {
     | "usage";
   /** Numbers in the output are raft's or sizes and say nothing. */
   readonly numbers?: "ignored";
-  /** Our tools do otherwise, as docs/compat.md says. */
+  /** Our tools do otherwise, as docs/reference/differences.md says. */
   readonly differs?: true;
   readonly environment?: Readonly<Record<string, string>>;
 }

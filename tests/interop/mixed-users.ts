@@ -14,7 +14,7 @@ const users = ["u1", "u2", "u3", "u4"];
 const roles = ["r1", "r2", "r3", "r4"];
 const letters = ["a", "b", "c", "d", "e", "f"];
 const permissionTypes = ["READ", "WRITE", "READWRITE"] as const;
-/** Of more than these with the same key, Go's sort leaves the order to chance: see docs/compat.md. */
+/** Of more than these with the same key, Go's sort leaves the order to chance: see docs/reference/differences.md. */
 const permissionsMax = 12;
 const buckets = ["auth", "authUsers", "authRoles"];
 

@@ -17,8 +17,8 @@ import type { Entry } from "@etcd-ts/raft";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Member } from "../../harness/member.js";
 import { createNodeEnv } from "../../packages/server/src/platform/env.js";
-import { findLatestMark } from "../../packages/server/src/wal/log-reader.js";
-import { Wal } from "../../packages/server/src/wal/wal.js";
+import { findLatestMark } from "../../packages/server/src/storage/wal/log-reader.js";
+import { Wal } from "../../packages/server/src/storage/wal/wal.js";
 
 const bin = join(import.meta.dirname, "bin");
 const env = createNodeEnv({ logLevel: "error" });

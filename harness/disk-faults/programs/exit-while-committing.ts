@@ -10,7 +10,7 @@ import { createNodeEnv } from "@etcd-ts/server/internal";
 
 const [parent = "", code = "1", milliseconds = "0"] = process.argv.slice(2);
 const databases = 8;
-/** A put of more than the loop would commit itself; the format is that of packages/server/src/backend/batch.ts. */
+/** A put of more than the loop would commit itself; the format is that of packages/server/src/storage/backend/batch.ts. */
 const valueBytes = 600 << 10;
 const put = new Uint8Array(8 + valueBytes);
 new DataView(put.buffer).setUint16(1, 1, true);

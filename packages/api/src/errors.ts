@@ -2,7 +2,7 @@
  * The one table of the errors a client can see: reason → gRPC code, etcd's exact text, and what to make of it.
  *
  * Server code names reasons; the texts leave the process only at the gRPC border, and only the client reads them back,
- * because the wire carries nothing else. docs/errors.md is held to this table by a test.
+ * because the wire carries nothing else. docs/reference/errors.md is held to this table by a test.
  *
  * Source: etcd 3.7, api/v3rpc/rpctypes/error.go. A reason is its identifier there without `ErrGRPC`. Codes are those
  * really sent: etcd's conversion sends two errors as Unknown, and clients have come to know them so.

@@ -2,8 +2,8 @@
 
 import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
+import type { ReadableFile } from "@etcd-ts/bbolt";
 import type { CancelSignal } from "@etcd-ts/client";
-import type { ReadableFile } from "./bbolt/image-file.js";
 import { BackupError } from "./error.js";
 
 export const checksumBytes = 32;

@@ -1,9 +1,8 @@
 /** A snapshot file of etcd, as its rows. */
 
 import { latin1FromBytes } from "@etcd-ts/api";
+import { ImageFile, ImageReader, type ReadTask } from "@etcd-ts/bbolt";
 import type { CancelSignal } from "@etcd-ts/client";
-import { ImageFile } from "./bbolt/image-file.js";
-import { ImageReader, type ReadTask } from "./bbolt/image-reader.js";
 import { type CheckedFile, openChecked } from "./checksum.js";
 
 /** Both views stay as they are. A promise is waited for before the next row. */

@@ -1,7 +1,6 @@
 /** Arguments that several commands share. */
 
-import { badArguments } from "./command-line/exit.js";
-import { parseInt64, parseUint64 } from "./command-line/go-text.js";
+import { badArguments, parseInt64, parseUint64 } from "@etcd-ts/cli";
 import { messageOf } from "./error-text.js";
 
 /** A lease id in hexadecimal. */

@@ -1,7 +1,7 @@
 /** What the commands of etcdctl are handed, besides the command line. */
 
+import type { Command as AnyCommand, Invocation } from "@etcd-ts/cli";
 import type { EtcdClient, TlsOptions } from "@etcd-ts/client";
-import type { Command as AnyCommand, Invocation } from "./command-line/command.js";
 import type { Printer } from "./printer.js";
 
 export interface Context extends Invocation {

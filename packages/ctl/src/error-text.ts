@@ -1,8 +1,8 @@
 /** The text of errors as etcdctl shows them. */
 
 import { errorSpecs, grpcCodeNames } from "@etcd-ts/api";
+import { textOf } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
-import { textOf } from "./command-line/exit.js";
 
 /** The text of whatever was thrown. */
 export function messageOf(error: unknown): string {

@@ -1,10 +1,20 @@
 /** The flags of all commands, their environment variables, and the client they describe. */
 
+import {
+  badArguments,
+  discoverEndpoints,
+  ExitCode,
+  ExitError,
+  endpointUrl,
+  FlagError,
+  type FlagSpec,
+  type FlagValues,
+  flag,
+  type Io,
+  intFlag,
+  stringFlag,
+} from "@etcd-ts/cli";
 import { type Credentials, EtcdClient, type EtcdClientOptions } from "@etcd-ts/client";
-import { flag, type Io, intFlag, stringFlag } from "./command-line/command.js";
-import { discoverEndpoints, endpointUrl } from "./command-line/discovery.js";
-import { badArguments, ExitCode, ExitError } from "./command-line/exit.js";
-import { FlagError, type FlagSpec, type FlagValues } from "./command-line/flags.js";
 import type { Connected } from "./context.js";
 import { messageOf } from "./error-text.js";
 import { logLine } from "./log-line.js";

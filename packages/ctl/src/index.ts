@@ -1,5 +1,5 @@
 /** etcdctl as a function: `run(["get", "key"], io)`. */
 
-export type { Io } from "./command-line/command.js";
-export { nodeIo } from "./command-line/node-io.js";
+export type { Io } from "@etcd-ts/cli";
+export { nodeIo } from "@etcd-ts/cli";
 export { run } from "./program.js";

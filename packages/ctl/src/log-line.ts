@@ -1,6 +1,6 @@
 /** Lines as etcd's client logs them, on standard error: scripts and people look for them there. */
 
-import type { Io } from "./command-line/command.js";
+import type { Io } from "@etcd-ts/cli";
 
 export function logLine(
   io: Io,

@@ -1,6 +1,6 @@
 /** Entry of `bin/etcdctl`. */
 
-import { nodeIo } from "./command-line/node-io.js";
+import { nodeIo } from "@etcd-ts/cli";
 import { run } from "./program.js";
 
 // Not awaited here, since what is bundled for `require` cannot wait at its top level.

@@ -3,8 +3,7 @@
 import { type JsonCodec, toJson } from "@etcd-ts/api";
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
-import { ExitCode, ExitError } from "./command-line/exit.js";
-import { hexEscaped, hexId, quote } from "./command-line/go-text.js";
+import { ExitCode, ExitError, hexEscaped, hexId, quote } from "@etcd-ts/cli";
 
 export const formats = ["fields", "json", "protobuf", "simple", "table"] as const;
 export type Format = (typeof formats)[number];

@@ -1,10 +1,8 @@
 /** etcdctl: its commands, and what they are handed. */
 
+import type { Invocation, Io } from "@etcd-ts/cli";
+import { ExitCode, ExitError, flagLines, helpCommand, helpFlag, type Program, runProgram } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
-import type { Invocation, Io } from "./command-line/command.js";
-import { ExitCode, ExitError } from "./command-line/exit.js";
-import { flagLines, helpFlag } from "./command-line/help.js";
-import { helpCommand, type Program, runProgram } from "./command-line/program.js";
 import { alarmCommand } from "./commands/alarm.js";
 import { authCommand } from "./commands/auth.js";
 import { backupCommand } from "./commands/backup.js";

@@ -5,8 +5,8 @@
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { badArguments, fileErrorText } from "@etcd-ts/cli";
 import type { TlsOptions } from "@etcd-ts/client";
-import { badArguments, fileErrorText } from "./command-line/exit.js";
 
 /** Files and switches of a connection over TLS; empty = not given. */
 export interface TlsFlags {

@@ -1,8 +1,8 @@
 /** The texts are those that Go's etcdctl 3.7.3 logged in the same situations. */
 
+import type { Io } from "@etcd-ts/cli";
 import { EtcdError } from "@etcd-ts/client";
 import { expect, it } from "vitest";
-import type { Io } from "./command-line/command.js";
 import { explainUnreachable } from "./unreachable.js";
 
 const deadlineExceeded = 4;

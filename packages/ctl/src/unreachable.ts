@@ -6,9 +6,9 @@
  */
 
 import { isIP } from "node:net";
+import type { Io } from "@etcd-ts/cli";
+import { noSuchHost } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError } from "@etcd-ts/client";
-import type { Io } from "./command-line/command.js";
-import { noSuchHost } from "./command-line/discovery.js";
 import { logLine } from "./log-line.js";
 
 /** Writes a line of etcd's client log to standard error when a call failed because no server could be reached: true. */

@@ -1,7 +1,6 @@
 /** A line split into words as a shell would, for the commands that read commands. Source: etcdctl's `Argify`. */
 
-import { ExitCode, ExitError, textOf } from "./command-line/exit.js";
-import { unquote } from "./command-line/go-text.js";
+import { ExitCode, ExitError, textOf, unquote } from "@etcd-ts/cli";
 
 const pattern = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*/g;
 

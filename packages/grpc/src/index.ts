@@ -25,6 +25,7 @@ export {
   tooLargeToSend,
 } from "./call.js";
 export { type ConnectionLimits, clientLimits, type KeepaliveLimits, serverLimits } from "./core/limits.js";
+export { TlsDoor, type TlsDoorOptions } from "./deprecated.js";
 export type { HttpBodyReceiver, HttpExchange, HttpHandler, HttpHeaders } from "./http.js";
 export {
   connectInProcess,
@@ -38,6 +39,6 @@ export type { PlacesObserver } from "./sockets/connection-places.js";
 export { writeDirectly } from "./sockets/direct-write.js";
 export { inTurn } from "./sockets/in-turn.js";
 export { GrpcServer, type GrpcServerOptions, type ListenTarget, type PortService } from "./sockets/server.js";
-export { TlsDoor, type TlsDoorOptions, type TlsGuard, type TlsSource } from "./sockets/tls-door.js";
+export { TlsAcceptor, type TlsAcceptorOptions, type TlsGuard, type TlsSource } from "./sockets/tls-acceptor.js";
 export { flushAnswers, flushAnswersAfter } from "./sockets/turn-flush.js";
 export { GrpcError, type UnaryAnswer, type UnaryRequest, unary } from "./unary.js";

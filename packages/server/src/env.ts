@@ -5,7 +5,7 @@
 
 import type { JwtKey } from "./auth/jwt-tokens.js";
 import type { JwtOptions } from "./auth/token-options.js";
-import type { Database, DatabaseOptions } from "./backend/database.js";
+import type { Database, DatabaseOptions } from "./storage/backend/database.js";
 
 /** A timer that can be cancelled; cancelling a fired timer does nothing. */
 export interface Timer {

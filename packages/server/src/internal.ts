@@ -1,25 +1,19 @@
 /** Parts of the server for the repository's own tools and tests. Not promised to users. */
 
-export { ImageFormatError, ImageReader, layOutImage, type Row, writeImage } from "@etcd-ts/backup/bbolt";
-export { type AssembledMember, assembleMember, requestTimeoutMs } from "./assembly.js";
+export { ImageFormatError, ImageReader, layOutImage, type Row, writeImage } from "@etcd-ts/bbolt";
 export { JwtTokens } from "./auth/jwt-tokens.js";
 export { SimpleTokens } from "./auth/simple-tokens.js";
-export { forEachOperation } from "./backend/batch.js";
-export { BufferedBackend, type BufferedBackendOptions } from "./backend/buffered-backend.js";
-export {
-  type Batch,
-  type Database,
-  type DatabaseRowVisitor,
-  type DatabaseSize,
-  type PinnedDatabase,
-  tableNames,
-} from "./backend/database.js";
-export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./backend/directory.js";
+export type { MemberLimits } from "./bootstrap/bootstrap.js";
+export { convertToGo } from "./bootstrap/go-directory.js";
+export { publishAttributes } from "./bootstrap/publisher.js";
+export { type OfflineEnv, withStoppedMember } from "./bootstrap/stopped-member.js";
 export { BootstrapError } from "./config/bootstrap-error.js";
 export { readConfigFile } from "./config/config-file.js";
 export { flagNames, flagTable } from "./config/flags.js";
 export { configFromFlags, loadConfig } from "./config/load-config.js";
-export type { MemberConfig } from "./config/member-config.js";
+export type { MemberConfig, TlsFiles, TlsVersion } from "./config/member-config.js";
+export { parseUrlList } from "./config/member-url.js";
+export { type AssembledMember, assembleMember, requestTimeoutMs } from "./embed/assembly.js";
 export type {
   Bcrypt,
   Clock,
@@ -38,24 +32,60 @@ export type {
   Timer,
 } from "./env.js";
 export { type Disk, DiskError, type DiskFile, type DiskLock, type Env, type Logger, type OpenMode } from "./env.js";
+export { withAccess } from "./http/access.js";
+export { answeringGet, type HttpAnswer, plainError } from "./http/answer.js";
+export { createConsole } from "./http/console.js";
 export { createGateway } from "./http/gateway.js";
+export { guarding, type MemberExchange, type MemberHandler } from "./http/guarded-exchange.js";
+export { hostRule } from "./http/hosts.js";
+export { createRouter } from "./http/router.js";
 export type { Member } from "./member/member.js";
-export { MemoryDatabase } from "./memory/memory-database.js";
-export { type Family, families } from "./metrics/families.js";
-export { MemberMetrics } from "./metrics/member-metrics.js";
+export { type Family, families } from "./observability/metrics/families.js";
+export { MemberMetrics } from "./observability/metrics/member-metrics.js";
 export { AppendStreamDecoder, MessageStreamDecoder, StreamFormatError } from "./peers/stream-codec.js";
+export { nodeClock } from "./platform/clock.js";
+export { readConsoleFile } from "./platform/console-files.js";
 export { nodeDigest } from "./platform/digest.js";
+export { nodeDns } from "./platform/dns.js";
 export { createNodeEnv } from "./platform/env.js";
 export { type IssuedCertificate, issueCertificate } from "./platform/issue-certificate.js";
+export { createNodeLogger } from "./platform/logger.js";
+export { registerProcessMetrics } from "./platform/process-metrics.js";
+export { selfSignedFiles } from "./platform/self-signed.js";
+export { notifyReady } from "./platform/service-manager.js";
+export { serverTls, type TlsVersions, tlsGuard } from "./platform/tls.js";
 export { HealthService } from "./rpc/health.js";
 export { memberServices } from "./rpc/services.js";
-export { importImage } from "./snapshot/import-image.js";
-export type { MemberLimits } from "./start/bootstrap.js";
-export { publishAttributes } from "./start/publisher.js";
+export { internalError, malformed } from "./rpc/status.js";
+export { BatchWriter, forEachOperation } from "./storage/backend/batch.js";
+export { BufferedBackend, type BufferedBackendOptions } from "./storage/backend/buffered-backend.js";
+export {
+  type Batch,
+  type Database,
+  type DatabaseRowVisitor,
+  type DatabaseSize,
+  type PinnedDatabase,
+  tableNames,
+} from "./storage/backend/database.js";
+export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./storage/backend/directory.js";
+export { LiveDatabase } from "./storage/backend/live-database.js";
+export { isTombstoneKey, readMain, readSub } from "./storage/backend/revision-key.js";
+export { MemoryDatabase } from "./storage/memory/memory-database.js";
+export { DatabaseImage } from "./storage/snapshot/database-image.js";
+export { Defragmentation } from "./storage/snapshot/defragmentation.js";
+export { bucketNamesOf, eachRow, imageHashKv, imageStatus } from "./storage/snapshot/image-status.js";
+export { checkUnused } from "./storage/snapshot/import-go-database.js";
+export { importImage, openImage } from "./storage/snapshot/import-image.js";
+export { restoreSnapshot } from "./storage/snapshot/restore-snapshot.js";
+export { saveImage } from "./storage/snapshot/save-image.js";
+export { WalError } from "./storage/wal/errors.js";
+export { findLatestMark, listSegments, readLog, readSegment, segmentsFrom } from "./storage/wal/log-reader.js";
+export { readEntry, readHardState } from "./storage/wal/messages.js";
+export { RecordType } from "./storage/wal/record.js";
+export { Replay } from "./storage/wal/replay.js";
+export { type OpenedWal, type OpenOptions, Wal, type WalEnv, type WalOptions } from "./storage/wal/wal.js";
 export { derName, derSigned, derTime, ecdsaWithSha512 } from "./tls/certificate.js";
+export { cipherSuiteFault } from "./tls/cipher-suites.js";
 export { DerError, der, derInteger, derTag } from "./tls/der.js";
 export { revokedSerials } from "./tls/revocation-list.js";
-export { WalError } from "./wal/errors.js";
-export { findLatestMark, listSegments, readLog, readSegment, segmentsFrom } from "./wal/log-reader.js";
-export { Replay } from "./wal/replay.js";
-export { type OpenedWal, type OpenOptions, Wal, type WalEnv, type WalOptions } from "./wal/wal.js";
+export { serverVersion } from "./version.js";

@@ -6,7 +6,7 @@ import { getPriority } from "node:os";
 import { versionText } from "./config/help.js";
 import { configFilePath, loadConfig } from "./config/load-config.js";
 import type { MemberConfig } from "./config/member-config.js";
-import type { Etcd } from "./embed.js";
+import type { Etcd } from "./embed/embed.js";
 import type { Env } from "./env.js";
 import type { NodeEnv } from "./platform/env.js";
 import { blockingCalls, pooledCalls } from "./platform/file-calls.js";
@@ -112,7 +112,7 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
   env.process.onSignal("SIGTERM", () => stop("SIGTERM"));
   env.process.onSignal("SIGINT", () => stop("SIGINT"));
   try {
-    const { startMember } = await import("./embed.js");
+    const { startMember } = await import("./embed/embed.js");
     env.disk.calls = blockingCalls;
     const onOpened = ({ hasPeers }: { readonly hasPeers: boolean }): void => {
       env.disk.calls = pooledCalls;

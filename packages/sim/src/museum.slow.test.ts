@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { bugs } from "./museum/bugs.js";
-import { compileModule } from "./museum/compile.js";
-import { hunt } from "./museum/hunt.js";
-import { museumOverrides } from "./museum/recorded-runs.js";
 import { drawOptions } from "./options.js";
+import { bugs } from "./regression/bugs.js";
+import { compileModule } from "./regression/compile.js";
+import { hunt } from "./regression/hunt.js";
+import { regressionOverrides } from "./regression/recorded-runs.js";
 import { simulate } from "./simulation.js";
 
 /** A seed is of one commit: those behind it find the bug too when the code has moved on. */
@@ -54,7 +54,7 @@ describe("finds", () => {
     if (replay === undefined) continue;
     test(`${find}: no more`, async () => {
       const { seed, overrides } = replay;
-      const { violation } = await simulate(drawOptions(seed, { ...museumOverrides, ...overrides }));
+      const { violation } = await simulate(drawOptions(seed, { ...regressionOverrides, ...overrides }));
       expect(violation).toBeUndefined();
     });
   }

@@ -2,10 +2,10 @@
  * those that are named in that order, and says how long each took; with `--recorded` from their recorded runs on. */
 
 import { parseArgs } from "node:util";
-import type { Bug } from "./museum/bug.js";
-import { bugs } from "./museum/bugs.js";
-import { type Hunt, hunt } from "./museum/hunt.js";
 import type { Overrides } from "./options.js";
+import type { Bug } from "./regression/bug.js";
+import { bugs } from "./regression/bugs.js";
+import { type Hunt, hunt } from "./regression/hunt.js";
 
 export async function runMuseum(
   args: readonly string[],

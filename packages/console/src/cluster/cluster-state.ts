@@ -23,7 +23,7 @@ export interface PeerState {
   readonly roundTrip: Figures;
 }
 
-/** `last-hour.json`; see `packages/server/src/metrics/last-hour.ts`. */
+/** `last-hour.json`; see `packages/server/src/observability/metrics/last-hour.ts`. */
 export interface LastHour {
   readonly secondsAgo: readonly number[];
   readonly requests: Readonly<Record<"reads" | "writes" | "transactions" | "leases" | "others", Figures>>;

@@ -1,7 +1,7 @@
 import { maintenance } from "@etcd-ts/api";
 import { type AlarmMember, type AlarmResponse, AlarmType, createResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import { badArguments } from "@etcd-ts/cli";
 import type { Answer } from "@etcd-ts/client";
-import { badArguments } from "../command-line/exit.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
 import { groups } from "./groups.js";

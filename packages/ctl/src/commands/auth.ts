@@ -1,6 +1,6 @@
 import { auth } from "@etcd-ts/api";
+import { badArguments } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
-import { badArguments } from "../command-line/exit.js";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";
 

@@ -1,11 +1,8 @@
 /** `etcdctl backup`: into a directory, a full backup or the revisions since the last one. */
 
 import { basename } from "node:path";
+import { badArguments, ExitCode, ExitError, flag, humanBytes, ProgressBar, stringFlag } from "@etcd-ts/cli";
 import type { EtcdClient } from "@etcd-ts/client";
-import { flag, stringFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import { humanBytes } from "../command-line/go-text.js";
-import { ProgressBar } from "../command-line/progress-bar.js";
 import type { Command, Connected } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";

@@ -1,11 +1,8 @@
 /** Loads the cluster and judges how it bears it. Source: etcdctl's `check`, by its output. */
 
+import type { FlagSpec, FlagValues } from "@etcd-ts/cli";
+import { ExitCode, ExitError, flag, type Io, ProgressBar, quote, stringFlag } from "@etcd-ts/cli";
 import type { EtcdClient } from "@etcd-ts/client";
-import { flag, type Io, stringFlag } from "../command-line/command.js";
-import { ExitCode, ExitError } from "../command-line/exit.js";
-import type { FlagSpec, FlagValues } from "../command-line/flags.js";
-import { quote } from "../command-line/go-text.js";
-import { ProgressBar } from "../command-line/progress-bar.js";
 import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { residentMemoryBytes } from "../metrics.js";
@@ -155,7 +152,7 @@ function printErrors({ errors }: LoadReport, io: Io): boolean {
 async function cleanUp({ flags, io }: Context, connected: Connected, prefix: string): Promise<void> {
   const { client, endpoints, clientOf } = connected;
   try {
-    const { header } = await client.kv.delete(prefix, { prefix: true, timeoutMs: upkeepTimeoutMs });
+    const { header } = await client.kv.delete(prefix, { prefix: true, timeoutMs: maintenanceTimeoutMs });
     if (flags.bool("auto-compact")) await compact(client, header.revision, io);
   } catch (error) {
     io.out(`FAIL: Cleanup failed during key deletion: ERROR(${messageOf(error)})\n`);
@@ -163,16 +160,16 @@ async function cleanUp({ flags, io }: Context, connected: Connected, prefix: str
   if (!flags.bool("auto-defrag")) return;
   for (const endpoint of endpoints) {
     io.out(`Defragmenting ${quote(endpoint)}\n`);
-    await clientOf(endpoint).maintenance.defragment({ timeoutMs: upkeepTimeoutMs });
+    await clientOf(endpoint).maintenance.defragment({ timeoutMs: maintenanceTimeoutMs });
     io.out(`Defragmented ${quote(endpoint)}\n`);
   }
 }
 
-const upkeepTimeoutMs = 30_000;
+const maintenanceTimeoutMs = 30_000;
 
 async function compact(client: EtcdClient, revision: number, io: Io): Promise<void> {
   io.out(`Compacting with revision ${revision}\n`);
-  await client.kv.compact(revision, { physical: true, timeoutMs: upkeepTimeoutMs });
+  await client.kv.compact(revision, { physical: true, timeoutMs: maintenanceTimeoutMs });
   io.out(`Compacted with revision ${revision}\n`);
 }
 

@@ -1,6 +1,4 @@
-import { flag } from "../command-line/command.js";
-import { badArguments } from "../command-line/exit.js";
-import { parseInt64 } from "../command-line/go-text.js";
+import { badArguments, flag, parseInt64 } from "@etcd-ts/cli";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";
 

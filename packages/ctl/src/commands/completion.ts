@@ -1,4 +1,4 @@
-import { makeCompletionCommand } from "../command-line/completion-scripts.js";
+import { makeCompletionCommand } from "@etcd-ts/cli";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";
 

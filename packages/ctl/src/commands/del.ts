@@ -1,11 +1,9 @@
 import { kv } from "@etcd-ts/api";
 import type { DeleteRangeResponse } from "@etcd-ts/api/etcdserverpb";
+import type { FlagValues } from "@etcd-ts/cli";
+import { badArguments, flag, quote } from "@etcd-ts/cli";
 import type { Answer, DeleteOptions } from "@etcd-ts/client";
 import { argumentBytes, checkRangeFlags } from "../arguments.js";
-import { flag } from "../command-line/command.js";
-import { badArguments } from "../command-line/exit.js";
-import type { FlagValues } from "../command-line/flags.js";
-import { quote } from "../command-line/go-text.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
 import { groups } from "./groups.js";

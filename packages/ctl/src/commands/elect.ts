@@ -1,7 +1,6 @@
 import { createRangeResponse } from "@etcd-ts/api/etcdserverpb";
+import { badArguments, ExitCode, ExitError, flag } from "@etcd-ts/cli";
 import { Election, Session } from "@etcd-ts/client";
-import { flag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
 import type { Command, Connected } from "../context.js";
 import { printGet } from "./get.js";
 import { groups } from "./groups.js";

@@ -1,11 +1,19 @@
 import { maintenance } from "@etcd-ts/api";
 import type { HashKVResponse, StatusResponse } from "@etcd-ts/api/etcdserverpb";
+import type { FlagSpec } from "@etcd-ts/cli";
+import {
+  ExitCode,
+  ExitError,
+  flag,
+  formatDuration,
+  hexId,
+  humanBytes,
+  type Io,
+  intFlag,
+  quote,
+  table,
+} from "@etcd-ts/cli";
 import { type Answer, isEtcdError } from "@etcd-ts/client";
-import { flag, type Io, intFlag } from "../command-line/command.js";
-import { ExitCode, ExitError } from "../command-line/exit.js";
-import type { FlagSpec } from "../command-line/flags.js";
-import { formatDuration, hexId, humanBytes, quote } from "../command-line/go-text.js";
-import { table } from "../command-line/table.js";
 import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { jsonLine, type Printer } from "../printer.js";

@@ -1,10 +1,9 @@
 import { kv } from "@etcd-ts/api";
 import { createRangeResponse, type RangeResponse } from "@etcd-ts/api/etcdserverpb";
+import type { FlagValues } from "@etcd-ts/cli";
+import { badArguments, ExitCode, ExitError, flag, intFlag, stringFlag } from "@etcd-ts/cli";
 import type { Answer, GetOptions, SortTarget } from "@etcd-ts/client";
 import { argumentBytes, checkRangeFlags } from "../arguments.js";
-import { flag, intFlag, stringFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import type { FlagValues } from "../command-line/flags.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
 import { groups } from "./groups.js";

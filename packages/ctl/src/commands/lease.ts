@@ -6,11 +6,9 @@ import {
   encodeResponseHeader,
   sizeResponseHeader,
 } from "@etcd-ts/api/etcdserverpb";
+import { badArguments, ExitCode, ExitError, flag, hexId, parseInt64, quote } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
 import { leaseId } from "../arguments.js";
-import { flag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import { hexId, parseInt64, quote } from "../command-line/go-text.js";
 import type { Command } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { encoded, headerMembers, type Printer } from "../printer.js";

@@ -1,6 +1,5 @@
+import { badArguments, ExitCode, ExitError, intFlag } from "@etcd-ts/cli";
 import { Mutex, Session } from "@etcd-ts/client";
-import { intFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
 import type { Command, Connected, Context } from "../context.js";
 import { printGet } from "./get.js";
 import { groups } from "./groups.js";

@@ -2,9 +2,8 @@
 
 import { maintenance } from "@etcd-ts/api";
 import type { DowngradeResponse, MoveLeaderResponse } from "@etcd-ts/api/etcdserverpb";
+import { badArguments, ExitCode, ExitError, formatDuration, hexId, parseUint64, textOf } from "@etcd-ts/cli";
 import type { Answer } from "@etcd-ts/client";
-import { badArguments, ExitCode, ExitError, textOf } from "../command-line/exit.js";
-import { formatDuration, hexId, parseUint64 } from "../command-line/go-text.js";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";

@@ -5,11 +5,10 @@
 
 import { errorSpecs, prefixRangeEnd } from "@etcd-ts/api";
 import { type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
+import type { FlagValues } from "@etcd-ts/cli";
+import { badArguments, ExitCode, ExitError, flag, intFlag, stringFlag } from "@etcd-ts/cli";
 import { type EtcdClient, type Op, op } from "@etcd-ts/client";
 import { argumentBytes } from "../arguments.js";
-import { flag, intFlag, stringFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import type { FlagValues } from "../command-line/flags.js";
 import type { Command, Context } from "../context.js";
 import { clientOptions, makeClient, readUser } from "../globals.js";
 import { readTls } from "../tls-files.js";

@@ -8,11 +8,9 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import type { Member, MemberListResponse } from "@etcd-ts/api/etcdserverpb";
+import { badArguments, ExitCode, ExitError, hexId, stringFlag } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError, type Reason } from "@etcd-ts/client";
 import { memberId } from "../arguments.js";
-import { stringFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import { hexId } from "../command-line/go-text.js";
 import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";

@@ -1,10 +1,7 @@
 import { cluster } from "@etcd-ts/api";
 import type { Member, ResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import { badArguments, ExitCode, ExitError, flag, hexId, quote, stringFlag, table } from "@etcd-ts/cli";
 import { memberId } from "../arguments.js";
-import { flag, stringFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import { hexId, quote } from "../command-line/go-text.js";
-import { table } from "../command-line/table.js";
 import type { Command } from "../context.js";
 import { encoded, jsonLine, type PrintCodec, type Printer } from "../printer.js";
 import { groups } from "./groups.js";

@@ -1,9 +1,8 @@
 /** What a new member is added with and started with. */
 
 import type { Member } from "@etcd-ts/api/etcdserverpb";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import type { FlagValues } from "../command-line/flags.js";
-import { quote } from "../command-line/go-text.js";
+import type { FlagValues } from "@etcd-ts/cli";
+import { badArguments, ExitCode, ExitError, quote } from "@etcd-ts/cli";
 
 /** The text of `--peer-urls`. */
 export function givenUrls(flags: FlagValues): string {

@@ -1,10 +1,9 @@
 import { kv } from "@etcd-ts/api";
 import type { PutResponse } from "@etcd-ts/api/etcdserverpb";
+import type { FlagValues } from "@etcd-ts/cli";
+import { badArguments, flag, stringFlag } from "@etcd-ts/cli";
 import type { Answer, PutOptions } from "@etcd-ts/client";
 import { argumentBytes, leaseId } from "../arguments.js";
-import { flag, stringFlag } from "../command-line/command.js";
-import { badArguments } from "../command-line/exit.js";
-import type { FlagValues } from "../command-line/flags.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
 import { groups } from "./groups.js";

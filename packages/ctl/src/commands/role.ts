@@ -1,12 +1,10 @@
 import { auth, equalBytes, prefixRangeEnd } from "@etcd-ts/api";
 import { type Permission, Permission_Type } from "@etcd-ts/api/authpb";
 import { type AuthRoleGetResponse, createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import type { FlagValues } from "@etcd-ts/cli";
+import { badArguments, flag, quote } from "@etcd-ts/cli";
 import type { Answer } from "@etcd-ts/client";
 import { argumentBytes } from "../arguments.js";
-import { flag } from "../command-line/command.js";
-import { badArguments } from "../command-line/exit.js";
-import type { FlagValues } from "../command-line/flags.js";
-import { quote } from "../command-line/go-text.js";
 import type { Command } from "../context.js";
 import type { PrintCodec, Printer } from "../printer.js";
 import { groups } from "./groups.js";

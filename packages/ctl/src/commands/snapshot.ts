@@ -1,8 +1,7 @@
 import { open, rename, rm, stat } from "node:fs/promises";
+import type { Terminal } from "@etcd-ts/cli";
+import { badArguments, ExitCode, ExitError, fileErrorText, ProgressBar } from "@etcd-ts/cli";
 import type { EtcdClient } from "@etcd-ts/client";
-import type { Terminal } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError, fileErrorText } from "../command-line/exit.js";
-import { ProgressBar } from "../command-line/progress-bar.js";
 import type { Command } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";

@@ -6,11 +6,8 @@
 
 import { keyPrefix, latin1FromBytes, nextKey, zeroByte } from "@etcd-ts/api";
 import { type KeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
+import { badArguments, ExitCode, ExitError, humanBytes, intFlag, table } from "@etcd-ts/cli";
 import { type EtcdClient, isCompactedError, isEtcdError } from "@etcd-ts/client";
-import { intFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import { humanBytes } from "../command-line/go-text.js";
-import { table } from "../command-line/table.js";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";
 

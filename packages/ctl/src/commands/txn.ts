@@ -3,12 +3,18 @@
 import { kv } from "@etcd-ts/api";
 import type { ResponseOp, TxnResponse } from "@etcd-ts/api/etcdserverpb";
 import { createResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import {
+  badArguments,
+  ExitCode,
+  ExitError,
+  FlagError,
+  flag,
+  type Io,
+  parseFlags,
+  parseInt64,
+  usageText,
+} from "@etcd-ts/cli";
 import { type Answer, type Compare, type CompareOperator, compare, type Op, op } from "@etcd-ts/client";
-import { flag, type Io } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError } from "../command-line/exit.js";
-import { FlagError, parseFlags } from "../command-line/flags.js";
-import { parseInt64 } from "../command-line/go-text.js";
-import { usageText } from "../command-line/help.js";
 import type { Command } from "../context.js";
 import { Printer } from "../printer.js";
 import { splitWords } from "../words.js";

@@ -1,6 +1,5 @@
 import { auth } from "@etcd-ts/api";
-import { flag, stringFlag } from "../command-line/command.js";
-import { badArguments } from "../command-line/exit.js";
+import { badArguments, flag, stringFlag } from "@etcd-ts/cli";
 import type { Command, Context } from "../context.js";
 import { groups } from "./groups.js";
 import { done, only, printRole } from "./role.js";

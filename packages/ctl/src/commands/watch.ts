@@ -3,12 +3,21 @@
 import { watch } from "@etcd-ts/api";
 import { createWatchResponse, type WatchResponse as WireWatchResponse } from "@etcd-ts/api/etcdserverpb";
 import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
+import {
+  badArguments,
+  ExitCode,
+  ExitError,
+  type FlagValues,
+  flag,
+  type Io,
+  intFlag,
+  type ParsedFlags,
+  parseFlags,
+  quote,
+  textOf,
+} from "@etcd-ts/cli";
 import { isCompactedError, isEtcdError, type Watcher, type WatchResponse } from "@etcd-ts/client";
 import { argumentBytes } from "../arguments.js";
-import { flag, type Io, intFlag } from "../command-line/command.js";
-import { badArguments, ExitCode, ExitError, textOf } from "../command-line/exit.js";
-import { type FlagValues, type ParsedFlags, parseFlags } from "../command-line/flags.js";
-import { quote } from "../command-line/go-text.js";
 import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { encoded, jsonLine, type Printer } from "../printer.js";

@@ -4,7 +4,7 @@
  */
 
 /** A connection that has a place. */
-export interface Guest {
+export interface TrackedConnection {
   /** The client's IP address; "" when it has none. */
   readonly address: string;
   /** Since when nothing has been under way, in the clock's milliseconds; undefined while something is. */
@@ -39,12 +39,12 @@ const lookAgainMs = 100;
 
 export class ConnectionPlaces {
   readonly #options: PlacesOptions;
-  readonly #guests: Set<Guest> = new Set();
+  readonly #connections: Set<TrackedConnection> = new Set();
   /** Those that were dismissed and are not closed yet, the first of them first. */
-  readonly #leaving: Set<Guest> = new Set();
+  readonly #leaving: Set<TrackedConnection> = new Set();
   readonly #perAddress: Map<string, number> = new Map();
   /** The longest idle ones at the last look, the longest last. */
-  #candidates: { readonly guest: Guest; readonly sinceMs: number }[] = [];
+  #candidates: { readonly connection: TrackedConnection; readonly sinceMs: number }[] = [];
   #lookFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PlacesOptions) {
@@ -52,7 +52,7 @@ export class ConnectionPlaces {
   }
 
   get count(): number {
-    return this.#guests.size;
+    return this.#connections.size;
   }
 
   /** Whether a newcomer from `address` would get a place; nobody is dismissed for the question. */
@@ -62,36 +62,36 @@ export class ConnectionPlaces {
       observer?.refused(address, "address");
       return false;
     }
-    if (this.#guests.size - this.#leaving.size < max || this.#findIdle() !== undefined) return true;
+    if (this.#connections.size - this.#leaving.size < max || this.#findIdle() !== undefined) return true;
     observer?.refused(address, "server");
     return false;
   }
 
   /** Gives a place to a newcomer; false when there is none. It must `leave` when it is closed. */
-  take(guest: Guest): boolean {
-    const { address } = guest;
+  take(connection: TrackedConnection): boolean {
+    const { address } = connection;
     if (!this.mayTake(address)) return false;
-    if (this.#guests.size - this.#leaving.size >= this.#options.max) this.#dismissOne();
-    this.#guests.add(guest);
+    if (this.#connections.size - this.#leaving.size >= this.#options.max) this.#dismissOne();
+    this.#connections.add(connection);
     this.#perAddress.set(address, (this.#perAddress.get(address) ?? 0) + 1);
     return true;
   }
 
-  leave(guest: Guest): void {
-    if (!this.#guests.delete(guest)) return;
-    this.#leaving.delete(guest);
-    const left = (this.#perAddress.get(guest.address) ?? 1) - 1;
-    if (left === 0) this.#perAddress.delete(guest.address);
-    else this.#perAddress.set(guest.address, left);
+  leave(connection: TrackedConnection): void {
+    if (!this.#connections.delete(connection)) return;
+    this.#leaving.delete(connection);
+    const left = (this.#perAddress.get(connection.address) ?? 1) - 1;
+    if (left === 0) this.#perAddress.delete(connection.address);
+    else this.#perAddress.set(connection.address, left);
   }
 
   #dismissOne(): void {
-    const guest = this.#findIdle();
-    if (guest === undefined) return;
+    const connection = this.#findIdle();
+    if (connection === undefined) return;
     this.#candidates.pop();
-    this.#leaving.add(guest);
-    this.#options.observer?.dismissed(guest.address);
-    guest.dismiss();
+    this.#leaving.add(connection);
+    this.#options.observer?.dismissed(connection.address);
+    connection.dismiss();
     // Goodbyes take time, of which a crowd of newcomers could make much.
     if (this.#leaving.size <= Math.max(16, this.#options.max / 16)) return;
     for (const first of this.#leaving) {
@@ -101,15 +101,16 @@ export class ConnectionPlaces {
   }
 
   /** The longest idle connection, which is then the last candidate. */
-  #findIdle(): Guest | undefined {
+  #findIdle(): TrackedConnection | undefined {
     for (let looked = false; ; ) {
       const candidate = this.#candidates.at(-1);
       if (candidate === undefined) {
         if (looked || !this.#look()) return undefined;
         looked = true;
       } else {
-        const { guest, sinceMs } = candidate;
-        if (this.#guests.has(guest) && !this.#leaving.has(guest) && guest.idleSinceMs === sinceMs) return guest;
+        const { connection, sinceMs } = candidate;
+        if (this.#connections.has(connection) && !this.#leaving.has(connection) && connection.idleSinceMs === sinceMs)
+          return connection;
         this.#candidates.pop();
       }
     }
@@ -119,9 +120,9 @@ export class ConnectionPlaces {
   #look(): boolean {
     const nowMs = this.#options.now();
     if (nowMs < this.#lookFromMs) return false;
-    for (const guest of this.#guests) {
-      const sinceMs = guest.idleSinceMs;
-      if (sinceMs !== undefined && !this.#leaving.has(guest)) this.#candidates.push({ guest, sinceMs });
+    for (const connection of this.#connections) {
+      const sinceMs = connection.idleSinceMs;
+      if (sinceMs !== undefined && !this.#leaving.has(connection)) this.#candidates.push({ connection, sinceMs });
     }
     this.#candidates.sort((left, right) => right.sinceMs - left.sinceMs);
     if (this.#candidates.length === 0) this.#lookFromMs = nowMs + lookAgainMs;

@@ -12,14 +12,14 @@ import { ErrorCode } from "../core/protocol.js";
 import { ServerConnection } from "../core/server-connection.js";
 import type { HttpHandler } from "../http.js";
 import { BoundPort, type PortPlace } from "./bound-port.js";
-import { ConnectionPlaces, type Guest, type PlacesObserver } from "./connection-places.js";
+import { ConnectionPlaces, type PlacesObserver, type TrackedConnection } from "./connection-places.js";
 import { createHttp1Server } from "./http1.js";
 import { nodeGunzip } from "./node-gunzip.js";
 import { NodeTimers } from "./node-timers.js";
 import { peerOf } from "./peer.js";
 import { detectProtocol } from "./preface.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
-import { TlsDoor, type TlsGuard, type TlsSource } from "./tls-door.js";
+import { TlsAcceptor, type TlsGuard, type TlsSource } from "./tls-acceptor.js";
 
 export interface GrpcServerOptions {
   /** The methods served. */
@@ -78,7 +78,7 @@ export class GrpcServer {
   readonly #timers: NodeTimers;
   readonly #places: ConnectionPlaces;
   readonly #ports: Set<BoundPort> = new Set();
-  readonly #doors: Set<TlsDoor> = new Set();
+  readonly #acceptors: Set<TlsAcceptor> = new Set();
   readonly #clients: Set<Client> = new Set();
   /** Mixed into the numbers that clients choose, before they become places in a table. */
   readonly #seed = randomInt(2 ** 32);
@@ -148,7 +148,7 @@ export class GrpcServer {
    */
   async close(graceMs: number): Promise<void> {
     const closed = [...this.#ports].map((port) => port.close());
-    for (const door of this.#doors) door.close();
+    for (const acceptor of this.#acceptors) acceptor.close();
     for (const client of this.#clients) {
       client.connection?.drain();
       if (client.protocol === undefined) client.destroy();
@@ -168,11 +168,11 @@ export class GrpcServer {
     const { handshakesMax, handshakeTimeoutMs } = this.#options;
     const protocols = ["h2", "http/1.1"];
     const onPlain = takesPlain ? accept : undefined;
-    const door = new TlsDoor({ tls, guard, protocols, handshakesMax, handshakeTimeoutMs, onPlain }, accept);
-    this.#doors.add(door);
+    const acceptor = new TlsAcceptor({ tls, guard, protocols, handshakesMax, handshakeTimeoutMs, onPlain }, accept);
+    this.#acceptors.add(acceptor);
     // The number of connections is looked at before the handshake, which costs more than all the rest.
     return (socket) => {
-      if (this.#places.mayTake(socket.remoteAddress ?? "")) door.accept(socket);
+      if (this.#places.mayTake(socket.remoteAddress ?? "")) acceptor.accept(socket);
       else socket.destroy();
     };
   }
@@ -253,7 +253,7 @@ export class GrpcServer {
 }
 
 /** One connection, as the places see it. */
-class Client implements Guest {
+class Client implements TrackedConnection {
   readonly socket: Socket;
   readonly address: string;
   /** Undefined until it has said what it speaks. */

@@ -4,7 +4,7 @@
  * Source: etcd server/auth/{store,jwt,options}.go.
  */
 
-import { parseDuration } from "../config/go-values.js";
+import { parseDuration } from "@etcd-ts/cli/go-values";
 
 export const jwtMethods = [
   "RS256",

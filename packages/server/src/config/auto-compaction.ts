@@ -1,6 +1,6 @@
 /** How much history automatic compaction keeps. Source: etcd server/embed/etcd.go parseCompactionRetention. */
 
-import { durationError, parseDuration } from "./go-values.js";
+import { durationError, parseDuration } from "@etcd-ts/cli/go-values";
 import { accepted, type Parsed, refused } from "./parsed.js";
 
 export type AutoCompaction =

@@ -4,13 +4,13 @@
  * two mistakes the same one is reported. Rules about flags that are not supported yet come with their support.
  */
 
+import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { MemberUrl } from "@etcd-ts/store";
 import { cipherSuiteFault } from "../tls/cipher-suites.js";
 import { parseAutoCompaction } from "./auto-compaction.js";
 import type { Note } from "./environment.js";
 import { type FlagValues, parseFlagText } from "./flag-values.js";
 import { type FlagName, flagNames, flagTable } from "./flags.js";
-import { formatDuration } from "./go-values.js";
 import { InvalidConfig } from "./invalid-config.js";
 import { buildLogOutputs, buildLogRotation } from "./log-settings.js";
 import type {

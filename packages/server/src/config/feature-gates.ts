@@ -1,6 +1,6 @@
 /** Features that are switched by name with `--feature-gates`. Source: etcd server/features/etcd_features.go. */
 
-import { parseBool } from "./go-values.js";
+import { parseBool } from "@etcd-ts/cli/go-values";
 import { accepted, type Parsed, refused } from "./parsed.js";
 
 export type FeatureGate =

@@ -1,10 +1,10 @@
 /** Values of flags: how the text of each kind is read, and a typed record of one value for every flag. */
 
 import { assert } from "@etcd-ts/api";
+import { parseBool, parseDuration, parseInteger } from "@etcd-ts/cli/go-values";
 import { type MemberUrl, parseUrl } from "@etcd-ts/store";
 import { type FeatureGates, parseFeatureGates } from "./feature-gates.js";
 import { type FlagKind, type FlagName, type FlagSpec, flagNames, type flags, flagTable } from "./flags.js";
-import { parseBool, parseDuration, parseInteger } from "./go-values.js";
 import { parseUrlList } from "./member-url.js";
 import { accepted, type Parsed, refused } from "./parsed.js";
 

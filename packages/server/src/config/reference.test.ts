@@ -6,12 +6,12 @@ import { configurationPage, sampleFile } from "./testing/reference.js";
 
 // Rewritten by `npx vitest run packages/server/src/config -u`.
 describe("the documents are current", () => {
-  test("docs/configuration.md", async () => {
-    await expect(configurationPage()).toMatchFileSnapshot("../../../../docs/configuration.md");
+  test("docs/reference/configuration.md", async () => {
+    await expect(configurationPage()).toMatchFileSnapshot("../../../../docs/reference/configuration.md");
   });
 
-  test("docs/etcd.conf.yml", async () => {
-    await expect(sampleFile()).toMatchFileSnapshot("../../../../docs/etcd.conf.yml");
+  test("docs/reference/etcd.conf.yml", async () => {
+    await expect(sampleFile()).toMatchFileSnapshot("../../../../docs/reference/etcd.conf.yml");
   });
 });
 

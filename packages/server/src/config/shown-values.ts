@@ -1,8 +1,8 @@
 /** Settings as they may be shown to others: without passwords, tokens and what programs around the member were told. */
 
+import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { FlagValue, FlagValues } from "./flag-values.js";
 import { type FlagName, flagNames, flags, flagTable } from "./flags.js";
-import { formatDuration } from "./go-values.js";
 
 const hidden = "xxxxx";
 /**

@@ -3,9 +3,9 @@
  * of one that does not do what it should. Source: etcd server/embed/etcd.go print.
  */
 
+import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { MemberUrl } from "@etcd-ts/store";
 import { serverVersion } from "../version.js";
-import { formatDuration } from "./go-values.js";
 import type { MemberConfig } from "./member-config.js";
 import { shownValue } from "./shown-values.js";
 

@@ -23,16 +23,16 @@ import {
 } from "@etcd-ts/raft";
 import type { Lessor, Membership, MembershipEffect, Outcome, Sender, StateMachine } from "@etcd-ts/store";
 import type { Clock, Logger, Random } from "../env.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
-import { OperationTimes } from "../metrics/operation-times.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { OperationTimes } from "../observability/metrics/operation-times.js";
 import type { Refusal } from "../refusal.js";
-import type { Wal } from "../wal/wal.js";
+import type { Wal } from "../storage/wal/wal.js";
 import { AppliedWaits } from "./applied-waits.js";
 import { type AppliedBackend, Applier, type ConfChangeOutcome } from "./applier.js";
 import { HeadStart } from "./head-start.js";
 import { Leadership } from "./leadership.js";
 import { LogKeeper } from "./log-keeper.js";
-import { Audience, type PacingLimits } from "./pacing.js";
+import { ClientActivity, type PacingLimits } from "./pacing.js";
 import { type ProposalDone, Proposals } from "./proposals.js";
 import { RaftLoop } from "./raft-loop.js";
 import { type ReadDone, ReadIndexLoop } from "./read-index.js";
@@ -129,7 +129,7 @@ export class Consensus {
   readonly #headStart: HeadStart;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
-  readonly #audience: Audience;
+  readonly #clientActivity: ClientActivity;
   #committedIndex: number;
   #eventsBefore = 0;
 
@@ -138,7 +138,7 @@ export class Consensus {
     this.#ports = ports;
     this.ids = new RequestIds(parts.memberId, parts.clock.wallTime());
     this.#times = new OperationTimes(parts.metrics);
-    this.#audience = new Audience(parts.settings.pacing);
+    this.#clientActivity = new ClientActivity(parts.settings.pacing);
     this.#committedIndex = parts.log.firstIndex() - 1;
     this.#loop = this.#makeLoop();
     this.applier = this.#makeApplier();
@@ -493,7 +493,7 @@ export class Consensus {
     this.#appliedWaits.tick(now);
     this.#proposals.tick(now);
     const { clientReceivedBytes } = this.#parts.metrics;
-    this.#loop.hasAudience = this.#audience.isThere(this.#ports.watcherCount(), clientReceivedBytes, now);
+    this.#loop.hasClients = this.#clientActivity.hasClients(this.#ports.watcherCount(), clientReceivedBytes, now);
     this.#ports.ticked(now);
   }
 

@@ -8,7 +8,7 @@
  * timeout, and leaves the rest to raft: a second in the worst case.
  */
 
-import { formatDuration } from "../config/go-values.js";
+import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { Logger, Random } from "../env.js";
 
 /** In which a leader that is there is heard. Source: etcd adjustTicks. */

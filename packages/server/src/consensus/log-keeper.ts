@@ -10,7 +10,7 @@
 
 import { type ConfState, type MemoryStorage, noLimit, type SnapshotMetadata } from "@etcd-ts/raft";
 import type { Clock, Logger, Timer } from "../env.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 
 export interface KeptLog {
   saveSnapshot(mark: SnapshotMetadata): Promise<void>;

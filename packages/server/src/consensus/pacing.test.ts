@@ -1,7 +1,7 @@
 import { createMessage, MemoryStorage, type Message, MessageType, noLimit, RawNode } from "@etcd-ts/raft";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { nodeClock } from "../platform/clock.js";
-import { Audience, Pacing, pacingLimits, quietAnswer } from "./pacing.js";
+import { ClientActivity, Pacing, pacingLimits, quietAnswer } from "./pacing.js";
 
 const { heldMsMax, quietAfterMs } = pacingLimits;
 const clock = { setTimer: nodeClock.setTimer, now: () => Date.now() };
@@ -172,11 +172,11 @@ test("holds end with the leadership", () => {
   expect(leader.write(20)).toBe(asEtcd);
 });
 
-test("a member has an audience while there are watchers, and for a while after a client's last message", () => {
-  const audience = new Audience(pacingLimits);
-  expect(audience.isThere(0, 0, 0)).toBe(false);
-  expect(audience.isThere(1, 0, 0)).toBe(true);
-  expect(audience.isThere(0, 10, 1)).toBe(true);
-  expect(audience.isThere(0, 10, quietAfterMs)).toBe(true);
-  expect(audience.isThere(0, 10, quietAfterMs + 1)).toBe(false);
+test("a member has an clientActivity while there are watchers, and for a while after a client's last message", () => {
+  const clientActivity = new ClientActivity(pacingLimits);
+  expect(clientActivity.hasClients(0, 0, 0)).toBe(false);
+  expect(clientActivity.hasClients(1, 0, 0)).toBe(true);
+  expect(clientActivity.hasClients(0, 10, 1)).toBe(true);
+  expect(clientActivity.hasClients(0, 10, quietAfterMs)).toBe(true);
+  expect(clientActivity.hasClients(0, 10, quietAfterMs + 1)).toBe(false);
 });

@@ -31,7 +31,7 @@ export function quietAnswer(answer: Message): Message {
 }
 
 /** Whether clients wait for what this member applies. */
-export class Audience {
+export class ClientActivity {
   readonly #quietAfterMs: number;
   #receivedBytes = 0;
   #heardAtMs = Number.NEGATIVE_INFINITY;
@@ -41,7 +41,7 @@ export class Audience {
   }
 
   /** To be called at each tick. `receivedBytes`: of clients' messages since the start. */
-  isThere(watchers: number, receivedBytes: number, nowMs: number): boolean {
+  hasClients(watchers: number, receivedBytes: number, nowMs: number): boolean {
     if (receivedBytes !== this.#receivedBytes) this.#heardAtMs = nowMs;
     this.#receivedBytes = receivedBytes;
     return this.#quietAfterMs > 0 && (watchers > 0 || nowMs - this.#heardAtMs < this.#quietAfterMs);

@@ -168,7 +168,7 @@ test("a follower's answer to a heartbeat says when no clients wait for it", () =
   heartbeat();
   steps.length = 0;
   heartbeat();
-  loop.hasAudience = false;
+  loop.hasClients = false;
   heartbeat();
   expect(steps).toEqual(["heard", "heard, quiet"]);
 });
@@ -235,7 +235,7 @@ test.each([
   ["by another thread", undefined, ["writes", "applied 2", "acknowledged 3"]],
 ] as const)("a leader does not wait until its follower has applied: log written %s", async (_name, work, expected) => {
   const { loop, turn, heartbeat, steps } = follower(work);
-  loop.hasAudience = false;
+  loop.hasClients = false;
   const rest = async (): Promise<void> => {
     for (let i = 0; i < 3; i++) {
       await new Promise((resolve) => setImmediate(resolve));

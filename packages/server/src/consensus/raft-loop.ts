@@ -37,7 +37,7 @@ import {
   type StepRefusal,
 } from "@etcd-ts/raft";
 import type { Clock, Logger } from "../env.js";
-import { inLoopBytesMax } from "../wal/wal.js";
+import { inLoopBytesMax } from "../storage/wal/wal.js";
 import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
 import { DiskStall } from "./disk-stall.js";
 import { Pacing, type PacingLimits, quietAnswer } from "./pacing.js";
@@ -143,7 +143,7 @@ export class RaftLoop {
   /** Whether other members wait for this one. */
   hasPeers = true;
   /** Whether clients wait for what it applies. */
-  hasAudience = true;
+  hasClients = true;
 
   constructor(options: RaftLoopOptions) {
     this.#raft = options.raft;
@@ -357,14 +357,14 @@ export class RaftLoop {
     for (const message of ready.messages) {
       if (message.to === localAppendThread) this.#appendWork.push(message);
       else if (message.to !== localApplyThread) toPeers.push(this.#withSign(message));
-      else if ((this.isLeader || this.hasAudience) && this.#applyWork.length === 0) this.#apply(message);
+      else if ((this.isLeader || this.hasClients) && this.#applyWork.length === 0) this.#apply(message);
       else this.#applyWork.push(message);
     }
     if (toPeers.length > 0) this.#send(toPeers);
   }
 
   #withSign(message: Message): Message {
-    return message.type === MessageType.heartbeatResp && !this.hasAudience ? quietAnswer(message) : message;
+    return message.type === MessageType.heartbeatResp && !this.hasClients ? quietAnswer(message) : message;
   }
 
   /** A suspended leader says nothing, so that the others look for another one. */
@@ -439,7 +439,7 @@ export class RaftLoop {
     }
     if (bytes > inLoopBytesMax) return false;
     const reads = count === 0 ? 0 : this.#reads + this.#events.otherWork();
-    const isQuiet = !this.hasAudience && !this.isLeader;
+    const isQuiet = !this.hasClients && !this.isLeader;
     return this.#place.isLoop({ entries: count, reads, hasPeers: this.hasPeers, isQuiet });
   }
 

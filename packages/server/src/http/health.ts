@@ -4,7 +4,7 @@
  */
 
 import type { Logger } from "../env.js";
-import type { LabelledNumbers } from "../metrics/labelled.js";
+import type { LabelledNumbers } from "../observability/metrics/labelled.js";
 import { answeringGet, type HttpAnswer, type HttpQuestion, plainError } from "./answer.js";
 import type { MemberHandler } from "./guarded-exchange.js";
 

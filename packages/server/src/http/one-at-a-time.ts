@@ -1,6 +1,6 @@
 /** For large answers that anybody may ask for: over HTTP/2 a few kilobytes are a thousand requests. */
 
-import type { Turns } from "../slices.js";
+import type { Turns } from "../scheduler/slices.js";
 import { answering, plainError } from "./answer.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
 

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../env.js";
-import { Slices } from "../slices.js";
+import { Slices } from "../scheduler/slices.js";
 import type { MemberExchange } from "./guarded-exchange.js";
 
 export class Turns {

@@ -7,10 +7,10 @@
 
 import { compareKeys, type Lessor, sortTask, type TimeToLiveResult } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
-import { runSlices, unitSlices } from "../slices.js";
-import type { TurnShare } from "./turn-share.js";
+import type { TurnShare } from "../scheduler/iteration-budget.js";
+import { runSlices, unitSlices } from "../scheduler/slices.js";
 
 /** Source: etcd lease.ErrNotPrimary, which reaches the client unmapped. */
 const notPrimary: Refusal = { code: 2, message: "not a primary lessor" };

@@ -6,7 +6,7 @@
 
 import type { SlicedRead } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
-import { runSlices, sliceUnits } from "../slices.js";
+import { runSlices, sliceUnits } from "../scheduler/slices.js";
 
 const underWayMax = 4;
 const waitingMax = 1000;
@@ -14,7 +14,7 @@ const waitingMax = 1000;
  * Units of the first slice while others wait: hundreds of requests may arrive in one turn, and a whole slice for each
  * would hold the loop up for seconds. Enough for a page of keys.
  */
-const crowdedUnits = 128;
+const contendedUnits = 128;
 
 export class LongReads {
   readonly #clock: Clock;
@@ -30,7 +30,7 @@ export class LongReads {
    * Carries a read to its end; `done` gets undefined, at once, when too many wait. Returns a function that gives it up.
    */
   run<Result>(read: SlicedRead<Result>, done: (result: Result | undefined) => void): () => void {
-    const first = read.step(this.#waiting.size === 0 ? sliceUnits : crowdedUnits);
+    const first = read.step(this.#waiting.size === 0 ? sliceUnits : contendedUnits);
     if (first !== undefined || this.#waiting.size >= waitingMax) {
       if (first === undefined) read.cancel();
       done(first);

@@ -14,17 +14,17 @@ import type {
   WatchHubOptions,
 } from "@etcd-ts/store";
 import type { LoginMeans } from "../auth/authentication.js";
-import type { BufferedBackend } from "../backend/buffered-backend.js";
-import type { Database } from "../backend/database.js";
-import type { LiveDatabase } from "../backend/live-database.js";
 import type { AutoCompaction } from "../config/auto-compaction.js";
 import type { ConsensusSettings } from "../consensus/consensus.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
-import type { Defragmentation } from "../snapshot/defragmentation.js";
-import type { ReceivedSnapshots } from "../snapshot/received-snapshots.js";
-import type { Wal } from "../wal/wal.js";
+import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import type { Database } from "../storage/backend/database.js";
+import type { LiveDatabase } from "../storage/backend/live-database.js";
+import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
+import type { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+import type { Wal } from "../storage/wal/wal.js";
 import type { LeaseForwarding } from "./leases.js";
 
 export interface MemberSettings extends ConsensusSettings {

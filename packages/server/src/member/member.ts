@@ -21,26 +21,27 @@ import {
   WatchHub,
 } from "@etcd-ts/store";
 import { Authentication } from "../auth/authentication.js";
-import type { BufferedBackend } from "../backend/buffered-backend.js";
 import type { ConfChangeOutcome } from "../consensus/applier.js";
 import { Consensus, type ConsensusPorts } from "../consensus/consensus.js";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { RequestIds } from "../consensus/request-ids.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
-import { LastHour } from "../metrics/last-hour.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
-import { mirrorState } from "../metrics/mirror-state.js";
-import { ReadTimes } from "../metrics/read-times.js";
-import { WatchSendTimes } from "../metrics/watch-send-times.js";
+import { type AutoCompactor, createAutoCompactor } from "../maintenance/auto-compactor.js";
+import { BackgroundWork } from "../maintenance/background-work.js";
+import { defragment } from "../maintenance/defragment.js";
+import { LeaseLoop } from "../maintenance/lease-loop.js";
+import { LastHour } from "../observability/metrics/last-hour.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { mirrorState } from "../observability/metrics/mirror-state.js";
+import { ReadTimes } from "../observability/metrics/read-times.js";
+import { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
+import { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Refusal } from "../refusal.js";
-import { ImageMaker } from "../snapshot/image-maker.js";
-import { SnapshotRefusedError } from "../snapshot/received-snapshots.js";
-import { SlowRequests } from "../telemetry/slow-requests.js";
-import { type AutoCompactor, createAutoCompactor } from "../upkeep/auto-compactor.js";
-import { BackgroundWork } from "../upkeep/background-work.js";
-import { defragment } from "../upkeep/defragment.js";
-import { LeaseLoop } from "../upkeep/lease-loop.js";
+import { TurnShare } from "../scheduler/iteration-budget.js";
+import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import { ImageMaker } from "../storage/snapshot/image-maker.js";
+import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import { AnswerHeaders } from "./answer-headers.js";
 import { FlushQueue } from "./flush-queue.js";
 import { Leases } from "./leases.js";
@@ -49,7 +50,6 @@ import { logMembership } from "./membership-log.js";
 import { OwnRequests } from "./own-requests.js";
 import { Requests } from "./requests.js";
 import { SnapshotInstaller } from "./snapshot-installer.js";
-import { TurnShare } from "./turn-share.js";
 
 const snapshotComes: Refusal = { code: 14, message: "etcdserver: a snapshot of the leader replaces the database" };
 /** Source: etcd server.go HealthInterval. */

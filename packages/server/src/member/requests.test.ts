@@ -5,14 +5,14 @@ import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
-import type { Asker, Caller } from "./asker.js";
+import { TurnShare } from "../scheduler/iteration-budget.js";
+import type { Caller, RequestContext } from "./request-context.js";
 import { type RequestPorts, Requests } from "./requests.js";
 import { noAuth } from "./testing/no-auth.js";
 import { unseen } from "./testing/unseen.js";
-import { TurnShare } from "./turn-share.js";
 
 /** Keeps what it is told. */
-class FakeAsker implements Asker {
+class FakeRequestContext implements RequestContext {
   readonly caller: Caller = { username: "alice", authRevision: 3 };
   readonly arrivedMs = 0;
   ended = false;
@@ -38,7 +38,7 @@ class FakeAsker implements Asker {
   }
 }
 
-let asker: FakeAsker;
+let requester: FakeRequestContext;
 let hasRoom: boolean;
 let proposed: {
   readonly field: InternalField;
@@ -54,7 +54,7 @@ let nowMs: number;
 let deferred: (() => void)[];
 
 beforeEach(() => {
-  asker = new FakeAsker();
+  requester = new FakeRequestContext();
   hasRoom = true;
   proposed = [];
   confirming = [];
@@ -80,20 +80,20 @@ beforeEach(() => {
 
 describe("write", () => {
   const put = { field: InternalField.put, result: "put", bytes: new Uint8Array(1), costBytes: 9 } as const;
-  const done = (): void => void asker.told.push("done");
+  const done = (): void => void requester.told.push("done");
 
   test("proposes under the caller's name and hands its own result on", () => {
-    requests.write(asker, { ...put, refusal: undefined }, done);
-    expect(proposed).toMatchObject([{ field: InternalField.put, sender: asker.caller }]);
+    requests.write(requester, { ...put, refusal: undefined }, done);
+    expect(proposed).toMatchObject([{ field: InternalField.put, sender: requester.caller }]);
     proposed[0]?.done({ kind: "put", revision: 2, prevKv: undefined });
-    expect(asker.told).toEqual(["done"]);
+    expect(requester.told).toEqual(["done"]);
   });
 
   test("the quota is asked before what is wrong with the request is told", () => {
-    requests.write(asker, { ...put, refusal: "emptyKey" }, done);
+    requests.write(requester, { ...put, refusal: "emptyKey" }, done);
     hasRoom = false;
-    requests.write(asker, { ...put, refusal: "emptyKey" }, done);
-    expect([proposed.length, asker.told]).toEqual([0, ["emptyKey", "noSpace"]]);
+    requests.write(requester, { ...put, refusal: "emptyKey" }, done);
+    expect([proposed.length, requester.told]).toEqual([0, ["emptyKey", "noSpace"]]);
   });
 
   test.each([
@@ -104,75 +104,75 @@ describe("write", () => {
       "Error: assertion failed: the outcome is that of a txn",
     ],
   ] as const)("an outcome %j", (outcome, told) => {
-    requests.write(asker, { ...put, refusal: undefined }, done);
+    requests.write(requester, { ...put, refusal: undefined }, done);
     proposed[0]?.done(outcome);
-    expect(asker.told).toEqual([told]);
+    expect(requester.told).toEqual([told]);
   });
 
   test("one that returns keys waits for room, with bytes of its own", () => {
     const bytes = Uint8Array.of(1, 2);
-    asker.hasRoom = false;
-    requests.write(asker, { ...put, bytes, refusal: undefined }, done);
-    requests.write(asker, { ...put, bytes, refusal: undefined, returnsKeys: true }, done);
+    requester.hasRoom = false;
+    requests.write(requester, { ...put, bytes, refusal: undefined }, done);
+    requests.write(requester, { ...put, bytes, refusal: undefined, returnsKeys: true }, done);
     bytes.fill(0);
-    expect([proposed.length, asker.waiting[0]?.keptBytes]).toEqual([1, 2]);
-    asker.hasRoom = true;
-    asker.waiting[0]?.goOn();
+    expect([proposed.length, requester.waiting[0]?.keptBytes]).toEqual([1, 2]);
+    requester.hasRoom = true;
+    requester.waiting[0]?.goOn();
     expect(proposed[1]?.request).toEqual(Uint8Array.of(1, 2));
   });
 
   test("a bug in making the answer stays with the call", () => {
-    requests.write(asker, { ...put, refusal: undefined }, () => {
+    requests.write(requester, { ...put, refusal: undefined }, () => {
       throw new Error("a bug");
     });
     proposed[0]?.done({ kind: "put", revision: 2, prevKv: undefined });
-    expect(asker.told).toEqual(["Error: a bug"]);
+    expect(requester.told).toEqual(["Error: a bug"]);
   });
 });
 
 describe("read", () => {
-  const answer = (value: string): void => void asker.told.push(value);
+  const answer = (value: string): void => void requester.told.push(value);
   const about = { keptBytes: 3, refusal: () => undefined, describe: () => "" };
   const read = { ...about, isSerializable: false, read: () => "value", answer };
 
   test("waits for its confirmation, unless the member's own data will do", () => {
-    requests.read(asker, read);
-    expect(asker.told).toEqual([]);
+    requests.read(requester, read);
+    expect(requester.told).toEqual([]);
     confirming[0]?.(undefined);
-    requests.read(asker, { ...read, isSerializable: true });
-    expect(asker.told).toEqual(["value", "value"]);
+    requests.read(requester, { ...read, isSerializable: true });
+    expect(requester.told).toEqual(["value", "value"]);
   });
 
   test("is done when there is room for its answer", () => {
-    asker.hasRoom = false;
-    requests.read(asker, { ...read, isSerializable: true });
-    expect([asker.told, asker.waiting[0]?.keptBytes]).toEqual([[], 3]);
-    asker.hasRoom = true;
-    asker.waiting[0]?.goOn();
-    expect(asker.told).toEqual(["value"]);
+    requester.hasRoom = false;
+    requests.read(requester, { ...read, isSerializable: true });
+    expect([requester.told, requester.waiting[0]?.keptBytes]).toEqual([[], 3]);
+    requester.hasRoom = true;
+    requester.waiting[0]?.goOn();
+    expect(requester.told).toEqual(["value"]);
   });
 
   test("is not done for a caller who has gone, nor when it cannot be confirmed", () => {
-    requests.read(asker, read);
+    requests.read(requester, read);
     confirming[0]?.("timeout");
-    requests.read(asker, read);
-    asker.ended = true;
+    requests.read(requester, read);
+    requester.ended = true;
     confirming[1]?.(undefined);
-    expect(asker.told).toEqual(["timeout"]);
+    expect(requester.told).toEqual(["timeout"]);
   });
 
   test("permission is asked once it is confirmed, and only while authentication is on", () => {
     let grants: Reason | undefined = "permissionDenied";
     const guarded = { ...read, refusal: () => grants };
-    requests.read(asker, guarded);
+    requests.read(requester, guarded);
     confirming[0]?.(undefined);
     auth.isEnabled = true;
-    requests.read(asker, guarded);
+    requests.read(requester, guarded);
     confirming[1]?.(undefined);
-    requests.read(asker, guarded);
+    requests.read(requester, guarded);
     grants = undefined;
     confirming[2]?.(undefined);
-    expect(asker.told).toEqual(["value", "permissionDenied", "value"]);
+    expect(requester.told).toEqual(["value", "permissionDenied", "value"]);
   });
 
   test("a long one is worth nothing when permissions have changed meanwhile", () => {
@@ -186,28 +186,28 @@ describe("read", () => {
         cancel: () => {},
       }) as unknown as SlicedRead<string>;
     const long = { ...about, type: "Range", isSerializable: true, start } as const;
-    requests.readLong(asker, long, answer);
-    expect(asker.told).toEqual(["authOldRevision"]);
+    requests.readLong(requester, long, answer);
+    expect(requester.told).toEqual(["authOldRevision"]);
   });
 
   describe("many that each end within their first slice", () => {
     function ask(name: string, keptBytes = 0): void {
-      auth.revision = asker.caller.authRevision;
+      auth.revision = requester.caller.authRevision;
       const step = (): string => {
         nowMs += 4;
         if (name === "bug") throw new Error(name);
         return name;
       };
       const start = () => ({ step }) as unknown as SlicedRead<string>;
-      requests.readLong(asker, { ...about, type: "Range", isSerializable: true, keptBytes, start }, answer);
+      requests.readLong(requester, { ...about, type: "Range", isSerializable: true, keptBytes, start }, answer);
     }
 
     /** What each turn has answered, from this one on. */
     function turns(): string[] {
-      const told = [asker.told.splice(0).join()];
+      const told = [requester.told.splice(0).join()];
       while (deferred.length > 0) {
         for (const callback of deferred.splice(0)) callback();
-        told.push(asker.told.splice(0).join());
+        told.push(requester.told.splice(0).join());
       }
       return told;
     }
@@ -222,7 +222,7 @@ describe("read", () => {
       ["has not taken its answers", { hasRoom: false }],
     ])("are not read for a client that %s meanwhile", (_what, change) => {
       for (const name of "abcd") ask(name);
-      Object.assign(asker, change);
+      Object.assign(requester, change);
       expect(turns()).toEqual(["a,b,c", ""]);
     });
 
@@ -256,7 +256,7 @@ describe("read", () => {
     auth.revision = 5;
     const start = () => ({ step: () => "value", cancel: () => {} }) as unknown as SlicedRead<string>;
     const long = { ...about, type: "ReadonlyTxn", isSerializable: true, start } as const;
-    requests.readLong(asker, long, answer);
-    expect(asker.told).toEqual(["authOldRevision"]);
+    requests.readLong(requester, long, answer);
+    expect(requester.told).toEqual(["authOldRevision"]);
   });
 });

@@ -1,6 +1,6 @@
 /**
  * What calls may ask of the member: to write and to read. Quota, the confirmation of reads and permission live here and
- * nowhere else; who asks was found out at the door (rpc/admission.ts).
+ * nowhere else; who asks was found out at admission (rpc/admission.ts).
  *
  * Permission to write is decided when the entry is applied, from what it carries, so that all members decide alike.
  * Permission to read is decided once the read is confirmed, and holds only if the permissions are still the same when
@@ -25,12 +25,12 @@ import type {
 import type { ProposalDone, ProposalOutcome } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
-import type { ReadTimes, ReadType } from "../metrics/read-times.js";
-import { runSlices, unitSlices } from "../slices.js";
-import type { SlowRequests } from "../telemetry/slow-requests.js";
-import type { Asker, Caller } from "./asker.js";
+import type { ReadTimes, ReadType } from "../observability/metrics/read-times.js";
+import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
+import type { TurnShare } from "../scheduler/iteration-budget.js";
+import { runSlices, unitSlices } from "../scheduler/slices.js";
 import { LongReads } from "./long-reads.js";
-import type { TurnShare } from "./turn-share.js";
+import type { Caller, RequestContext } from "./request-context.js";
 
 /** The outcome of that kind; several kinds may share a type. */
 type OutcomeOf<Kind, Each = Outcome> = Each extends { readonly kind: infer Kinds }
@@ -119,59 +119,60 @@ export class Requests {
     return this.#ports.times.beganMs;
   }
 
-  /** `done` is called with the result, once this member has applied the request; the asker hears of everything else. */
+  /** `done` is called with the result, once this member has applied the request; the requester hears of everything else. */
   write<Kind extends Outcome["kind"]>(
-    asker: Asker,
+    requester: RequestContext,
     write: Write<Kind>,
     done: (outcome: OutcomeOf<Kind>) => void,
   ): void {
-    if (write.returnsKeys === true && !asker.hasRoom) {
+    if (write.returnsKeys === true && !requester.hasRoom) {
       const kept = { ...write, bytes: write.bytes.slice() };
-      return asker.waitForRoom(kept.bytes.length, () => this.write(asker, kept, done));
+      return requester.waitForRoom(kept.bytes.length, () => this.write(requester, kept, done));
     }
     const { quota, backend, propose, raiseNoSpace, appliedAtMs, slow } = this.#ports;
     const { field, result, bytes, costBytes, refusal } = write;
-    if (!quota.allows(backend(), costBytes)) return raiseNoSpace(() => asker.refuse("noSpace"));
-    if (refusal !== undefined) return asker.refuse(refusal);
-    const { caller } = asker;
-    if (caller === undefined) return asker.refuse("invalidAuthToken");
-    const { arrivedMs } = asker;
+    if (!quota.allows(backend(), costBytes)) return raiseNoSpace(() => requester.refuse("noSpace"));
+    if (refusal !== undefined) return requester.refuse(refusal);
+    const { caller } = requester;
+    if (caller === undefined) return requester.refuse("invalidAuthToken");
+    const { arrivedMs } = requester;
     const answer: ProposalDone = (outcome) => {
       try {
         const ms = appliedAtMs() - arrivedMs;
-        if (ms > slow.msMax && outcome.kind !== "failed") slow.write(asker.call, ms);
+        if (ms > slow.msMax && outcome.kind !== "failed") slow.write(requester.call, ms);
         if (outcome.kind === result) done(outcome as OutcomeOf<Kind>);
-        else refuse(asker, outcome);
+        else refuse(requester, outcome);
       } catch (error) {
-        asker.failed(error);
+        requester.failed(error);
       }
     };
     propose(field, bytes, caller, answer, arrivedMs);
   }
 
-  /** `answer` is called at once, or when the read is confirmed; the asker hears of refusals. */
-  read<Result>(asker: Asker, read: ShortRead<Result>): void {
-    if (read.isSerializable) this.#readNow(asker, read);
+  /** `answer` is called at once, or when the read is confirmed; the requester hears of refusals. */
+  read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
+    if (read.isSerializable) this.#readNow(requester, read);
     // Not by `confirm`, which would cost the most frequent request a second closure.
-    else this.#ports.linearizableRead((refusal) => this.#readConfirmed(asker, read, refusal));
+    else this.#ports.linearizableRead((refusal) => this.#readConfirmed(requester, read, refusal));
   }
 
-  /** As `read`, in slices; given up when the asker is gone. */
-  readLong<Result>(asker: Asker, read: LongRead<Result>, done: (result: Result) => void): void {
-    const begin = (): void => this.withinShare(asker, read.keptBytes, () => this.#readInSlices(asker, read, done));
+  /** As `read`, in slices; given up when the requester is gone. */
+  readLong<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
+    const begin = (): void =>
+      this.withinShare(requester, read.keptBytes, () => this.#readInSlices(requester, read, done));
     if (read.isSerializable) begin();
-    else this.confirm(asker, begin, read.type);
+    else this.confirm(requester, begin, read.type);
   }
 
   /** Calls `begin`, which may take a slice's time, in a turn that has time for it; refuses when too many wait for one. */
-  withinShare(asker: Asker, keptBytes: number, begin: () => void): void {
+  withinShare(requester: RequestContext, keptBytes: number, begin: () => void): void {
     const { share } = this.#ports;
-    if (share.isFull) return asker.refuse("requestTooManyRequests");
+    if (share.isFull) return requester.refuse("requestTooManyRequests");
     share.run(() => {
       try {
-        if (!asker.ended) begin();
+        if (!requester.ended) begin();
       } catch (error) {
-        asker.failed(error);
+        requester.failed(error);
       }
     }, keptBytes);
   }
@@ -198,142 +199,143 @@ export class Requests {
     return () => giveUp();
   }
 
-  /** `done` is called once the state is linearizable, unless the asker has gone. `type`: what it is for, if measured. */
-  confirm(asker: Asker, done: () => void, type?: ReadType): void {
+  /** `done` is called once the state is linearizable, unless the requester has gone. `type`: what it is for, if measured. */
+  confirm(requester: RequestContext, done: () => void, type?: ReadType): void {
     this.#ports.linearizableRead((refusal) => {
-      if (asker.ended) return;
+      if (requester.ended) return;
       try {
         if (refusal === undefined) done();
-        else this.#unconfirmed(asker, refusal, type);
+        else this.#unconfirmed(requester, refusal, type);
       } catch (error) {
-        asker.failed(error);
+        requester.failed(error);
       }
     });
   }
 
-  /** Why the asker may not do what `read` does; undefined while authentication is off. */
-  refusal({ caller }: Pick<Asker, "caller">, read: Pick<Read, "refusal">): Reason | undefined {
+  /** Why the requester may not do what `read` does; undefined while authentication is off. */
+  refusal({ caller }: Pick<RequestContext, "caller">, read: Pick<Read, "refusal">): Reason | undefined {
     const { auth } = this.#ports;
     if (!auth.isEnabled) return undefined;
     return caller === undefined ? "invalidAuthToken" : read.refusal(auth, caller);
   }
 
-  /** Why the asker may not do what is every user's, or root's alone. */
-  refusalTo(asker: Pick<Asker, "caller">, access: "user" | "root"): Reason | undefined {
-    return this.refusal(asker, {
+  /** Why the requester may not do what is every user's, or root's alone. */
+  refusalTo(requester: Pick<RequestContext, "caller">, access: "user" | "root"): Reason | undefined {
+    return this.refusal(requester, {
       refusal: (auth, caller) => (access === "root" ? auth.refuseAdmin(caller) : auth.refuseStranger(caller)),
     });
   }
 
   /**
-   * Calls `done` if the asker may read, or write, all these keys of leases; else the asker hears why not. Works in
+   * Calls `done` if the requester may read, or write, all these keys of leases; else the requester hears why not. Works in
    * slices: leases may have any number of keys.
    */
-  whenKeysAllowed(asker: Asker, access: Access, asked: LeasedKeys, done: () => void): void {
+  whenKeysAllowed(requester: RequestContext, access: Access, asked: LeasedKeys, done: () => void): void {
     const { auth, share, lessor } = this.#ports;
-    const { caller } = asker;
+    const { caller } = requester;
     if (!auth.isEnabled || (caller !== undefined && auth.refuseAdmin(caller) === undefined)) return done();
-    const stranger = this.refusalTo(asker, "user");
-    if (stranger !== undefined || caller === undefined) return asker.refuse(stranger ?? "invalidAuthToken");
+    const stranger = this.refusalTo(requester, "user");
+    if (stranger !== undefined || caller === undefined) return requester.refuse(stranger ?? "invalidAuthToken");
     const { revision } = auth;
     const judge = unitSlices(function* (budget): Task<{ readonly refusal: Reason | undefined }> {
       if ("keys" in asked) return { refusal: yield* auth.refuseKeysTask(caller, access, asked.keys, budget) };
       for (const id of "lease" in asked ? [asked.lease] : yield* asked.leases(budget)) {
         const keys = yield* lessor.keysTask(id, budget);
         const refusal = yield* auth.refuseKeysTask(caller, access, keys, budget);
-        if (refusal !== undefined || asker.ended) return { refusal };
+        if (refusal !== undefined || requester.ended) return { refusal };
       }
       return { refusal: auth.revision === revision ? undefined : "authOldRevision" };
     });
     runSlices(share, judge, ({ refusal }) => {
-      if (asker.ended) return;
+      if (requester.ended) return;
       if (refusal === undefined) done();
-      else asker.refuse(refusal);
+      else requester.refuse(refusal);
     });
   }
 
-  #readConfirmed<Result>(asker: Asker, read: ShortRead<Result>, refusal: Reason | undefined): void {
-    if (asker.ended) return;
+  #readConfirmed<Result>(requester: RequestContext, read: ShortRead<Result>, refusal: Reason | undefined): void {
+    if (requester.ended) return;
     try {
-      if (refusal === undefined) this.#readNow(asker, read);
-      else this.#unconfirmed(asker, refusal, "Range");
+      if (refusal === undefined) this.#readNow(requester, read);
+      else this.#unconfirmed(requester, refusal, "Range");
     } catch (error) {
-      asker.failed(error);
+      requester.failed(error);
     }
   }
 
-  #unconfirmed(asker: Asker, refusal: Reason, type: ReadType | undefined): void {
-    if (type !== undefined) this.#ports.times.refused(type, asker.arrivedMs);
-    asker.refuse(refusal);
+  #unconfirmed(requester: RequestContext, refusal: Reason, type: ReadType | undefined): void {
+    if (type !== undefined) this.#ports.times.refused(type, requester.arrivedMs);
+    requester.refuse(refusal);
   }
 
-  #readNow<Result>(asker: Asker, read: ShortRead<Result>): void {
-    if (!asker.hasRoom) return asker.waitForRoom(read.keptBytes, () => this.#readNow(asker, read));
-    const refusal = this.refusal(asker, read);
+  #readNow<Result>(requester: RequestContext, read: ShortRead<Result>): void {
+    if (!requester.hasRoom) return requester.waitForRoom(read.keptBytes, () => this.#readNow(requester, read));
+    const refusal = this.refusal(requester, read);
     const { times, slow } = this.#ports;
-    const { arrivedMs } = asker;
+    const { arrivedMs } = requester;
     if (refusal !== undefined) {
       times.refused("Range", arrivedMs);
-      return asker.refuse(refusal);
+      return requester.refuse(refusal);
     }
     times.beginGet(arrivedMs);
     const result = read.read();
     if (isRefused(result)) {
       times.ended("Range", false, arrivedMs, times.beganMs);
-      return asker.refuse(result.reason);
+      return requester.refuse(result.reason);
     }
     const ms = times.endGet();
     if (ms > slow.msMax) {
       const { beganMs } = times;
-      slow.read(asker.call, { operation: "range", request: read.describe(), arrivedMs, beganMs, ms });
+      slow.read(requester.call, { operation: "range", request: read.describe(), arrivedMs, beganMs, ms });
     }
     read.answer(result);
   }
 
-  #readInSlices<Result>(asker: Asker, read: LongRead<Result>, done: (result: Result) => void): void {
-    if (!asker.hasRoom) return asker.waitForRoom(read.keptBytes, () => this.#readInSlices(asker, read, done));
+  #readInSlices<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
+    if (!requester.hasRoom)
+      return requester.waitForRoom(read.keptBytes, () => this.#readInSlices(requester, read, done));
     const { auth, clock, times } = this.#ports;
-    const refusal = this.refusal(asker, read);
+    const refusal = this.refusal(requester, read);
     if (refusal !== undefined) {
-      times.refused(read.type, asker.arrivedMs);
-      return asker.refuse(refusal);
+      times.refused(read.type, requester.arrivedMs);
+      return requester.refuse(refusal);
     }
-    const asked = asker.caller?.authRevision ?? 0;
+    const asked = requester.caller?.authRevision ?? 0;
     const beganMs = clock.now();
     const cancel = this.#longReads.run(read.start(), (result) => {
       try {
-        this.#longReadEnded(asker, read, beganMs, result !== undefined && !isRefused(result));
-        if (result === undefined) asker.refuse("requestTooManyRequests");
-        else if (isRefused(result)) asker.refuse(result.reason);
+        this.#longReadEnded(requester, read, beganMs, result !== undefined && !isRefused(result));
+        if (result === undefined) requester.refuse("requestTooManyRequests");
+        else if (isRefused(result)) requester.refuse(result.reason);
         // Permissions have changed since the read began, or since the token was made: that is told even where none was needed.
-        else if (asked !== 0 && asked !== auth.revision) asker.refuse("authOldRevision");
+        else if (asked !== 0 && asked !== auth.revision) requester.refuse("authOldRevision");
         else done(result);
       } catch (error) {
-        asker.failed(error);
+        requester.failed(error);
       }
     });
-    asker.onCancel(cancel);
+    requester.onCancel(cancel);
   }
 
-  #longReadEnded(asker: Asker, read: LongRead<unknown>, beganMs: number, success: boolean): void {
+  #longReadEnded(requester: RequestContext, read: LongRead<unknown>, beganMs: number, success: boolean): void {
     const { times, slow } = this.#ports;
     const { type } = read;
-    const { arrivedMs } = asker;
+    const { arrivedMs } = requester;
     const ms = times.ended(type, success, arrivedMs, beganMs);
     // A stream takes as long as its client does.
     if (ms <= slow.msMax || type === "RangeStream") return;
     const operation = type === "Range" ? "range" : "transaction";
-    slow.read(asker.call, { operation, request: read.describe(), arrivedMs, beganMs, ms });
+    slow.read(requester.call, { operation, request: read.describe(), arrivedMs, beganMs, ms });
   }
 }
 
-function refuse(asker: Asker, outcome: ProposalOutcome): void {
-  if (outcome.kind === "failed") return asker.refuse(outcome.refusal);
+function refuse(requester: RequestContext, outcome: ProposalOutcome): void {
+  if (outcome.kind === "failed") return requester.refuse(outcome.refusal);
   // Ids are unique: whoever waits is given the outcome of its own request.
   if (outcome.kind !== "refused") throw new Error(`assertion failed: the outcome is that of a ${outcome.kind}`);
   const { reason, completion } = outcome;
-  if (completion === undefined) asker.refuse(reason);
-  else completion.onDone(() => asker.refuse(reason));
+  if (completion === undefined) requester.refuse(reason);
+  else completion.onDone(() => requester.refuse(reason));
 }
 
 function isRefused(result: unknown): result is Refused {

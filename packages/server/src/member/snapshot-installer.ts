@@ -8,13 +8,13 @@
 import { assert } from "@etcd-ts/api";
 import type { Snapshot } from "@etcd-ts/raft";
 import type { Mvcc, StateMachine } from "@etcd-ts/store";
-import type { Database } from "../backend/database.js";
 import type { Applier } from "../consensus/applier.js";
 import type { Clock, Logger } from "../env.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
-import { unitSlices, whenDone } from "../slices.js";
-import type { Defragmentation } from "../snapshot/defragmentation.js";
-import type { ReceivedMessage, ReceivedSnapshots } from "../snapshot/received-snapshots.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { unitSlices, whenDone } from "../scheduler/slices.js";
+import type { Database } from "../storage/backend/database.js";
+import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
+import type { ReceivedMessage, ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import type { Live } from "./member-parts.js";
 
 export interface SnapshotInstallerPorts {

@@ -3,8 +3,8 @@
 import { decodeUtf8, encodeUtf8 } from "@etcd-ts/api";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, Network } from "../env.js";
+import type { CorruptionMonitorOptions, PeerHash } from "../maintenance/corruption-monitor.js";
 import type { Member } from "../member/member.js";
-import type { CorruptionMonitorOptions, PeerHash } from "../upkeep/corruption-monitor.js";
 import { hexId } from "./identity.js";
 
 export interface PeerHashPorts {

@@ -9,8 +9,8 @@
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, Network } from "../env.js";
 import type { Member } from "../member/member.js";
-import { beginSnapshot } from "../metrics/measured.js";
-import type { DatabaseImage } from "../snapshot/database-image.js";
+import { beginSnapshot } from "../observability/metrics/measured.js";
+import type { DatabaseImage } from "../storage/snapshot/database-image.js";
 import { counted } from "./body.js";
 import { withDigest } from "./body-digest.js";
 import { hexId, type LocalIdentity, requestHeaders } from "./identity.js";

@@ -8,7 +8,7 @@
 
 import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
-import type { Batch, Committed } from "../backend/database.js";
+import type { Batch, Committed } from "../storage/backend/database.js";
 
 export interface CommitOptions {
   readonly directory: string;

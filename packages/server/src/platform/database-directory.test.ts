@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "../backend/directory.js";
+import { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "../storage/backend/directory.js";
 import { NodeDisk } from "./disk.js";
 
 const disk = new NodeDisk();

@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { EtcdClient } from "@etcd-ts/client";
+import type { DiscoveryRow, DiscoveryService } from "../bootstrap/discovery.js";
 import type { DiscoveryConfig } from "../config/member-config.js";
-import type { DiscoveryRow, DiscoveryService } from "../start/discovery.js";
 
 const decoder = new TextDecoder();
 

@@ -14,6 +14,8 @@ import { setImmediate } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Worker } from "node:worker_threads";
 import { type Database as LmdbTable, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from "lmdb";
+import { DiskError } from "../env.js";
+import { BufferPool } from "../storage/backend/buffer-pool.js";
 import {
   type Batch,
   type Committed,
@@ -23,9 +25,7 @@ import {
   type DatabaseSize,
   type PinnedDatabase,
   tableNames,
-} from "../backend/database.js";
-import { Spares } from "../backend/spares.js";
-import { DiskError } from "../env.js";
+} from "../storage/backend/database.js";
 import {
   type CommitReply,
   carryOut,
@@ -164,7 +164,7 @@ class LmdbDatabase implements Database {
   /** In the loop, in a row; see `loopShareMax`. */
   #greedyCommits = 0;
   #committedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #spares = new Spares<ArrayBuffer>(sparesMax);
+  readonly #spares = new BufferPool<ArrayBuffer>(sparesMax);
 
   constructor(
     directory: string,

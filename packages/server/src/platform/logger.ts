@@ -44,10 +44,10 @@ export function createNodeLogger({ level, format, outputs, rotation }: LoggerOpt
     },
     stream,
   );
-  const seldom = new Seldom();
+  const sampler = new LogSampler();
   return {
     log(level: LogLevel, message: string, fields: LogFields = {}): void {
-      if (!lines.isLevelEnabled(level) || !seldom.takes(`${level} ${message}`)) return;
+      if (!lines.isLevelEnabled(level) || !sampler.takes(`${level} ${message}`)) return;
       const line: Record<string, unknown> = { msg: message };
       for (const [name, value] of Object.entries(fields)) line[name] = plain(value);
       current = level;
@@ -57,7 +57,7 @@ export function createNodeLogger({ level, format, outputs, rotation }: LoggerOpt
 }
 
 /** Keeps a crowd of failing or slow requests from costing more by their lines than by themselves. */
-class Seldom {
+class LogSampler {
   readonly #counts = new Map<string, number>();
   #second = 0;
 

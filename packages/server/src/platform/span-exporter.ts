@@ -5,7 +5,7 @@
 
 import { GrpcChannel, unary } from "@etcd-ts/grpc";
 import type { Logger } from "../env.js";
-import { type Attributes, encodeExport, exportPath, type Span } from "../telemetry/otlp.js";
+import { type Attributes, encodeExport, exportPath, type Span } from "../observability/telemetry/otlp.js";
 
 /** Source: OpenTelemetry's BatchSpanProcessor. */
 const delayMs = 5000;

@@ -3,8 +3,8 @@ import type { MethodHandler, StreamReceiver } from "@etcd-ts/grpc";
 import { beforeEach, expect, test } from "vitest";
 import { nobody } from "../auth/authentication.js";
 import type { Clock, Timer } from "../env.js";
-import type { Caller } from "../member/asker.js";
-import { MemberMetrics } from "../metrics/member-metrics.js";
+import type { Caller } from "../member/request-context.js";
+import { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { Admission, type AdmittingMember } from "./admission.js";
 import type { Context } from "./context.js";
 import type { Handlers } from "./method.js";
@@ -77,7 +77,7 @@ test("a learner answers for itself only", () => {
   expect(ask(maintenance.status.path)).toBe("answered");
 });
 
-test("what is root's alone, and what is every user's, is refused at the door", () => {
+test("what is root's alone, and what is every user's, is refused at admission", () => {
   expect(ask(maintenance.defragment.path)).toBe("etcdserver: permission denied");
   expect(ask(maintenance.status.path)).toBe("answered");
   expect(ask(kv.put.path)).toBe("answered");

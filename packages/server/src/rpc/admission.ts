@@ -1,5 +1,5 @@
 /**
- * The door: every call passes it, whether it came by gRPC, the JSON gateway or from this process. It counts the call,
+ * Admission: every call passes it, whether it came by gRPC, the JSON gateway or from this process. It counts the call,
  * refuses what this member does not answer now (rules.ts), finds out who asks, and hands the call on with a context. An
  * exception in a handler ends that call only.
  *
@@ -11,18 +11,18 @@ import type { MethodHandler, ServerCall, ServiceTable, StreamReceiver } from "@e
 import type { Authentication } from "../auth/authentication.js";
 import type { Clock, Logger } from "../env.js";
 import type { Requests } from "../member/requests.js";
-import { countCalls } from "../metrics/counted-services.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { countCalls } from "../observability/metrics/counted-services.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { CallListener } from "../observability/telemetry/call-listeners.js";
 import type { Refusal } from "../refusal.js";
-import type { CallTeller } from "../telemetry/call-stories.js";
-import { type AnswerRoom, Context, type ContextMember } from "./context.js";
+import { Context, type ContextMember, type ResponseBudget } from "./context.js";
 import { LeaderMonitor } from "./leader-monitor.js";
 import type { Handler, Handlers, RequestHandler } from "./method.js";
 import { commonNameHeader, memberHeader } from "./own-client.js";
 import { type Rule, ruleOf } from "./rules.js";
 import { statusOf } from "./status.js";
 
-/** What the door has to know of the member. */
+/** What admission has to know of the member. */
 export interface AdmittingMember {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -39,14 +39,14 @@ export class Admission {
   readonly #member: AdmittingMember;
   readonly #contexts: ContextMember;
   readonly #leaderless: LeaderMonitor;
-  readonly #tellers: readonly CallTeller[];
+  readonly #listeners: readonly CallListener[];
 
   /**
-   * `room`: where there are clients that may leave answers unread. `tellers` hear of each call.
+   * `room`: where there are clients that may leave answers unread. `listeners` hear of each call.
    */
-  constructor(member: AdmittingMember, room?: AnswerRoom, tellers: readonly CallTeller[] = []) {
+  constructor(member: AdmittingMember, room?: ResponseBudget, listeners: readonly CallListener[] = []) {
     this.#member = member;
-    this.#tellers = tellers;
+    this.#listeners = listeners;
     const { authentication, logger } = member;
     this.#contexts = { authentication, logger, room };
     this.#leaderless = new LeaderMonitor(member);
@@ -58,7 +58,7 @@ export class Admission {
     for (const [path, handler] of services.flatMap((service) => [...service])) {
       table.set(path, this.#guarded(handler, ruleOf(path)));
     }
-    return countCalls(table, this.#member.metrics, () => this.#member.clock.now(), this.#tellers);
+    return countCalls(table, this.#member.metrics, () => this.#member.clock.now(), this.#listeners);
   }
 
   /** The services as the member itself calls them on behalf of a call that has been admitted. */
@@ -100,7 +100,7 @@ export class Admission {
     };
   }
 
-  /** Apart, so that the calls of known askers make no closure. */
+  /** Apart, so that the calls of known requesters make no closure. */
   #answerOnceKnown(context: Context, handler: RequestHandler, rule: Rule | undefined, kept: Uint8Array): void {
     this.#member.authentication.learn(context.call, () => this.#answer(context, handler, rule, kept));
   }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
-import { MemberMetrics } from "../metrics/member-metrics.js";
+import { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { ClientPressure } from "./client-pressure.js";
 import { FakeCall, LogLines } from "./testing/fake-call.js";
 

@@ -5,12 +5,12 @@
 
 import { AnswerGate, answerBudget, type PlacesObserver, type ServerCall } from "@etcd-ts/grpc";
 import type { Env, LogFields } from "../env.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
-import type { AnswerRoom } from "./context.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { ResponseBudget } from "./context.js";
 
 const quietMs = 60_000;
 
-export class ClientPressure implements PlacesObserver, AnswerRoom {
+export class ClientPressure implements PlacesObserver, ResponseBudget {
   /** Counts the answers of all clients, whichever way they come. */
   readonly answers: AnswerGate;
   readonly #env: Pick<Env, "clock" | "logger">;
@@ -29,7 +29,11 @@ export class ClientPressure implements PlacesObserver, AnswerRoom {
     return this.answers.admits(call);
   }
 
-  waitForRoom(call: ServerCall, keptBytes: number, { goOn, refuse }: Parameters<AnswerRoom["waitForRoom"]>[2]): void {
+  waitForRoom(
+    call: ServerCall,
+    keptBytes: number,
+    { goOn, refuse }: Parameters<ResponseBudget["waitForRoom"]>[2],
+  ): void {
     this.answers.wait(call, keptBytes, {
       read: goOn,
       refuse: () => {

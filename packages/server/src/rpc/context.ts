@@ -1,9 +1,9 @@
-/** A call behind the door: who asks, the call itself, and the ways to end it without a result. */
+/** A call behind admission: who asks, the call itself, and the ways to end it without a result. */
 
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { Authentication, Credentials } from "../auth/authentication.js";
 import type { Logger } from "../env.js";
-import type { Asker, Caller } from "../member/asker.js";
+import type { Caller, RequestContext } from "../member/request-context.js";
 import type { Refusal } from "../refusal.js";
 import { internalError, statusOf } from "./status.js";
 
@@ -11,11 +11,11 @@ export interface ContextMember {
   readonly authentication: Pick<Authentication, "callerOf" | "permissions">;
   readonly logger: Logger;
   /** Absent where nobody can leave answers unread. */
-  readonly room?: AnswerRoom | undefined;
+  readonly room?: ResponseBudget | undefined;
 }
 
 /** What is left for answers beside those that clients have not taken yet. */
-export interface AnswerRoom {
+export interface ResponseBudget {
   hasRoomFor(call: ServerCall): boolean;
   /** Calls `goOn` once there is room, or `refuse`; neither when the call has ended by then. */
   waitForRoom(
@@ -25,7 +25,7 @@ export interface AnswerRoom {
   ): void;
 }
 
-export class Context implements Asker {
+export class Context implements RequestContext {
   readonly call: ServerCall;
   readonly #member: ContextMember;
   readonly #credentials: Credentials;

@@ -25,11 +25,11 @@ import {
   startReadTxn,
   type TxnResult,
 } from "@etcd-ts/store";
-import type { BufferedBackend } from "../backend/buffered-backend.js";
 import type { Clock } from "../env.js";
 import type { AnswerHeaders } from "../member/answer-headers.js";
 import type { LongRead, Requests } from "../member/requests.js";
-import { shownSummary, shownText } from "../telemetry/shown-request.js";
+import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
+import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Context } from "./context.js";
 import { type Handlers, unary } from "./method.js";
 import { range } from "./range.js";

@@ -2,10 +2,15 @@
 
 import { InternalField, maintenance } from "@etcd-ts/api";
 import { type AlarmMember, AlarmRequest_AlarmAction, type StatusResponseInit } from "@etcd-ts/api/etcdserverpb";
+import {
+  cancelDowngrade,
+  type DowngradingMember,
+  enableDowngrade,
+  validateDowngrade,
+} from "../maintenance/downgrade.js";
 import type { Member } from "../member/member.js";
 import { alarmNames } from "../member/probe.js";
 import type { Refusal } from "../refusal.js";
-import { cancelDowngrade, type DowngradingMember, enableDowngrade, validateDowngrade } from "../upkeep/downgrade.js";
 import { serverVersion } from "../version.js";
 import { type Handler, type Handlers, unary } from "./method.js";
 import { snapshotService } from "./snapshot.js";

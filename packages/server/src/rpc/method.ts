@@ -8,7 +8,7 @@ import type { ServerCall, StreamReceiver } from "@etcd-ts/grpc";
 import type { Context } from "./context.js";
 import { malformed } from "./status.js";
 
-/** A method as it stands behind the door (admission.ts). */
+/** A method as it stands behind admission (admission.ts). */
 export type Handler = RequestHandler | { readonly kind: "stream"; open(context: Context): StreamReceiver };
 
 export interface RequestHandler {

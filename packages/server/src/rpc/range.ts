@@ -15,9 +15,9 @@ import {
   sizeRangeResponse,
   wantsWholeRecords,
 } from "@etcd-ts/store";
-import type { Caller } from "../member/asker.js";
+import type { Caller } from "../member/request-context.js";
 import type { LongRead, ShortRead } from "../member/requests.js";
-import { keyText, shownMessage, shownText } from "../telemetry/shown-request.js";
+import { keyText, shownMessage, shownText } from "../observability/telemetry/shown-request.js";
 import type { Context } from "./context.js";
 import type { KvMember } from "./kv.js";
 import { respondResult } from "./respond-result.js";

@@ -1,5 +1,5 @@
 /**
- * What the door asks of a call, RPC by RPC. A new RPC has no rule yet, and the types fail.
+ * What admission asks of a call, RPC by RPC. A new RPC has no rule yet, and the types fail.
  *
  * Source: etcd server/etcdserver/api/v3rpc/util.go.
  */

@@ -1,13 +1,13 @@
-/** All gRPC services of a member, behind the door. */
+/** All gRPC services of a member, behind admission. */
 
 import type { ServiceTable } from "@etcd-ts/grpc";
 import type { Member } from "../member/member.js";
-import type { CallTeller } from "../telemetry/call-stories.js";
-import { SlowCalls } from "../telemetry/slow-requests.js";
+import type { CallListener } from "../observability/telemetry/call-listeners.js";
+import { SlowCalls } from "../observability/telemetry/slow-requests.js";
 import { Admission } from "./admission.js";
 import { authServices } from "./auth.js";
 import { type ClusterServiceOptions, clusterServices } from "./cluster.js";
-import type { AnswerRoom } from "./context.js";
+import type { ResponseBudget } from "./context.js";
 import { electionServices } from "./election.js";
 import type { HealthService } from "./health.js";
 import { type KvServiceOptions, kvServices } from "./kv.js";
@@ -20,13 +20,13 @@ import { type WatchServiceOptions, watchServices } from "./watch.js";
 
 export interface ServiceOptions extends KvServiceOptions, WatchServiceOptions, ClusterServiceOptions {
   /** See `Admission`. */
-  readonly room?: AnswerRoom;
-  readonly tellers?: readonly CallTeller[];
+  readonly room?: ResponseBudget;
+  readonly listeners?: readonly CallListener[];
 }
 
 export function memberServices(member: Member, health: HealthService, options: ServiceOptions): ServiceTable {
-  const tellers = [new SlowCalls(member.clock, member.slow), ...(options.tellers ?? [])];
-  const admission = new Admission(member, options.room, tellers);
+  const listeners = [new SlowCalls(member.clock, member.slow), ...(options.listeners ?? [])];
+  const admission = new Admission(member, options.room, listeners);
   const data = [kvServices(member, options), watchServices(member, options), leaseServices(member)];
   const client = ownClient(admission.admitOwn(data), member.clock);
   return admission.admit([

@@ -8,8 +8,8 @@ import { maintenance } from "@etcd-ts/api";
 import { type ServerCall, StatusCode } from "@etcd-ts/grpc";
 import type { Sha256 } from "../env.js";
 import type { Member } from "../member/member.js";
-import type { DatabaseImage } from "../snapshot/database-image.js";
-import { ImageAbortedError } from "../snapshot/pin.js";
+import type { DatabaseImage } from "../storage/snapshot/database-image.js";
+import { ImageAbortedError } from "../storage/snapshot/pin.js";
 import { decodeRequest, type Handler, sendWith } from "./method.js";
 
 const chunkBytes = 32 * 1024;

@@ -38,7 +38,7 @@ import { type LeaseAttachments, WriteTxn } from "./write-txn.js";
 
 /**
  * Told of every published transaction, in the step that publishes it. `changes` is not empty and is not kept; it is
- * undefined when there are more than `toldChangesMax`.
+ * undefined when there are more than `reportedChangesMax`.
  */
 export type PublishedListener = (revision: number, changes: readonly Change[] | undefined) => void;
 

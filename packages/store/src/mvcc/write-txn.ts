@@ -31,7 +31,7 @@ const none: Change[] = [];
  * Watchers are told the changes of a transaction one by one up to this many. Beyond, they read them from the store in
  * slices, since a million changes at once would hold up the loop.
  */
-export const toldChangesMax = 1000;
+export const reportedChangesMax = 1000;
 /**
  * What `put` fills and uses up before it returns. One object for all transactions: one of its own for each starts with
  * small integers, and V8 gives up its optimized code whenever the revisions have outgrown those.
@@ -143,9 +143,9 @@ export class WriteTxn {
     this.#counts.ranges++;
   }
 
-  /** What has changed so far, in order; undefined when that is more than `toldChangesMax`. */
+  /** What has changed so far, in order; undefined when that is more than `reportedChangesMax`. */
   get changes(): readonly Change[] | undefined {
-    return this.#changeCount > toldChangesMax ? undefined : this.#changes;
+    return this.#changeCount > reportedChangesMax ? undefined : this.#changes;
   }
 
   /** Changes so far. */
@@ -180,7 +180,7 @@ export class WriteTxn {
     meta.lease = lease;
     const position = this.#records.put(main, sub, key, value, meta);
     index.putAt(slot, key, main, sub, position);
-    if (++this.#changeCount <= toldChangesMax)
+    if (++this.#changeCount <= reportedChangesMax)
       this.#add(new PutChange(key, sub, meta.createRevision, this.#records, main, position));
     else this.#changes = none;
     if (attached === lease) return;
@@ -247,7 +247,7 @@ export class WriteTxn {
     const sub = this.#changeCount;
     this.#records.putTombstone(main, sub, key);
     this.#index.tombstone(slot, main, sub);
-    if (++this.#changeCount <= toldChangesMax) this.#add(new TombstoneChange(key, sub, main));
+    if (++this.#changeCount <= reportedChangesMax) this.#add(new TombstoneChange(key, sub, main));
     else this.#changes = none;
     this.#leases.detach(key);
   }

@@ -1,4 +1,4 @@
-/** The API of the npm package `etcd3`, on top of this client. See docs/etcd3.md. */
+/** The API of the npm package `etcd3`, on top of this client. See docs/guides/etcd3.md. */
 
 export { type IPermissionRequest, type IPermissionResult, Role, User } from "./auth.js";
 export {

@@ -1,8 +1,8 @@
-/** What docs/configuration.md and docs/etcd.conf.yml say, read from the flag table. */
+/** What docs/reference/configuration.md and docs/reference/etcd.conf.yml say, read from the flag table. */
 
+import { parseDuration } from "@etcd-ts/cli/go-values";
 import { type FeatureGate, featureGateTable } from "../feature-gates.js";
 import { environmentName, type FlagGroup, type FlagName, flagNames, flagTable, helpGroups } from "../flags.js";
-import { parseDuration } from "../go-values.js";
 
 const groups: readonly FlagGroup[] = ["General", ...helpGroups, "Ignored"];
 

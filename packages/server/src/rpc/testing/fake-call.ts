@@ -2,7 +2,7 @@ import { concatBytes } from "@etcd-ts/api";
 import type { MessageWriter, MetadataEntries, ServerCall, Status } from "@etcd-ts/grpc";
 import { nobody } from "../../auth/authentication.js";
 import type { LogFields, Logger } from "../../env.js";
-import type { Caller } from "../../member/asker.js";
+import type { Caller } from "../../member/request-context.js";
 import { Context } from "../context.js";
 
 /** A call without a transport: it keeps what is answered. */

@@ -1,0 +1,17 @@
+/**
+ * Command lines as Go's cobra and pflag read them, for all of etcd's tools: commands by unambiguous beginnings, flags
+ * anywhere, help, completion, exit codes, and Go's forms of numbers and durations.
+ */
+
+export { type Command, flag, type Invocation, type Io, intFlag, stringFlag, type Terminal } from "./command.js";
+export { makeCompletionCommand } from "./completion-scripts.js";
+export { type DiscoveredEndpoint, discoverEndpoints, endpointUrl, noSuchHost } from "./discovery.js";
+export { badArguments, ExitCode, ExitError, fileErrorText, textOf } from "./exit.js";
+export type { FlagSpec, FlagValues } from "./flags.js";
+export { FlagError, type ParsedFlags, parseFlags } from "./flags.js";
+export { formatDuration, hexEscaped, hexId, humanBytes, parseInt64, parseUint64, quote, unquote } from "./go-text.js";
+export { flagLines, helpFlag, usageText } from "./help.js";
+export { nodeIo } from "./node-io.js";
+export { helpCommand, type Program, runProgram } from "./program.js";
+export { ProgressBar } from "./progress-bar.js";
+export { table } from "./table.js";

@@ -1,0 +1,181 @@
+/**
+ * The TLS handshakes of a server that accepts connections itself: half-open ones have their own bound, at which one gives
+ * way. Who has not even said hello goes before who waits for our answer or has it, and the oldest first: so whoever
+ * completes a handshake quickly gets in, however many do not.
+ */
+import type { Socket } from "node:net";
+import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer } from "node:tls";
+
+/** Has its say about TLS connections when their handshake has ended. */
+export interface TlsGuard {
+  /** False = the connection is closed. Must not reject. */
+  admits(socket: TLSSocket): Promise<boolean>;
+  /** Told of a handshake that failed; the socket is closed. */
+  handshakeFailed(error: Error, socket: TLSSocket): void;
+}
+
+/**
+ * Asked before each handshake, so that certificates can be rotated. It throws when it has none, and returns the same
+ * object while nothing has changed: only another one is made into a new context, which is slow and ends the sessions
+ * that clients may resume.
+ */
+export type TlsSource = () => TlsOptions;
+
+export interface TlsAcceptorOptions {
+  readonly tls: TlsOptions | TlsSource;
+  readonly guard?: TlsGuard | undefined;
+  /** What is offered by ALPN; nothing when absent. */
+  readonly protocols?: readonly string[];
+  /** Handshakes under way. Default 512. */
+  readonly handshakesMax?: number | undefined;
+  /** Default 10 s. */
+  readonly handshakeTimeoutMs?: number | undefined;
+  /** Gets who begins with something else than a handshake; without it that is a handshake that fails. */
+  readonly onPlain?: ((socket: Socket) => void) | undefined;
+}
+
+/** The first byte of a TLS connection: a record with a part of the handshake. Source: RFC 8446 §5.1. */
+const handshakeRecord = 22;
+const recordHeadBytes = 5;
+
+export class TlsAcceptor {
+  /** Listens nowhere: it is given connections. */
+  readonly #server: TlsServer;
+  readonly #source: TlsSource;
+  #current: TlsOptions;
+  readonly #guard: TlsGuard | undefined;
+  readonly #handshakesMax: number;
+  readonly #handshakeTimeoutMs: number;
+  readonly #onSecure: (socket: TLSSocket) => void;
+  readonly #onPlain: ((socket: Socket) => void) | undefined;
+  /**
+   * Who has not sent a whole hello, and who has: by address and port, the oldest first. Clients of unix sockets have
+   * neither, and need no bound.
+   */
+  readonly #silent: Map<string, Socket> = new Map();
+  readonly #heard: Map<string, Socket> = new Map();
+
+  /** Throws when there is no certificate. `onSecure` gets the connections that have been let in. */
+  constructor(options: TlsAcceptorOptions, onSecure: (socket: TLSSocket) => void) {
+    const { tls } = options;
+    this.#source = typeof tls === "function" ? tls : () => tls;
+    this.#current = this.#source();
+    this.#guard = options.guard;
+    this.#handshakesMax = options.handshakesMax ?? 512;
+    this.#handshakeTimeoutMs = options.handshakeTimeoutMs ?? 10_000;
+    this.#onSecure = onSecure;
+    this.#onPlain = options.onPlain;
+    this.#server = createServer({
+      ...(options.protocols && { ALPNProtocols: [...options.protocols] }),
+      minVersion: "TLSv1.2",
+      handshakeTimeout: this.#handshakeTimeoutMs,
+      ...this.#current,
+    });
+    this.#server.on("secureConnection", (socket: TLSSocket) => void this.#letIn(socket));
+    this.#server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
+      this.#guard?.handshakeFailed(error, socket);
+      socket.destroy();
+    });
+  }
+
+  /** Takes a connection. Its handshake, which is dear, begins when the client's hello has come. */
+  accept(socket: Socket): void {
+    this.#count(socket);
+    socket.on("error", () => socket.destroy());
+    receiveHello(socket, this.#handshakeTimeoutMs, ([firstByte]) => {
+      if (this.#silent.delete(nameOf(socket))) this.#heard.set(nameOf(socket), socket);
+      if (this.#onPlain === undefined || firstByte === handshakeRecord) this.#begin(socket);
+      else {
+        this.#forget(nameOf(socket));
+        this.#onPlain(socket);
+      }
+    });
+  }
+
+  #begin(socket: Socket): void {
+    try {
+      const options = this.#source();
+      if (options !== this.#current) this.#server.setSecureContext(options);
+      this.#current = options;
+    } catch {
+      // Files that are just being replaced: the client comes again.
+      socket.destroy();
+      return;
+    }
+    this.#server.emit("connection", socket);
+  }
+
+  /** Ends the handshakes that are under way. */
+  close(): void {
+    for (const socket of [...this.#silent.values(), ...this.#heard.values()]) socket.destroy();
+  }
+
+  #count(socket: Socket): void {
+    if (socket.remotePort === undefined) return;
+    const client = nameOf(socket);
+    if (this.#silent.size + this.#heard.size >= this.#handshakesMax) {
+      const [oldest] = this.#silent.size > 0 ? this.#silent : this.#heard;
+      this.#forget(oldest?.[0] ?? "");
+      oldest?.[1].destroy();
+    }
+    this.#silent.set(client, socket);
+    socket.on("close", () => {
+      // The same port may be another connection's by now.
+      if (this.#silent.get(client) === socket || this.#heard.get(client) === socket) this.#forget(client);
+    });
+  }
+
+  #forget(client: string): void {
+    this.#silent.delete(client);
+    this.#heard.delete(client);
+  }
+
+  /** A connection that waits for the guard's word counts as one whose handshake is under way. */
+  async #letIn(socket: TLSSocket): Promise<void> {
+    const client = nameOf(socket);
+    socket.on("error", () => socket.destroy());
+    if (this.#guard !== undefined && !(await this.#guard.admits(socket))) socket.destroy();
+    this.#forget(client);
+    if (!socket.destroyed) this.#onSecure(socket);
+  }
+}
+
+/**
+ * Waits for the first record, which mostly is the client's whole hello, or for anything that is no handshake. `heard` sees
+ * what has come and leaves it in the socket. Who takes longer is cut off, however often something comes.
+ */
+function receiveHello(socket: Socket, timeoutMs: number, heard: (received: Buffer) => void): void {
+  let received: Buffer = Buffer.alloc(0);
+  let isOver = false;
+  // A loop that was held up reads what has come meanwhile before it judges.
+  const timeout = setTimeout(() => setImmediate(() => isOver || socket.destroy()), timeoutMs).unref();
+  const stop = (): void => {
+    isOver = true;
+    clearTimeout(timeout);
+    socket.off("readable", onReadable);
+    socket.off("close", stop);
+  };
+  const onReadable = (): void => {
+    const chunk = socket.read() as Buffer | null;
+    // Nothing to read is the end of what it sends.
+    if (chunk === null) {
+      socket.destroy();
+      return;
+    }
+    received = received.length === 0 ? chunk : Buffer.concat([received, chunk]);
+    if (received[0] === handshakeRecord && !holdsRecord(received)) return;
+    stop();
+    socket.unshift(received);
+    heard(received);
+  };
+  socket.on("readable", onReadable);
+  socket.on("close", stop);
+}
+
+function holdsRecord(bytes: Buffer): boolean {
+  return bytes.length >= recordHeadBytes && bytes.length >= recordHeadBytes + bytes.readUInt16BE(3);
+}
+
+function nameOf(socket: Socket): string {
+  return `${socket.remoteAddress} ${socket.remotePort}`;
+}

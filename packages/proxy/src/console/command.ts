@@ -1,0 +1,77 @@
+/**
+ * `etcd console`: the console for members that have none, as Go's. It serves the page on this machine and hands what it
+ * asks on to a member.
+ */
+
+import { readFileSync } from "node:fs";
+import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag } from "@etcd-ts/cli";
+import { GrpcServer } from "@etcd-ts/grpc";
+import type { Logger } from "@etcd-ts/server/internal";
+import {
+  createConsole,
+  createRouter,
+  guarding,
+  hostRule,
+  parseUrlList,
+  readConsoleFile,
+  withAccess,
+} from "@etcd-ts/server/internal";
+import { forwarding } from "./forward.js";
+
+export function consoleCommand(logger: Logger): Command<Invocation> {
+  return {
+    name: "console",
+    short: "serve the console for members that have none",
+    flags: [
+      { name: "endpoints", type: "strings", default: "http://127.0.0.1:2379", help: "members to ask, as URLs" },
+      stringFlag("listen-addr", "where the console is to be found", "127.0.0.1:2378"),
+      stringFlag("cacert", "verify certificates of members using this CA bundle"),
+      stringFlag("cert", "identify to members using this certificate file"),
+      stringFlag("key", "identify to members using this key file"),
+      flag("insecure-skip-tls-verify", "do not verify certificates of members"),
+    ],
+    run: async ({ flags }) => {
+      const endpoints = flags.strings("endpoints").map(endpointOf);
+      if (endpoints.length === 0) throw new ExitError(ExitCode.error, "no endpoints found");
+      const address = flags.string("listen-addr");
+      const parsed = parseUrlList(`http://${address}`);
+      const [listenUrl] = parsed.kind === "ok" ? parsed.value : [];
+      if (listenUrl === undefined) throw new ExitError(ExitCode.error, `invalid listen address: ${address}`);
+      const fileOf = (name: string): Buffer | undefined => {
+        const path = flags.string(name);
+        return path === "" ? undefined : readFileSync(path);
+      };
+      const forward = forwarding({
+        endpoints,
+        tls: {
+          ca: fileOf("cacert"),
+          cert: fileOf("cert"),
+          key: fileOf("key"),
+          rejectUnauthorized: !flags.bool("insecure-skip-tls-verify"),
+        },
+        onFailure: (endpoint, error) =>
+          logger.log("warn", "a member does not answer", { endpoint: endpoint.href, error: error.message }),
+      });
+      const routes = createRouter(
+        new Map([
+          ["/console/", createConsole({ read: readConsoleFile, lastHour: forward })],
+          ["/v3/", forward],
+          ["/debug/vars", forward],
+        ]),
+      );
+      const hosts = hostRule({ whitelist: [], listenUrls: [listenUrl], advertisedUrls: [] });
+      const http = guarding(withAccess(routes, { cors: [], hosts, refusesCommonName: () => false }), logger);
+      const server = new GrpcServer({ services: new Map(), http });
+      await server.listen({ host: listenUrl.host, port: Number(listenUrl.port), only: "http" });
+      logger.log("info", "the console is ready", { url: `http://${address}/console/` });
+      // Until a signal ends the process.
+      await new Promise(() => {});
+    },
+  };
+}
+
+function endpointOf(text: string): URL {
+  const url = /^https?:\/\//.test(text) ? text : `http://${text}`;
+  if (!URL.canParse(url)) throw new ExitError(ExitCode.error, `error parsing endpoint ${JSON.stringify(text)}`);
+  return new URL(url);
+}

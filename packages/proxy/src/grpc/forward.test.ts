@@ -1,0 +1,67 @@
+import { kv, type Method } from "@etcd-ts/api";
+import { type Connection, EtcdClient, singleConnection, type Transport } from "@etcd-ts/client";
+import { connectInProcess, type MethodHandler, type ServiceTable } from "@etcd-ts/grpc";
+import { nodeClock } from "@etcd-ts/server/internal";
+import { expect, it } from "vitest";
+import { forwardingServices } from "./forward.js";
+import { RevisionOrder } from "./revision-order.js";
+
+/** Answers each call with the revision it has got to, and counts them. */
+class FakeMember {
+  readonly calls: string[] = [];
+  readonly connection: Connection;
+
+  constructor(revision: number) {
+    const answering = <Q, QI, R, RI>({ name, path, response }: Method<Q, QI, R, RI>): [string, MethodHandler] => [
+      path,
+      {
+        kind: "request",
+        handle: (call) => {
+          this.calls.push(name);
+          const answer = response.create({ header: { revision } } as RI) as unknown as RI;
+          call.respond(response.size(answer), (target, offset) => void response.encode(answer, target, offset));
+        },
+      },
+    ];
+    const services: ServiceTable = new Map([answering(kv.range), answering(kv.put), answering(kv.txn)]);
+    this.connection = connectInProcess(services, nodeClock);
+  }
+}
+
+/** A client of a proxy that asks these members in turn. */
+function through(members: readonly FakeMember[], order: RevisionOrder | undefined): EtcdClient {
+  let turn = 0;
+  const transport: Transport = {
+    ...singleConnection((members[0] as FakeMember).connection),
+    endpoints: members.map((_member, i) => `member${i}`),
+    connect: () => (members[turn++ % members.length] as FakeMember).connection,
+  };
+  const services = forwardingServices({ transport, order });
+  const proxy = singleConnection(connectInProcess(services, nodeClock));
+  return new EtcdClient({ transport: proxy, attemptsMax: 1 });
+}
+
+it("asks another member when one is behind what was answered before", async () => {
+  const [fresh, behind] = [new FakeMember(9), new FakeMember(5)];
+  const client = through([fresh, behind], new RevisionOrder());
+  for (let i = 0; i < 4; i++) expect((await client.kv.get("k", { serializable: true })).header.revision).toBe(9);
+  expect(behind.calls).toHaveLength(3);
+});
+
+it("gives a read up when no member has newer data, and writes once in any case", async () => {
+  const member = new FakeMember(5);
+  const order = new RevisionOrder();
+  order.revision = 9;
+  const client = through([member], order);
+  await expect(client.kv.get("k")).rejects.toThrow("no cluster members have a revision higher");
+  member.calls.length = 0;
+  await client.kv.put("k", "v");
+  await client.kv.txn({ success: [{ request: { kind: "requestPut", value: {} } }] });
+  expect(member.calls).toEqual(["Put", "Txn"]);
+});
+
+it("passes on whatever a member answers without an order to keep", async () => {
+  const client = through([new FakeMember(9), new FakeMember(5)], undefined);
+  expect((await client.kv.get("k")).header.revision).toBe(9);
+  expect((await client.kv.get("k")).header.revision).toBe(5);
+});

@@ -1,0 +1,213 @@
+/**
+ * Passes calls on to the members, message by message, under the caller's own name. A call that no member has looked at is
+ * made again; any other failure is the caller's to judge, as if he had asked the member himself.
+ */
+
+import { type AnyMethod, allMethods, isDecodeError, isEtcdError } from "@etcd-ts/api";
+import type { CallReceiver, ConnectionCall, Transport } from "@etcd-ts/client";
+import {
+  type MetadataEntries,
+  type MethodHandler,
+  type ServerCall,
+  type ServiceTable,
+  type Status,
+  StatusCode,
+  type StreamReceiver,
+} from "@etcd-ts/grpc";
+import { internalError, malformed } from "@etcd-ts/server/internal";
+import { type RevisionOrder, staleText } from "./revision-order.js";
+
+export interface ForwardOptions {
+  readonly transport: Transport;
+  /** Undefined: answers may be older than those before. */
+  readonly order: RevisionOrder | undefined;
+}
+
+/** Who calls, and what for. All else is between the caller and this process. */
+const carried: ReadonlySet<string> = new Set([
+  "authorization",
+  "client-api-version",
+  "hasleader",
+  "token",
+  "traceparent",
+  "tracestate",
+]);
+
+export function carriedMetadata({ metadata }: Pick<ServerCall, "metadata">): MetadataEntries {
+  return metadata.filter(([name]) => carried.has(name));
+}
+
+/** All methods of etcd. */
+export function forwardingServices(options: ForwardOptions): ServiceTable {
+  return new Map(allMethods.map((method) => [method.path, handlerOf(method, options)]));
+}
+
+function handlerOf({ path, clientStreaming, serverStreaming }: AnyMethod, options: ForwardOptions): MethodHandler {
+  if (clientStreaming) return { kind: "stream", open: (call) => new ForwardedStream(call, options.transport) };
+  return {
+    kind: "request",
+    handle: (call, request) => {
+      const message = request.slice();
+      const forwarded = serverStreaming
+        ? forwardAnswers(call, message, options.transport)
+        : forwardRequest(path, call, message, options);
+      forwarded.catch((error: unknown) => call.end(statusOf(error)));
+    },
+  };
+}
+
+/** What a call is made with: it ends when its caller's does. */
+class Upstream {
+  readonly #call: ServerCall;
+  readonly #transport: Transport;
+  readonly #controller = new AbortController();
+  readonly #deadlineMs: number | undefined;
+  readonly #metadata: MetadataEntries;
+
+  constructor(call: ServerCall, transport: Transport) {
+    this.#call = call;
+    this.#transport = transport;
+    this.#deadlineMs = call.timeoutMs === undefined ? undefined : performance.now() + call.timeoutMs;
+    this.#metadata = carriedMetadata(call);
+    call.onCancel(() => this.#controller.abort());
+  }
+
+  /** Rejects when no member can be reached in the caller's time. */
+  async open(receiver: CallReceiver): Promise<ConnectionCall> {
+    const { signal } = this.#controller;
+    const leftMs = (): number | undefined =>
+      this.#deadlineMs === undefined ? undefined : Math.max(1, this.#deadlineMs - performance.now());
+    const connection = await this.#transport.connect(leftMs(), signal);
+    return connection.open(this.#call.path, { metadata: this.#metadata, timeoutMs: leftMs(), signal }, receiver);
+  }
+}
+
+type Answer = { readonly message: Uint8Array | undefined; readonly status: Status & { readonly unprocessed: boolean } };
+
+/** A unary call. */
+async function forwardRequest(
+  path: string,
+  call: ServerCall,
+  request: Uint8Array,
+  { transport, order }: ForwardOptions,
+): Promise<void> {
+  const upstream = new Upstream(call, transport);
+  const attemptsMax = transport.endpoints.length + 1;
+  const before = order?.revision ?? 0;
+  let staleCount = 0;
+  for (let attempt = 1; !call.ended; attempt++) {
+    const { message, status } = await askOnce(upstream, request);
+    if (status.unprocessed && attempt < attemptsMax) continue;
+    if (status.code !== StatusCode.ok || message === undefined) return call.end(status);
+    if (order === undefined || order.accepts(path, request, message, before)) {
+      return call.respond(message.length, (target, offset) => target.set(message, offset));
+    }
+    if (!(await order.mayAskAgain(++staleCount, transport.endpoints.length))) {
+      return call.end({ code: StatusCode.unknown, message: staleText });
+    }
+  }
+}
+
+function askOnce(upstream: Upstream, request: Uint8Array): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    let message: Uint8Array | undefined;
+    const receiver = {
+      onMessage: (bytes: Uint8Array) => {
+        message = bytes.slice();
+      },
+      onEnd: (status: Answer["status"]) => resolve({ message, status }),
+    };
+    upstream.open(receiver).then((opened) => sendLast(opened, request, reject), reject);
+  });
+}
+
+/** A call with one request and many answers. */
+async function forwardAnswers(call: ServerCall, request: Uint8Array, transport: Transport): Promise<void> {
+  const pipe = new Pipe(call);
+  pipe.opened = await new Upstream(call, transport).open(pipe);
+  sendLast(pipe.opened, request, (error) => call.end(statusOf(error)));
+}
+
+/** A namespace reads requests on their way: `refuse` is told of one that is none, before the call ends. */
+function sendLast(call: ConnectionCall, request: Uint8Array, refuse: (error: unknown) => void): void {
+  try {
+    call.sendLast(request.length, (target, offset) => target.set(request, offset));
+  } catch (error) {
+    refuse(error);
+    call.cancel();
+  }
+}
+
+/** The answers of a member, sent on as fast as the caller takes them. */
+class Pipe {
+  opened: ConnectionCall | undefined;
+  readonly #call: ServerCall;
+
+  constructor(call: ServerCall) {
+    this.#call = call;
+    call.onDrain(() => this.opened?.resumeReceiving());
+  }
+
+  onMessage(message: Uint8Array): void {
+    const { length } = message;
+    if (!this.#call.send(length, (target, offset) => target.set(message, offset))) this.opened?.pauseReceiving();
+  }
+
+  onEnd(status: Status): void {
+    this.#call.end(status);
+  }
+
+  /** The member takes requests again. */
+  onDrain(): void {
+    this.#call.resumeReceiving();
+  }
+}
+
+/** A call whose requests come one by one. */
+class ForwardedStream implements StreamReceiver {
+  readonly #call: ServerCall;
+  readonly #pipe: Pipe;
+  /** What came before there was a connection; no more is taken meanwhile. */
+  #waiting: (() => void)[] = [];
+
+  constructor(call: ServerCall, transport: Transport) {
+    this.#call = call;
+    this.#pipe = new Pipe(call);
+    call.pauseReceiving();
+    new Upstream(call, transport).open(this.#pipe).then(
+      (opened) => {
+        this.#pipe.opened = opened;
+        for (const send of this.#waiting) send();
+        this.#waiting = [];
+        call.resumeReceiving();
+      },
+      (error: unknown) => call.end(statusOf(error)),
+    );
+  }
+
+  onMessage(message: Uint8Array): void {
+    const { opened } = this.#pipe;
+    if (opened === undefined) {
+      const kept = message.slice();
+      this.#waiting.push(() => this.onMessage(kept));
+      return;
+    }
+    try {
+      const { length } = message;
+      if (!opened.send(length, (target, offset) => target.set(message, offset))) this.#call.pauseReceiving();
+    } catch (error) {
+      this.#call.end(statusOf(error));
+      opened.cancel();
+    }
+  }
+
+  onHalfClose(): void {
+    if (this.#pipe.opened === undefined) this.#waiting.push(() => this.onHalfClose());
+    else this.#pipe.opened.halfClose();
+  }
+}
+
+export function statusOf(error: unknown): Status {
+  if (isDecodeError(error)) return malformed(error);
+  return isEtcdError(error) ? { code: error.code as StatusCode, message: error.message } : internalError;
+}

@@ -1,0 +1,139 @@
+/**
+ * `/health`, `/metrics` of a member, and the same of the proxy itself.
+ *
+ * Source: etcd server/proxy/grpcproxy/{health,metrics}.go.
+ */
+
+import { request as requestPlain } from "node:http";
+import { request as requestSecure } from "node:https";
+import { isEtcdError } from "@etcd-ts/api";
+import type { EtcdClient, TlsOptions } from "@etcd-ts/client";
+import type { HttpHandler } from "@etcd-ts/grpc";
+import type { Logger } from "@etcd-ts/server/internal";
+import {
+  answeringGet,
+  createRouter,
+  guarding,
+  type HttpAnswer,
+  plainError,
+  registerProcessMetrics,
+} from "@etcd-ts/server/internal";
+import { Counter, Gauge, Registry } from "prom-client";
+import type { SharedWatches } from "./shared-watches.js";
+
+export interface ProxyHttpOptions {
+  readonly client: EtcdClient;
+  readonly tls: TlsOptions | undefined;
+  readonly watches: SharedWatches;
+  readonly logger: Logger;
+}
+
+const readTimeoutMs = 1_000;
+const watchTimeoutMs = 3_000;
+const metricsTimeoutMs = 10_000;
+
+export function createProxyHttp({ client, tls, watches, logger }: ProxyHttpOptions): HttpHandler {
+  const registry = proxyMetrics(watches);
+  const health = (check: () => Promise<string>) =>
+    answeringGet(async () => {
+      const reason = await check();
+      const body = JSON.stringify({ health: String(reason === ""), reason });
+      if (reason !== "") logger.log("warn", "serving /health false", { reason });
+      if (reason !== "") return plainError(503, body);
+      return { status: 200, headers: { "content-type": "text/plain; charset=utf-8" }, body };
+    });
+  const read = (): Promise<string> => whyNoRead(client);
+  return guarding(
+    createRouter(
+      new Map([
+        ["/health", health(read)],
+        ["/proxy/health", health(async () => (await read()) || (await whyNoWatch(client)))],
+        ["/metrics", answeringGet(() => memberMetrics(client.endpoints[0] ?? "", tls))],
+        [
+          "/proxy/metrics",
+          answeringGet(async () => {
+            const known = await registry;
+            return { status: 200, headers: { "content-type": known.contentType }, body: await known.metrics() };
+          }),
+        ],
+      ]),
+    ),
+    logger,
+  );
+}
+
+/** Why a key cannot be read; "" when it can, or the proxy itself is not permitted to. */
+async function whyNoRead(client: EtcdClient): Promise<string> {
+  try {
+    await client.kv.get("a", { timeoutMs: readTimeoutMs });
+    return "";
+  } catch (error) {
+    const isAnswer = isEtcdError(error) && (error.reason === "permissionDenied" || error.reason === "userEmpty");
+    return isAnswer ? "" : `GET ERROR:${error instanceof Error ? error.message : String(error)}`;
+  }
+}
+
+async function whyNoWatch(client: EtcdClient): Promise<string> {
+  const signal = AbortSignal.timeout(watchTimeoutMs);
+  const watcher = client.watch("a", { signal });
+  try {
+    await watcher.created;
+    return "";
+  } catch {
+    // Whoever is told that he may not watch has been answered.
+    return signal.aborted ? "WATCH TIMEOUT" : "";
+  } finally {
+    await watcher.return();
+  }
+}
+
+function memberMetrics(endpoint: string, tls: TlsOptions | undefined): Promise<HttpAnswer> {
+  const url = new URL("/metrics", /^https?:/.test(endpoint) ? endpoint : `http${tls ? "s" : ""}://${endpoint}`);
+  const { cert, key, ca, insecureSkipVerify = false } = tls ?? {};
+  const secure = { cert, key, ca, rejectUnauthorized: !insecureSkipVerify } as Parameters<typeof requestSecure>[1];
+  const options = { timeout: metricsTimeoutMs };
+  return new Promise((resolve) => {
+    const failed = (): void => resolve(plainError(500, "Internal server error"));
+    const request =
+      url.protocol === "https:" ? requestSecure(url, { ...secure, ...options }) : requestPlain(url, options);
+    request.once("response", (response) => {
+      const chunks: Buffer[] = [];
+      response.on("data", (chunk: Buffer) => chunks.push(chunk));
+      response.once("error", failed);
+      response.once("end", () =>
+        resolve({
+          status: 200,
+          headers: { "content-type": "text/plain; version=0.0.4" },
+          body: Buffer.concat(chunks),
+        }),
+      );
+    });
+    request.once("timeout", () => request.destroy(new Error("timed out")));
+    request.once("error", failed);
+    request.end();
+  });
+}
+
+async function proxyMetrics(watches: SharedWatches): Promise<Registry> {
+  const registry = new Registry();
+  await registerProcessMetrics(registry);
+  const registers = [registry];
+  new Gauge({
+    name: "etcd_grpc_proxy_watchers_coalescing_total",
+    help: "Total number of current watchers coalescing",
+    registers,
+    collect() {
+      this.set(watches.sharedWatches);
+    },
+  });
+  new Counter({
+    name: "etcd_grpc_proxy_events_coalescing_total",
+    help: "Total number of events coalescing",
+    registers,
+    collect() {
+      this.reset();
+      this.inc(watches.sharedEvents);
+    },
+  });
+  return registry;
+}

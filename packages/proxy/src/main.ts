@@ -1,0 +1,26 @@
+/**
+ * What stands between clients and members, as a program of its own: `etcd gateway`, `etcd grpc-proxy`, `etcd console`.
+ *
+ * Source: etcd server/etcdmain/main.go.
+ */
+
+import { type Command, type Invocation, nodeIo, runProgram } from "@etcd-ts/cli";
+import { createNodeLogger } from "@etcd-ts/server/internal";
+import { consoleCommand } from "./console/command.js";
+import { grpcProxyCommand } from "./grpc/command.js";
+import { gatewayCommand } from "./tcp/command.js";
+
+const logger = createNodeLogger({ level: "info", format: "json", outputs: ["stderr"], rotation: undefined });
+
+const root: Command<Invocation> = {
+  name: "etcd",
+  short: "etcd server",
+  commands: [
+    consoleCommand(logger),
+    { name: "gateway", short: "gateway related command", commands: [gatewayCommand(logger)] },
+    { name: "grpc-proxy", short: "grpc-proxy related command", commands: [grpcProxyCommand] },
+  ],
+};
+
+const program = { root, execute: (run: (invocation: Invocation) => Promise<void>, made: Invocation) => run(made) };
+void runProgram(program, process.argv.slice(2), nodeIo()).then((exitCode) => process.exit(exitCode));

@@ -1,0 +1,182 @@
+/**
+ * From a configuration and what is on disk to a member that can be started: the data directory is locked, the database
+ * and the log are opened (or made), the state is restored, and raft is given both.
+ *
+ * Source: etcd server/etcdserver/bootstrap.go.
+ */
+
+import { limits } from "@etcd-ts/api";
+import { type MemoryStorage, noLimit, RawNode } from "@etcd-ts/raft";
+import type { MvccOptions, WatchHubOptions } from "@etcd-ts/store";
+import type { MemberConfig } from "../config/member-config.js";
+import { applyUnitsPerTurn } from "../consensus/applier.js";
+import { type PacingLimits, pacingLimits } from "../consensus/pacing.js";
+import type { DiskLock, Env } from "../env.js";
+import { Member } from "../member/member.js";
+import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
+import { syncedWrites } from "../observability/metrics/measured.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { Database } from "../storage/backend/database.js";
+import { Defragmentation } from "../storage/snapshot/defragmentation.js";
+import { finishSwitch } from "../storage/snapshot/finish-switch.js";
+import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+import { claimDirectory, liveDatabase, openCurrentDatabase } from "./open-database.js";
+import { type ConnectDiscovery, type Identity, type OpenedLog, openLog } from "./open-log.js";
+import { openLogin } from "./open-login.js";
+import { electionTicksOf, refuseNewerData, restoreState } from "./restore-state.js";
+
+export interface OpenedMember {
+  readonly member: Member;
+  /** Members to connect to at first, this one aside. */
+  readonly peers: ReadonlyMap<bigint, readonly string[]>;
+  /** Raft's log as far as it is durable, for those who look on. */
+  readonly log: Pick<MemoryStorage, "firstIndex" | "lastIndex" | "entries" | "term">;
+  /** To be released last. */
+  readonly lock: DiskLock;
+}
+
+/** What tests and simulations choose: small, so that they reach it. */
+export interface MemberLimits {
+  /** Size of a segment of the write-ahead log. */
+  readonly segmentSizeBytes?: number;
+  /** Encoded bytes of entries in one message; 0 = one entry. Source: etcd maxSizePerMsg. */
+  readonly messageBytesMax?: number;
+  /** Messages raft keeps in flight to one follower. Source: etcd maxInflightMsgs. */
+  readonly inflightMessagesMax?: number;
+  /** Work of applying in one loop turn, see applier.ts. */
+  readonly applyUnitsPerTurn?: number;
+  /** Whether the log may be written in the loop although there are other members, see write-place.ts. */
+  readonly mayHoldUpPeers?: boolean;
+  /** How long followers may wait for appends, see pacing.ts. */
+  readonly pacing?: PacingLimits;
+  readonly watch?: Omit<WatchHubOptions, "onWork">;
+  /** How many of the latest records are kept in memory. */
+  readonly recordRing?: Pick<MvccOptions, "ringSizeBytes" | "ringBufferBytes">;
+}
+
+export interface BootstrapOptions {
+  readonly makeTransport?: (identity: Identity) => PeerTransport;
+  readonly metrics: MemberMetrics;
+  /** etcd's unless given. */
+  readonly limits?: MemberLimits;
+  /** Reaches the discovery service; a configuration without discovery needs none. */
+  readonly connectDiscovery?: ConnectDiscovery;
+  /** Sends the answers that are ready; called when the loop is about to be held up. */
+  flushAnswers?(): void;
+  failed(error: Error): void;
+}
+
+const messageBytesMaxDefault = 1024 * 1024;
+const inflightMessagesMaxDefault = 512;
+
+export async function openMember(env: Env, config: MemberConfig, options: BootstrapOptions): Promise<OpenedMember> {
+  const memberDirectory = `${config.dataDir}/member`;
+  const lock = await claimDirectory(env, config.dataDir, memberDirectory);
+  try {
+    return { ...(await openUnderLock(env, config, memberDirectory, options)), lock };
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
+
+async function openUnderLock(
+  env: Env,
+  config: MemberConfig,
+  memberDirectory: string,
+  options: BootstrapOptions,
+): Promise<Omit<OpenedMember, "lock">> {
+  const { segmentSizeBytes, watch } = options.limits ?? {};
+  const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
+  env.disk.onSynced = syncedWrites(options.metrics);
+  await finishSwitch(env, memberDirectory, walDirectory);
+  const makeLive = (database: Database): ReturnType<typeof liveDatabase> =>
+    liveDatabase(env, config, database, options);
+  const login = await openLogin(env, config);
+  const live = makeLive(await openCurrentDatabase(env, memberDirectory, walDirectory));
+  const state = restoreState(env, config, {
+    backend: live.backend,
+    assigned: login.assigned,
+    recordRing: options.limits?.recordRing,
+  });
+  refuseNewerData(live.backend, state.membership);
+  const log = await openLog(
+    env,
+    walDirectory,
+    config,
+    { backend: live.backend, membership: state.membership },
+    { connectDiscovery: options.connectDiscovery, ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }) },
+  );
+  const member = new Member({
+    ...env,
+    ...state,
+    ...log,
+    login,
+    live,
+    makeLive,
+    settings: settingsOf(config, options.limits),
+    raft: makeRaft(env, config, log, options.limits),
+    watch: watch ?? {},
+    received: new ReceivedSnapshots(env, memberDirectory),
+    defragmentation: new Defragmentation(env, memberDirectory),
+    metrics: options.metrics,
+    transport: options.makeTransport?.(log),
+    flushAnswers: options.flushAnswers ?? (() => {}),
+    failed: (error) => options.failed(error),
+  });
+  const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
+  return { member, peers, log: log.log };
+}
+
+function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): MemberSettings {
+  return {
+    heartbeatMs: config.heartbeatMs,
+    electionTicks: electionTicksOf(config),
+    maxRequestBytes: config.maxRequestBytes,
+    snapshotCount: config.snapshotCount,
+    snapshotCatchupEntries: config.snapshotCatchupEntries,
+    maxWals: config.maxWals,
+    quotaBackendBytes: config.quotaBackendBytes,
+    compactionBatchLimit: config.compactionBatchLimit || limits.compactionBatchLimit,
+    compactionSleepMs: config.compactionSleepIntervalMs || limits.compactionSleepMs,
+    autoCompaction: config.autoCompaction,
+    warningApplyMs: config.warningApplyMs,
+    warningUnaryRequestMs: config.warningUnaryRequestMs,
+    applyUnitsPerTurn: memberLimits.applyUnitsPerTurn ?? applyUnitsPerTurn,
+    mayHoldUpPeers: memberLimits.mayHoldUpPeers ?? true,
+    pacing: memberLimits.pacing ?? pacingLimits,
+    hastensFirstElection: config.initialElectionTickAdvance,
+    preVote: config.preVote,
+  };
+}
+
+function makeRaft(env: Env, config: MemberConfig, opened: OpenedLog, memberLimits: MemberLimits = {}): RawNode {
+  const raft = new RawNode({
+    id: opened.memberId,
+    electionTick: electionTicksOf(config),
+    heartbeatTick: 1,
+    storage: opened.log,
+    random: (bound) => env.random.integer(bound),
+    logger: raftLogger(env),
+    asyncStorageWrites: true,
+    maxSizePerMessage: memberLimits.messageBytesMax ?? messageBytesMaxDefault,
+    maxCommittedSizePerReady: messageBytesMaxDefault,
+    maxInflightMessages: memberLimits.inflightMessagesMax ?? inflightMessagesMaxDefault,
+    maxUncommittedEntriesSize: noLimit,
+    checkQuorum: true,
+    preVote: config.preVote,
+    skipCommitAnswers: true,
+  });
+  if (opened.bootstrapPeers !== undefined) raft.bootstrap(opened.bootstrapPeers);
+  return raft;
+}
+
+/** Raft says so of each write that is acknowledged twice, which is usual where writes go on beside each other. */
+const acknowledgedTwice = /^entry at index \d+ missing from unstable log; ignoring$/;
+
+/** Raft's lines in the member's log. */
+function raftLogger(env: Env): NonNullable<ConstructorParameters<typeof RawNode>[0]["logger"]> {
+  const at = (level: "debug" | "info" | "warn" | "error") => (line: string) => env.logger.log(level, line);
+  const info = (line: string): void => at(acknowledgedTwice.test(line) ? "debug" : "info")(line);
+  return { debug: at("debug"), info, warning: at("warn"), error: at("error") };
+}

@@ -1,0 +1,96 @@
+/**
+ * The way back: a data directory of ours becomes one that Go etcd starts from. The log has Go's format already; the
+ * database is written as Go has it, and only then ours goes. Our member takes such a directory over again at its start.
+ *
+ * Until then a directory in the place of Go's database keeps a Go member from starting with what is not there, or is old
+ * by now, and tells what to do.
+ */
+
+import { encodeUtf8, messageBytes } from "@etcd-ts/api";
+import { encodeSnapshot, sizeSnapshot } from "@etcd-ts/api/raftpb";
+import { encodeSnapshot as encodeSnapshotFile, sizeSnapshot as sizeSnapshotFile } from "@etcd-ts/api/snappb";
+import { BootstrapError } from "../config/bootstrap-error.js";
+import type { MemberConfig } from "../config/member-config.js";
+import type { Disk } from "../env.js";
+import { v2Membership } from "../peers/v2-membership.js";
+import { currentDatabase, removeCurrent } from "../storage/backend/directory.js";
+import type { ImageFacts } from "../storage/snapshot/database-image.js";
+import { saveImage } from "../storage/snapshot/save-image.js";
+import { findLatestMark } from "../storage/wal/log-reader.js";
+import { Wal } from "../storage/wal/wal.js";
+import { type OfflineEnv, withStoppedMember } from "./stopped-member.js";
+
+/** Go's member names what it does not know in a data directory in its log: so the name has to say it all. */
+const noteName = "RUN_etcdutl_convert_BEFORE_GO_ETCD";
+const note = `This is the data directory of a member of etcd-ts. Go etcd starts from it after
+
+  etcdutl convert --data-dir DIRECTORY [--wal-dir DIRECTORY]
+
+with the member stopped. etcd-ts takes it over again by itself.
+`;
+
+/** Where Go's database was, before ours was made of it. */
+const formerName = "db.imported";
+
+/** Keeps Go's member from starting by mistake. Does nothing where that is done already. */
+export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
+  const snap = `${dataDir}/member/snap`;
+  if (await disk.exists(`${snap}/db/.`)) return;
+  if (await disk.exists(`${snap}/db`)) await disk.rename(`${snap}/db`, `${snap}/${formerName}`);
+  await disk.makeDirectory(`${snap}/db`);
+  const file = await disk.open(`${dataDir}/${noteName}`, "write");
+  await file.write(0, [encodeUtf8(note)]);
+  await file.close();
+}
+
+/** Rejects with `BootstrapError` when there is nothing to convert, or the member runs. */
+export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promise<void> {
+  const { disk } = env;
+  const member = `${config.dataDir}/member`;
+  if ((await currentDatabase(disk, member)) === undefined) {
+    throw new BootstrapError(`${config.dataDir} is no data directory of etcd-ts: Go etcd may start from it as it is`);
+  }
+  const snap = `${member}/snap`;
+  await disk.makeDirectory(snap);
+  await withStoppedMember(env, { config, scratchDirectory: `${snap}/tmp` }, async (image, membership) => {
+    await saveImage(env, image, `${snap}/converted`, { hasChecksum: false });
+    await markLog(env, config.walDir ?? `${member}/wal`, image);
+    await saveMark(env, snap, image, v2Membership(membership));
+  });
+  await disk.remove(`${snap}/db`);
+  await disk.rename(`${snap}/converted`, `${snap}/db`);
+  await disk.syncDirectory(snap);
+  await removeCurrent(disk, member);
+  for (const path of [`${config.dataDir}/${noteName}`, `${snap}/${formerName}`, `${member}/LOCK`])
+    await disk.remove(path);
+  await disk.syncDirectory(config.dataDir);
+}
+
+/** Has the log begin where the database stands: members are then known as of there, which Go's up to 3.6 need. */
+async function markLog(env: OfflineEnv, directory: string, { index, term, confState }: ImageFacts): Promise<void> {
+  const mark = await findLatestMark(env.disk, env.digest, directory);
+  if (mark.index >= index) return;
+  const { wal } = await Wal.open(env, directory, mark);
+  try {
+    await wal.saveSnapshot({ index, term, confState });
+  } finally {
+    await wal.close();
+  }
+}
+
+/** The mark as a file of its own, without which Go's members up to 3.6 read the log from its beginning. */
+async function saveMark(
+  { disk, digest }: OfflineEnv,
+  directory: string,
+  { index, term, confState }: ImageFacts,
+  members: Uint8Array,
+): Promise<void> {
+  const snapshot = { data: members, metadata: { index, term, confState } };
+  const data = messageBytes({ size: sizeSnapshot, encode: encodeSnapshot }, snapshot);
+  const codec = { size: sizeSnapshotFile, encode: encodeSnapshotFile };
+  const name = [term, index].map((part) => part.toString(16).padStart(16, "0")).join("-");
+  const file = await disk.open(`${directory}/${name}.snap`, "write");
+  await file.truncate(0);
+  await file.writeAndSync(0, [messageBytes(codec, { crc: digest.crc32c(0, data), data })]);
+  await file.close();
+}

@@ -1,0 +1,79 @@
+/** The data directory, locked, and the live database in it: opened, made, or imported from a Go member. */
+
+import { limits } from "@etcd-ts/api";
+import { BootstrapError } from "../config/bootstrap-error.js";
+import type { MemberConfig } from "../config/member-config.js";
+import type { DiskLock, Env } from "../env.js";
+import type { Live } from "../member/member-parts.js";
+import { measuredDatabase } from "../observability/metrics/measured.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import type { Database } from "../storage/backend/database.js";
+import { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "../storage/backend/directory.js";
+import { LiveDatabase } from "../storage/backend/live-database.js";
+import { importGoDatabase } from "../storage/snapshot/import-go-database.js";
+
+const ownerOnly = 0o700;
+
+export interface BackendPorts {
+  readonly metrics: MemberMetrics;
+  /** A commit failed: the member cannot go on. */
+  failed(error: Error): void;
+}
+
+/** What serves an open database: the write buffer in front of it. */
+export function liveDatabase(
+  env: Env,
+  config: MemberConfig,
+  opened: Database,
+  { metrics, failed }: BackendPorts,
+): Live {
+  const database = new LiveDatabase(opened);
+  const backend = new BufferedBackend({
+    clock: env.clock,
+    digest: env.digest,
+    database: measuredDatabase(database, metrics),
+    commitIntervalMs: config.backendBatchIntervalMs || limits.backendBatchIntervalMs,
+    commitOperations: config.backendBatchLimit || limits.backendBatchLimit,
+    onFailure: failed,
+  });
+  return { backend, database };
+}
+
+/** Makes the directories and takes the lock that keeps other processes out of them. */
+export async function claimDirectory(
+  env: Pick<Env, "disk" | "logger">,
+  dataDir: string,
+  memberDirectory: string,
+): Promise<DiskLock> {
+  const { disk, logger } = env;
+  const existed = await disk.exists(dataDir);
+  await disk.makeDirectory(memberDirectory);
+  const mode = await disk.mode(dataDir);
+  if (existed && mode !== ownerOnly) {
+    const found = mode.toString(8).padStart(4, "0");
+    logger.log("warn", "directory exists, but the permission of it is loose", {
+      dir: dataDir,
+      found,
+      recommended: "0700",
+    });
+  }
+  const lock = await disk.lock(`${memberDirectory}/LOCK`);
+  if (lock === undefined) throw new BootstrapError(`data directory ${dataDir} is in use by another process`);
+  return lock;
+}
+
+export async function openCurrentDatabase(env: Env, memberDirectory: string, walDirectory: string): Promise<Database> {
+  const { disk, logger } = env;
+  for (const name of await removeStrays(disk, memberDirectory)) {
+    logger.log("info", "removed what an interrupted start or switch of databases left behind", { name });
+  }
+  const current = await currentDatabase(disk, memberDirectory);
+  if (current !== undefined) return env.openDatabase(current);
+  const directory = await nextDatabase(disk, memberDirectory);
+  await disk.makeDirectory(directory);
+  const database = await env.openDatabase(directory);
+  await importGoDatabase(env, { memberDirectory, walDirectory, database });
+  await switchDatabase(disk, memberDirectory, directory);
+  return database;
+}

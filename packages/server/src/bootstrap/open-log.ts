@@ -1,0 +1,197 @@
+/**
+ * The write-ahead log of a member, opened or begun, and with it who the member is and which cluster it belongs to.
+ *
+ * Source: etcd server/etcdserver/bootstrap.go.
+ */
+
+import { encodeUtf8, messageBytes } from "@etcd-ts/api";
+import { decodeMetadata, encodeMetadata, sizeMetadata } from "@etcd-ts/api/etcdserverpb";
+import { emptyHardState, type HardState, isEmptyHardState, MemoryStorage, type Peer } from "@etcd-ts/raft";
+import {
+  type Backend,
+  type Member as ClusterMember,
+  type Membership,
+  readApplied,
+  stringifyMember,
+} from "@etcd-ts/store";
+import { BootstrapError } from "../config/bootstrap-error.js";
+import { checkedInitialCluster, localCluster, type NewCluster, newCluster } from "../config/initial-cluster.js";
+import type { DiscoveryConfig, MemberConfig } from "../config/member-config.js";
+import type { Env } from "../env.js";
+import { Wal, type WalOptions } from "../storage/wal/wal.js";
+import { type DiscoveryService, discoverMembers } from "./discovery.js";
+import { forceNewCluster } from "./force-new-cluster.js";
+import { checkForgotNothing, checkLearners, checkNotBootstrapped, joinCluster } from "./join.js";
+import { atMatchingSnapshotRecord } from "./matching-snapshot-record.js";
+
+export interface Identity {
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+}
+
+export interface OpenedLog extends Identity {
+  readonly wal: Wal;
+  readonly log: MemoryStorage;
+  readonly markedIndex: number;
+  /** Members of a cluster that begins now; undefined when there was a log or a cluster already. */
+  readonly bootstrapPeers: readonly Peer[] | undefined;
+  readonly members: readonly ClusterMember[];
+}
+
+export type ConnectDiscovery = (config: DiscoveryConfig) => DiscoveryService;
+
+export interface LogOptions extends WalOptions {
+  readonly connectDiscovery: ConnectDiscovery | undefined;
+}
+
+/** What the database says, which the log has to fit. */
+export interface RestoredState {
+  readonly backend: Backend & { readonly durableIndex: number };
+  readonly membership: Membership;
+}
+
+export async function openLog(
+  env: Env,
+  directory: string,
+  config: MemberConfig,
+  state: RestoredState,
+  options: LogOptions,
+): Promise<OpenedLog> {
+  if (await Wal.exists(env.disk, directory)) return reopenLog(env, directory, config, state, options);
+  return createLog(env, directory, config, { ...options, isEmpty: readApplied(state.backend).index === 0 });
+}
+
+async function reopenLog(
+  env: Env,
+  directory: string,
+  config: MemberConfig,
+  state: RestoredState,
+  options: LogOptions,
+): Promise<OpenedLog> {
+  const consistent = readApplied(state.backend);
+  const { mark, opened } = await atMatchingSnapshotRecord(env, directory, consistent.index, (at, read) =>
+    Wal.open(env, directory, at, { ...options, read, durableIndex: state.backend.durableIndex }),
+  );
+  const { nodeId, clusterId } = decodeMetadata(opened.metadata);
+  if (isEmptyHardState(opened.hardState) && consistent.index === 0) {
+    return beginAgain(env, directory, config, { wal: opened.wal, memberId: nodeId, clusterId }, options);
+  }
+  checkLearners(state.membership.members(), config.maxLearners);
+  if (config.discovery !== undefined) {
+    const message = "discovery token is ignored since cluster already initialized; valid logs are found";
+    env.logger.log("warn", message, { "wal-dir": directory });
+  }
+  let { hardState, entries } = opened;
+  if (config.forceNewCluster) {
+    const applied = { index: consistent.index, members: state.membership.members() };
+    ({ hardState, entries } = await forceNewCluster(env, opened, { memberId: nodeId, clusterId, applied }));
+  } else {
+    env.logger.log("info", "restarting local member", {
+      "cluster-id": clusterId.toString(16),
+      "local-member-id": nodeId.toString(16),
+      "commit-index": hardState.commit,
+    });
+  }
+  const log = new MemoryStorage();
+  const confState = state.membership.confState();
+  log.applySnapshot({ data: undefined, metadata: { index: mark.index, term: mark.term, confState } });
+  log.setHardState(hardState);
+  log.append(entries);
+  return {
+    memberId: nodeId,
+    clusterId,
+    wal: opened.wal,
+    log,
+    markedIndex: mark.index,
+    bootstrapPeers: undefined,
+    members: state.membership.members(),
+  };
+}
+
+/**
+ * A log whose first save a crash cut short: without its hard state nothing of it was ever said to anybody, so the
+ * member begins as if it had none; what entries are there will be written over. If it is configured otherwise by now, it
+ * is another member, with a log of its own.
+ */
+async function beginAgain(
+  env: Env,
+  directory: string,
+  config: MemberConfig,
+  found: Identity & { readonly wal: Wal },
+  options: LogOptions,
+): Promise<OpenedLog> {
+  const begun = await identify(env, config, options.connectDiscovery);
+  env.logger.log("info", "starting local member again, after its first start was cut short");
+  const isSame = begun.memberId === found.memberId && begun.clusterId === found.clusterId;
+  if (isSame) return { ...begun, wal: found.wal, log: new MemoryStorage(), markedIndex: 0 };
+  await found.wal.close();
+  await Wal.remove(env.disk, directory);
+  return beginLog(env, directory, begun, options);
+}
+
+async function createLog(
+  env: Env,
+  directory: string,
+  config: MemberConfig,
+  options: LogOptions & { readonly isEmpty: boolean },
+): Promise<OpenedLog> {
+  if (!options.isEmpty) throw new BootstrapError(`${directory} has no write-ahead log, but the database has data`);
+  const begun = await identify(env, config, options.connectDiscovery);
+  env.logger.log("info", "starting local member", {
+    "local-member-id": begun.memberId.toString(16),
+    "cluster-id": begun.clusterId.toString(16),
+  });
+  return beginLog(env, directory, begun, options);
+}
+
+/** Who a member is whose log begins now. */
+type Beginning = Pick<OpenedLog, "memberId" | "clusterId" | "bootstrapPeers" | "members">;
+
+async function beginLog(env: Env, directory: string, begun: Beginning, options: WalOptions): Promise<OpenedLog> {
+  const identity = { nodeId: begun.memberId, clusterId: begun.clusterId };
+  const metadata = messageBytes({ size: sizeMetadata, encode: encodeMetadata }, identity);
+  const wal = await Wal.create(env, directory, metadata, options);
+  const log = new MemoryStorage();
+  log.setHardState(emptyHardState satisfies HardState);
+  return { ...begun, wal, log, markedIndex: 0 };
+}
+
+/** The ids of this member and its cluster, new or existing. */
+async function identify(
+  env: Env,
+  config: MemberConfig,
+  connectDiscovery: ConnectDiscovery | undefined,
+): Promise<Beginning> {
+  if (config.initialClusterState === "existing") {
+    if (config.discovery !== undefined) {
+      throw new BootstrapError("discovery URL should not be set when joining existing initial cluster");
+    }
+    const { self, clusterId, members } = await joinCluster(env, localCluster(config), config);
+    if (!config.unsafeRejoin) checkForgotNothing(self);
+    return { memberId: self.id, clusterId, bootstrapPeers: undefined, members };
+  }
+  const { self, clusterId, members } = await firstCluster(env, config, connectDiscovery);
+  const bootstrapPeers = members.map((member) => ({ id: member.id, context: encodeUtf8(stringifyMember(member)) }));
+  return { memberId: self.id, clusterId, bootstrapPeers, members };
+}
+
+/** The members that begin a cluster together, from `--initial-cluster` or through the discovery service. */
+async function firstCluster(
+  env: Env,
+  config: MemberConfig,
+  connectDiscovery: ConnectDiscovery | undefined,
+): Promise<NewCluster> {
+  const { name, discovery } = config;
+  const advertisedPeerUrls = config.initialAdvertisePeerUrls.map((url) => url.text);
+  const own = advertisedPeerUrls.map((url) => `${name}=${url}`).join(",");
+  const initialCluster = discovery === undefined ? config.initialCluster : own;
+  const cluster = await checkedInitialCluster(env, { name, initialCluster, advertisedPeerUrls });
+  const local = { name, token: discovery?.token ?? config.initialClusterToken };
+  const alone = newCluster(env.digest, cluster, local);
+  await checkNotBootstrapped(env, alone.self, cluster);
+  if (discovery === undefined || connectDiscovery === undefined) return alone;
+  env.logger.log("info", "Bootstrapping cluster using v3 discovery.");
+  const options = { token: discovery.token, memberId: alone.self.id, own };
+  const found = await discoverMembers(env, connectDiscovery(discovery), options);
+  return newCluster(env.digest, localCluster({ name, initialCluster: found }), local);
+}

@@ -1,0 +1,80 @@
+/**
+ * A member with what joins it to the others and watches over it: everything but the ports of its clients. The simulator
+ * runs it as it is.
+ */
+
+import { assert } from "@etcd-ts/api";
+import { type BootstrapOptions, type OpenedMember, openMember } from "../bootstrap/bootstrap.js";
+import type { Identity } from "../bootstrap/open-log.js";
+import type { MemberConfig } from "../config/member-config.js";
+import type { Env } from "../env.js";
+import { versionBody } from "../http/client-handler.js";
+import { CorruptionMonitor } from "../maintenance/corruption-monitor.js";
+import { VersionMonitor } from "../maintenance/version-monitor.js";
+import { memberProbe } from "../member/probe.js";
+import { promoteHere } from "../member/promotion.js";
+import { corruptionOptions } from "../peers/peer-hashes.js";
+import { PeerNetwork } from "../peers/peer-network.js";
+
+export interface AssemblyOptions extends Omit<BootstrapOptions, "makeTransport"> {
+  /** This member was removed from the cluster: it must stop. */
+  removed(): void;
+}
+
+export interface AssembledMember extends Omit<OpenedMember, "peers"> {
+  readonly peers: PeerNetwork;
+  /** Whether it knows of other members as it starts. */
+  readonly hasPeers: boolean;
+  readonly versions: VersionMonitor;
+  readonly corruption: CorruptionMonitor;
+  /** Connects to the other members and serves them at `listenUrls`. The member itself is started after that. */
+  connect(listenUrls: readonly string[]): Promise<void>;
+}
+
+export async function assembleMember(
+  env: Env,
+  config: MemberConfig,
+  options: AssemblyOptions,
+): Promise<AssembledMember> {
+  let network: PeerNetwork | undefined;
+  const makeTransport = (identity: Identity): PeerNetwork => {
+    network = makeNetwork(env, config, identity, options);
+    return network;
+  };
+  const { peers: firstPeers, ...opened } = await openMember(env, config, { ...options, makeTransport });
+  const peers = network;
+  assert(peers !== undefined, "a member is opened with its transport");
+  const { member } = opened;
+  return {
+    ...opened,
+    peers,
+    hasPeers: firstPeers.size > 1 || member.membership.members().length > 1,
+    versions: new VersionMonitor(member, () => peers.versions()),
+    corruption: new CorruptionMonitor(corruptionOptions(env, member, config)),
+    connect: (listenUrls) => peers.start(member, firstPeers, listenUrls),
+  };
+}
+
+function makeNetwork(env: Env, config: MemberConfig, identity: Identity, options: AssemblyOptions): PeerNetwork {
+  return new PeerNetwork({
+    env,
+    memberId: identity.memberId,
+    clusterId: identity.clusterId,
+    advertisedUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
+    electionMs: config.electionMs,
+    readTimeoutMs: config.raftReadTimeoutMs,
+    writeTimeoutMs: config.raftWriteTimeoutMs,
+    metrics: options.metrics,
+    requestTimeoutMs: requestTimeoutMs(config),
+    endpoints: {
+      versionBody: (asked) => versionBody(memberProbe(asked)),
+      promote: (asked, id, done) => void promoteHere(asked, id, config, done),
+    },
+    removed: () => options.removed(),
+  });
+}
+
+/** Milliseconds a request may take. Source: etcd config.go ReqTimeout. */
+export function requestTimeoutMs({ electionMs }: Pick<MemberConfig, "electionMs">): number {
+  return 5000 + 2 * electionMs;
+}

@@ -1,0 +1,225 @@
+/** What clients, and who scrapes metrics, connect to: the member's services over gRPC and HTTP, and its listeners. */
+
+import { limits as apiLimits } from "@etcd-ts/api";
+import { GrpcServer, type PortService, type ServiceTable, type TlsSource } from "@etcd-ts/grpc";
+import type { MemberConfig, TracingConfig } from "../config/member-config.js";
+import type { Env } from "../env.js";
+import type { AccessOptions } from "../http/access.js";
+import { createClientHandler, createMetricsHandler, type HandlerParts } from "../http/client-handler.js";
+import { createConsole, lastHourHandler } from "../http/console.js";
+import { createGateway } from "../http/gateway.js";
+import { hostRule } from "../http/hosts.js";
+import { oneAtATime } from "../http/one-at-a-time.js";
+import type { Member } from "../member/member.js";
+import { memberProbe } from "../member/probe.js";
+import { MetricsRegistry } from "../observability/metrics/registry.js";
+import { AuditLog } from "../observability/telemetry/audit-log.js";
+import type { CallListener } from "../observability/telemetry/call-listeners.js";
+import { readSteps } from "../observability/telemetry/slow-requests.js";
+import { Tracing } from "../observability/telemetry/tracing.js";
+import { nodeBase64Writer } from "../platform/base64.js";
+import { readConsoleFile } from "../platform/console-files.js";
+import { memoryBytes } from "../platform/host.js";
+import type { LineWriter } from "../platform/line-writer.js";
+import type { ClientPort, MemberPorts } from "../platform/ports.js";
+import { processFacts } from "../platform/process-facts.js";
+import { registerProcessMetrics } from "../platform/process-metrics.js";
+import { SpanExporter } from "../platform/span-exporter.js";
+import { tlsGuard } from "../platform/tls.js";
+import { ClientPressure } from "../rpc/client-pressure.js";
+import { HealthService } from "../rpc/health.js";
+import { memberServices } from "../rpc/services.js";
+
+const servingInsecurely = "serving client traffic insecurely; this is strongly discouraged!";
+
+export interface ClientAccess {
+  readonly ports: MemberPorts;
+  /** Needed if one of the ports is secure. */
+  readonly tls: TlsSource | undefined;
+  readonly auditLines: LineWriter | undefined;
+}
+
+export class ClientPorts {
+  readonly #env: Env;
+  readonly #config: MemberConfig;
+  readonly #health = new HealthService();
+  readonly #server: GrpcServer;
+  readonly #metricsServer: GrpcServer;
+  readonly #ports: MemberPorts;
+  readonly #tls: TlsSource | undefined;
+  readonly #auditLines: LineWriter | undefined;
+  #spans: SpanExporter | undefined;
+
+  constructor(env: Env, config: MemberConfig, member: Member, { ports, tls, auditLines }: ClientAccess) {
+    this.#env = env;
+    this.#config = config;
+    this.#ports = ports;
+    this.#tls = tls;
+    this.#auditLines = auditLines;
+    const pressure = new ClientPressure(env, member.metrics, memoryBytes());
+    const services = memberServices(member, this.#health, {
+      maxTxnOps: config.maxTxnOps,
+      maxRequestBytes: config.maxRequestBytes,
+      strictReconfigCheck: config.strictReconfigCheck,
+      progressNotifyMs: config.watchProgressNotifyIntervalMs,
+      room: pressure,
+      listeners: this.#listeners(member),
+    });
+    const registry = new MetricsRegistry(member.metrics, {
+      turns: member.clock,
+      refresh: () => {
+        member.refreshMetrics();
+        pressure.refreshMetrics();
+      },
+      registerProcess: registerProcessMetrics,
+    });
+    const parts = { probe: memberProbe(member), counts: member.metrics, metrics: registry, logger: env.logger };
+    // The gateway would take who makes its connections for the user.
+    const refusesCommonName = (): boolean =>
+      config.clientTls.clientCertAuth && config.enableGrpcGateway && member.auth.isEnabled;
+    this.#server = clientServer(env, config, pressure, {
+      services,
+      parts: { ...parts, refusesCommonName },
+      lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
+    });
+    const { onError } = pressure;
+    this.#metricsServer = new GrpcServer({ services: new Map(), http: createMetricsHandler(parts), onError });
+  }
+
+  /** The URLs to advertise: those that are configured, with the ports that the system chose. */
+  get advertisedUrls(): readonly string[] {
+    const chosen = this.#ports.clients.filter(({ only }) => only !== "http").filter(({ isChosen }) => isChosen);
+    const numbers = chosen.map(({ address }) => address.slice(address.lastIndexOf(":") + 1));
+    return this.#config.advertiseClientUrls.map(({ text, port }) =>
+      port === "0" ? text.replace(/:0$/, `:${numbers.shift() ?? 0}`) : text,
+    );
+  }
+
+  serveMetrics(): void {
+    for (const port of this.#ports.metrics) this.#metricsServer.serve(port.port, this.#serviceOf(port));
+  }
+
+  serve(): void {
+    for (const port of this.#ports.clients) {
+      this.#server.serve(port.port, this.#serviceOf(port));
+      const fields = { traffic: port.only ?? "grpc+http", address: port.address };
+      if (port.isPlain) this.#env.logger.log("info", servingInsecurely, fields);
+      if (port.isSecure) this.#env.logger.log("info", "serving client traffic securely", fields);
+    }
+  }
+
+  /** Calls may go on for `graceMs`. */
+  async close(graceMs: number): Promise<void> {
+    this.#health.setServing(false);
+    await Promise.all([this.#server.close(graceMs), this.#metricsServer.close(0)]);
+    await this.#auditLines?.close();
+    await this.#spans?.close();
+  }
+
+  /** Who tells of each call. */
+  #listeners(member: Member): readonly CallListener[] {
+    const { tracing } = this.#config;
+    return [
+      ...(this.#auditLines === undefined ? [] : [this.#auditLog(member, this.#auditLines)]),
+      ...(tracing === undefined ? [] : [this.#tracing(member, tracing)]),
+    ];
+  }
+
+  #tracing(member: Member, { address, serviceName, instanceId, samplesPerMillion }: TracingConfig): Tracing {
+    const { clock, random, logger, slow, requests } = member;
+    const instance = instanceId === "" ? {} : { "service.instance.id": instanceId };
+    const spans = new SpanExporter({ address, logger, resource: { "service.name": serviceName, ...instance } });
+    this.#spans = spans;
+    return new Tracing({
+      ...{ clock, random, samplesPerMillion },
+      export: (finished) => spans.add(finished),
+      writeSteps: (endedMs) => slow.writeSteps(endedMs),
+      readSteps: (endedMs) => readSteps(requests.readBeganMs, endedMs),
+    });
+  }
+
+  #auditLog(member: Member, lines: LineWriter): AuditLog {
+    lines.onDropped = () => {
+      member.metrics.auditLinesDropped++;
+    };
+    const { clock, authentication, mvcc } = member;
+    return new AuditLog({ clock, lines, authentication, currentRevision: () => mvcc.currentRevision() });
+  }
+
+  #serviceOf({ isSecure, isPlain, only }: ClientPort): PortService {
+    const kind = only === undefined ? {} : { only };
+    if (!isSecure || this.#tls === undefined) return kind;
+    const guard = tlsGuard(this.#config.clientTls, this.#env, { endpoint: "client", checksAddress: false });
+    return { ...kind, tls: this.#tls, guard, takesPlain: isPlain };
+  }
+}
+
+interface ClientServerParts {
+  readonly services: ServiceTable;
+  readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName">;
+  /** For the console, as JSON. */
+  readonly lastHour: () => string;
+}
+
+function clientServer(
+  env: Env,
+  config: MemberConfig,
+  pressure: ClientPressure,
+  { services, parts, lastHour }: ClientServerParts,
+): GrpcServer {
+  const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
+  const http = createClientHandler({
+    ...parts,
+    access: {
+      cors: config.cors,
+      hosts: hostRule({
+        whitelist: config.hostWhitelist,
+        listenUrls: [...config.listenClientUrls, ...config.listenClientHttpUrls],
+        advertisedUrls: config.advertiseClientUrls,
+      }),
+      refusesCommonName: parts.refusesCommonName,
+    },
+    process: processFacts,
+    gateway: config.enableGrpcGateway
+      ? createGateway({ services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer })
+      : undefined,
+    // Without the gateway there is nothing that the page could ask.
+    console:
+      config.enableConsole && config.enableGrpcGateway
+        ? oneAtATime(
+            env.clock,
+            () => pressure.answers.admits({ ended: false }),
+            createConsole({ read: readConsoleFile, lastHour: lastHourHandler(lastHour) }),
+          )
+        : undefined,
+  });
+  const limits = {
+    streamsMax: config.maxConcurrentStreams,
+    receiveMessageBytesMax: requestBytesMax,
+    keepalive: {
+      intervalMs: config.grpcKeepaliveIntervalMs,
+      timeoutMs: config.grpcKeepaliveTimeoutMs,
+      permitWithoutStream: false,
+      minClientIntervalMs: config.grpcKeepaliveMinTimeMs,
+    },
+  };
+  return new GrpcServer({
+    services,
+    http,
+    limits,
+    answers: pressure.answers,
+    placesObserver: pressure,
+    onError: pressure.onError,
+    connectionsMax: connectionsMax(processFacts.fileDescriptorLimit),
+    connectionsPerAddressMax: config.maxConnectionsPerAddress,
+  });
+}
+
+/**
+ * Client connections that leave enough files for the member itself. `fileLimit` is 0 where the system does not tell.
+ * Source: etcd embed/etcd.go, reservedInternalFDNum.
+ */
+function connectionsMax(fileLimit: number): number {
+  const most = 10_000;
+  return fileLimit === 0 ? most : Math.max(16, Math.min(most, fileLimit - 150));
+}

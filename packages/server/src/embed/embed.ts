@@ -1,0 +1,201 @@
+/** A member with its listeners, in this process: what `etcd` runs and what a program embeds (`embedded.ts`). */
+
+import type { BackupReport } from "@etcd-ts/backup";
+import { flushAnswers, type TlsSource } from "@etcd-ts/grpc";
+import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
+import { markAsOurs } from "../bootstrap/go-directory.js";
+import { publishAttributes } from "../bootstrap/publisher.js";
+import { BootstrapError } from "../config/bootstrap-error.js";
+import { type FeatureGate, featureGateTable } from "../config/feature-gates.js";
+import type { MemberConfig } from "../config/member-config.js";
+import { startFields } from "../config/start-fields.js";
+import type { Env } from "../env.js";
+import { BackupSchedule } from "../maintenance/backup-schedule.js";
+import { SpaceSurvey } from "../maintenance/space-survey.js";
+import type { Member } from "../member/member.js";
+import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { discoveryService } from "../platform/discovery-client.js";
+import { createNodeEnv } from "../platform/env.js";
+import { LineWriter } from "../platform/line-writer.js";
+import { createNetwork, type PeerTls } from "../platform/peer-http.js";
+import { bindPorts, type MemberPorts } from "../platform/ports.js";
+import { processFacts } from "../platform/process-facts.js";
+import { withSelfSigned } from "../platform/self-signed.js";
+import { peerTls, serverTls } from "../platform/tls.js";
+import { plainStatusOf } from "../refusal.js";
+import { trustedOwnClient } from "../rpc/trusted-own-client.js";
+import { memoryConfig, memoryEnv } from "../storage/memory/memory-env.js";
+import { supervisedClock } from "../supervised-clock.js";
+import { type AssembledMember, assembleMember, requestTimeoutMs } from "./assembly.js";
+import { type ClientAccess, ClientPorts } from "./client-ports.js";
+import { MemberEnd } from "./member-end.js";
+
+/** Time after which a full backup is followed by another. */
+const fullIntervalMs = 24 * 3_600_000;
+
+/** A member that runs in this process. */
+export interface Etcd {
+  /** Where clients reach the member: the URLs it advertises, a port of 0 replaced by the one bound for it. */
+  readonly clientUrls: readonly string[];
+  readonly member: Member;
+  /** Drains calls, flushes, closes and releases the data directory. */
+  close(): Promise<void>;
+}
+
+/** What a member is started with besides its configuration. */
+export interface StartOptions {
+  /** Without its network, that is made from the member's certificates. */
+  readonly env?: Omit<Env, "network"> & Partial<Pick<Env, "network">>;
+  /** The member could not go on; it answers nothing any more. By default the process exits. */
+  readonly onFailure?: (error: Error) => void;
+  /** Its data are open; next it joins the others, who will wait for its loop. */
+  readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
+}
+
+/** Starts a member and answers when it is ready. Rejects with the fault that kept it from starting. */
+export async function startMember(given: MemberConfig, options: StartOptions = {}): Promise<Etcd> {
+  const { world, config, access } = await worldOf(given, options);
+  let close = (): Promise<void> => access.ports.close();
+  const end = new MemberEnd(world, { onFailure: options.onFailure, close: () => close() });
+  const failed = (error: Error): void => end.failed(error);
+  const env = { ...world, clock: supervisedClock(world.clock, failed) };
+  env.logger.log("info", "starting an etcd server", startFields(config));
+  try {
+    const assembled = await assembleMember(env, config, {
+      metrics: createMetrics(config),
+      connectDiscovery: discoveryService,
+      flushAnswers,
+      failed,
+      removed: () => end.removed(),
+    });
+    const { member } = assembled;
+    options.onOpened?.(assembled);
+    const clients = new ClientPorts(env, config, member, access);
+    const backups = scheduledBackups(member, config);
+    const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
+    const named = { name: config.name, "data-dir": config.dataDir };
+    close = async () => {
+      end.expect();
+      env.logger.log("info", "closing etcd server", named);
+      survey.stop();
+      await backups?.stop();
+      assembled.versions.stop();
+      assembled.corruption.stop();
+      await clients.close(requestTimeoutMs(config));
+      await member.stop();
+      await access.ports.close();
+      await assembled.lock.release();
+      env.logger.log("info", "closed etcd server", named);
+    };
+    await defragmentAtStart(member, config);
+    await takePart(assembled, config);
+    clients.serveMetrics();
+    const clientUrls = clients.advertisedUrls;
+    await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
+    clients.serve();
+    backups?.start();
+    if (config.metricsLargestPrefixes > 0) survey.start();
+    env.logger.log("info", "ready to serve client requests");
+    if (!config.memory) await markAsOurs(env.disk, config.dataDir);
+    return { clientUrls, member, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** Throws when a certificate cannot be read. */
+function readPeerTls(config: MemberConfig, env: Pick<Env, "dns" | "logger">): PeerTls | undefined {
+  const tls = peerTls(config, env);
+  tls?.server();
+  tls?.client();
+  return tls;
+}
+
+/** Undefined when no port needs it. Throws when a certificate cannot be read. */
+function readClientTls(config: MemberConfig, { clients, metrics }: MemberPorts): TlsSource | undefined {
+  if (![...clients, ...metrics].some(({ isSecure }) => isSecure)) return undefined;
+  const tls = serverTls(config.clientTls, config);
+  tls();
+  return tls;
+}
+
+interface Surroundings {
+  readonly world: Env;
+  readonly config: MemberConfig;
+  readonly access: ClientAccess;
+}
+
+/**
+ * The world that a member lives in, and its configuration made whole by what is found there: its ports are bound and its
+ * certificates read. So whatever is wrong with those is said before there are data, which a corrected configuration
+ * would have to fit.
+ */
+async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surroundings> {
+  const platform = options.env ?? createNodeEnv({ logLevel: given.log.level, log: given.log });
+  const certified = await withSelfSigned(given, platform.logger);
+  const givenNetwork = options.env?.network;
+  const ports = await bindPorts(givenNetwork === undefined ? certified : { ...certified, listenPeerUrls: [] });
+  try {
+    const config = await withDiscoveredCluster(platform, certified);
+    const network = givenNetwork ?? createNetwork(readPeerTls(config, platform), undefined, ports.peers);
+    const world: Env = { ...platform, network };
+    const auditLines = given.auditLog === "" ? undefined : new LineWriter(given.auditLog);
+    const access = { ports, tls: readClientTls(config, ports), auditLines };
+    if (!given.memory) return { world, config, access };
+    return { world: memoryEnv(world), config: memoryConfig(world, config), access };
+  } catch (error) {
+    await ports.close();
+    throw error;
+  }
+}
+
+/** Source: etcd server/etcdserver/bootstrap.go maybeDefragBackend. */
+async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes }: MemberConfig): Promise<void> {
+  if (bootstrapDefragThresholdBytes === 0) return;
+  const size = member.backend.sizeBytes();
+  const inUse = member.backend.sizeInUseBytes();
+  if (size - inUse < bootstrapDefragThresholdBytes) {
+    member.logger.log("info", "Skipping defragmentation", {
+      "current-db-size-bytes": size,
+      "current-db-size-in-use-bytes": inUse,
+      "bootstrap-defrag-threshold-bytes": bootstrapDefragThresholdBytes,
+    });
+    return;
+  }
+  const refusal = await member.defragment();
+  if (refusal !== undefined) throw new BootstrapError(plainStatusOf(refusal).message);
+}
+
+/** Undefined when the member takes none. */
+function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule | undefined {
+  const { backupDir, backupIntervalMs: intervalMs, backupRetentionMs: keptMs, backupCopyCommand: copyCommand } = config;
+  if (backupDir === "") return undefined;
+  const { clock, logger, metrics } = member;
+  const client = trustedOwnClient(member, config);
+  const take = async (signal: AbortSignal): Promise<BackupReport> => {
+    const { takeBackup } = await import("@etcd-ts/backup");
+    return takeBackup(client, backupDir, { fullIntervalMs, keptMs, copyCommand, signal });
+  };
+  return new BackupSchedule({ clock, logger, metrics, intervalMs, take });
+}
+
+/** Compares the data with the others' and joins them; from then on the member votes, applies and watches over itself. */
+async function takePart(assembled: AssembledMember, config: MemberConfig): Promise<void> {
+  const { member, versions, corruption } = assembled;
+  const inconsistency = config.featureGates.InitialCorruptCheck ? await corruption.checkInitially() : undefined;
+  if (inconsistency !== undefined) throw new BootstrapError(inconsistency);
+  await assembled.connect(config.listenPeerUrls.map((url) => url.text));
+  member.start();
+  versions.start();
+  corruption.start();
+}
+
+function createMetrics(config: MemberConfig): MemberMetrics {
+  const metrics = new MemberMetrics({ extensive: config.extensiveMetrics });
+  metrics.runtimeVersion = processFacts.runtimeVersion;
+  for (const [name, { stage }] of Object.entries(featureGateTable)) {
+    metrics.featureEnabled.with(name, stage).value = config.featureGates[name as FeatureGate] ? 1 : 0;
+  }
+  return metrics;
+}

@@ -1,0 +1,88 @@
+/**
+ * A member for the program it runs in:
+ *
+ *     await using etcd = await startEtcd({ memory: true });
+ *     await etcd.client.keyspace("colors/").put("sky", "blue");
+ *
+ * With `memory` no disk is touched, and all is gone after `close`. Several members may run in one process.
+ */
+
+import { connect, type EtcdClient, type Etcd as EtcdConnection } from "@etcd-ts/client";
+import { BootstrapError } from "../config/bootstrap-error.js";
+import { configFromFlags } from "../config/load-config.js";
+import { trustedOwnClient } from "../rpc/trusted-own-client.js";
+import { type Etcd, type StartOptions, startMember } from "./embed.js";
+
+/** All of etcd's flags may be given too, by name, their values as on the command line. */
+export interface EmbedOptions {
+  /** Keeps everything in memory. */
+  readonly memory?: boolean;
+  /** Where data are kept; they are there again at the next start. */
+  readonly dataDir?: string;
+  /** Where clients reach the member. Default: 127.0.0.1 at a port that the system chooses. */
+  readonly clientUrl?: string;
+  readonly [flag: string]: string | number | boolean | undefined;
+}
+
+/** A member that runs in this process, with a client of its own. */
+export interface EmbeddedEtcd extends Etcd, AsyncDisposable {
+  /** For clients of one's own; the same as `clientUrls`. */
+  readonly endpoints: readonly string[];
+  /** Connected to the member; closed with it. */
+  readonly client: EtcdConnection;
+  /** Deletes all keys, leases, users and roles, and turns authentication off. Revisions go on. */
+  reset(): Promise<void>;
+}
+
+const anyPort = "http://127.0.0.1:0";
+/** Whoever sets one of these has thought of where the others find the member. */
+const peerFlags = ["listen-peer-urls", "initial-advertise-peer-urls", "initial-cluster", "discovery", "discovery-srv"];
+const clientFlags = ["listen-client-urls", "advertise-client-urls"];
+
+/** Starts a member and answers when it is ready. Rejects with `BootstrapError` when the options are not valid. */
+export async function startEtcd(options: EmbedOptions, startOptions: StartOptions = {}): Promise<EmbeddedEtcd> {
+  const texts = Object.entries(flagsOf(options)).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, String(value)] as const],
+  );
+  const loaded = configFromFlags(Object.fromEntries(texts));
+  if (loaded.kind !== "run") throw new BootstrapError(loaded.kind === "refused" ? loaded.error : loaded.text);
+  const { config } = loaded;
+  const etcd = await startMember(config, startOptions);
+  const client = connect(etcd.clientUrls);
+  const owner = trustedOwnClient(etcd.member, config);
+  const close = async (): Promise<void> => {
+    client.close();
+    owner.close();
+    await etcd.close();
+  };
+  return {
+    ...etcd,
+    endpoints: etcd.clientUrls,
+    client,
+    close,
+    [Symbol.asyncDispose]: close,
+    reset: () => deleteAll(owner),
+  };
+}
+
+async function deleteAll({ auth, kv, lease }: EtcdClient): Promise<void> {
+  await auth.disable();
+  const [{ users }, { roles }, { leases }] = await Promise.all([auth.userList(), auth.roleList(), lease.list()]);
+  await Promise.all([
+    ...users.map((name) => auth.userDelete(name)),
+    ...roles.map((name) => auth.roleDelete(name)),
+    ...leases.map(({ id }) => lease.revoke(id)),
+  ]);
+  await kv.delete("", { prefix: true });
+}
+
+function flagsOf({ dataDir, clientUrl = anyPort, ...flags }: EmbedOptions): EmbedOptions {
+  const leaves = (names: readonly string[]): boolean => names.every((name) => flags[name] === undefined);
+  return {
+    "log-level": "error",
+    "data-dir": dataDir,
+    ...(leaves(clientFlags) && { "listen-client-urls": clientUrl, "advertise-client-urls": clientUrl }),
+    ...(leaves(peerFlags) && { "listen-peer-urls": anyPort }),
+    ...flags,
+  };
+}

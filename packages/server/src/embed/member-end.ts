@@ -1,0 +1,52 @@
+/** How a member ends that was not asked to: because it cannot go on, or because the cluster has removed it. */
+
+import type { Env } from "../env.js";
+
+export interface MemberEndOptions {
+  /** Told instead of the process being ended. */
+  readonly onFailure: ((error: Error) => void) | undefined;
+  /** Ends the member well. */
+  close(): Promise<void>;
+}
+
+export class MemberEnd {
+  readonly #env: Pick<Env, "logger" | "process">;
+  readonly #options: MemberEndOptions;
+  #hasEnded = false;
+
+  constructor(env: Pick<Env, "logger" | "process">, options: MemberEndOptions) {
+    this.#env = env;
+    this.#options = options;
+  }
+
+  /** Nothing that happens from now on is a failure any more. */
+  expect(): void {
+    this.#hasEnded = true;
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** Its state, or its log, may not be what the cluster relies on. */
+  failed(error: Error): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    const { logger, process } = this.#env;
+    logger.log("fatal", "member stopped: it cannot go on safely", { error: error.message, stack: error.stack });
+    if (this.#options.onFailure === undefined) process.exit(1);
+    else this.#options.onFailure(error);
+  }
+
+  /** Nothing is wrong: what starts it again learns the same. Source: etcd server.go run. */
+  removed(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    const { logger, process } = this.#env;
+    const error = new Error("the member has been permanently removed from the cluster");
+    logger.log("warn", "server error", { error: error.message });
+    logger.log("warn", "data-dir used by this member must be removed");
+    if (this.#options.onFailure !== undefined) this.#options.onFailure(error);
+    else void this.#options.close().finally(() => process.exit(0));
+  }
+}

@@ -1,0 +1,100 @@
+/** What a member does in steps between other work: catching watchers up, compacting, giving leases their expiries. */
+
+import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
+import type { Clock, Logger } from "../env.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+
+export interface BackgroundParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly watchHub: WatchHub;
+  readonly machine: StateMachine;
+  readonly mvcc: Pick<Mvcc, "compactionHashes" | "counts" | "nextCompactionStep">;
+  readonly metrics: MemberMetrics;
+  readonly lessor: Lessor;
+  /** Rows of one batch of a compaction, and the pause after each, so that requests come in between. */
+  readonly compactionBatchLimit: number;
+  readonly compactionSleepMs: number;
+}
+
+export class BackgroundWork {
+  readonly #parts: BackgroundParts;
+  #syncing = false;
+  #compacting = false;
+  /** When the compaction under way began, and the rows removed before; undefined without one. */
+  #compaction: { readonly beganMs: number; readonly rowsBefore: number } | undefined;
+  #stopped = false;
+
+  constructor(parts: BackgroundParts) {
+    this.#parts = parts;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Watchers are behind. */
+  syncWatchers(): void {
+    if (this.#syncing || this.#stopped) return;
+    this.#syncing = true;
+    this.#parts.clock.defer(() => {
+      this.#syncing = false;
+      if (!this.#stopped && this.#parts.watchHub.syncStep()) this.syncWatchers();
+    });
+  }
+
+  /** A compaction was accepted. */
+  compact(): void {
+    if (this.#compacting || this.#stopped) return;
+    const { clock, compactionSleepMs } = this.#parts;
+    this.#compacting = true;
+    this.#compaction ??= this.#begunNow();
+    clock.setTimer(compactionSleepMs, () => {
+      this.#compacting = false;
+      if (this.#stopped) return;
+      if (this.#compactionStep()) this.compact();
+    });
+  }
+
+  /** False when there is nothing left to be done. */
+  #compactionStep(): boolean {
+    const { clock, machine, mvcc, metrics, compactionBatchLimit } = this.#parts;
+    const { nextCompactionStep, counts } = mvcc;
+    const { compactions } = counts;
+    const startedAt = clock.now();
+    const isMoreLeft = machine.compactionStep(compactionBatchLimit);
+    const endedAt = clock.now();
+    const pauses = nextCompactionStep === "index" ? metrics.indexCompactionPauseMs : metrics.dbCompactionPauseMs;
+    pauses.observe(endedAt - startedAt);
+    if (counts.compactions > compactions) {
+      this.#compactionEnded(endedAt);
+      this.#compaction = isMoreLeft ? this.#begunNow() : undefined;
+    }
+    return isMoreLeft;
+  }
+
+  #begunNow(): { readonly beganMs: number; readonly rowsBefore: number } {
+    return { beganMs: this.#parts.clock.now(), rowsBefore: this.#parts.mvcc.counts.compactedRows };
+  }
+
+  #compactionEnded(endedAt: number): void {
+    const { clock, logger, metrics, mvcc } = this.#parts;
+    const { beganMs, rowsBefore } = this.#compaction ?? this.#begunNow();
+    metrics.dbCompactionTotalMs.observe(endedAt - beganMs);
+    metrics.lastCompactionSeconds = Math.floor(clock.wallTime() / 1000);
+    const { compactedRevision, compactedRows } = mvcc.counts;
+    logger.log("info", "finished scheduled compaction", {
+      "compact-revision": compactedRevision,
+      took: `${((endedAt - beganMs) / 1000).toFixed(3)}s`,
+      "number-of-keys-compacted": compactedRows - rowsBefore,
+      hash: mvcc.compactionHashes().find(({ hashRevision }) => hashRevision === compactedRevision)?.hash,
+    });
+  }
+
+  /** The lessor was promoted. */
+  refreshLeases(): void {
+    this.#parts.clock.defer(() => {
+      if (!this.#stopped && this.#parts.lessor.promotionStep()) this.refreshLeases();
+    });
+  }
+}

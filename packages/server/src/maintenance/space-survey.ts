@@ -1,0 +1,88 @@
+/**
+ * Keeps the metrics of the largest prefixes up to date: reads the database again and again, as long as it changes, in
+ * steps so short and so far apart that nobody notices.
+ */
+
+import { bytesFromLatin1 } from "@etcd-ts/api";
+import type { Mvcc, PrefixUsage, SlicedRead } from "@etcd-ts/store";
+import type { Clock, Timer } from "../env.js";
+import { LabelledNumbers } from "../observability/metrics/labelled.js";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { keyText } from "../observability/telemetry/shown-request.js";
+
+export interface SurveyedMember {
+  readonly clock: Clock;
+  readonly mvcc: Pick<Mvcc, "counts" | "currentRevision" | "startPrefixUsage">;
+  readonly metrics: Pick<MemberMetrics, "prefixes">;
+}
+
+/** Parts of a key that make a prefix: enough for Kubernetes' `/registry/pods/`. */
+const depth = 2;
+/** Of one step: 250 rows, less than a millisecond. */
+const stepUnits = 4000;
+/** So many times as long as a step took, the next one waits: two percent of the loop's time at most. */
+const pauseFactor = 50;
+const pauseMsMin = 5;
+/** After a reading the next one waits this long, and so many times as long as that one took. */
+const restMsMin = 10_000;
+const restFactor = 10;
+
+export class SpaceSurvey {
+  readonly #member: SurveyedMember;
+  readonly #prefixesMax: number;
+  #timer: Timer | undefined;
+  #read: SlicedRead<readonly PrefixUsage[]> | undefined;
+  #beganMs = 0;
+  /** What the store was when the last reading began. */
+  #measured = "";
+
+  /** `prefixesMax`: how many the metrics tell of. */
+  constructor(member: SurveyedMember, prefixesMax: number) {
+    this.#member = member;
+    this.#prefixesMax = prefixesMax;
+  }
+
+  start(): void {
+    this.#step();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#read?.cancel();
+  }
+
+  #step(): void {
+    const { clock, mvcc } = this.#member;
+    if (this.#read === undefined) {
+      const state = `${mvcc.currentRevision()} ${mvcc.counts.compactedRows}`;
+      if (state === this.#measured) return this.#after(restMsMin);
+      this.#measured = state;
+      this.#beganMs = clock.now();
+      this.#read = mvcc.startPrefixUsage(depth);
+    }
+    const startedAt = clock.now();
+    const usages = this.#read.step(stepUnits);
+    const endedAt = clock.now();
+    if (usages === undefined) return this.#after(Math.max(pauseMsMin, (endedAt - startedAt) * pauseFactor));
+    this.#read = undefined;
+    this.#tell(usages);
+    this.#after(Math.max(restMsMin, (endedAt - this.#beganMs) * restFactor));
+  }
+
+  #after(delayMs: number): void {
+    this.#timer = this.#member.clock.setTimer(delayMs, () => this.#step());
+  }
+
+  #tell(usages: readonly PrefixUsage[]): void {
+    const { clock, metrics } = this.#member;
+    const bytes = new LabelledNumbers();
+    const keys = new LabelledNumbers();
+    for (const { prefix, ...usage } of usages.slice(0, this.#prefixesMax)) {
+      const name = keyText(bytesFromLatin1(prefix));
+      bytes.with(name, "live").value = usage.liveBytes;
+      bytes.with(name, "history").value = usage.historyBytes;
+      keys.with(name).value = usage.keys;
+    }
+    metrics.prefixes = { bytes, keys, measuredSeconds: Math.floor(clock.wallTime() / 1000) };
+  }
+}

@@ -1,0 +1,51 @@
+/** What the log, the database and its way between members take, in etcd's histograms. */
+
+import type { Clock, OnSynced } from "../../env.js";
+import type { Batch, Committed, Database } from "../../storage/backend/database.js";
+import type { MemberMetrics, SnapshotMetrics } from "./member-metrics.js";
+
+/** To be told of each synced write of the log. */
+export function syncedWrites(metrics: MemberMetrics): OnSynced {
+  return (bytes, writeMs, syncMs) => {
+    metrics.walWriteBytes += bytes;
+    metrics.walWriteSeconds.observe(writeMs / 1000);
+    metrics.walFsyncSeconds.observe(syncMs / 1000);
+  };
+}
+
+/** `database` with its commits measured. */
+export function measuredDatabase(database: Database, metrics: MemberMetrics): Database {
+  return {
+    keySizeMax: database.keySizeMax,
+    get: (table, key) => database.get(table, key),
+    scan: (table, lo, hi, visit) => database.scan(table, lo, hi, visit),
+    async commit(batch: Batch): Promise<Committed> {
+      const committed = await database.commit(batch);
+      const { changeMs, writeMs } = committed.took ?? { changeMs: 0, writeMs: 0 };
+      metrics.backendCommitSeconds.observe((changeMs + writeMs) / 1000);
+      metrics.backendCommitRebalanceSeconds.observe(0);
+      metrics.backendCommitSpillSeconds.observe(changeMs / 1000);
+      metrics.backendCommitWriteSeconds.observe(writeMs / 1000);
+      return committed;
+    },
+    refresh: () => database.refresh(),
+    pin: () => database.pin(),
+    size: () => database.size(),
+    close: () => database.close(),
+  };
+}
+
+/** Counts a database's way to another member or from it, from this call on; the function returned ends it. */
+export function beginSnapshot(metrics: SnapshotMetrics, clock: Clock): (outcome: "success" | "failure") => void {
+  const startedAt = clock.now();
+  metrics.inflight++;
+  return (outcome) => {
+    metrics.inflight--;
+    if (outcome === "failure") {
+      metrics.failures++;
+      return;
+    }
+    metrics.successes++;
+    metrics.seconds.observe((clock.now() - startedAt) / 1000);
+  };
+}

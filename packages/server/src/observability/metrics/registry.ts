@@ -1,0 +1,153 @@
+/**
+ * Turns what a member counted into Prometheus' text format. What does that is loaded for the first scrape: a member that
+ * nobody scrapes does without.
+ */
+
+import type { Registry } from "prom-client";
+import { deferred, type Turns } from "../../scheduler/slices.js";
+import { type Family, families, type Series } from "./families.js";
+import { formatBound, type Histogram } from "./histogram.js";
+import type { MemberMetrics } from "./member-metrics.js";
+
+const scrapesUnderWayMax = 1000;
+
+export interface MetricsRegistryOptions {
+  readonly turns: Turns;
+  /** Called before each exposition, so that fields which mirror a state can be brought up to date. */
+  readonly refresh: () => void;
+  /** Adds the families of the process, which only the real zone can read. */
+  readonly registerProcess?: (registry: Registry) => Promise<void>;
+}
+
+export class MetricsRegistry {
+  /** Source: prometheus client_golang, expfmt.FmtText. */
+  readonly contentType = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
+  readonly #metrics: MemberMetrics;
+  readonly #options: MetricsRegistryOptions;
+  #registry: Promise<Registry> | undefined;
+  #scrapes = 0;
+  #scrapesUnderWay = 0;
+  #scrapesRefused = 0;
+  #lastScrape: Promise<unknown> = Promise.resolve();
+
+  constructor(metrics: MemberMetrics, options: MetricsRegistryOptions) {
+    this.#metrics = metrics;
+    this.#options = options;
+  }
+
+  /** Takes milliseconds, so one is made in a turn, however many are asked for. Undefined when too many wait. */
+  async exposition(): Promise<string | undefined> {
+    if (this.#scrapesUnderWay >= scrapesUnderWayMax) {
+      this.#scrapesRefused++;
+      return undefined;
+    }
+    this.#scrapesUnderWay++;
+    const scrape = this.#lastScrape.then(() => this.#scrape());
+    this.#lastScrape = Promise.allSettled([scrape]);
+    return await scrape;
+  }
+
+  async #scrape(): Promise<string> {
+    try {
+      await deferred(this.#options.turns);
+      const registry = await this.#loaded();
+      this.#options.refresh();
+      const text = await registry.metrics();
+      this.#scrapes++;
+      return text;
+    } finally {
+      this.#scrapesUnderWay--;
+    }
+  }
+
+  /** Again when it failed, as a process does that has no file descriptor left. */
+  async #loaded(): Promise<Registry> {
+    this.#registry ??= this.#register();
+    try {
+      return await this.#registry;
+    } catch (error) {
+      this.#registry = undefined;
+      throw error;
+    }
+  }
+
+  async #register(): Promise<Registry> {
+    const { Registry } = await import("prom-client");
+    const registry = new Registry();
+    await this.#options.registerProcess?.(registry);
+    for (const family of [...families, ...this.#ownFamilies()]) {
+      // A registry asks its metrics for nothing but `name` and `get`; the rest of prom-client's class counts by itself.
+      const metric = { name: family.name, get: () => Promise.resolve(collect(family, this.#metrics)) };
+      registry.registerMetric(metric as unknown as Parameters<Registry["registerMetric"]>[0]);
+    }
+    return registry;
+  }
+
+  #ownFamilies(): readonly Family[] {
+    return [
+      {
+        name: "promhttp_metric_handler_requests_in_flight",
+        type: "gauge",
+        help: "Scrapes under way.",
+        labels: [],
+        read: () => [{ labels: [], value: this.#scrapesUnderWay }],
+      },
+      {
+        name: "promhttp_metric_handler_requests_total",
+        type: "counter",
+        help: "Scrapes answered.",
+        labels: ["code"],
+        read: () => [
+          { labels: ["200"], value: this.#scrapes },
+          { labels: ["500"], value: 0 },
+          { labels: ["503"], value: this.#scrapesRefused },
+        ],
+      },
+    ];
+  }
+}
+
+/** What prom-client's registry asks of a metric. */
+interface Collected {
+  readonly name: string;
+  readonly help: string;
+  readonly type: Family["type"];
+  readonly values: readonly Sample[];
+}
+
+interface Sample {
+  /** When it differs from the family's. */
+  readonly metricName?: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
+}
+
+function collect({ name, help, type, labels, read }: Family, metrics: MemberMetrics): Collected {
+  const values: Sample[] = [];
+  for (const series of read(metrics)) values.push(...samplesOf({ name, labels }, series));
+  return { name, help, type, values };
+}
+
+function samplesOf(family: Pick<Family, "labels" | "name">, series: Series): readonly Sample[] {
+  const labels: Record<string, string> = {};
+  for (const [index, label] of family.labels.entries()) labels[label] = series.labels[index] ?? "";
+  if ("value" in series) return [{ labels, value: series.value }];
+  return histogramSamples(family.name, labels, series.histogram);
+}
+
+function histogramSamples(
+  name: string,
+  labels: Readonly<Record<string, string>>,
+  histogram: Histogram,
+): readonly Sample[] {
+  const values: Sample[] = [];
+  let cumulative = 0;
+  for (const [index, bound] of histogram.bounds.entries()) {
+    cumulative += histogram.counts[index] ?? 0;
+    values.push({ metricName: `${name}_bucket`, labels: { ...labels, le: formatBound(bound) }, value: cumulative });
+  }
+  values.push({ metricName: `${name}_bucket`, labels: { ...labels, le: "+Inf" }, value: histogram.count });
+  values.push({ metricName: `${name}_sum`, labels, value: histogram.sum });
+  values.push({ metricName: `${name}_count`, labels, value: histogram.count });
+  return values;
+}

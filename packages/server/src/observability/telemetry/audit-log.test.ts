@@ -1,0 +1,99 @@
+import { auth, kv, lease, messageBytes, methodsByPath, watch } from "@etcd-ts/api";
+import { StatusCode } from "@etcd-ts/grpc";
+import { beforeEach, expect, test } from "vitest";
+import type { Clock } from "../../env.js";
+import { FakeCall } from "../../rpc/testing/fake-call.js";
+import { AuditLog, requestJson } from "./audit-log.js";
+import { shownMessage } from "./shown-request.js";
+
+const text = (value: string): Uint8Array => new TextEncoder().encode(value);
+const secret = "s3cret";
+
+let lines: Record<string, unknown>[];
+let audit: AuditLog;
+
+beforeEach(() => {
+  lines = [];
+  audit = new AuditLog({
+    clock: { now: () => 2, wallTime: () => 1_000 } as Clock,
+    lines: { write: (line) => void lines.push(JSON.parse(line)) },
+    authentication: { callerOf: () => ({ username: "alice", authRevision: 1 }) },
+    currentRevision: () => 42,
+  });
+});
+
+function record(path: string, more: object = {}) {
+  const method = methodsByPath.get(path);
+  if (method === undefined) throw new Error(path);
+  const call = new FakeCall();
+  return audit.begin(Object.assign(call, { peer: { ...call.peer, ...more } }), method);
+}
+
+test("who did what to which key, from where, with which result", () => {
+  const put = record(kv.put.path, { isGateway: true });
+  put.received(messageBytes(kv.put.request, { key: text("a"), value: text(secret) }));
+  put.ended(StatusCode.ok);
+  expect(lines).toEqual([
+    {
+      ts: "1970-01-01T00:00:01.000Z",
+      method: "/etcdserverpb.KV/Put",
+      request: { key: "a", value_size: 6 },
+      user: "alice",
+      address: "127.0.0.1:1",
+      via: "gateway",
+      code: "OK",
+      revision: 42,
+      took_ms: 2,
+    },
+  ]);
+});
+
+test("a refused call has no revision", () => {
+  record(kv.range.path).ended(StatusCode.permissionDenied);
+  expect(lines[0]).toMatchObject({ code: "PermissionDenied" });
+  expect(lines[0]).not.toHaveProperty("revision");
+});
+
+test("a stream has a line for each watch, and one for its end", () => {
+  const stream = record(watch.watch.path);
+  const request = { requestUnion: { kind: "createRequest", value: { key: text("a"), rangeEnd: text("b") } } } as const;
+  stream.received(messageBytes(watch.watch.request, request));
+  stream.ended(StatusCode.cancelled);
+  expect(lines.map(({ request, code }) => [request, code])).toEqual([
+    [{ create_request: { key: "a", range_end: "b" } }, undefined],
+    [undefined, "Canceled"],
+  ]);
+});
+
+test("neither values nor secrets are told", () => {
+  const value = text(secret);
+  const compare = { key: text("a"), target: 3, targetUnion: { kind: "value", value } } as const;
+  const success = [{ request: { kind: "requestPut", value: { key: text("a"), value } } }] as const;
+  const shown = [
+    requestJson(kv.txn, messageBytes(kv.txn.request, { compare: [compare], success })),
+    requestJson(auth.userAdd, messageBytes(auth.userAdd.request, { name: "bob", password: secret })),
+    requestJson(auth.authenticate, messageBytes(auth.authenticate.request, { name: "bob", password: secret })),
+  ];
+  expect(shown).toEqual([
+    '{"compare":[{"target":"VALUE","key":"a","value_size":6}],"success":[{"request_put":{"key":"a","value_size":6}}]}',
+    '{"name":"bob"}',
+    '{"name":"bob"}',
+  ]);
+});
+
+test("what is written quickly is what the slow way writes", () => {
+  const keys = ["", "a", 'quote"\\', "é", "\0", "x".repeat(2000)].map(text);
+  for (const key of [...keys, Uint8Array.of(0xff)]) {
+    for (const more of [{}, { value: text("v") }, { value: text("v"), lease: 7n }, { prevKv: true }]) {
+      const bytes = messageBytes(kv.put.request, { key, ...more });
+      const slow = shownMessage(kv.put.request.typeName, kv.put.request.decode(bytes));
+      expect(requestJson(kv.put, bytes)).toBe(JSON.stringify(slow));
+    }
+    for (const more of [{}, { rangeEnd: text("z") }, { limit: 3 }]) {
+      const bytes = messageBytes(kv.range.request, { key, ...more });
+      const slow = shownMessage(kv.range.request.typeName, kv.range.request.decode(bytes));
+      expect(requestJson(kv.range, bytes)).toBe(JSON.stringify(slow));
+    }
+  }
+  expect(requestJson(lease.leaseGrant, Uint8Array.of(0xff))).toBe('"malformed"');
+});

@@ -1,0 +1,119 @@
+/**
+ * The audit log: a line of JSON for each call, that says who did what to which keys, from where, with which result and
+ * when; never what is in the keys, nor any secret.
+ *
+ *     {"ts":"2026-12-18T17:20:01.023Z","method":"/etcdserverpb.KV/Put","request":{"key":"a","value_size":3},
+ *      "user":"alice","address":"10.0.0.7:51234","code":"OK","revision":42,"took_ms":0.9}
+ *
+ * A stream has a line for each watch that is asked for, without a code, and one when it ends.
+ */
+
+import { type AnyMethod, grpcCodeNames, kv, lease, watch } from "@etcd-ts/api";
+import { PutRequestSpans, RangeRequestSpans, scanPutRequest, scanRangeRequest } from "@etcd-ts/api/etcdserverpb";
+import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
+import type { Authentication } from "../../auth/authentication.js";
+import type { Clock, LineSink } from "../../env.js";
+import type { CallListener, CallRecord } from "./call-listeners.js";
+import { keyText, shownMessage } from "./shown-request.js";
+
+export interface AuditPorts {
+  readonly clock: Clock;
+  readonly lines: LineSink;
+  readonly authentication: Pick<Authentication, "callerOf">;
+  currentRevision(): number;
+}
+
+export class AuditLog implements CallListener {
+  readonly #ports: AuditPorts;
+
+  constructor(ports: AuditPorts) {
+    this.#ports = ports;
+  }
+
+  hears(): boolean {
+    return true;
+  }
+
+  begin(call: ServerCall, method: AnyMethod): CallRecord {
+    return new AuditedCall(this.#ports, call, method);
+  }
+}
+
+class AuditedCall implements CallRecord {
+  readonly #ports: AuditPorts;
+  readonly #call: ServerCall;
+  readonly #method: AnyMethod;
+  /** As JSON. */
+  #request = "";
+
+  constructor(ports: AuditPorts, call: ServerCall, method: AnyMethod) {
+    this.#ports = ports;
+    this.#call = call;
+    this.#method = method;
+  }
+
+  received(message: Uint8Array): void {
+    const { path, clientStreaming } = this.#method;
+    // A lease that is kept alive says so every few seconds.
+    if (path === lease.leaseKeepAlive.path) return;
+    this.#request = requestJson(this.#method, message);
+    if (clientStreaming && path === watch.watch.path) this.#write("");
+  }
+
+  ended(code: StatusCode): void {
+    const { clock, currentRevision } = this.#ports;
+    if (this.#method.clientStreaming) this.#request = "";
+    const revision = code === 0 ? `,"revision":${currentRevision()}` : "";
+    const took = Math.max(0, clock.now() - this.#call.arrivedMs).toFixed(3);
+    this.#write(`,"code":"${grpcCodeNames[code]}"${revision},"took_ms":${took}`);
+  }
+
+  #write(result: string): void {
+    const { clock, lines, authentication } = this.#ports;
+    const { peer } = this.#call;
+    const request = this.#request === "" ? "" : `,"request":${this.#request}`;
+    const user = authentication.callerOf(this.#call)?.username ?? "";
+    const who = user === "" ? "" : `,"user":${JSON.stringify(user)}`;
+    const name = peer.commonName === undefined ? "" : `,"common_name":${JSON.stringify(peer.commonName)}`;
+    const way = peer.isGateway === true ? ',"via":"gateway"' : "";
+    const head = `{"ts":"${timeText(clock.wallTime())}","method":"${this.#method.path}"${request}`;
+    lines.write(`${head}${who}${name},"address":"${peer.address}"${way}${result}}\n`);
+  }
+}
+
+let lastMs = 0;
+let lastText = "";
+
+/** Many lines are of the same millisecond. */
+function timeText(wallMs: number): string {
+  if (wallMs !== lastMs) {
+    lastMs = wallMs;
+    lastText = new Date(wallMs).toISOString();
+  }
+  return lastText;
+}
+
+const putSpans = new PutRequestSpans();
+const rangeSpans = new RangeRequestSpans();
+
+/** As `shownMessage` has it; what comes most is not decoded for that. */
+export function requestJson({ path, request }: AnyMethod, message: Uint8Array): string {
+  try {
+    if (path === kv.put.path) {
+      scanPutRequest(message, 0, message.length, putSpans);
+      const { keyStart, keyEnd, valueStart, valueEnd, lease: id, prevKv, ignoreValue, ignoreLease } = putSpans;
+      const isPlain = id === 0n && !prevKv && !ignoreValue && !ignoreLease;
+      if (isPlain && keyEnd > keyStart && valueEnd > valueStart) {
+        return `{"key":${JSON.stringify(keyText(message, keyStart, keyEnd))},"value_size":${valueEnd - valueStart}}`;
+      }
+    } else if (path === kv.range.path) {
+      scanRangeRequest(message, 0, message.length, rangeSpans);
+      const { keyStart, keyEnd, rangeEndStart, rangeEndEnd } = rangeSpans;
+      const isPlain = rangeEndStart === rangeEndEnd && message.length === keyEnd && keyEnd > keyStart;
+      if (isPlain) return `{"key":${JSON.stringify(keyText(message, keyStart, keyEnd))}}`;
+    }
+    return JSON.stringify(shownMessage(request.typeName, request.decode(message)));
+  } catch {
+    return '"malformed"';
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Calls one by one, for who tells of each: the audit log, traces, slow calls. It hangs on the transports' observer, so
+ * that a call costs what is done for it and nothing when nobody listens, and whatever way it comes: by gRPC or by the
+ * gateway, answered or refused at admission.
+ */
+
+import type { AnyMethod } from "@etcd-ts/api";
+import type { CallObserver, ServerCall, StatusCode } from "@etcd-ts/grpc";
+
+/** What is told of one call. */
+export interface CallRecord {
+  /** A message arrived; a view that is valid during the call. */
+  received(message: Uint8Array): void;
+  ended(code: StatusCode): void;
+}
+
+export interface CallListener {
+  hears(method: AnyMethod): boolean;
+  /** Undefined: this call is of no interest. */
+  begin(call: ServerCall, method: AnyMethod): CallRecord | undefined;
+}
+
+/** A call and what `counts` knows it by. */
+interface OpenCall {
+  readonly counted: number;
+  readonly records: readonly CallRecord[];
+}
+
+export class CallListeners implements CallObserver {
+  readonly #counts: CallObserver;
+  readonly #method: AnyMethod;
+  readonly #listeners: readonly CallListener[];
+  /** By what the transport knows them by; a place is used again once its call has ended. */
+  readonly #open: (OpenCall | undefined)[] = [];
+  readonly #free: number[] = [];
+
+  constructor(counts: CallObserver, method: AnyMethod, listeners: readonly CallListener[]) {
+    this.#counts = counts;
+    this.#method = method;
+    this.#listeners = listeners;
+  }
+
+  started(call: ServerCall): number {
+    const records: CallRecord[] = [];
+    for (const listener of this.#listeners) {
+      const record = listener.begin(call, this.#method);
+      if (record !== undefined) records.push(record);
+    }
+    const known = this.#free.pop() ?? this.#open.length;
+    this.#open[known] = { counted: this.#counts.started(call), records };
+    return known;
+  }
+
+  received(message: Uint8Array, known: number): void {
+    const open = this.#open[known];
+    if (open === undefined) return;
+    this.#counts.received(message, open.counted);
+    for (const record of open.records) record.received(message);
+  }
+
+  sent(sizeBytes: number): void {
+    this.#counts.sent(sizeBytes);
+  }
+
+  ended(code: StatusCode, known: number): void {
+    const open = this.#open[known];
+    if (open === undefined) return;
+    this.#open[known] = undefined;
+    this.#free.push(known);
+    this.#counts.ended(code, open.counted);
+    for (const record of open.records) record.ended(code);
+  }
+}

@@ -1,0 +1,203 @@
+/**
+ * The log's lines about requests that took long: what was asked, and where the time went. Messages and keys are etcd's,
+ * since people and tools look for them. Nothing is prepared for them: what they tell is gathered when a request has
+ * turned out to be slow.
+ *
+ * Source: etcd server/etcdserver/txn/util.go, pkg/traceutil/trace.go, server/etcdserver/api/v3rpc/interceptor.go.
+ */
+
+import { type AnyMethod, errorSpecs } from "@etcd-ts/api";
+import { decodeInternalRaftRequest } from "@etcd-ts/api/etcdserverpb";
+import { formatDuration } from "@etcd-ts/cli/go-values";
+import type { ServerCall } from "@etcd-ts/grpc";
+import type { Entry } from "@etcd-ts/raft";
+import type { Outcome } from "@etcd-ts/store";
+import type { Stages } from "../../consensus/timeline.js";
+import type { Clock, Logger } from "../../env.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { CallListener, CallRecord } from "./call-listeners.js";
+import { shownSummary, shownText } from "./shown-request.js";
+
+export interface SlowRequestPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly counts: Pick<MemberMetrics, "slowApplies">;
+  /** `--warning-apply-duration` and `--warning-unary-request-duration`. */
+  readonly applyMsMax: number;
+  readonly unaryMsMax: number;
+  /** When an entry of late was written and committed here. */
+  stagesOf(index: number): Stages;
+}
+
+/** The call of a slow request. */
+export interface SlowCall {
+  readonly path: string;
+  readonly peer: { readonly address: string };
+}
+
+/** What was read slowly; monotonic milliseconds. */
+export interface SlowRead {
+  /** Go's name of the operation: `range` or `transaction`. */
+  readonly operation: "range" | "transaction";
+  /** The request as text, without values. */
+  readonly request: string;
+  readonly arrivedMs: number;
+  /** When it was confirmed and the reading itself began. */
+  readonly beganMs: number;
+  readonly ms: number;
+}
+
+/** One step on a request's way, up to a moment; undefined when that is not known. */
+export type Step = readonly [name: string, untilMs: number | undefined];
+
+export class SlowRequests {
+  /** What takes no longer is of no interest here. */
+  readonly msMax: number;
+  readonly #ports: SlowRequestPorts;
+  /** The entry that was applied last, and how long that took. */
+  #entry: Entry | undefined;
+  #applyMs = 0;
+  /** Its request, once a line has told of it. */
+  #request: ShownRequest | undefined;
+
+  constructor(ports: SlowRequestPorts) {
+    this.#ports = ports;
+    this.msMax = Math.min(ports.applyMsMax, ports.unaryMsMax);
+  }
+
+  /** To be told of every entry. */
+  applied(entry: Entry, outcome: Outcome, ms: number): void {
+    this.#entry = entry;
+    this.#applyMs = ms;
+    this.#request = ms > this.#ports.applyMsMax ? requestOf(entry) : undefined;
+    if (this.#request !== undefined) this.#logApply(ms, "", this.#request.text, refusalOf(outcome));
+  }
+
+  /** The request of the entry applied last came in by `call`, `ms` ago. */
+  write(call: SlowCall | undefined, ms: number): void {
+    const entry = this.#entry;
+    if (entry === undefined) return;
+    const { clock, applyMsMax } = this.#ports;
+    const { operation, text } = this.#request ?? requestOf(entry);
+    const now = clock.now();
+    if (ms > applyMsMax) this.#logSteps(operation, text, now - ms, this.writeSteps(now));
+    if (call !== undefined && isOfKeys(call.path)) this.call(call, ms, text);
+  }
+
+  /** On the way of the entry applied last, which has its result at `endedMs`. */
+  writeSteps(endedMs: number): readonly Step[] {
+    if (this.#entry === undefined) return [];
+    const { writeBeganMs, writtenMs, committedMs } = this.#ports.stagesOf(this.#entry.index);
+    return [
+      ["wait for the log", writeBeganMs],
+      ["write and sync of the log", writtenMs],
+      ["agreement among raft nodes", committedMs],
+      ["wait for earlier entries", endedMs - this.#applyMs],
+      ["apply", endedMs],
+    ];
+  }
+
+  read(call: SlowCall | undefined, { operation, request, arrivedMs, beganMs, ms }: SlowRead): void {
+    if (ms > this.#ports.applyMsMax) {
+      this.#logApply(ms, operation === "range" ? "read-only range " : "read-only txn ", request, undefined);
+      this.#logSteps(operation, request, arrivedMs, readSteps(beganMs, arrivedMs + ms));
+    }
+    this.call(call, ms, request);
+  }
+
+  /** A unary call was answered after `ms`. */
+  call(call: SlowCall | undefined, ms: number, request: string): void {
+    const { clock, logger, unaryMsMax } = this.#ports;
+    if (call === undefined || ms <= unaryMsMax) return;
+    logger.log("warn", "request stats", {
+      "start time": new Date(clock.wallTime() - ms).toISOString(),
+      "time spent": formatDuration(ms),
+      remote: call.peer.address,
+      "response type": call.path,
+      "request content": request,
+    });
+  }
+
+  #logApply(ms: number, prefix: string, request: string, error: string | undefined): void {
+    const { logger, counts, applyMsMax } = this.#ports;
+    counts.slowApplies++;
+    logger.log("warn", "apply request took too long", {
+      took: formatDuration(ms),
+      "expected-duration": formatDuration(applyMsMax),
+      prefix,
+      request,
+      ...(error === undefined ? {} : { error }),
+    });
+  }
+
+  #logSteps(operation: string, detail: string, beganMs: number, steps: readonly Step[]): void {
+    const { clock, logger } = this.#ports;
+    const endedMs = clock.now();
+    let lastMs = beganMs;
+    const texts: string[] = [];
+    for (const [name, untilMs] of steps) {
+      if (untilMs === undefined || untilMs < lastMs) continue;
+      texts.push(`'${name}' (duration: ${formatDuration(untilMs - lastMs)})`);
+      lastMs = untilMs;
+    }
+    const wallTime = (ms: number): string => new Date(clock.wallTime() - (endedMs - ms)).toISOString();
+    logger.log("info", "trace", {
+      operation,
+      detail,
+      duration: formatDuration(endedMs - beganMs),
+      start: wallTime(beganMs),
+      end: wallTime(endedMs),
+      steps: texts,
+      step_count: texts.length,
+    });
+  }
+}
+
+/** On the way of a read. */
+export function readSteps(beganMs: number, endedMs: number): readonly Step[] {
+  return [
+    ["agreement among raft nodes before linearized reading", beganMs],
+    ["read of the keys", endedMs],
+  ];
+}
+
+const isOfKeys = (path: string): boolean => path.startsWith("/etcdserverpb.KV/");
+
+/** Unary calls of all other services: they are looked at when they end. */
+export class SlowCalls implements CallListener {
+  readonly #clock: Clock;
+  readonly #slow: SlowRequests;
+
+  constructor(clock: Clock, slow: SlowRequests) {
+    this.#clock = clock;
+    this.#slow = slow;
+  }
+
+  hears({ path, clientStreaming, serverStreaming }: AnyMethod): boolean {
+    return !isOfKeys(path) && !clientStreaming && !serverStreaming;
+  }
+
+  begin(call: ServerCall): CallRecord {
+    return {
+      received: () => {},
+      ended: () => this.#slow.call(call, this.#clock.now() - call.arrivedMs, ""),
+    };
+  }
+}
+
+interface ShownRequest {
+  readonly operation: string;
+  readonly text: string;
+}
+
+/** The request in an entry, without values. */
+function requestOf({ data }: Entry): ShownRequest {
+  if (data === undefined) return { operation: "", text: "" };
+  const { header = {}, ...request } = shownSummary("etcdserverpb.InternalRaftRequest", decodeInternalRaftRequest(data));
+  const [operation = ""] = Object.keys(request);
+  return { operation: operation === "txn" ? "transaction" : operation, text: shownText({ header, ...request }) };
+}
+
+function refusalOf(outcome: Outcome): string | undefined {
+  return outcome.kind === "refused" ? errorSpecs[outcome.reason].message : undefined;
+}

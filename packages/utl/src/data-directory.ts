@@ -1,0 +1,141 @@
+/**
+ * The database in a member's data directory while no member runs on it: ours, or the bbolt file of a Go member that
+ * ours has not taken over yet.
+ */
+
+import { ImageFile } from "@etcd-ts/bbolt";
+import type { Database, DiskLock, MemberConfig } from "@etcd-ts/server/internal";
+import {
+  checkUnused,
+  configFromFlags,
+  currentDatabase,
+  DatabaseImage,
+  Defragmentation,
+  importImage,
+  LiveDatabase,
+  type OfflineEnv,
+  removeStrays,
+  saveImage,
+  withStoppedMember,
+} from "@etcd-ts/server/internal";
+
+/** What a member that was started with these directories would have. */
+export function directoriesOf(dataDir: string, walDir = ""): MemberConfig {
+  const loaded = configFromFlags({ "data-dir": dataDir, "wal-dir": walDir });
+  if (loaded.kind !== "run") throw new Error("the defaults make a configuration");
+  return loaded.config;
+}
+
+/** What is done to a database; resolves when that is committed. */
+export type Change = (database: Database) => Promise<void>;
+
+/** How often a lock that another process holds is tried again. */
+const lockIntervalMs = 50;
+
+export class DataDirectory {
+  readonly #env: OfflineEnv;
+  readonly #path: string;
+  readonly #member: string;
+  /** How long to wait for another process; 0 = for ever. */
+  readonly #timeoutMs: number;
+
+  constructor(env: OfflineEnv, path: string, timeoutMs: number) {
+    this.#env = env;
+    this.#path = path;
+    this.#member = `${path}/member`;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  get walDirectory(): string {
+    return `${this.#member}/wal`;
+  }
+
+  /** Changes the database and gives its free pages back. Rejects when there is none, or while a member runs. */
+  async rebuild(change: Change = async () => {}): Promise<void> {
+    const { disk } = this.#env;
+    if (!(await disk.exists(`${this.#member}/CURRENT`))) return this.#rebuildGo(change);
+    await this.#locked(async (directory) => {
+      const live = new LiveDatabase(await this.#env.openDatabase(directory));
+      try {
+        await change(live);
+        const defragmentation = new Defragmentation(this.#env, this.#member);
+        await defragmentation.run(live);
+        await defragmentation.stop();
+      } finally {
+        await live.close();
+      }
+    });
+  }
+
+  /** Writes what our member has to a file in etcd's format; false when the directory is not ours. */
+  async exportImage(path: string): Promise<boolean> {
+    if (!(await this.#env.disk.exists(`${this.#member}/CURRENT`))) return false;
+    await (await this.#lock()).release();
+    await withStoppedMember(
+      this.#env,
+      { config: directoriesOf(this.#path), scratchDirectory: `${path}.tmp` },
+      (image) => saveImage(this.#env, image, path, { hasChecksum: false }),
+    );
+    return true;
+  }
+
+  async #locked(use: (directory: string) => Promise<void>): Promise<void> {
+    const { disk } = this.#env;
+    const lock = await this.#lock();
+    try {
+      await removeStrays(disk, this.#member);
+      const directory = await currentDatabase(disk, this.#member);
+      if (directory === undefined) throw new Error(`${this.#member} has no database`);
+      await use(directory);
+    } finally {
+      await lock.release();
+    }
+  }
+
+  async #lock(): Promise<DiskLock> {
+    const { clock, disk } = this.#env;
+    for (const startedAt = clock.now(); ; ) {
+      const lock = await disk.lock(`${this.#member}/LOCK`);
+      if (lock !== undefined) return lock;
+      if (this.#timeoutMs > 0 && clock.now() - startedAt >= this.#timeoutMs) {
+        throw new Error(`${this.#member} is in use by another process`);
+      }
+      await new Promise<void>((resolve) => void clock.setTimer(lockIntervalMs, resolve));
+    }
+  }
+
+  /** By way of a database of ours, since bbolt files are written whole here. */
+  async #rebuildGo(change: Change): Promise<void> {
+    const { clock, digest, disk, openDatabase } = this.#env;
+    const path = `${this.#member}/snap/db`;
+    if (!(await disk.exists(path))) throw new Error(`stat ${path}: no such file or directory`);
+    await checkUnused(this.#env, this.walDirectory);
+    const passing = `${this.#member}/snap/etcdutl.tmp`;
+    await disk.remove(passing);
+    await disk.makeDirectory(passing);
+    const database = await openDatabase(passing);
+    try {
+      const file = await disk.open(path, "read");
+      try {
+        await importImage({ clock, digest, image: new ImageFile(file, await file.size()), database });
+      } finally {
+        await file.close();
+      }
+      await change(database);
+      await writeGoDatabase(this.#env, database, path);
+    } finally {
+      await database.close();
+      await disk.remove(passing);
+    }
+  }
+}
+
+async function writeGoDatabase(env: OfflineEnv, database: Database, path: string): Promise<void> {
+  database.refresh();
+  const image = await DatabaseImage.open(env.clock, database.pin(), new AbortController().signal);
+  try {
+    await saveImage(env, image, path, { hasChecksum: false });
+  } finally {
+    image.close();
+  }
+}

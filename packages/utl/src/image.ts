@@ -1,0 +1,55 @@
+/** Opens what a user names as a database: a snapshot, a Go member's file, or where that would lie in a member of ours. */
+
+import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
+import type { FlagValues } from "@etcd-ts/cli";
+import type { OfflineEnv } from "@etcd-ts/server/internal";
+import { DataDirectory } from "./data-directory.js";
+
+export function withImage<Result>(
+  env: OfflineEnv,
+  path: string,
+  flags: FlagValues,
+  use: (image: ImageFile) => Promise<Result>,
+): Promise<Result> {
+  return withFile(env, path, flags, async (file) => {
+    if (!(await env.disk.exists(file))) throw new Error(`stat ${file}: no such file or directory`);
+    return useImage(env, file, use);
+  });
+}
+
+/** Hands on `path`, or for a member of ours that of a copy of its database, as long as `use` takes. */
+export async function withFile<Result>(
+  env: OfflineEnv,
+  path: string,
+  flags: FlagValues,
+  use: (file: string) => Promise<Result>,
+): Promise<Result> {
+  const { disk } = env;
+  const [, dataDir] = /^(.*)\/member\/snap\/db$/.exec(path) ?? [];
+  if (dataDir !== undefined) {
+    const passing = `${dataDir}/member/etcdutl.db`;
+    try {
+      const directory = new DataDirectory(env, dataDir, flags.durationMs("timeout"));
+      if (await directory.exportImage(passing)) return await use(passing);
+    } finally {
+      await disk.remove(passing);
+    }
+  }
+  return use(path);
+}
+
+async function useImage<Result>(
+  { disk }: OfflineEnv,
+  path: string,
+  use: (image: ImageFile) => Promise<Result>,
+): Promise<Result> {
+  const file = await disk.open(path, "read");
+  try {
+    return await use(new ImageFile(file, await file.size()));
+  } catch (error) {
+    if (!(error instanceof ImageFormatError)) throw error;
+    throw new Error(`snapshot file integrity check failed. 1 errors found.\n${error.message}`);
+  } finally {
+    await file.close();
+  }
+}

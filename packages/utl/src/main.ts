@@ -1,0 +1,71 @@
+/**
+ * The program `etcdutl`: works on files of a member that does not run.
+ *
+ * Source: etcd etcdutl/etcdutl (command names, flags, texts, exit codes).
+ */
+
+import {
+  type Command,
+  helpCommand,
+  type Invocation,
+  makeCompletionCommand,
+  nodeIo,
+  type Program,
+  runProgram,
+  stringFlag,
+} from "@etcd-ts/cli";
+import { createNodeEnv, serverVersion } from "@etcd-ts/server/internal";
+import { convertCommand } from "./convert.js";
+import { defragCommand } from "./defrag.js";
+import { dumpCommand } from "./dump.js";
+import { hashKvCommand } from "./hashkv.js";
+import { migrateCommand } from "./migrate.js";
+import { snapshotCommand } from "./snapshot.js";
+
+const env = createNodeEnv();
+
+const versionCommand: Command<Invocation> = {
+  name: "version",
+  short: "Prints the version of etcdutl",
+  run: async ({ io }) => {
+    io.out(`etcdutl version: ${serverVersion}\nAPI version: ${serverVersion.replace(/\.\d+$/, "")}\n`);
+  },
+};
+
+const root: Command<Invocation> = {
+  name: "etcdutl",
+  short: "An administrative command line tool for etcd3.",
+  inheritedFlags: [
+    {
+      name: "timeout",
+      type: "duration",
+      default: "10s",
+      help: "time to wait to obtain a file lock on db file, 0 to block indefinitely",
+    },
+    stringFlag("write-out", "set the output format (fields, json, protobuf, simple, table)", "simple", {
+      short: "w",
+      values: ["fields", "json", "protobuf", "simple", "table"],
+    }),
+  ],
+  commands: [
+    defragCommand(env),
+    snapshotCommand(env),
+    hashKvCommand(env),
+    versionCommand,
+    makeCompletionCommand("etcdutl"),
+    migrateCommand(env),
+    convertCommand(env),
+    dumpCommand(env),
+    helpCommand,
+  ],
+};
+
+const program: Program<Invocation> = {
+  root,
+  helpIsUsage: true,
+  execute: (run, invocation) => run(invocation),
+};
+
+void runProgram(program, process.argv.slice(2), nodeIo()).then((exitCode) => {
+  process.exitCode = exitCode;
+});

@@ -1,0 +1,172 @@
+import {
+  badArguments,
+  type Command,
+  type FlagSpec,
+  type FlagValues,
+  flag,
+  humanBytes,
+  type Invocation,
+  stringFlag,
+} from "@etcd-ts/cli";
+import {
+  convertToGo,
+  imageStatus,
+  type OfflineEnv,
+  parseUrlList,
+  restoreSnapshot,
+  saveImage,
+  withStoppedMember,
+} from "@etcd-ts/server/internal";
+import { parseInitialCluster } from "@etcd-ts/store";
+import { directoryFlags } from "./convert.js";
+import { directoriesOf } from "./data-directory.js";
+import { withFile, withImage } from "./image.js";
+import { formatOf } from "./print.js";
+
+/** What etcd's database would reserve; ours grows with its data. */
+const mapSizeBytes = 10 * 2 ** 30;
+
+const restoreFlags: readonly FlagSpec[] = [
+  stringFlag("data-dir", "Path to the output data directory"),
+  stringFlag("wal-dir", "Path to the WAL directory (use --data-dir if none given)"),
+  stringFlag("initial-cluster", "Initial cluster configuration for restore bootstrap", "default=http://localhost:2380"),
+  stringFlag(
+    "initial-cluster-token",
+    "Initial cluster token for the etcd cluster during restore bootstrap",
+    "etcd-cluster",
+  ),
+  stringFlag(
+    "initial-advertise-peer-urls",
+    "List of this member's peer URLs to advertise to the rest of the cluster",
+    "http://localhost:2380",
+  ),
+  stringFlag("name", "Human-readable name for this member", "default"),
+  flag("skip-hash-check", "Ignore snapshot integrity hash value (required if copied from data directory)"),
+  {
+    name: "initial-memory-map-size",
+    type: "uint",
+    default: String(mapSizeBytes),
+    help: "Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0",
+  },
+  {
+    name: "bump-revision",
+    type: "uint",
+    default: "0",
+    help: "How much to increase the latest revision after restore",
+  },
+  flag(
+    "mark-compacted",
+    "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)",
+  ),
+  {
+    name: "revision",
+    type: "uint",
+    default: "0",
+    help: "Which revision of a directory of backups",
+    hidden: true,
+  },
+  { ...flag("for-go", "The data directory is for Go etcd"), hidden: true },
+];
+
+export function snapshotCommand(env: OfflineEnv): Command<Invocation> {
+  return {
+    name: "snapshot",
+    short: "Manages etcd node snapshots",
+    commands: [
+      {
+        name: "restore",
+        usage: "<filename> --data-dir {output dir} [options]",
+        short: "Restores an etcd member snapshot to an etcd directory",
+        long: `Restores an etcd member snapshot to an etcd directory.
+
+A directory of "etcdctl backup" may stand in the place of the file; --revision=N says which of its revisions, by default
+the last. --for-go writes a directory that Go etcd starts from.`,
+        flags: restoreFlags,
+        run: (invocation) => restore(env, invocation),
+      },
+      {
+        name: "save",
+        usage: "<filename> --data-dir {data dir}",
+        short: "Stores what a member has that does not run; a running one is asked with etcdctl",
+        flags: directoryFlags,
+        run: (invocation) => save(env, invocation),
+      },
+      {
+        name: "status",
+        usage: "<filename>",
+        short: "Gets backend snapshot status of a given file",
+        run: (invocation) => status(env, invocation),
+      },
+    ],
+  };
+}
+
+async function save(env: OfflineEnv, { args, flags, io }: Invocation): Promise<void> {
+  const [file] = args;
+  if (file === undefined || args.length > 1) throw badArguments("snapshot save expects one argument");
+  const member = {
+    config: directoriesOf(flags.string("data-dir"), flags.string("wal-dir")),
+    scratchDirectory: `${file}.tmp`,
+  };
+  await withStoppedMember(env, member, (image) => saveImage(env, image, file, { hasChecksum: true }));
+  io.out(`Snapshot saved at ${file}\n`);
+}
+
+async function status(env: OfflineEnv, { args, flags, io }: Invocation): Promise<void> {
+  const [file] = args;
+  if (file === undefined || args.length > 1) throw badArguments("snapshot status requires exactly one argument");
+  const format = formatOf(flags);
+  const report = await withImage(env, file, flags, (image) => imageStatus(image, env.digest));
+  const { hash, revision, totalKey, totalSize, version } = report;
+  io.out(
+    format({
+      heads: ["hash", "revision", "total keys", "total size", "version"],
+      row: [hash.toString(16), String(revision), String(totalKey), humanBytes(totalSize), version],
+      json: { ...report },
+      fields: [
+        ["Hash", hash],
+        ["Revision", revision],
+        ["Keys", totalKey],
+        ["Size", totalSize],
+        ["Version", version],
+      ],
+    }),
+  );
+}
+
+/** What is wrong with them is told without the words that a member puts before it. */
+function checkUrls(flags: FlagValues): void {
+  const advertised = parseUrlList(flags.string("initial-advertise-peer-urls"));
+  if (advertised.kind === "refused") throw new Error(advertised.error);
+  const cluster = parseInitialCluster(flags.string("initial-cluster"));
+  if (cluster.kind === "invalid") throw new Error(cluster.message);
+}
+
+async function restore(env: OfflineEnv, { args, flags }: Invocation): Promise<void> {
+  const [file] = args;
+  if (file === undefined || args.length > 1) throw badArguments("snapshot restore requires exactly one argument");
+  const bumpRevision = flags.number("bump-revision");
+  const markCompacted = flags.bool("mark-compacted");
+  if (bumpRevision > 0 !== markCompacted) throw badArguments("--mark-compacted required if --revision-bump > 0");
+  const name = flags.string("name");
+  const dataDir = flags.string("data-dir") || `${name}.etcd`;
+  const options = {
+    revision: flags.number("revision") || undefined,
+    name,
+    initialCluster: flags.string("initial-cluster"),
+    initialClusterToken: flags.string("initial-cluster-token"),
+    advertisedPeerUrls: flags.string("initial-advertise-peer-urls").split(","),
+    dataDir,
+    walDir: flags.string("wal-dir") || undefined,
+    skipHashCheck: flags.bool("skip-hash-check"),
+    bumpRevision,
+    markCompacted,
+  };
+  checkUrls(flags);
+  await withFile(env, file, flags, async (path) => {
+    if (!(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
+    await restoreSnapshot(env, { ...options, file: path });
+  });
+  if (flags.bool("for-go")) await convertToGo(env, directoriesOf(dataDir, flags.string("wal-dir")));
+  env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir });
+}
