@@ -9,13 +9,10 @@ const { Script, constants } = require("node:vm");
 const bundled = ["api", "raft", "store", "grpc", "client", "server", "bbolt", "backup", "cli", "ctl", "utl", "proxy"];
 const mayBeMissing = { throwIfNoEntry: false };
 
-/**
- * Starts a program from its bundle; from the modules when they were compiled after the bundle was made. `around` is given
- * a function that loads the program, and calls it. It may set V8's flags: the kept code has been taken by then.
- */
-function start(name, { bundle, modules, around = atOnce }) {
-  if (isFresh(bundle)) run(join(__dirname, bundle), around);
-  else if (changed(modules) !== undefined) around(() => void import(join(__dirname, modules)));
+/** Starts a program from its bundle, or from the modules when they were compiled after the bundle was made. */
+function start(name, { bundle, modules }) {
+  if (isFresh(bundle)) run(join(__dirname, bundle));
+  else if (changed(modules) !== undefined) void import(join(__dirname, modules));
   else {
     process.stderr.write(`${name}: not built yet, run \`npm run build\` first\n`);
     process.exit(1);
@@ -26,7 +23,7 @@ function start(name, { bundle, modules, around = atOnce }) {
  * Runs a bundle with the code that V8 made of it in the build, if that was by this version of Node: nothing is parsed
  * and compiled then. V8 itself refuses what is not its own, and compiles as ever.
  */
-function run(file, around = atOnce) {
+function run(file) {
   const { source, cachedData } = readProgram(file);
   const script = new Script(source, {
     filename: file,
@@ -37,12 +34,8 @@ function run(file, around = atOnce) {
   const require = createRequire(file);
   // What a program loads later is given the program itself.
   require.cache[file] = module;
-  around(() => script.runInThisContext()(module.exports, require, module, file, dirname(file)));
+  script.runInThisContext()(module.exports, require, module, file, dirname(file));
   return script;
-}
-
-function atOnce(load) {
-  load();
 }
 
 /** Another version of Node, or other flags of V8, look for another file. */

@@ -14,9 +14,7 @@ import { join, resolve } from "node:path";
 import { build } from "rolldown";
 import { makeCodeCaches } from "./code-cache.js";
 import { writeConsolePage } from "./console-page.js";
-import { laterBuiltins } from "./later-builtins.js";
 import { nativeParts } from "./native-parts.js";
-import { plainNames } from "./plain-names.js";
 
 interface Bundle {
   readonly directory: string;
@@ -55,7 +53,7 @@ for (const { directory, programs, libraries } of bundles) {
     const { output } = await build({
       input: { [name]: input },
       platform: "node",
-      plugins: name === "etcd" ? [nativeParts, plainNames, laterBuiltins] : [nativeParts],
+      plugins: [nativeParts],
       logLevel: "warn",
       // One file for the program: a member that only prints its version loads it whole, most of it unread.
       checks: { ineffectiveDynamicImport: false },

@@ -1,13 +1,12 @@
 /** What a launcher starts: the bundle, unless the compiler ran after it was made. */
 
 import { spawnSync } from "node:child_process";
-import { channel } from "node:diagnostics_channel";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { getPriority, setPriority, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { Script } from "node:vm";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 
 let directory: string;
 
@@ -82,131 +81,9 @@ test("a bundle starts with the code that was kept of it, and without when that i
   }
 });
 
-test("a member goes before others where it may, unless it was started with a priority of its own", () => {
-  const tell = 'process.stdout.write(String(require("node:os").getPriority()))';
-  file("server/bundle/etcd.cjs", `(function (exports, require) {${tell}\n})`, 1000);
-  const own = getPriority();
-  expect(launch("etcd")).toBe(String(own === 0 && mayRaise() ? -10 : own));
-  const nice = spawnSync("nice", ["-n", "3", process.execPath, join(directory, "bin/etcd")], { encoding: "utf8" });
-  expect(nice.stdout).toBe(String(own + 3 === 0 && mayRaise() ? -10 : own + 3));
+test("a member runs at the priority and with the V8 flags that it was started with", () => {
+  const report = `require("node:os").getPriority() + " " + require("node:v8").cachedDataVersionTag()`;
+  file("server/bundle/etcd.cjs", `(function (exports, require) {process.stdout.write(${report})\n})`, 1000);
+  const plain = spawnSync(process.execPath, ["-p", report], { encoding: "utf8" }).stdout.trim();
+  expect(launch("etcd")).toBe(plain);
 });
-
-test("a member asks for short turns by whatever the system has for it", async () => {
-  const priority: { askForShortTurns(): void } = createRequire(import.meta.url)(join(directory, "bin/priority.js"));
-  const asked = join(directory, "asked");
-  const tool = (name: string, text: string): void =>
-    writeFileSync(join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-  const note = (parameters: string): string => `echo "${parameters}" > ${asked}.new; /bin/mv ${asked}.new ${asked}`;
-  const ask = async (): Promise<string> => {
-    priority.askForShortTurns();
-    const read = (): string => readFileSync(asked, "utf8");
-    const text = await vi.waitFor(read, { timeout: 60_000, interval: 10 });
-    rmSync(asked);
-    return text;
-  };
-  vi.stubEnv("PATH", directory);
-  try {
-    tool("chrt", note("$@"));
-    expect(await ask()).toBe(`--all-tasks --other --sched-runtime 500000 --pid 0 ${process.pid}\n`);
-    // As versions do that know such turns for deadlines only.
-    tool("chrt", "exit 1");
-    tool("perl", note("$4 $5"));
-    expect(await ask()).toBe(`${process.pid} 500000\n`);
-  } finally {
-    vi.unstubAllEnvs();
-  }
-});
-
-test("V8 knows all flags that a member sets, and optimises once there is work, also what was hot before", () => {
-  const work = `
-    for (const stage of ["joining", "ready"]) require("node:diagnostics_channel").channel("etcd-ts." + stage).publish({ appliedIndex: 0 });
-    const next = (n) => n + 1;
-    const work = () => {
-      for (let i = 0; i < 1e5; ) i = next(i);
-      if (isOptimised()) process.stdout.write("optimised");
-      else setImmediate(work);
-    };
-    const isOptimised = () => /JSFunction work .*TURBOFAN/.test(require("node:fs").readFileSync(process.env.TRACE, "utf8"));
-    work();`;
-  file("server/bundle/etcd.cjs", `(function (exports, require) { setImmediate(() => {${work}})\n})`, 1000);
-  const trace = join(directory, "trace");
-  writeFileSync(trace, "");
-  const flags = ["--trace-opt", "--redirect-code-traces", `--redirect-code-traces-to=${trace}`];
-  const { stdout, stderr } = spawnSync(process.execPath, [...flags, join(directory, "bin/etcd")], {
-    encoding: "utf8",
-    env: { ...process.env, TRACE: trace },
-    timeout: 30_000,
-  });
-  expect(stderr).toBe("");
-  expect(stdout).toMatch(/optimised$/);
-});
-
-test("a member collects its garbage before it joins others", () => {
-  const work = `
-    const garbage = new WeakRef({});
-    setImmediate(() => {
-      require("node:diagnostics_channel").channel("etcd-ts.joining").publish();
-      process.stdout.write(String(garbage.deref()));
-    });`;
-  file("server/bundle/etcd.cjs", `(function (exports, require) {${work}\n})`, 1000);
-  const isTuned = [20, 22, 24].includes(Number.parseInt(process.versions.node, 10));
-  expect(launch("etcd")).toBe(isTuned ? "undefined" : "[object Object]");
-});
-
-test("a member counts as busy after lasting work, and never by idling", () => {
-  vi.useFakeTimers();
-  try {
-    const busy = vi.fn();
-    let usedMs = 100;
-    const use = (share: number, seconds: number): void => {
-      for (let i = 0; i < 10 * seconds; i++) {
-        usedMs += 100 * share;
-        vi.advanceTimersByTime(100);
-      }
-    };
-    engine().onceBusy(busy, () => usedMs);
-    // The rest of the start, and later a garbage collection.
-    for (let i = 0; i < 3; i++) {
-      use(0.15, 1);
-      use(0.015, 600);
-    }
-    expect(busy).not.toHaveBeenCalled();
-    use(0.06, 20);
-    expect([busy.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
-  } finally {
-    vi.useRealTimers();
-  }
-});
-
-test("or by a rush of writes, which neither calm ones are, nor those of its earlier lives", () => {
-  vi.useFakeTimers();
-  try {
-    const busy = vi.fn();
-    const member = { appliedIndex: 1_000_000 };
-    engine().onceBusy(busy, () => 100);
-    channel("etcd-ts.ready").publish(member);
-    for (const entries of [...Array.from({ length: 60 }, () => 50), 300, 300]) {
-      expect(busy).not.toHaveBeenCalled();
-      member.appliedIndex += entries;
-      vi.advanceTimersToNextTimer();
-    }
-    expect(busy).toHaveBeenCalledOnce();
-  } finally {
-    vi.useRealTimers();
-  }
-});
-
-function engine(): { onceBusy(busy: () => void, usedMs: () => number): void } {
-  return createRequire(import.meta.url)(join(directory, "bin/engine.js"));
-}
-
-function mayRaise(): boolean {
-  const own = getPriority();
-  try {
-    setPriority(own - 1);
-    setPriority(own);
-    return true;
-  } catch {
-    return false;
-  }
-}

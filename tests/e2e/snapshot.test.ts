@@ -41,8 +41,11 @@ async function expectAlike(cluster: Cluster): Promise<void> {
 }
 
 test("a member that was held up goes on where it was, and so do its watches", async () => {
-  // Without pre-vote nothing is paced: each write is an append of its own, so that few fill what may be in flight.
-  const cluster = await Cluster.start({ kinds: ["ours", "ours", "ours"], flags: [...cutsItsLog, "--pre-vote=false"] });
+  // Without pacing each write is an append of its own, so that few fill what may be in flight.
+  const cluster = await Cluster.start({
+    kinds: ["ours", "ours", "ours"],
+    flags: [...cutsItsLog, "--follower-pacing=false"],
+  });
   try {
     const [first, , behind] = cluster.members;
     if (first === undefined || behind === undefined) throw new Error("no such member");

@@ -1,6 +1,5 @@
 /** The program `etcd`: reads flags, variables and file, starts a member, and stops it on a signal. */
 
-import { channel } from "node:diagnostics_channel";
 import { readFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import { versionText } from "./config/help.js";
@@ -114,14 +113,10 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
   try {
     const { startMember } = await import("./embed/embed.js");
     env.disk.calls = blockingCalls;
-    const onOpened = ({ hasPeers }: { readonly hasPeers: boolean }): void => {
+    const onOpened = (): void => {
       env.disk.calls = pooledCalls;
-      // To the launcher, which has chores that are better done before an election than among the first requests.
-      if (hasPeers) channel("etcd-ts.joining").publish(undefined);
     };
     etcd = await startMember(config, { env, onOpened });
-    // To the launcher, which runs V8 with other settings until then, and then looks at its `appliedIndex`.
-    channel("etcd-ts.ready").publish(etcd.member);
     if (process.env["NOTIFY_SOCKET"]) {
       const { notifyReady } = await import("./platform/service-manager.js");
       await notifyReady(process.env["NOTIFY_SOCKET"], env.logger);

@@ -36,7 +36,7 @@ function optionsOf(seed: number, leases: boolean): SimOptions {
     clientBufferBytes: 64 * 1024,
     messageBytesMax: 1 << 20,
     starved: false,
-    mayHoldUpPeers: false,
+    holdsUpLoop: false,
     heldMsMax: 0,
     headStart: false,
   };

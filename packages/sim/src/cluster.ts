@@ -210,7 +210,7 @@ export class Cluster {
       random,
       fabric: this.fabric,
       diskFaults: () => node.diskFaults,
-      holdsUpLoop: this.#options.mayHoldUpPeers,
+      holdsUpLoop: this.#options.holdsUpLoop,
       logger,
       exited: () => {},
     });
@@ -259,7 +259,6 @@ export class Cluster {
       messageBytesMax: options.messageBytesMax,
       inflightMessagesMax: options.inflightMessagesMax,
       applyUnitsPerTurn: options.applyUnitsPerTurn,
-      mayHoldUpPeers: options.mayHoldUpPeers,
       pacing: { heldMsMax: options.heldMsMax, quietAfterMs: options.heldMsMax > 10 ? 0 : 1000 },
       // Small, so that records are also read from the database.
       recordRing: { ringSizeBytes: 64 * 1024, ringBufferBytes: 16 * 1024 },

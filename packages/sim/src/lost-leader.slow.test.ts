@@ -29,7 +29,8 @@ class Story {
       ...drawn,
       heartbeatMs,
       electionMs,
-      mayHoldUpPeers: false,
+      // A member that synced on the event loop would freeze with its disk.
+      holdsUpLoop: true,
       headStart: false,
       heldMsMax: 10,
       ...overrides,
@@ -108,19 +109,6 @@ describe.each([1, 2, 3, 4, 5])("the leader's disk hangs, seed %i", (seed) => {
       for (const node of followers) expect(await story.put(node)).toMatchObject({ kind: "ok" });
       expect(old.member?.isLeader).toBe(false);
     }
-  });
-
-  test("if it hangs in the middle of a turn, another member leads soon, and the old leader follows afterwards", async () => {
-    const story = new Story(seed, { mayHoldUpPeers: true });
-    const old = await story.leader();
-    const followers = story.cluster.nodes.filter((node) => node !== old);
-    old.diskFaults = { ...quietDisk, latencyMs: 0, stallChance: 1, stallMs: 4 * stallMs };
-    void story.put(old, 100);
-    await story.until("another leader", 3 * electionMs, () => followers.some((node) => node.member?.isLeader === true));
-    old.diskFaults = quietDisk;
-    for (const node of followers) expect(await story.put(node)).toMatchObject({ kind: "ok" });
-    await story.until("the old leader follows", 5 * stallMs, () => old.member?.isLeader === false);
-    expect(await story.put(old)).toMatchObject({ kind: "ok" });
   });
 
   test("with nobody to take over it says so", async () => {

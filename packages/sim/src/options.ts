@@ -93,8 +93,8 @@ export interface SimOptions {
   readonly inflightMessagesMax: number;
   /** How much is applied in one loop turn: with little, entries go on over several. */
   readonly applyUnitsPerTurn: number;
-  /** Whether members of a cluster write their log in the loop while they have little to do; the disk then holds them up. */
-  readonly mayHoldUpPeers: boolean;
+  /** Whether a WAL write on the event loop, which only a member without peers makes, takes virtual time. */
+  readonly holdsUpLoop: boolean;
   /** Milliseconds for which a leader may hold back appends; 0 = never, above 10 also while clients wait at followers. */
   readonly heldMsMax: number;
   /** Events that a watch stream holds before its watchers fall behind. */
@@ -170,7 +170,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     messageBytesMax: pick("messageBytes", [0, 2000, 1 << 20, 1 << 20]),
     inflightMessagesMax: pick("inflightMessages", [2, 512, 512]),
     applyUnitsPerTurn: pick("applyUnits", [4, 3000, 3000]),
-    mayHoldUpPeers: draw("mayHoldUpPeers").chance(0.4),
+    holdsUpLoop: draw("holdsUpLoop").chance(0.4),
     heldMsMax: pick("noticeHeld", [10, 10, 50, 200]),
     watchEventsMax: pick("watchEvents", [1, 8, 16_384, 16_384]),
     watchSyncRevisions: pick("watchSyncRevisions", [1, 10, 1000]),

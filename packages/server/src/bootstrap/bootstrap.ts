@@ -10,7 +10,7 @@ import { type MemoryStorage, noLimit, RawNode } from "@etcd-ts/raft";
 import type { MvccOptions, WatchHubOptions } from "@etcd-ts/store";
 import type { MemberConfig } from "../config/member-config.js";
 import { applyUnitsPerTurn } from "../consensus/applier.js";
-import { type PacingLimits, pacingLimits } from "../consensus/pacing.js";
+import { noPacing, type PacingLimits, pacingLimits } from "../consensus/pacing.js";
 import type { DiskLock, Env } from "../env.js";
 import { Member } from "../member/member.js";
 import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
@@ -45,8 +45,6 @@ export interface MemberLimits {
   readonly inflightMessagesMax?: number;
   /** Work of applying in one loop turn, see applier.ts. */
   readonly applyUnitsPerTurn?: number;
-  /** Whether the log may be written in the loop although there are other members, see write-place.ts. */
-  readonly mayHoldUpPeers?: boolean;
   /** How long followers may wait for appends, see pacing.ts. */
   readonly pacing?: PacingLimits;
   readonly watch?: Omit<WatchHubOptions, "onWork">;
@@ -143,8 +141,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     warningApplyMs: config.warningApplyMs,
     warningUnaryRequestMs: config.warningUnaryRequestMs,
     applyUnitsPerTurn: memberLimits.applyUnitsPerTurn ?? applyUnitsPerTurn,
-    mayHoldUpPeers: memberLimits.mayHoldUpPeers ?? true,
-    pacing: memberLimits.pacing ?? pacingLimits,
+    pacing: config.followerPacing === false ? noPacing : (memberLimits.pacing ?? pacingLimits),
     hastensFirstElection: config.initialElectionTickAdvance,
     preVote: config.preVote,
   };

@@ -26,6 +26,8 @@ export interface MemberConfig {
   readonly electionMs: number;
   readonly initialElectionTickAdvance: boolean;
   readonly preVote: boolean;
+  /** True when absent. */
+  readonly followerPacing?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
 

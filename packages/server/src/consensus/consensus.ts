@@ -59,8 +59,8 @@ export interface ConsensusSettings {
   readonly maxWals: number;
   /** See `applyUnitsPerTurn`. */
   readonly applyUnitsPerTurn: number;
-  /** See `RaftLoopOptions`. */
-  readonly mayHoldUpPeers: boolean;
+  /** @deprecated Ignored: a member with peers never syncs its WAL on the event loop. */
+  readonly mayHoldUpPeers?: boolean;
   readonly pacing: PacingLimits;
   /** See `HeadStart`. */
   readonly hastensFirstElection: boolean;
@@ -296,8 +296,7 @@ export class Consensus {
       clock,
       logger,
       electionTimeoutMs: this.electionTimeoutMs,
-      mayHoldUpPeers: settings.mayHoldUpPeers,
-      // Without pre-vote a spare that stands for election in vain would put off those that can win.
+      // Without pre-vote a paced follower that campaigns in vain would delay those that can win.
       pacing: settings.preVote ? settings.pacing : { ...settings.pacing, heldMsMax: 0 },
       proposalBatchBytesMax,
       events: {

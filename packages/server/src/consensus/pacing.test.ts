@@ -1,7 +1,7 @@
 import { createMessage, MemoryStorage, type Message, MessageType, noLimit, RawNode } from "@etcd-ts/raft";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { nodeClock } from "../platform/clock.js";
-import { ClientActivity, Pacing, pacingLimits, quietAnswer } from "./pacing.js";
+import { ClientActivity, noPacing, Pacing, pacingLimits, quietAnswer } from "./pacing.js";
 
 const { heldMsMax, quietAfterMs } = pacingLimits;
 const clock = { setTimer: nodeClock.setTimer, now: () => Date.now() };
@@ -179,4 +179,8 @@ test("a member has an clientActivity while there are watchers, and for a while a
   expect(clientActivity.hasClients(0, 10, 1)).toBe(true);
   expect(clientActivity.hasClients(0, 10, quietAfterMs)).toBe(true);
   expect(clientActivity.hasClients(0, 10, quietAfterMs + 1)).toBe(false);
+});
+
+test("a member with pacing turned off never reports that it has no clients", () => {
+  expect(new ClientActivity(noPacing).hasClients(0, 0, 10 * quietAfterMs)).toBe(true);
 });

@@ -1,13 +1,13 @@
 /**
- * While commits follow each other closely, a leader saves messages. The followers that make its quorum are sent entries at
- * once, but hear of the commit index once in a period. The others, the spares, are sent their entries only then as
- * well: one wake-up and one sync for many writes.
+ * Follower pacing: while commits follow each other closely, a leader sends fewer messages. The followers in its quorum
+ * get entries at once, but the commit index only once per period. The others, the paced followers, also get their
+ * entries once per period, which costs them one wake-up and one sync for many writes.
  *
- * Clients of such a follower would hear of a write up to a period later. So this is done only to quiet ones, for which nobody
- * waits, as each says itself in its answers to heartbeats. Members of Go etcd never say so, and are sent all at once.
+ * Clients of such a follower would see a write up to a period later, so only followers without clients are paced. Each
+ * reports that in its heartbeat responses. Go members never do, and get everything at once.
  *
- * Nothing is held beyond the end of a period, so that is what a write loses when a follower of the quorum fails.
- * See docs/design/0020-pacing.md.
+ * Nothing is held beyond the end of a period, which bounds the delay when a follower in the quorum fails.
+ * See docs/internals/consensus.md.
  */
 
 import { type Message, MessageType, type NodeId, type RawNode } from "@etcd-ts/raft";
@@ -16,11 +16,14 @@ import type { Clock, Timer } from "../env.js";
 export interface PacingLimits {
   /** The length of a period, in milliseconds; 0 = nothing is ever held. */
   readonly heldMsMax: number;
-  /** A member without watchers is quiet this long after the last message of a client, in milliseconds; 0 = each always is. */
+  /** A member without watchers is quiet this long after the last message of a client, in milliseconds; 0 = always, Infinity = never. */
   readonly quietAfterMs: number;
 }
 
 export const pacingLimits: PacingLimits = { heldMsMax: 10, quietAfterMs: 1000 };
+
+/** As leader the member paces nobody, and as follower it never reports that it has no clients. */
+export const noPacing: PacingLimits = { heldMsMax: 0, quietAfterMs: Number.POSITIVE_INFINITY };
 
 /** `index` of an answer to a heartbeat, which raft neither sets nor reads: nobody waits for what this member applies. */
 const quietSign = 1;
@@ -42,6 +45,7 @@ export class ClientActivity {
 
   /** To be called at each tick. `receivedBytes`: of clients' messages since the start. */
   hasClients(watchers: number, receivedBytes: number, nowMs: number): boolean {
+    if (this.#quietAfterMs === Number.POSITIVE_INFINITY) return true;
     if (receivedBytes !== this.#receivedBytes) this.#heardAtMs = nowMs;
     this.#receivedBytes = receivedBytes;
     return this.#quietAfterMs > 0 && (watchers > 0 || nowMs - this.#heardAtMs < this.#quietAfterMs);
@@ -52,7 +56,7 @@ export class ClientActivity {
 const commitsMin = 2;
 /** Close commits before anything is held: a short burst is over before a timer would pay. */
 const streakMin = 8;
-/** Spares change when one of them was needed so often in a row: among equals, V8 is to optimise one and not all by halves. */
+/** The paced followers change when one of them was needed so often in a row: among equals, V8 is to optimise one and not all by halves. */
 const upsetsMin = 8;
 
 export interface PacingPorts {
@@ -68,8 +72,8 @@ export class Pacing {
   readonly #quiet = new Set<NodeId>();
   /** Followers of whom something is held back, and those of them that the quorum does without. */
   #held: NodeId[] = [];
-  #spares: NodeId[] = [];
-  /** Commits in a row for which one of the last spares was needed. */
+  #paced: NodeId[] = [];
+  /** Commits in a row for which one of the last paced followers was needed. */
   #upsets = 0;
   /** Since the period began. */
   #commits = 0;
@@ -99,7 +103,7 @@ export class Pacing {
   committed(by: NodeId): void {
     if (this.#timer !== undefined) {
       this.#commits++;
-      if (this.#spares.includes(by)) this.release();
+      if (this.#paced.includes(by)) this.release();
     } else if (this.#quiet.size > 0) {
       const nowMs = this.#ports.clock.now();
       const isClose = nowMs - this.#committedAtMs < this.#heldMsMax / commitsMin;
@@ -138,12 +142,12 @@ export class Pacing {
     const { raft } = this.#ports;
     const { progress, hardState } = raft.status();
     const quiet = progress.filter(({ id }) => this.#quiet.has(id));
-    const spares = quiet.filter(({ match }) => match < hardState.commit).map(({ id }) => id);
-    if (!this.#spares.every((id) => spares.includes(id)) && ++this.#upsets < upsetsMin) return;
+    const paced = quiet.filter(({ match }) => match < hardState.commit).map(({ id }) => id);
+    if (!this.#paced.every((id) => paced.includes(id)) && ++this.#upsets < upsetsMin) return;
     this.#upsets = 0;
-    this.#spares = spares;
+    this.#paced = paced;
     this.#held = quiet.map(({ id }) => id);
-    for (const id of this.#held) raft.hold(id, this.#spares.includes(id) ? "appends" : "commits");
+    for (const id of this.#held) raft.hold(id, this.#paced.includes(id) ? "appends" : "commits");
     this.#beginPeriod();
   }
 

@@ -40,7 +40,6 @@ const heartbeatOfLeader = createMessage({ type: MessageType.heartbeat, from: 2n,
 
 const limits = {
   electionTimeoutMs: 1000,
-  mayHoldUpPeers: true,
   pacing: pacingLimits,
   proposalBatchBytesMax: 1_000_000,
 };
@@ -209,9 +208,13 @@ test("what comes in during a write becomes writes of limited size, and is acknow
   expect(sent.filter((type) => type === MessageType.appResp)).toHaveLength(count);
 });
 
-test("the log is written in the loop unless the loop has much else to do, as for thousands of watchers", async () => {
+test.each([
+  ["without peers syncs on the event loop, unless it has much else to do", false, [11, 0], [11, 10]],
+  ["with peers never syncs on the event loop", true, [0, 10], [0, 20]],
+])("a member %s", async (_name, hasPeers, whenIdle, whenBusy) => {
   let work = 0;
   const { loop, turn, heartbeat, writes, inLoop } = follower(() => work);
+  loop.hasPeers = hasPeers;
   heartbeat();
   const write = async (index: number): Promise<void> => {
     const entries = [{ type: EntryType.normal, term: 1, index, data: new Uint8Array(1) }];
@@ -224,17 +227,14 @@ test("the log is written in the loop unless the loop has much else to do, as for
   };
   for (let index = 2; index < 12; index++) await write(index);
   // One more for the new term.
-  expect([inLoop(), writes.length]).toEqual([11, 0]);
+  expect([inLoop(), writes.length]).toEqual(whenIdle);
   work = 1000;
   for (let index = 12; index < 22; index++) await write(index);
-  expect([inLoop(), writes.length]).toEqual([11, 10]);
+  expect([inLoop(), writes.length]).toEqual(whenBusy);
 });
 
-test.each([
-  ["in the loop", () => 0, ["writes", "acknowledged 3", "applied 2"]],
-  ["by another thread", undefined, ["writes", "applied 2", "acknowledged 3"]],
-] as const)("a leader does not wait until its follower has applied: log written %s", async (_name, work, expected) => {
-  const { loop, turn, heartbeat, steps } = follower(work);
+test("a follower without clients starts its write before it applies", async () => {
+  const { loop, turn, heartbeat, steps } = follower();
   loop.hasClients = false;
   const rest = async (): Promise<void> => {
     for (let i = 0; i < 3; i++) {
@@ -254,5 +254,5 @@ test.each([
   await append(2);
   steps.length = 0;
   await append(3);
-  expect(steps).toEqual(expected);
+  expect(steps).toEqual(["writes", "applied 2", "acknowledged 3"]);
 });

@@ -101,8 +101,6 @@ export interface RaftLoopOptions {
   readonly logger: Logger;
   readonly events: RaftLoopEvents;
   readonly electionTimeoutMs: number;
-  /** Whether a write may hold up the loop while other members wait for this one. */
-  readonly mayHoldUpPeers: boolean;
   readonly pacing: PacingLimits;
   /** Encoded bytes of proposals in one message to raft. */
   readonly proposalBatchBytesMax: number;
@@ -120,7 +118,6 @@ export class RaftLoop {
   readonly #writer: LogWriter;
   readonly #clock: Clock;
   readonly #events: RaftLoopEvents;
-  readonly #mayHoldUpPeers: boolean;
   readonly #batchBytesMax: number;
   #proposals: PendingProposal[] = [];
   /** The term in which raft took the last proposal, its key, and the key of the last one of an earlier term. */
@@ -151,7 +148,6 @@ export class RaftLoop {
     this.#writer = options.writer;
     this.#clock = options.clock;
     this.#events = options.events;
-    this.#mayHoldUpPeers = options.mayHoldUpPeers;
     this.#batchBytesMax = options.proposalBatchBytesMax;
     this.#stall = new DiskStall(options);
     const { raft, clock } = options;
@@ -413,7 +409,7 @@ export class RaftLoop {
 
   /** Writes what waits within this turn, if that is allowed; true when something was written. */
   #writeInLoop(): boolean {
-    if (this.#writing || this.#appendWork.length === 0 || (this.hasPeers && !this.#mayHoldUpPeers)) return false;
+    if (this.#writing || this.#appendWork.length === 0 || this.hasPeers) return false;
     if (!this.#writer.canSaveNow || !this.#isLoopTheBetterPlace()) return false;
     const work = takeAppendWork(this.#appendWork);
     // Reads above all should not wait for the disk.
@@ -439,8 +435,7 @@ export class RaftLoop {
     }
     if (bytes > inLoopBytesMax) return false;
     const reads = count === 0 ? 0 : this.#reads + this.#events.otherWork();
-    const isQuiet = !this.hasClients && !this.isLeader;
-    return this.#place.isLoop({ entries: count, reads, hasPeers: this.hasPeers, isQuiet });
+    return this.#place.isLoop({ entries: count, reads });
   }
 
   #startWrite(): void {

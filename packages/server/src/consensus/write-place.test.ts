@@ -8,14 +8,13 @@ interface Load {
   readonly writeMs: number;
   /** What it takes longer on the thread. */
   readonly handOverMs?: number;
-  readonly hasPeers?: boolean;
 }
 
 /** Many turns of the same load; whether most of the last ones were done in the loop. */
-function after(place: WritePlace, { writeMs, handOverMs = 0.1, hasPeers = false, ...load }: Load): boolean {
+function after(place: WritePlace, { writeMs, handOverMs = 0.1, ...load }: Load): boolean {
   let inLoop = 0;
   for (let turn = 0; turn < 2000; turn++) {
-    const isLoop = place.isLoop({ ...load, hasPeers });
+    const isLoop = place.isLoop(load);
     if (isLoop) place.tookInLoop(writeMs);
     else place.tookOnThread(writeMs + handOverMs);
     if (isLoop && turn >= 1900) inLoop++;
@@ -60,25 +59,5 @@ test("when the way to the thread takes longer than the disk, the loop is the pla
 test("a commit index alone is no write of the disk", () => {
   const place = new WritePlace();
   after(place, { entries: 20, reads: 80, writeMs: 5 });
-  expect(place.isLoop({ entries: 0, reads: 80, hasPeers: false })).toBe(true);
-});
-
-test("a member of a cluster writes in the loop only while it has little to do and its disk is not slow", () => {
-  const hasPeers = true;
-  expect(after(new WritePlace(), { entries: 1, reads: 0, writeMs: 2, hasPeers })).toBe(true);
-  expect(after(new WritePlace(), { entries: 30, reads: 0, writeMs: 0.1, hasPeers })).toBe(false);
-  expect(after(new WritePlace(), { entries: 1, reads: 0, writeMs: 50, hasPeers })).toBe(false);
-  expect(after(new WritePlace(), { entries: 1, reads: 50, writeMs: 0.3, hasPeers })).toBe(false);
-});
-
-test("a disk that has hung holds up a member of a cluster once, not again and again", () => {
-  const place = new WritePlace();
-  const turn = { entries: 1, reads: 0, hasPeers: true };
-  expect(place.isLoop(turn)).toBe(true);
-  place.tookInLoop(3000);
-  for (let write = 0; write < 1000; write++) {
-    expect(place.isLoop(turn)).toBe(false);
-    place.tookOnThread(1);
-  }
-  expect(after(place, { ...turn, writeMs: 0.3 })).toBe(true);
+  expect(place.isLoop({ entries: 0, reads: 80 })).toBe(true);
 });
