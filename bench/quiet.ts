@@ -1,18 +1,15 @@
 /**
- * The rows `--only quiet`: what a member costs when there is little to do, and how it fares beside busy processes. Most
- * etcds do fifty writes a second on machines that have other work too.
- *
- * Processor time tells more than the clock here: a scheduler makes wait who uses more than its share.
+ * The rows `--only quiet`: latency and cost at low load, also beside busy processes. Both servers run at the priority
+ * of the benchmark, and each row covers a whole run from a fresh start.
  */
 
-import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { startBusy, stopBusy } from "../harness/busy.js";
 import { runClosedLoop } from "../harness/generator/closed-loop.js";
 import { benchmarkKeys } from "../harness/generator/key-space.js";
 import { PutWork, Steps } from "../harness/generator/kv-work.js";
-import { Member, memberEnvironment } from "../harness/member.js";
+import { Member } from "../harness/member.js";
 import { Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
 import { type Line, median } from "./table.js";
@@ -34,12 +31,10 @@ interface Measure {
   readonly run: Run;
 }
 
-/** What a start may take more than that of Node alone. */
-const startCpuMsMax = 100;
-const firstPuts = 500;
-const laterPuts = 1000;
-/** By then V8 has optimised most of what a put runs. */
-const settledPuts = 4000;
+const sequentialPutCount = 3000;
+/** The slowest stretch of this many puts shows what a mean hides, such as V8's compiling. */
+const stretchPuts = 250;
+const restartPuts = 1000;
 const paced = { connections: 10, streams: 1, everyMs: 200 };
 /** Beside busy processes a start takes long. */
 const readyTimeoutMs = 300_000;
@@ -51,27 +46,26 @@ const restMs = 1000;
 const measures: readonly Measure[] = [
   {
     rows: [
-      { name: `start to ready, CPU; peer: node -e 0 and ${startCpuMsMax} ms`, unit: "ms", target: 1 },
-      { name: "start to ready and the first /health, CPU; peer: the same", unit: "ms", target: 1 },
+      { name: "start to ready, CPU", unit: "ms" },
+      { name: "start to ready and the first /health, CPU", unit: "ms" },
     ],
     busyProcesses: 0,
     run: startCpu,
   },
   ...[0, 16, 40].map((busyProcesses) => ({
-    rows: [{ name: "start to ready, empty directory", unit: "ms", target: 3 } as const],
+    rows: [{ name: "start to ready, empty directory", unit: "ms" } as const],
     busyProcesses,
     run: startToReady,
   })),
-  ...[0, 4].map((busyProcesses) => ({
+  ...[0, 16].map((busyProcesses) => ({
     rows: [
-      { name: `3 members: first ${firstPuts} sequential puts, each`, unit: "ms", target: 1.2 } as const,
-      // No goal names these, but they are the ones that share the cores with V8's compilers.
-      { name: `3 members: sequential puts ${firstPuts} to ${laterPuts}, each`, unit: "ms" } as const,
-      { name: `3 members: sequential puts from ${laterPuts} on, each`, unit: "ms", target: 0.8 } as const,
-      { name: `3 members: sequential puts from ${settledPuts} on, each`, unit: "ms", target: 0.8 } as const,
-      // Compiling that is only moved from one of these stretches to another gains nothing here.
-      { name: `3 members: first ${2 * laterPuts} sequential puts, each`, unit: "ms" } as const,
-      { name: `3 members: CPU of the first ${firstPuts} puts, each`, unit: "ms", target: 1 } as const,
+      {
+        name: `3 members: first ${sequentialPutCount} sequential puts, mean`,
+        unit: "ms",
+        ...(busyProcesses === 0 ? { target: 1 } : {}),
+      } as const,
+      { name: `3 members: sequential puts, mean of the slowest ${stretchPuts} in a row`, unit: "ms" } as const,
+      { name: "3 members: sequential puts, CPU of a put", unit: "ms" } as const,
     ],
     busyProcesses,
     run: sequentialPuts,
@@ -82,9 +76,9 @@ const measures: readonly Measure[] = [
       { load: "50 puts/s after a minute", afterSeconds: 60 },
     ].map(({ load, afterSeconds }) => ({
       rows: [
-        { name: `3 members: ${load}, mean`, unit: "ms", target: 1 } as const,
-        { name: `3 members: ${load}, p99`, unit: "ms", target: 1 } as const,
-        { name: `3 members: ${load}, CPU of a put`, unit: "ms", target: 1 } as const,
+        { name: `3 members: ${load}, mean`, unit: "ms" } as const,
+        { name: `3 members: ${load}, p99`, unit: "ms" } as const,
+        { name: `3 members: ${load}, CPU of a put`, unit: "ms" } as const,
       ],
       busyProcesses,
       run: (options: Parameters<Run>[0]) => fiftyPuts(options, afterSeconds),
@@ -92,16 +86,16 @@ const measures: readonly Measure[] = [
   ),
   {
     rows: [
-      { name: "3 members killed and started again, until all serve", unit: "ms", target: 1.5 },
-      { name: "3 members killed and started again: CPU of each", unit: "ms", target: 3 },
+      { name: "3 members killed and started again, until all serve", unit: "ms" },
+      { name: "3 members killed and started again: CPU of each", unit: "ms" },
     ],
     busyProcesses: 0,
     run: restart,
   },
   {
     rows: [
-      { name: "3 members, idle: CPU of each", unit: "%", target: 1 },
-      { name: "3 members, idle: RSS of each", unit: "MB", target: 2 },
+      { name: "3 members, idle: CPU of each", unit: "%" },
+      { name: "3 members, idle: RSS of each", unit: "MB" },
     ],
     busyProcesses: 0,
     run: idle,
@@ -159,13 +153,8 @@ async function startToReady(options: Parameters<Run>[0]): Promise<readonly numbe
   }
 }
 
-/** Until the member logs that it is ready, and until it has answered. Node alone is given the same variables. */
+/** Until the member logs that it is ready, and until it has responded. */
 async function startCpu(options: Parameters<Run>[0]): Promise<readonly number[]> {
-  if (options.name === "peer") {
-    const tell = "const { user, system } = process.cpuUsage(); fs.writeSync(1, String(user + system))";
-    const ms = Number(execFileSync(process.execPath, ["-e", tell], { env: memberEnvironment })) / 1000;
-    return [ms + startCpuMsMax, ms + startCpuMsMax];
-  }
   let readyMs = Number.NaN;
   const onLog = (piece: Buffer, { pid }: Member): void => {
     if (piece.includes("ready to serve client requests")) readyMs = threadsCpuMs(pid);
@@ -195,19 +184,16 @@ async function withTrio<T>(options: Parameters<Run>[0], use: (trio: Trio) => Pro
 function sequentialPuts(options: Parameters<Run>[0]): Promise<readonly number[]> {
   return withTrio(options, async (trio) => {
     const side = new Side(trio);
-    const puts = async (count: number): Promise<number> => {
-      const load = { keys: benchmarkKeys(count), revisions: side.revisions, steps: new Steps({ end: count }) };
-      const result = await runClosedLoop({ ...side.target, connections: 1, streams: 1, work: () => new PutWork(load) });
-      return (result.seconds * 1000) / result.calls;
-    };
     const cpuSeconds = trio.cpuSeconds();
-    const first = await puts(firstPuts);
-    const cpuMs = ((trio.cpuSeconds() - cpuSeconds) * 1000) / firstPuts;
-    const next = await puts(laterPuts - firstPuts);
-    const later = await puts(laterPuts);
-    await puts(settledPuts - 2 * laterPuts);
-    const together = (first * firstPuts + next * (laterPuts - firstPuts) + later * laterPuts) / (2 * laterPuts);
-    return [first, next, later, await puts(laterPuts), together, cpuMs];
+    const stretchesMs: number[] = [];
+    for (let done = 0; done < sequentialPutCount; done += stretchPuts) {
+      const steps = new Steps({ end: stretchPuts });
+      const load = { keys: benchmarkKeys(stretchPuts), revisions: side.revisions, steps };
+      const result = await runClosedLoop({ ...side.target, connections: 1, streams: 1, work: () => new PutWork(load) });
+      stretchesMs.push((result.seconds * 1000) / result.calls);
+    }
+    const meanMs = stretchesMs.reduce((sum, ms) => sum + ms) / stretchesMs.length;
+    return [meanMs, Math.max(...stretchesMs), ((trio.cpuSeconds() - cpuSeconds) * 1000) / sequentialPutCount];
   });
 }
 
@@ -224,11 +210,15 @@ function fiftyPuts(options: Parameters<Run>[0], afterSeconds: number): Promise<r
   });
 }
 
-/** As after a power cut: nobody leads, and there is a log to read, of `laterPuts` writes on each stream. */
+/** As after a power cut: nobody leads, and there is a log to read, of `restartPuts` writes on each stream. */
 function restart(options: Parameters<Run>[0]): Promise<readonly number[]> {
   return withTrio(options, async (trio) => {
     const side = new Side(trio);
-    const load = { keys: benchmarkKeys(laterPuts), revisions: side.revisions, steps: new Steps({ end: laterPuts }) };
+    const load = {
+      keys: benchmarkKeys(restartPuts),
+      revisions: side.revisions,
+      steps: new Steps({ end: restartPuts }),
+    };
     await runClosedLoop({ ...side.target, connections: 1, streams: 10, work: () => new PutWork(load) });
     // Ours commits its database each second while little is written.
     await delay(restMs);

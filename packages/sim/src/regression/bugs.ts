@@ -1,4 +1,4 @@
-/** Every bug of the museum, subsystem by subsystem. */
+/** Every regression bug, by subsystem. */
 
 import type { Bug } from "./bug.js";
 import { applyBugs } from "./bugs/apply.js";

@@ -34,7 +34,7 @@ export interface PatchedCopy {
 export function copyWithBug(bug: Bug): PatchedCopy {
   const source = readFileSync(join(packagesDirectory, bug.file), "utf8");
   const program = compileModule(applyBug(source, bug), { path: bug.file });
-  const root = mkdtempSync(join(tmpdir(), "etcd-museum-"));
+  const root = mkdtempSync(join(tmpdir(), "etcd-regression-"));
   for (const name of packages) {
     mkdirSync(join(root, "packages", name), { recursive: true });
     for (const part of ["package.json", "dist"]) {

@@ -2,7 +2,7 @@
 
 import type { Overrides } from "../options.js";
 
-/** The museum's runs are short and not too busy; all else is drawn from the seed. */
+/** Runs that look for a regression bug are short and not too busy; all else is drawn from the seed. */
 export const regressionOverrides: Overrides = {
   seconds: 12,
   requestsPerSecond: 5,

@@ -1,4 +1,4 @@
-/** `node packages/sim/dist/museum-main.js [--seeds N] [--first SEED] [--overrides JSON] [--recorded] [NAME…]`: hunts the past bugs,
+/** `node packages/sim/dist/regressions-main.js [--seeds N] [--first SEED] [--overrides JSON] [--recorded] [NAME…]`: hunts the past bugs,
  * those that are named in that order, and says how long each took; with `--recorded` from their recorded runs on. */
 
 import { parseArgs } from "node:util";
@@ -7,7 +7,7 @@ import type { Bug } from "./regression/bug.js";
 import { bugs } from "./regression/bugs.js";
 import { type Hunt, hunt } from "./regression/hunt.js";
 
-export async function runMuseum(
+export async function findRegressions(
   args: readonly string[],
   print: (line: string) => void,
 ): Promise<{ readonly passed: number; readonly failed: number }> {

@@ -10,7 +10,7 @@ import { simulate } from "./simulation.js";
 const seedsMax = 40;
 
 /**
- * What the simulator has found in this server; each is mended, and its bug is in the museum: with the bug the recorded
+ * What the simulator has found in this server; each is fixed and kept as a regression bug: with the bug the recorded
  * run fails, without it passes.
  */
 const finds = [
@@ -64,7 +64,7 @@ test("a bug that does not parse is an error", () => {
   expect(() => compileModule("const = 1;", { path: "raft/src/x.ts" })).toThrow("raft/src/x.ts does not parse");
 });
 
-/** That what is found is the bug and nothing else, `npm run museum` sees to. */
+/** That what is found is the bug and nothing else, `npm run regressions` sees to. */
 describe("past bugs", () => {
   for (const bug of bugs) {
     const { replay } = bug;
