@@ -8,7 +8,7 @@
  * No iterator outlives `scan`, as an open one would keep its own.
  */
 
-import { constants, existsSync, unlink, writeFile } from "node:fs";
+import { constants, unlink, writeFile } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -35,11 +35,11 @@ import {
   type TableStats,
 } from "./commit-worker.js";
 import { pooledCalls, unlessMissing } from "./file-calls.js";
+import { checkLmdbFiles, dataFile } from "./lmdb-files.js";
+import { availableAddressSpace, checkAddressSpace, initialMapSize } from "./lmdb-map-size.js";
 
 /** lmdb-js's limit for 4 KiB pages. */
 const keySizeMax = 1978;
-/** Address space only: the file grows with its data. */
-const mapSizeBytes = 2 ** 40;
 const maxDbs = 16;
 /**
  * For what the estimate of a commit does not know: branch pages, the list of free ones, what others write meanwhile.
@@ -55,7 +55,6 @@ const loopBytesMax = 512 << 10;
 const loopShareMax = 0.02;
 /** After so many in a row that took more, the worker does the next ones. A few may follow each other at a start. */
 const greedyCommitsMax = 4;
-const dataFile = "data.mdb";
 const probeFile = "probe";
 /** More than the first pages of a database take. */
 const probeBytes = 256 * 1024;
@@ -87,12 +86,13 @@ const databaseOptions = {
   permissionsMode: 0o600,
 };
 
-/** What is slow about it, writing and syncing, is done off the loop. */
+/** What is slow about it, writing and syncing, is done off the loop. Rejects with `DatabaseFileError` or `DiskError`. */
 export async function openLmdbDatabase(directory: string, options: DatabaseOptions = {}): Promise<Database> {
-  const mapSize = options.mapSizeBytes ?? mapSizeBytes;
+  const fileBytes = await checkLmdbFiles(directory, { mustExist: options.mustExist === true });
   const freeMin = options.freeBytesMin ?? freeBytesMin;
   try {
-    if (!existsSync(join(directory, dataFile))) await probeSpace(join(directory, probeFile));
+    const mapSize = options.mapSizeBytes ?? initialMapSize(fileBytes);
+    if (fileBytes === 0) await probeSpace(join(directory, probeFile));
     const root = open<Uint8Array, Uint8Array>(directory, { ...databaseOptions, mapSize });
     // Or each new table would be a transaction of its own, with two syncs.
     const tables = root.transactionSync(() =>
@@ -154,6 +154,7 @@ class LmdbDatabase implements Database {
   readonly keySizeMax: number = keySizeMax;
   readonly #directory: string;
   readonly #limits: Limits;
+  readonly #hasAddressLimit = Number.isFinite(availableAddressSpace());
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables: readonly LmdbTable<Uint8Array, Uint8Array>[];
   /** Started by the first commit that is not for the loop. */
@@ -202,6 +203,7 @@ class LmdbDatabase implements Database {
   }
 
   async commit(batch: Batch): Promise<Committed> {
+    if (this.#hasAddressLimit) this.#checkMapGrowth(batch);
     if (this.#isForLoop(batch)) return this.#commitInLoop(batch);
     const copies: Uint8Array[] = [];
     let copiedBytes = 0;
@@ -220,6 +222,18 @@ class LmdbDatabase implements Database {
       this.#worker ??= this.#start();
       this.#worker.postMessage(copies, buffersOf(copies));
     });
+  }
+
+  /** A commit that may outgrow the map is not begun unless there is address space for a larger one. */
+  #checkMapGrowth(batch: Batch): void {
+    try {
+      const { lastPageNumber, pageSize, mapSize } = this.#root.getStats() as TableStats & { readonly mapSize: number };
+      const batchBytes = batch.reduce((sum, { length }) => sum + length, 0);
+      const fileBytesMax = (lastPageNumber + 1) * pageSize + 2 * batchBytes + this.#limits.freeMin;
+      if (fileBytesMax >= mapSize) checkAddressSpace(2 * fileBytesMax);
+    } catch (error) {
+      throw databaseError("commit", this.#directory, error);
+    }
   }
 
   #isForLoop(batch: Batch): boolean {

@@ -7,9 +7,9 @@ import type { BucketName } from "@etcd-ts/store";
 
 /**
  * The tables, by number: etcd's buckets, in byte order of their names, and one for rows whose key is too long for the
- * database. Numbers are stored in batches in memory only; names are stored on disk.
+ * database, and one that says whose database this is (owner.ts), which is not replicated. Numbers are stored in batches in memory only; names are stored on disk.
  */
-export const tableNames: readonly [...BucketName[], "overflow"] = [
+export const tableNames: readonly [...BucketName[], "overflow", "owner"] = [
   "alarm",
   "auth",
   "authRoles",
@@ -21,6 +21,7 @@ export const tableNames: readonly [...BucketName[], "overflow"] = [
   "members_removed",
   "meta",
   "overflow",
+  "owner",
 ];
 
 /** A committed row; both views are valid during the call only. False ends the scan. */
@@ -85,7 +86,9 @@ export interface Database {
 }
 
 export interface DatabaseOptions {
-  /** Largest size of the file; address space, not memory or disk. */
+  /** The database was created earlier: if its file is gone, that is an error, and no empty one is made. */
+  readonly mustExist?: boolean;
+  /** Address space that the file is mapped into at first; the map grows with the file. */
   readonly mapSizeBytes?: number;
   /** What a commit must leave free on the disk at least; a commit that may not is refused. */
   readonly freeBytesMin?: number;

@@ -1,0 +1,342 @@
+/**
+ * Checks the structure of an LMDB file before LMDB maps it. LMDB trusts its pages: a damaged one ends the process with
+ * SIGSEGV or SIGBUS, or silently hides rows. This check uses plain reads, so no file content can crash it.
+ *
+ * It reads both meta pages, every branch and leaf page of the last commit, the header of every overflow run and the free
+ * list. The bytes of values are not checked. The file may legitimately end before its last allocated page, because LMDB
+ * does not write pages that a transaction freed again; only pages in use must lie inside it.
+ *
+ * Source: the layout of data version 2 in lmdb-js's mdb.c (MDB_page_header, MDB_meta, MDB_db, MDB_node, MDB_ovpage).
+ */
+
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { endianness } from "node:os";
+import { setImmediate } from "node:timers/promises";
+import { compareBytes } from "@etcd-ts/api";
+
+/** Page numbers and counts have the width and byte order of the machine; only this layout is known here. */
+const isKnownLayout = endianness() === "LE" && process.arch.endsWith("64");
+
+const wordBytes = 8;
+const metaPages = 2;
+const pageHeader = { number: 0, transaction: 8, flags: 18, lower: 20, upper: 22, overflowPages: 20, bytes: 24 };
+const pageKind = { branch: 0x01, leaf: 0x02, overflow: 0x04, meta: 0x08, mask: 0x6f };
+const metaField = { magic: 24, version: 28, freeTree: 48, mainTree: 96, lastPage: 144, transaction: 152, bytes: 168 };
+const treeField = { pageSize: 0, flags: 4, depth: 6, rows: 32, root: 40, bytes: 48 };
+const nodeField = { flags: 4, keySize: 6, bytes: 8 };
+const nodeKind = { inline: 0, overflow: 1, table: 2 };
+const overflowField = { page: 0, pages: 16, bytes: 24 };
+const magic = 0xbeefc0de;
+const dataVersion = 2;
+/** The free tree's flags also hold those of the environment. Of its own, only "integer keys" is set. */
+const freeTreeFlags = { mask: 0x207e, expected: 0x08 };
+const depthMax = 32;
+/** Far more pages than one commit can allocate and leave unwritten. */
+const unwrittenPagesMax = 2 ** 20;
+/** A few milliseconds of reading. */
+const readsPerIteration = 512;
+
+/** What is wrong with the file, as the end of a sentence about it; undefined when LMDB can open it. */
+export async function findLmdbDamage(path: string): Promise<string | undefined> {
+  const fd = openSync(path, "r");
+  try {
+    const sizeBytes = fstatSync(fd).size;
+    if (sizeBytes === 0) return "it is empty";
+    if (!isKnownLayout) return undefined;
+    for (const _ of new FileCheck(fd, sizeBytes, latestMeta(fd, sizeBytes)).run()) await setImmediate();
+    return undefined;
+  } catch (error) {
+    if (error instanceof Damage) return error.message;
+    throw error;
+  } finally {
+    closeSync(fd);
+  }
+}
+
+class Damage extends Error {}
+
+interface Meta {
+  readonly pageSize: number;
+  readonly transaction: number;
+  readonly lastPage: number;
+  readonly freeTree: Tree;
+  readonly mainTree: Tree;
+}
+
+interface Tree {
+  readonly flags: number;
+  readonly depth: number;
+  readonly rows: number;
+  /** Undefined for an empty tree. */
+  readonly root: number | undefined;
+}
+
+/** Both meta pages must be intact: if one is not, it may have been the later one. */
+function latestMeta(fd: number, sizeBytes: number): Meta {
+  const first = readMeta(fd, 0, 0, sizeBytes);
+  const second = readMeta(fd, 1, first.pageSize, sizeBytes);
+  const latest = first.transaction >= second.transaction ? first : second;
+  // Commits alternate between the two pages.
+  const isInTurn = latest.transaction % 2 === (latest === first ? 0 : 1);
+  // In the middle of page 0 lmdb-js keeps a copy of a meta page, which it prefers if that claims to be later.
+  const copy = read(fd, first.pageSize / 2, Buffer.alloc(metaField.bytes));
+  const agree = second.pageSize === first.pageSize && Math.abs(first.transaction - second.transaction) <= 1;
+  if (!isInTurn || !agree || word(copy, metaField.transaction) > latest.transaction) {
+    throw new Damage("its meta pages contradict each other");
+  }
+  return latest;
+}
+
+function readMeta(fd: number, page: number, offset: number, sizeBytes: number): Meta {
+  if (offset + metaField.bytes > sizeBytes) throw truncated(sizeBytes, page);
+  const bytes = read(fd, offset, Buffer.alloc(metaField.bytes));
+  const meta = {
+    pageSize: bytes.readUInt32LE(metaField.freeTree + treeField.pageSize),
+    transaction: word(bytes, metaField.transaction),
+    lastPage: word(bytes, metaField.lastPage),
+    freeTree: readTree(bytes, metaField.freeTree),
+    mainTree: readTree(bytes, metaField.mainTree),
+  };
+  const isValid =
+    (bytes.readUInt16LE(pageHeader.flags) & pageKind.mask) === pageKind.meta &&
+    bytes.readUInt32LE(metaField.magic) === magic &&
+    bytes.readUInt16LE(metaField.version) === dataVersion &&
+    [4096, 8192, 16384, 32768, 65536].includes(meta.pageSize) &&
+    Number.isSafeInteger(meta.transaction) &&
+    (meta.freeTree.flags & freeTreeFlags.mask) === freeTreeFlags.expected &&
+    meta.mainTree.flags === 0;
+  if (!isValid) throw new Damage(`meta page ${page} is not valid`);
+  if (metaPages * meta.pageSize > sizeBytes) throw truncated(sizeBytes, 1);
+  if (meta.lastPage > sizeBytes / meta.pageSize + unwrittenPagesMax) throw truncated(sizeBytes, meta.lastPage);
+  return meta;
+}
+
+function readTree(bytes: Buffer, at: number): Tree {
+  const isEmpty = bytes.readBigInt64LE(at + treeField.root) === -1n;
+  return {
+    flags: bytes.readUInt16LE(at + treeField.flags),
+    depth: bytes.readUInt16LE(at + treeField.depth),
+    rows: word(bytes, at + treeField.rows),
+    root: isEmpty ? undefined : word(bytes, at + treeField.root),
+  };
+}
+
+/** The state of the walk through one tree. */
+interface Walk {
+  /** For messages. */
+  readonly name: string;
+  readonly kind: "main" | "free" | "table";
+  rows: number;
+  /** The last key of a leaf or branch that was passed: later keys of leaves are not below it. */
+  lowerBound: Buffer | undefined;
+}
+
+class FileCheck {
+  readonly #fd: number;
+  readonly #sizeBytes: number;
+  readonly #meta: Meta;
+  /** One bit for each page that was met, in a tree or as a free one. */
+  readonly #used: Uint8Array;
+  /** One page for each level of a tree. */
+  readonly #buffers: Buffer[] = [];
+  readonly #overflowHeader = Buffer.alloc(pageHeader.bytes);
+  readonly #tables: { readonly name: string; readonly tree: Tree }[] = [];
+  readonly #freeLists: Buffer[] = [];
+  #reads = 0;
+
+  constructor(fd: number, sizeBytes: number, meta: Meta) {
+    this.#fd = fd;
+    this.#sizeBytes = sizeBytes;
+    this.#meta = meta;
+    this.#used = new Uint8Array(Math.floor(meta.lastPage / 8) + 1);
+  }
+
+  /** Yields now and then, so that the event loop can run. Throws `Damage`. */
+  *run(): Generator<undefined> {
+    yield* this.#checkTree(this.#meta.mainTree, "the list of tables", "main");
+    for (const { name, tree } of this.#tables) yield* this.#checkTree(tree, `table ${JSON.stringify(name)}`, "table");
+    yield* this.#checkTree(this.#meta.freeTree, "the free list", "free");
+    for (const list of this.#freeLists) this.#checkFreeList(list);
+  }
+
+  *#checkTree(tree: Tree, name: string, kind: Walk["kind"]): Generator<undefined> {
+    const isValid = tree.depth <= depthMax && (tree.depth === 0) === (tree.root === undefined);
+    if (!isValid || (kind === "table" && tree.flags !== 0)) throw new Damage(`the header of ${name} is not valid`);
+    const walk: Walk = { name, kind, rows: 0, lowerBound: undefined };
+    if (tree.root !== undefined) yield* this.#checkPage(tree.root, tree.depth, walk);
+    if (kind !== "free" && walk.rows !== tree.rows) {
+      throw new Damage(`${name} has ${walk.rows} rows, but its header says ${tree.rows}`);
+    }
+  }
+
+  /** `height` is 1 for a leaf. */
+  *#checkPage(number: number, height: number, walk: Walk): Generator<undefined> {
+    if (this.#reads >= readsPerIteration) {
+      this.#reads = 0;
+      yield;
+    }
+    this.#buffers[height] ??= Buffer.alloc(this.#meta.pageSize);
+    const page = this.#buffers[height];
+    this.#readRun(page, { number, pages: 1, kind: height === 1 ? pageKind.leaf : pageKind.branch }, walk);
+    const nodes = nodeOffsets(page, { isLeaf: height === 1 });
+    if (nodes === undefined) throw badPage(number, walk);
+    if (height === 1) return this.#checkLeaf(page, number, nodes, walk);
+    if (nodes.length < 2 && walk.kind !== "free") throw badPage(number, walk);
+    for (const [i, at] of nodes.entries()) {
+      // The first key of a branch page is not used.
+      if (i > 0) {
+        const key = keyOf(page, at);
+        if (!isInOrder(walk, key, { mayEqual: false })) throw badPage(number, walk);
+        walk.lowerBound = key;
+      }
+      yield* this.#checkPage(page.readUIntLE(at, 6), height - 1, walk);
+    }
+  }
+
+  #checkLeaf(page: Buffer, number: number, nodes: readonly number[], walk: Walk): void {
+    let key: Buffer | undefined;
+    for (const at of nodes) {
+      const isFirst = key === undefined;
+      key = keyOf(page, at);
+      if (!isInOrder(walk, key, { mayEqual: isFirst })) throw badPage(number, walk);
+      walk.lowerBound = key;
+      if (!this.#isValidRow(page, at, key, walk)) throw badPage(number, walk);
+    }
+    // The page's buffer is reused.
+    walk.lowerBound = key === undefined ? undefined : Buffer.from(key);
+    walk.rows += nodes.length;
+  }
+
+  #isValidRow(page: Buffer, at: number, key: Buffer, walk: Walk): boolean {
+    const valueBytes = page.readUInt32LE(at);
+    const valueAt = at + nodeField.bytes + key.length;
+    const kind = page.readUInt16LE(at + nodeField.flags);
+    if (walk.kind === "main") {
+      if (kind !== nodeKind.table || valueBytes !== treeField.bytes) return false;
+      this.#tables.push({ name: key.toString("latin1").replace(/\0$/, ""), tree: readTree(page, valueAt) });
+      return true;
+    }
+    if (kind === nodeKind.inline) {
+      if (walk.kind === "free") this.#freeLists.push(Buffer.from(page.subarray(valueAt, valueAt + valueBytes)));
+      return true;
+    }
+    const { pageSize } = this.#meta;
+    if (kind !== nodeKind.overflow) return false;
+    const number = word(page, valueAt + overflowField.page);
+    const pages = word(page, valueAt + overflowField.pages);
+    if (pageHeader.bytes + valueBytes > pages * pageSize) return false;
+    this.#readRun(this.#overflowHeader, { number, pages, kind: pageKind.overflow }, walk);
+    if (this.#overflowHeader.readUInt32LE(pageHeader.overflowPages) !== pages) throw badPage(number, walk);
+    if (walk.kind === "free") {
+      this.#freeLists.push(read(this.#fd, number * pageSize + pageHeader.bytes, Buffer.alloc(valueBytes)));
+    }
+    return true;
+  }
+
+  /** Reads the beginning of consecutive pages that nothing else may use, and checks the header. */
+  #readRun(into: Buffer, run: { number: number; pages: number; kind: number }, walk: Walk): void {
+    const { number, pages, kind } = run;
+    const { pageSize, lastPage, transaction } = this.#meta;
+    const end = number + pages;
+    if (number < metaPages || end > lastPage + 1) {
+      throw new Damage(`${walk.name} refers to page ${number}, which does not exist`);
+    }
+    if (end * pageSize > this.#sizeBytes) throw truncated(this.#sizeBytes, end - 1);
+    for (let page = number; page < end; page++) {
+      if (!this.#claim(page)) throw new Damage(`page ${page} is used twice, the second time by ${walk.name}`);
+    }
+    read(this.#fd, number * pageSize, into);
+    this.#reads++;
+    const isValid =
+      word(into, pageHeader.number) === number &&
+      word(into, pageHeader.transaction) <= transaction &&
+      into.readUInt16LE(pageHeader.flags) === kind;
+    if (!isValid) throw badPage(number, walk);
+  }
+
+  /** False if the page was met before. */
+  #claim(page: number): boolean {
+    const at = Math.floor(page / 8);
+    const before = this.#used[at] ?? 0;
+    this.#used[at] = before | (1 << (page % 8));
+    return this.#used[at] !== before;
+  }
+
+  /**
+   * A count, then that many words: a page number, 0 for a gap, or the negated length of the run that the next word
+   * begins. A page in use that is listed here would be overwritten by the next commit.
+   */
+  #checkFreeList(list: Buffer): void {
+    const count = list.length < wordBytes ? Number.POSITIVE_INFINITY : word(list, 0);
+    if ((count + 1) * wordBytes > list.length) throw new Damage("an entry of the free list is not valid");
+    let pages = 1;
+    for (let i = 1; i <= count; i++) {
+      const entry = Number(list.readBigInt64LE(i * wordBytes));
+      for (let page = entry; entry > 0 && page < entry + pages; page++) {
+        if (page < metaPages || page > this.#meta.lastPage || !this.#claim(page)) {
+          throw new Damage(`the free list names page ${page}, which is not free`);
+        }
+      }
+      pages = entry < 0 ? -entry : 1;
+    }
+  }
+}
+
+/**
+ * Where the nodes of a branch or leaf page begin. LMDB packs them without gaps at the end of the page, and relies on that
+ * when it moves them: undefined unless there are some, and their sizes add up.
+ */
+function nodeOffsets(page: Buffer, { isLeaf }: { readonly isLeaf: boolean }): readonly number[] | undefined {
+  const lower = pageHeader.bytes + page.readUInt16LE(pageHeader.lower);
+  const upper = pageHeader.bytes + page.readUInt16LE(pageHeader.upper);
+  if (lower === pageHeader.bytes || lower % 2 !== 0 || lower > upper || upper > page.length) return undefined;
+  const offsets: number[] = [];
+  let totalBytes = 0;
+  for (let pointer = pageHeader.bytes; pointer < lower; pointer += 2) {
+    const at = pageHeader.bytes + page.readUInt16LE(pointer);
+    if (at < upper || at % 2 !== 0 || at + nodeField.bytes > page.length) return undefined;
+    let bytes = nodeField.bytes + page.readUInt16LE(at + nodeField.keySize);
+    if (isLeaf) {
+      const isOverflow = page.readUInt16LE(at + nodeField.flags) === nodeKind.overflow;
+      bytes += isOverflow ? overflowField.bytes : page.readUInt32LE(at);
+    }
+    if (at + bytes > page.length) return undefined;
+    totalBytes += bytes + (bytes % 2);
+    offsets.push(at);
+  }
+  return totalBytes === page.length - upper ? offsets : undefined;
+}
+
+function keyOf(page: Buffer, at: number): Buffer {
+  return page.subarray(at + nodeField.bytes, at + nodeField.bytes + page.readUInt16LE(at + nodeField.keySize));
+}
+
+/** The keys of the free list are transaction numbers; all others are in byte order. */
+function isInOrder({ kind, lowerBound }: Walk, key: Buffer, { mayEqual }: { readonly mayEqual: boolean }): boolean {
+  if (kind === "free" ? key.length !== wordBytes : key.length === 0) return false;
+  if (lowerBound === undefined) return true;
+  const order = kind === "free" ? word(key, 0) - word(lowerBound, 0) : compareBytes(key, lowerBound);
+  return order > 0 || (mayEqual && order === 0);
+}
+
+/** Above 2^53 the result is not exact, but still larger than any valid value. */
+function word(bytes: Buffer, at: number): number {
+  return bytes.readUInt32LE(at) + bytes.readUInt32LE(at + 4) * 2 ** 32;
+}
+
+function read(fd: number, offset: number, into: Buffer): Buffer {
+  for (let done = 0; done < into.length; ) {
+    const count = readSync(fd, into, done, into.length - done, offset + done);
+    if (count === 0) throw new Damage(`it is truncated: it ends at byte ${offset + done}`);
+    done += count;
+  }
+  return into;
+}
+
+function truncated(sizeBytes: number, page: number): Damage {
+  return new Damage(`it is truncated: it has ${sizeBytes} bytes and needs page ${page}`);
+}
+
+function badPage(number: number, { name }: Walk): Damage {
+  return new Damage(`page ${number} of ${name} is not valid`);
+}
