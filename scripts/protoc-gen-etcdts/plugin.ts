@@ -1,7 +1,7 @@
 /**
  * The code generator: reads compiled .proto files, writes the modules of packages/api/src/gen, and one for the client.
  *
- * Own, because what existing generators write is five to fifty times slower (docs/design/0001-codecs.md).
+ * Own, because what existing generators write is five to fifty times slower (docs/internals/codecs.md).
  */
 
 import { createEcmaScriptPlugin, type Plugin } from "@bufbuild/protoplugin";

@@ -1,6 +1,6 @@
 /**
  * Requests by which etcd once let a user do what his permissions forbid, as entries: they must be refused when applied,
- * whatever the member that proposed them has checked. The others are listed in docs/robustness/track-record.md.
+ * whatever the member that proposed them has checked. The others are listed in docs/internals/authentication.md.
  */
 
 import { encodeBase64 } from "@etcd-ts/api";

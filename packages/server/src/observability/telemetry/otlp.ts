@@ -1,6 +1,6 @@
 /**
  * Spans as OpenTelemetry's protocol has them: an ExportTraceServiceRequest. Written here by hand, since it is only
- * written, and needs types of numbers that none of etcd's messages has; see docs/design/0015-tracing.md.
+ * written, and needs types of numbers that none of etcd's messages has; see docs/internals/observability.md.
  *
  * Source: opentelemetry-proto, opentelemetry/proto/trace/v1/trace.proto, collector/trace/v1/trace_service.proto.
  */
