@@ -58,7 +58,14 @@ export const writeBase64: Base64Writer = (bytes, from, to, target, offset) => {
  * padding in full or, when the length is no multiple of four, not at all; and skips line breaks. That is what Go's
  * protojson takes.
  */
-export function decodeBase64(text: Uint8Array, from: number, to: number): Uint8Array | undefined {
+export function decodeBase64(text: Uint8Array | string, from = 0, to: number = text.length): Uint8Array | undefined {
+  if (typeof text !== "string") return decodeText(text, from, to);
+  const part = text.slice(from, to);
+  // A character above U+00FF must not be cut down to one that is a digit.
+  return /[\u0100-\uffff]/.test(part) ? undefined : decodeText(bytesFromLatin1(part), 0, part.length);
+}
+
+function decodeText(text: Uint8Array, from: number, to: number): Uint8Array | undefined {
   const isPadded = (to - from) % 4 === 0;
   const bytes = decodeDigits(text, from, to, isPadded);
   if (bytes !== undefined) return bytes;

@@ -1,5 +1,5 @@
 /** etcdctl as a function: `run(["get", "key"], io)`. */
 
-export type { Io } from "@etcd-ts/cli";
 export { nodeIo } from "@etcd-ts/cli";
+export type { Io } from "./deprecated.js";
 export { run } from "./program.js";

@@ -1,6 +1,6 @@
 /** etcdctl: its commands, and what they are handed. */
 
-import type { Invocation, Io } from "@etcd-ts/cli";
+import type { Invocation } from "@etcd-ts/cli";
 import { ExitCode, ExitError, flagLines, helpCommand, helpFlag, type Program, runProgram } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
 import { alarmCommand } from "./commands/alarm.js";
@@ -28,6 +28,7 @@ import { userCommand } from "./commands/user.js";
 import { versionCommand } from "./commands/version.js";
 import { watchCommand } from "./commands/watch.js";
 import type { Command, Context } from "./context.js";
+import { type Io, toCurrentIo } from "./deprecated.js";
 import { messageOf } from "./error-text.js";
 import { type Connection, connect, globalFlags } from "./globals.js";
 import { explainUnreachable, withCause } from "./unreachable.js";
@@ -87,7 +88,7 @@ const program: Program<Context> = {
 
 /** Runs one command line; answers with the exit code. */
 export function run(argv: readonly string[], io: Io): Promise<number> {
-  return runProgram(program, argv, io);
+  return runProgram(program, argv, toCurrentIo(io));
 }
 
 async function execute(command: (context: Context) => Promise<void>, invocation: Invocation): Promise<void> {

@@ -48,10 +48,16 @@ export type InProcessLimits = Pick<ConnectionLimits, "unsentHighWaterBytes" | "u
 /** Calls the handlers of `table`. `limits` are those of a server unless given. */
 export function connectInProcess(
   table: ServiceTable,
-  scheduler: InProcessScheduler,
+  given: Omit<InProcessScheduler, "now"> & Partial<InProcessScheduler>,
   limits: InProcessLimits = serverLimits,
 ): InProcessConnection {
   const { names } = grpcServices(table);
+  const scheduler: InProcessScheduler = {
+    // Without a clock, every call has an `arrivedMs` of 0.
+    now: () => given.now?.() ?? 0,
+    setTimer: (delayMs, callback) => given.setTimer(delayMs, callback),
+    defer: (callback) => given.defer(callback),
+  };
   const deliveries = new DeliveryQueue(scheduler);
   const calls: Set<Call> = new Set();
   let closed = false;

@@ -111,8 +111,8 @@ export class RawNode {
   }
 
   /** Proposes the `data` of several entries at once: they are accepted or refused together and travel together. */
-  proposeMany(proposals: readonly { readonly data: Uint8Array }[]): StepRefusal | undefined {
-    return this.#propose(proposals.map(({ data }) => ({ type: EntryType.normal, data })));
+  proposeMany(proposals: readonly (Uint8Array | { readonly data: Uint8Array })[]): StepRefusal | undefined {
+    return this.#propose(proposals.map((one) => ({ type: EntryType.normal, data: "data" in one ? one.data : one })));
   }
 
   /**

@@ -190,7 +190,7 @@ export interface PostResponse {
 }
 
 /** A request for a stream; `timeoutMs` is for the head of the answer. */
-export type StreamRequest = Pick<PostRequest, "url" | "method" | "headers" | "timeoutMs">;
+export type StreamRequest = Pick<PostRequest, "url" | "method" | "headers" | "timeoutMs" | "trailers">;
 
 /** A long-lived answer body. `onData` is called in order; `onEnd` once, with the error that ended it, if any. */
 export interface PeerStream {
@@ -212,7 +212,7 @@ export interface ServedRequest {
   /** What followed the body, once that has ended. Lower-case names. */
   trailers(): Readonly<Record<string, string>>;
   /** Tells the sender that the answer is still to come: an interim answer (102), for senders that asked for such. */
-  showLife(): void;
+  showLife?(): void;
   /** Answers with a whole body and ends. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
   /**
@@ -266,6 +266,8 @@ export interface Env {
   readonly network: Network;
   readonly dns: Dns;
   readonly digest: Digest;
+  /** @deprecated It is never called. */
+  fault?(name: string): boolean;
   readonly bcrypt: Bcrypt;
   /** Reads the keys of JSON web tokens. Rejects when they are missing or do not fit the method or each other. */
   openJwtKey(options: JwtOptions): Promise<JwtKey>;

@@ -1,7 +1,7 @@
 /** An etcd member inside a Node program. */
 
 export { BootstrapError } from "./config/bootstrap-error.js";
-export type { MemberConfig } from "./config/member-config.js";
+export type { GivenConfig as MemberConfig } from "./embed/deprecated.js";
 export { type Etcd, type StartOptions, startMember } from "./embed/embed.js";
 export { type EmbeddedEtcd, type EmbedOptions, startEtcd } from "./embed/embedded.js";
 export { etcdForTests, type TestHooks } from "./embed/test-hooks.js";

@@ -72,6 +72,6 @@ export interface Backend {
   /** Bytes of the database as etcd reports them: allocated, and allocated minus free. As of the last commit. */
   sizeBytes(): number;
   sizeInUseBytes(): number;
-  /** What rows take; 0 or little for an empty database. */
-  dataBytes(): number;
+  /** What rows take; 0 or little for an empty database. Default: `sizeInUseBytes`. */
+  dataBytes?(): number;
 }

@@ -1,7 +1,7 @@
 /** A gRPC server on Node's sockets: TCP, unix sockets and TLS; HTTP/1.1 on the same port goes to `node:http`. */
 import { randomInt } from "node:crypto";
 import type { Server as HttpServer } from "node:http";
-import type { AddressInfo, Socket } from "node:net";
+import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import type { AnswerGate } from "../answer-gate.js";
 import type { OnError, ServiceTable } from "../call.js";
@@ -13,6 +13,7 @@ import { ServerConnection } from "../core/server-connection.js";
 import type { HttpHandler } from "../http.js";
 import { BoundPort, type PortPlace } from "./bound-port.js";
 import { ConnectionPlaces, type PlacesObserver, type TrackedConnection } from "./connection-places.js";
+import { AttachedServer } from "./deprecated.js";
 import { createHttp1Server } from "./http1.js";
 import { nodeGunzip } from "./node-gunzip.js";
 import { NodeTimers } from "./node-timers.js";
@@ -20,6 +21,7 @@ import { peerOf } from "./peer.js";
 import { detectProtocol } from "./preface.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
 import { TlsAcceptor, type TlsGuard, type TlsSource } from "./tls-acceptor.js";
+import { flushAnswers } from "./turn-flush.js";
 
 export interface GrpcServerOptions {
   /** The methods served. */
@@ -78,6 +80,7 @@ export class GrpcServer {
   readonly #timers: NodeTimers;
   readonly #places: ConnectionPlaces;
   readonly #ports: Set<BoundPort> = new Set();
+  readonly #attached: Set<AttachedServer> = new Set();
   readonly #acceptors: Set<TlsAcceptor> = new Set();
   readonly #clients: Set<Client> = new Set();
   /** Mixed into the numbers that clients choose, before they become places in a table. */
@@ -122,6 +125,20 @@ export class GrpcServer {
     port.serve(onSocket);
   }
 
+  /**
+   * Serves the connections of a `net` or `tls` server, which `close` will close.
+   *
+   * @deprecated Use `listen`, or `serve` with a `BoundPort`: they also limit handshakes.
+   */
+  attach(server: Server, guard?: TlsGuard): void {
+    this.#attached.add(new AttachedServer(server, guard, (socket) => this.accept(socket)));
+  }
+
+  /** @deprecated Use `flushAnswers`. */
+  flush(): void {
+    flushAnswers();
+  }
+
   /** Serves one connected socket; a TLS socket when its handshake is done. */
   accept(socket: Socket, only?: PortService["only"]): void {
     socket.on("error", () => socket.destroy());
@@ -147,7 +164,7 @@ export class GrpcServer {
    * closed. May be called again with a shorter time.
    */
   async close(graceMs: number): Promise<void> {
-    const closed = [...this.#ports].map((port) => port.close());
+    const closed = [...this.#ports, ...this.#attached].map((port) => port.close());
     for (const acceptor of this.#acceptors) acceptor.close();
     for (const client of this.#clients) {
       client.connection?.drain();

@@ -28,6 +28,7 @@ import { memoryConfig, memoryEnv } from "../storage/memory/memory-env.js";
 import { supervisedClock } from "../supervised-clock.js";
 import { type AssembledMember, assembleMember, requestTimeoutMs } from "./assembly.js";
 import { type ClientAccess, ClientPorts } from "./client-ports.js";
+import { completeConfig, completeEnv, type GivenConfig, type GivenEnv } from "./deprecated.js";
 import { MemberEnd } from "./member-end.js";
 
 /** Time after which a full backup is followed by another. */
@@ -45,7 +46,7 @@ export interface Etcd {
 /** What a member is started with besides its configuration. */
 export interface StartOptions {
   /** Without its network, that is made from the member's certificates. */
-  readonly env?: Omit<Env, "network"> & Partial<Pick<Env, "network">>;
+  readonly env?: GivenEnv;
   /** The member could not go on; it answers nothing any more. By default the process exits. */
   readonly onFailure?: (error: Error) => void;
   /** Its data are open; next it joins the others, who will wait for its loop. */
@@ -53,8 +54,8 @@ export interface StartOptions {
 }
 
 /** Starts a member and answers when it is ready. Rejects with the fault that kept it from starting. */
-export async function startMember(given: MemberConfig, options: StartOptions = {}): Promise<Etcd> {
-  const { world, config, access } = await worldOf(given, options);
+export async function startMember(given: GivenConfig, options: StartOptions = {}): Promise<Etcd> {
+  const { world, config, access } = await worldOf(completeConfig(given), options);
   let close = (): Promise<void> => access.ports.close();
   const end = new MemberEnd(world, { onFailure: options.onFailure, close: () => close() });
   const failed = (error: Error): void => end.failed(error);
@@ -132,7 +133,7 @@ interface Surroundings {
  * would have to fit.
  */
 async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surroundings> {
-  const platform = options.env ?? createNodeEnv({ logLevel: given.log.level, log: given.log });
+  const platform = completeEnv(options.env ?? createNodeEnv({ logLevel: given.log.level, log: given.log }));
   const certified = await withSelfSigned(given, platform.logger);
   const givenNetwork = options.env?.network;
   const ports = await bindPorts(givenNetwork === undefined ? certified : { ...certified, listenPeerUrls: [] });

@@ -10,6 +10,7 @@
 import { connect, type EtcdClient, type Etcd as EtcdConnection } from "@etcd-ts/client";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { configFromFlags } from "../config/load-config.js";
+import type { MemberConfig } from "../config/member-config.js";
 import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 import { type Etcd, type StartOptions, startMember } from "./embed.js";
 
@@ -19,7 +20,7 @@ export interface EmbedOptions {
   readonly memory?: boolean;
   /** Where data are kept; they are there again at the next start. */
   readonly dataDir?: string;
-  /** Where clients reach the member. Default: 127.0.0.1 at a port that the system chooses. */
+  /** Where clients reach the member. Default: 127.0.0.1 at a port that the system chooses; with `data-dir`, 2379 if free. */
   readonly clientUrl?: string;
   readonly [flag: string]: string | number | boolean | undefined;
 }
@@ -41,13 +42,7 @@ const clientFlags = ["listen-client-urls", "advertise-client-urls"];
 
 /** Starts a member and answers when it is ready. Rejects with `BootstrapError` when the options are not valid. */
 export async function startEtcd(options: EmbedOptions, startOptions: StartOptions = {}): Promise<EmbeddedEtcd> {
-  const texts = Object.entries(flagsOf(options)).flatMap(([name, value]) =>
-    value === undefined ? [] : [[name, String(value)] as const],
-  );
-  const loaded = configFromFlags(Object.fromEntries(texts));
-  if (loaded.kind !== "run") throw new BootstrapError(loaded.kind === "refused" ? loaded.error : loaded.text);
-  const { config } = loaded;
-  const etcd = await startMember(config, startOptions);
+  const { config, etcd } = await startOnFreePorts(portChoices(options), startOptions);
   const client = connect(etcd.clientUrls);
   const owner = trustedOwnClient(etcd.member, config);
   const close = async (): Promise<void> => {
@@ -65,6 +60,24 @@ export async function startEtcd(options: EmbedOptions, startOptions: StartOption
   };
 }
 
+/** Tries the next choice when a port is in use. Ports are bound before any data are written. */
+async function startOnFreePorts(
+  [flags = {}, ...others]: readonly EmbedOptions[],
+  startOptions: StartOptions,
+): Promise<{ readonly config: MemberConfig; readonly etcd: Etcd }> {
+  const texts = Object.entries(flags).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, String(value)] as const],
+  );
+  const loaded = configFromFlags(Object.fromEntries(texts));
+  if (loaded.kind !== "run") throw new BootstrapError(loaded.kind === "refused" ? loaded.error : loaded.text);
+  try {
+    return { config: loaded.config, etcd: await startMember(loaded.config, startOptions) };
+  } catch (error) {
+    if (others.length === 0 || !/EADDRINUSE|address already in use/.test(String(error))) throw error;
+    return startOnFreePorts(others, startOptions);
+  }
+}
+
 async function deleteAll({ auth, kv, lease }: EtcdClient): Promise<void> {
   await auth.disable();
   const [{ users }, { roles }, { leases }] = await Promise.all([auth.userList(), auth.roleList(), lease.list()]);
@@ -76,13 +89,19 @@ async function deleteAll({ auth, kv, lease }: EtcdClient): Promise<void> {
   await kv.delete("", { prefix: true });
 }
 
-function flagsOf({ dataDir, clientUrl = anyPort, ...flags }: EmbedOptions): EmbedOptions {
+/**
+ * The flags to start with, best first. With etcd's own flag `data-dir`, a member listens where etcd does if those ports
+ * are free. Otherwise the system chooses the ports that the options leave open.
+ */
+export function portChoices({ dataDir, clientUrl, ...flags }: EmbedOptions): readonly EmbedOptions[] {
   const leaves = (names: readonly string[]): boolean => names.every((name) => flags[name] === undefined);
-  return {
+  const choice = (client: string | undefined, peer: string | undefined): EmbedOptions => ({
     "log-level": "error",
     "data-dir": dataDir,
-    ...(leaves(clientFlags) && { "listen-client-urls": clientUrl, "advertise-client-urls": clientUrl }),
-    ...(leaves(peerFlags) && { "listen-peer-urls": anyPort }),
+    ...(leaves(clientFlags) && { "listen-client-urls": client, "advertise-client-urls": client }),
+    ...(leaves(peerFlags) && { "listen-peer-urls": peer }),
     ...flags,
-  };
+  });
+  const chosenBySystem = choice(clientUrl ?? anyPort, anyPort);
+  return flags["data-dir"] === undefined ? [chosenBySystem] : [choice(clientUrl, undefined), chosenBySystem];
 }

@@ -90,7 +90,7 @@ function showLife(clock: Clock, intervalMs: number, request: ServedRequest): () 
   let timer: Timer;
   const next = (): void => {
     timer = clock.setTimer(intervalMs, next);
-    request.showLife();
+    request.showLife?.();
   };
   next();
   return () => timer.cancel();

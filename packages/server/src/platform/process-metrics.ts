@@ -4,15 +4,14 @@
  */
 
 import { readdirSync, readFileSync } from "node:fs";
-import type { Counter, Registry } from "prom-client";
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import type { Counter, Gauge, Registry } from "prom-client";
 
 /** Adds the families to a registry; they are read at each scrape. */
 export async function registerProcessMetrics(registry: Registry): Promise<void> {
   const { collectDefaultMetrics, Gauge } = await import("prom-client");
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: unusedResolutionMs });
-  for (const statistic of ["min", "max", "mean", "stddev", "p50", "p90", "p99"]) {
-    registry.removeSingleMetric(`nodejs_eventloop_lag_${statistic}_seconds`);
-  }
+  replaceLagGauges(registry, Gauge);
   // prom-client counts from now on, Go's collector since the process began.
   const { user, system } = process.cpuUsage();
   for (const [mode, microseconds] of Object.entries({ user_: user, system_: system, "": user + system })) {
@@ -30,8 +29,41 @@ export async function registerProcessMetrics(registry: Registry): Promise<void> 
     .set(1);
 }
 
-/** prom-client looks, too, and cannot be told not to: rarely then, and what it would show of that is left out. */
+/** prom-client samples the event loop's lag and cannot be told not to: rarely then, since its gauges are replaced. */
 const unusedResolutionMs = 10_000;
+
+/** prom-client's own 10 ms would wake an idle member a hundred times a second. */
+const lagResolutionMs = 100;
+
+/** prom-client's gauges of the event loop's lag since the last scrape, without the sampling interval in them. */
+function replaceLagGauges(registry: Registry, LagGauge: typeof Gauge): void {
+  const monitor = monitorEventLoopDelay({ resolution: lagResolutionMs });
+  monitor.enable();
+  const late = (nanoseconds: number): number => nanoseconds - lagResolutionMs * 1e6;
+  const statistics = Object.entries({
+    min: () => late(monitor.min),
+    max: () => late(monitor.max),
+    mean: () => late(monitor.mean),
+    stddev: () => monitor.stddev,
+    p50: () => late(monitor.percentile(50)),
+    p90: () => late(monitor.percentile(90)),
+    p99: () => late(monitor.percentile(99)),
+  });
+  for (const [at, [statistic, nanoseconds]] of statistics.entries()) {
+    const name = `nodejs_eventloop_lag_${statistic}_seconds`;
+    registry.removeSingleMetric(name);
+    new LagGauge({
+      name,
+      help: `Lag of the event loop since the last scrape: ${statistic}.`,
+      registers: [registry],
+      collect() {
+        this.set(monitor.count === 0 ? 0 : Math.max(0, nanoseconds() / 1e9));
+        // A registry collects in the order of registration.
+        if (at === statistics.length - 1) monitor.reset();
+      },
+    });
+  }
+}
 
 /** How many files the process may have open; 0 where the system does not tell. */
 export function fileDescriptorLimit(): number {

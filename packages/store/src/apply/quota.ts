@@ -51,6 +51,6 @@ export class Quota {
 
   /** Whether a request of this cost still fits. One that costs nothing always does. */
   allows(backend: Backend, cost: number): boolean {
-    return cost === 0 || backend.dataBytes() + cost < this.#limitBytes;
+    return cost === 0 || (backend.dataBytes?.() ?? backend.sizeInUseBytes()) + cost < this.#limitBytes;
   }
 }

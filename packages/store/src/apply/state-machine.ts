@@ -48,6 +48,7 @@ import { executePut, mayBeRefused, refusePut } from "../txn/execute-put.js";
 import { runSmallTxn, type TxnPorts, txnTask } from "../txn/execute-txn.js";
 import type { Refused, TxnResult } from "../txn/outcome.js";
 import { type Applied, readApplied } from "./applied.js";
+import { type RequestAuthPort, toAuthPort } from "./deprecated.js";
 import type { DoneOutcome, Outcome } from "./outcome.js";
 import type { AlarmTable, AuthPort, LeaseTable, MembershipTable, Operation } from "./ports.js";
 import { costOfKeyValue, costOfLeaseGrant, costOfTxn, type Quota } from "./quota.js";
@@ -77,7 +78,7 @@ export interface StateMachineOptions {
   readonly leases: LeaseTable;
   readonly alarms: AlarmTable;
   readonly membership: MembershipTable;
-  readonly auth: AuthPort;
+  readonly auth: AuthPort | RequestAuthPort;
   readonly quota: Quota;
   /** Feature gate `LeaseCheckpointPersist`; a cluster version of 3.6 or more persists checkpoints anyway. */
   readonly persistsCheckpoints?: boolean;
@@ -119,7 +120,7 @@ export class StateMachine {
     this.#leases = options.leases;
     this.#alarms = options.alarms;
     this.#membership = options.membership;
-    this.#auth = options.auth;
+    this.#auth = toAuthPort(options.auth);
     this.#quota = options.quota;
     this.#persistsCheckpoints = options.persistsCheckpoints ?? false;
     this.#applied = readApplied(options.backend);

@@ -207,7 +207,7 @@ export class WriteTxn {
   }
 
   /** Deletes one key if it is live, as a range of one. */
-  deletePoint(key: string, options: { readonly prevKv: boolean }, budget: Budget): DeleteResult {
+  deletePoint(key: string, options: { readonly prevKv: boolean }, budget?: Budget): DeleteResult {
     this.#countDelete(options);
     const slot = this.#index.slotOf(key);
     if (slot < 0 || !this.#index.locate(slot, this.currentRevision)) {
@@ -216,7 +216,8 @@ export class WriteTxn {
     let prevKvs: Pieces = emptyBytes;
     if (options.prevKv) {
       const arena = new ByteArena();
-      budget.spendOnBytes(this.#records.append(this.#index.located, arena, prevKvsTag));
+      const sizeBytes = this.#records.append(this.#index.located, arena, prevKvsTag);
+      budget?.spendOnBytes(sizeBytes);
       prevKvs = arena.view();
     }
     this.#tombstone(key, slot);

@@ -35,7 +35,8 @@ export interface TxnPorts {
   /** False when nobody waits for the answer: ranges are then checked but not read. */
   readonly wantsResult: boolean;
   readonly budget: Budget;
-  readonly counts: OperationCounts;
+  /** Without it, reads are not counted. */
+  readonly counts?: OperationCounts;
 }
 
 /**
@@ -68,7 +69,7 @@ export function* txnTask(
   const txn = reason === undefined ? ports.begin?.() : undefined;
   // What only reads reads all of it together.
   const isRead = reason === undefined && txn === undefined;
-  ports.counts.read(checksOf(chosen) + (isRead ? chosen.ops.length : 0));
+  ports.counts?.read(checksOf(chosen) + (isRead ? chosen.ops.length : 0));
   if (reason !== undefined) return { kind: "refused", reason };
   const responses = yield* executeTask(chosen, txn, { ...ports, bytesLeft: bytesMax });
   const revision = txn === undefined ? ports.before.currentRevision : txn.currentRevision;
@@ -95,7 +96,7 @@ export function runSmallTxn(request: TxnRequest, ports: TxnPorts): TxnResult | R
   const ops = succeeded ? request.success : request.failure;
   const chosen = { succeeded, compared, ops, nested: noneNested };
   const reason = refuseOps(chosen, ports, new DeletedKeys());
-  ports.counts.read(checksOf(chosen));
+  ports.counts?.read(checksOf(chosen));
   if (reason !== undefined) return { kind: "refused", reason };
   const txn = ports.begin?.();
   const responses: OpResult[] = [];
