@@ -4,6 +4,7 @@
 
 import { enumDescriptors, type FieldDescriptor, messageDescriptors } from "@etcd-ts/api";
 import * as authpb from "@etcd-ts/api/authpb";
+import * as backuppb from "@etcd-ts/api/backuppb";
 import * as etcdserverpb from "@etcd-ts/api/etcdserverpb";
 import * as healthpb from "@etcd-ts/api/healthpb";
 import * as leasepb from "@etcd-ts/api/leasepb";
@@ -27,6 +28,7 @@ export interface NamedCodec {
 
 const modules: Readonly<Record<string, object>> = {
   authpb,
+  backuppb,
   etcdserverpb,
   "grpc.health.v1": healthpb,
   leasepb,

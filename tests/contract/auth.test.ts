@@ -6,6 +6,7 @@ import {
   type AnyMethod,
   allMethods,
   auth,
+  backup,
   bytesFromLatin1,
   cluster,
   election,
@@ -131,6 +132,7 @@ const rows: readonly Row[] = [
   row(maintenance.moveLeader, { targetId: 1n }, root("badLeaderTransferee")),
   row(maintenance.downgrade, { action: 0, version: "x" }, root("wrongDowngradeVersionFormat")),
   row(space.usage, {}, root("ok")),
+  row(backup.journal, {}, root("ok")),
   row(auth.authenticate, { name: "reader", password: "reader" }, anybody("ok")),
   row(auth.authStatus, {}, "ok invalidAuthToken ok ok ok ok"),
   row(auth.authEnable, {}, root("ok")),
@@ -210,7 +212,8 @@ describe(subject.name, () => {
     });
   }
 
-  const known = rows.filter(({ method }) => subject === ourMember || method.service !== "spacepb.Space");
+  const ownServices = ["spacepb.Space", "backuppb.Backup"];
+  const known = rows.filter(({ method }) => subject === ourMember || !ownServices.includes(method.service));
   it.each(known)("$title", async (each) => {
     const outcomes: string[] = [];
     for (const caller of callers) outcomes.push(await outcomeOf(each, caller));

@@ -57,6 +57,7 @@ export type { AnyMessageCodec, AnyMethod, MessageCodec, Method } from "./method.
 export {
   allMethods,
   auth,
+  backup,
   cluster,
   election,
   health,

@@ -1,10 +1,11 @@
 import { expect, it } from "vitest";
 import { allMethods, kv, methodsByHttpPath, methodsByPath, watch } from "./services.js";
 
-it("has every RPC of etcd 3.7, and one of our own", () => {
+it("has every RPC of etcd 3.7, and our own", () => {
   const counts = new Map<string, number>();
   for (const { service } of allMethods) counts.set(service, (counts.get(service) ?? 0) + 1);
   expect(Object.fromEntries(counts)).toEqual({
+    "backuppb.Backup": 1,
     "etcdserverpb.Auth": 17,
     "etcdserverpb.Cluster": 5,
     "etcdserverpb.KV": 6,

@@ -6,6 +6,7 @@ import type { AnyMethod } from "./method.js";
 export {
   allMethods,
   auth,
+  backup,
   cluster,
   election,
   health,

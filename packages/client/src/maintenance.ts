@@ -1,6 +1,7 @@
 /** Care of the members. Calls that take an endpoint go to that member. Source: etcd client/v3/maintenance.go. */
 
-import { maintenance, space } from "@etcd-ts/api";
+import { backup, maintenance, space } from "@etcd-ts/api";
+import type { JournalResponse } from "@etcd-ts/api/backuppb";
 import {
   AlarmRequest_AlarmAction,
   type AlarmResponse,
@@ -78,6 +79,15 @@ export class MaintenanceClient {
   ): Promise<Answer<UsageResponse>> {
     const { endpoint, depth, limit } = options;
     return this.#caller.unary(space.usage, { depth, limit }, { ...repeatable, endpoint, untimed: true }, options);
+  }
+
+  /**
+   * One page of a member's recent changes to leases, users, roles, alarms and the compaction revision, after the Raft
+   * entry `afterIndex`. Backups use it. Members of Go etcd do not know the call: `unimplemented`.
+   */
+  journal(options: EndpointOptions & { readonly afterIndex?: number } = {}): Promise<Answer<JournalResponse>> {
+    const { endpoint, afterIndex } = options;
+    return this.#caller.unary(backup.journal, { afterIndex }, { ...repeatable, endpoint }, options);
   }
 
   /** The asked member, which must be the leader, hands leadership to `targetId`. */

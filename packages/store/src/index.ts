@@ -123,6 +123,7 @@ export {
 export { answerBytesMax, isReadOnlyTxn, isSerializableTxn, type TxnPorts, txnTask } from "./txn/execute-txn.js";
 export type { OpResult, PutResult, Refused, TxnResult } from "./txn/outcome.js";
 export { startReadTxn } from "./txn/read-txn.js";
+export { type StatePart, statePartOf } from "./unversioned-state.js";
 export { type HeaderFields, ResponseHeaders } from "./watch/response-headers.js";
 export type { Change, WatchSource } from "./watch/source.js";
 export { WatchHub, type WatchHubOptions } from "./watch/watch-hub.js";

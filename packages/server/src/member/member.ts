@@ -42,6 +42,7 @@ import { TurnShare } from "../scheduler/iteration-budget.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
+import { StateJournal } from "../storage/state-journal.js";
 import { AnswerHeaders } from "./answer-headers.js";
 import { FlushQueue } from "./flush-queue.js";
 import { Leases } from "./leases.js";
@@ -76,6 +77,7 @@ export class Member {
   readonly ids: RequestIds;
   readonly leases: Leases;
   readonly images: ImageMaker;
+  readonly journal: StateJournal;
   readonly flushQueue: FlushQueue;
   readonly watchSends: WatchSendTimes;
   readonly headers: AnswerHeaders;
@@ -129,6 +131,8 @@ export class Member {
     this.requests = this.#makeRequests();
     this.leases = this.#makeLeases();
     this.images = this.#makeImages();
+    this.journal = this.#makeJournal();
+    parts.live.backend.observer = this.journal;
     this.#leaseLoop = this.#makeLeaseLoop();
     this.#installer = this.#makeInstaller();
     this.#autoCompactor = this.#makeAutoCompactor();
@@ -479,6 +483,12 @@ export class Member {
     });
   }
 
+  #makeJournal(): StateJournal {
+    const { machine, mvcc, random } = this.#parts;
+    const position = { ...machine.applied, revision: mvcc.currentRevision() };
+    return new StateJournal({ random, position, currentRevision: () => mvcc.currentRevision() });
+  }
+
   #makeLeaseLoop(): LeaseLoop {
     const { clock, lessor, metrics } = this.#parts;
     return new LeaseLoop({
@@ -554,6 +564,8 @@ export class Member {
   #snapshotInstalled(live: Live, index: number): Live {
     const previous = this.#live;
     this.#live = live;
+    this.journal.restartAt({ ...this.#parts.machine.applied, revision: this.mvcc.currentRevision() });
+    live.backend.observer = this.journal;
     this.watchHub.restored();
     this.syncWatchersSoon();
     this.#parts.transport?.membershipReplaced(this.membership.members());

@@ -4,7 +4,7 @@
  * Source: etcd server/etcdserver/api/v3rpc/util.go.
  */
 
-import { auth, cluster, election, kv, lease, lock, maintenance, space, watch } from "@etcd-ts/api";
+import { auth, backup, cluster, election, kv, lease, lock, maintenance, space, watch } from "@etcd-ts/api";
 
 export interface Rule {
   /**
@@ -19,7 +19,7 @@ export interface Rule {
   readonly access: "anybody" | "user" | "root" | "judged";
 }
 
-const services = { auth, cluster, election, kv, lease, lock, maintenance, space, watch };
+const services = { auth, backup, cluster, election, kv, lease, lock, maintenance, space, watch };
 type Services = typeof services;
 
 const judged: Rule = { learner: "refuses", access: "judged" };
@@ -46,6 +46,9 @@ const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Se
     roleDelete: root,
     roleGrantPermission: root,
     roleRevokePermission: root,
+  },
+  backup: {
+    journal: { learner: "answers", access: "root" },
   },
   cluster: {
     memberAdd: root,

@@ -6,6 +6,7 @@ import type { CallListener } from "../observability/telemetry/call-listeners.js"
 import { SlowCalls } from "../observability/telemetry/slow-requests.js";
 import { Admission } from "./admission.js";
 import { authServices } from "./auth.js";
+import { backupServices } from "./backup.js";
 import { type ClusterServiceOptions, clusterServices } from "./cluster.js";
 import type { ResponseBudget } from "./context.js";
 import { electionServices } from "./election.js";
@@ -33,6 +34,7 @@ export function memberServices(member: Member, health: HealthService, options: S
     ...data,
     clusterServices(member, options),
     maintenanceServices(member),
+    backupServices(member),
     spaceServices(member),
     authServices(member),
     lockServices(client),

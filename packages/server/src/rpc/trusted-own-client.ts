@@ -5,6 +5,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Member } from "../member/member.js";
 import { Admission } from "./admission.js";
 import { authServices } from "./auth.js";
+import { backupServices } from "./backup.js";
 import { kvServices } from "./kv.js";
 import { leaseServices } from "./lease.js";
 import { maintenanceServices } from "./maintenance.js";
@@ -28,6 +29,7 @@ export function trustedOwnClient(member: Member, config: MemberConfig): EtcdClie
     authServices(member),
     watchServices(member, { ...config, progressNotifyMs: 0 }),
     maintenanceServices(member),
+    backupServices(member),
   ];
   return ownClient(new Admission(owner).admitOwn(services), clock);
 }

@@ -41,6 +41,14 @@ export interface BufferedBackendOptions {
   readonly onFailure: (error: Error) => void;
 }
 
+/** Sees the writes to all buckets but `key`. */
+export interface BackendObserver {
+  /** `backend` still has the old row. `value` is undefined for a deletion. Views are valid during the call only. */
+  beforeWrite(backend: Backend, bucket: BucketName, key: Uint8Array, value: Uint8Array | undefined): void;
+  /** The writes since the last call belong to this entry. */
+  sealed(index: number, term: number): void;
+}
+
 const defaults = { commitIntervalMs: 100, commitOperations: 10_000, commitBytes: 16 << 20 } as const;
 
 const tables: ReadonlyMap<string, number> = new Map(tableNames.map((name, number) => [name, number]));
@@ -50,6 +58,7 @@ const consistentIndexKey = bytesFromLatin1("consistent_index");
 const termKey = bytesFromLatin1("term");
 
 export class BufferedBackend implements Backend {
+  observer: BackendObserver | undefined;
   readonly #clock: Clock;
   readonly #database: Database;
   readonly #intervalMs: number;
@@ -181,10 +190,12 @@ export class BufferedBackend implements Backend {
   }
 
   put(bucket: Exclude<BucketName, "key">, key: Uint8Array, value: Uint8Array): void {
+    this.observer?.beforeWrite(this, bucket, key, value);
     this.#setRow(tableOf(bucket), key, value);
   }
 
   delete(bucket: Exclude<BucketName, "key">, key: Uint8Array): void {
+    this.observer?.beforeWrite(this, bucket, key, undefined);
     this.#setRow(tableOf(bucket), key, undefined);
   }
 
@@ -228,6 +239,7 @@ export class BufferedBackend implements Backend {
     assert(index >= this.#sealedIndex, "entries are sealed in the order of their indexes");
     this.#sealedIndex = index;
     this.#sealedTerm = term;
+    this.observer?.sealed(index, term);
     this.#current.seal();
     if (this.#commitDue || this.#isFull()) this.#startCommit();
     else if (this.#timer === undefined) this.#startTimer();

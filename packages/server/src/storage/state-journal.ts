@@ -1,0 +1,166 @@
+/**
+ * The recent changes to the replicated state that has no revisions: leases, users, roles, alarms and the compaction
+ * revision. Each change has its old and new value, so a backup can rebuild that state for any revision that the journal
+ * covers, before or after a snapshot.
+ *
+ * The journal only observes what apply writes: nothing of it enters the Raft log or the database. It is kept in memory,
+ * encoded, in pages. At its size limit the oldest page is dropped and `start` moves forward.
+ */
+
+import { emptyBytes, sizeVarint32, writeVarint32 } from "@etcd-ts/api";
+import {
+  decodeJournalResponse,
+  encodeStateChange,
+  type Position,
+  type StateChange,
+  sizeStateChange,
+} from "@etcd-ts/api/backuppb";
+import { type Backend, type BucketName, statePartOf } from "@etcd-ts/store";
+import type { Random } from "../env.js";
+import type { BackendObserver } from "./backend/buffered-backend.js";
+
+export interface StateJournalOptions {
+  readonly random: Pick<Random, "bytes">;
+  /** Where the database stands now. */
+  readonly position: Position;
+  readonly currentRevision: () => number;
+  readonly bytesMax?: number | undefined;
+  readonly pageBytes?: number | undefined;
+}
+
+export interface JournalPage {
+  readonly changes: readonly StateChange[];
+  readonly more: boolean;
+}
+
+/** Whole entries, encoded as the field `changes` of a `JournalResponse`. */
+interface Page {
+  readonly bytes: Uint8Array;
+  size: number;
+  last: Position;
+}
+
+/** About 400 000 grants or revocations of leases. */
+const bytesMaxDefault = 16 << 20;
+const pageBytesDefault = 64 << 10;
+/** Field 5, length-delimited. */
+const changesTag = 0x2a;
+
+export class StateJournal implements BackendObserver {
+  /** The applied index that the member found in its database when it started. */
+  readonly openedIndex: number;
+  readonly #random: StateJournalOptions["random"];
+  readonly #currentRevision: () => number;
+  readonly #bytesMax: number;
+  readonly #pageBytes: number;
+  #id: bigint | undefined;
+  #pages: Page[] = [];
+  #bytes = 0;
+  #start: Position;
+  #index: number;
+  #term: number;
+  #revision: number;
+  /** Changes of the entry that is being applied. */
+  #pending: Omit<StateChange, "index" | "revision">[] = [];
+
+  constructor({ random, position, currentRevision, bytesMax, pageBytes }: StateJournalOptions) {
+    this.#random = random;
+    this.openedIndex = position.index;
+    this.#currentRevision = currentRevision;
+    this.#bytesMax = bytesMax ?? bytesMaxDefault;
+    this.#pageBytes = pageBytes ?? pageBytesDefault;
+    this.#start = position;
+    this.#index = position.index;
+    this.#term = position.term;
+    this.#revision = position.revision;
+  }
+
+  /** Not 0, and different at each start of the member. */
+  get id(): bigint {
+    this.#id ??= this.#random.bytes(8).reduce((id, byte) => (id << 8n) | BigInt(byte), 0n) | 1n;
+    return this.#id;
+  }
+
+  /** The journal has every change after this position. */
+  get start(): Position {
+    return this.#start;
+  }
+
+  /** The last entry that was applied. */
+  get end(): Position {
+    return { index: this.#index, term: this.#term, revision: this.#revision };
+  }
+
+  beforeWrite(backend: Backend, bucket: BucketName, key: Uint8Array, value: Uint8Array | undefined): void {
+    if (statePartOf(bucket, key) === undefined) return;
+    const old = backend.get(bucket, key);
+    this.#pending.push({
+      bucket,
+      key: copyOf(key),
+      existed: old !== undefined,
+      oldValue: copyOf(old),
+      exists: value !== undefined,
+      value: copyOf(value),
+    });
+  }
+
+  sealed(index: number, term: number): void {
+    this.#index = index;
+    this.#term = term;
+    this.#revision = this.#currentRevision();
+    if (this.#pending.length === 0) return;
+    const changes = this.#pending.map((change) => ({ index, revision: this.#revision, ...change }));
+    this.#pending = [];
+    this.#append(changes, this.end);
+  }
+
+  /** A snapshot has replaced the database: the entries before `position` were not seen. */
+  restartAt(position: Position): void {
+    this.#pages = [];
+    this.#bytes = 0;
+    this.#pending = [];
+    this.#start = position;
+    this.#index = position.index;
+    this.#term = position.term;
+    this.#revision = position.revision;
+  }
+
+  /** The next changes after an entry. Their bytes never change. */
+  pageAfter(index: number): JournalPage {
+    const at = this.#pages.findIndex(({ last }) => last.index > index);
+    const page = this.#pages[at];
+    if (page === undefined) return { changes: [], more: false };
+    const { changes } = decodeJournalResponse(page.bytes, 0, page.size);
+    return { changes: changes.filter((change) => change.index > index), more: at + 1 < this.#pages.length };
+  }
+
+  #append(changes: readonly StateChange[], last: Position): void {
+    let size = 0;
+    for (const change of changes) {
+      const changeSize = sizeStateChange(change);
+      size += 1 + sizeVarint32(changeSize) + changeSize;
+    }
+    let page = this.#pages.at(-1);
+    if (page === undefined || page.size + size > page.bytes.length) {
+      page = { bytes: new Uint8Array(Math.max(size, this.#pageBytes)), size: 0, last };
+      this.#pages.push(page);
+      this.#bytes += page.bytes.length;
+    }
+    for (const change of changes) {
+      page.bytes[page.size] = changesTag;
+      const offset = writeVarint32(page.bytes, page.size + 1, sizeStateChange(change));
+      page.size = encodeStateChange(change, page.bytes, offset);
+    }
+    page.last = last;
+    while (this.#bytes > this.#bytesMax) {
+      const dropped = this.#pages.shift() as Page;
+      this.#bytes -= dropped.bytes.length;
+      this.#start = dropped.last;
+    }
+  }
+}
+
+/** `slice` would not copy a Buffer. */
+function copyOf(bytes: Uint8Array | undefined): Uint8Array {
+  return bytes === undefined ? emptyBytes : new Uint8Array(bytes);
+}
