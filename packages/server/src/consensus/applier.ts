@@ -163,7 +163,7 @@ export class Applier {
         if (units <= 0) return this.#schedule();
         if (!this.#ports.machine.busy && this.#ports.backend().isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
-        const done = this.#apply(entry, units);
+        const done = this.#applyOrHalt(entry, units);
         if (!done) return this.#schedule();
         if (entry.type === EntryType.normal) units = this.#ports.machine.budgetLeft;
         units -= entryUnits + (entry.data?.length ?? 0) / 1024;
@@ -191,6 +191,19 @@ export class Applier {
         this.#scheduled = false;
         this.#schedule();
       });
+  }
+
+  /**
+   * An entry that throws, as on a damaged row, has no result and may be applied in part. Neither it nor a later one may
+   * be applied, also in a program that lives on after its member has failed.
+   */
+  #applyOrHalt(entry: Entry, units: number): boolean {
+    try {
+      return this.#apply(entry, units);
+    } catch (error) {
+      this.#stopped = true;
+      throw error;
+    }
   }
 
   /** False when the entry was begun and goes on in the next turn. */

@@ -4,7 +4,7 @@ import { crc32c as nativeCrc32c } from "@node-rs/crc32";
 import type { Digest } from "../env.js";
 
 /** Below this the call into native code costs more than it saves. */
-const nativeCrcBytesMin = 400;
+const nativeCrcBytesMin = 200;
 
 /** Checksums: OpenSSL's, and crc32c by the processor's instruction where that is faster. */
 export const nodeDigest: Digest = {

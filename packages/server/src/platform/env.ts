@@ -1,12 +1,12 @@
 import type { LogConfig, LogLevelName } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { nodeBcrypt } from "./bcrypt.js";
+import { openCheckedLmdb } from "./checked-lmdb.js";
 import { nodeClock } from "./clock.js";
 import { nodeDigest } from "./digest.js";
 import { NodeDisk } from "./disk.js";
 import { nodeDns } from "./dns.js";
 import { openJwtKey } from "./jwt.js";
-import { openLmdbDatabase } from "./lmdb-database.js";
 import { createNodeLogger } from "./logger.js";
 import { nodeProcess } from "./process.js";
 import { nodeRandom } from "./random.js";
@@ -30,7 +30,7 @@ export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
     clock: nodeClock,
     random: nodeRandom,
     disk: new NodeDisk(),
-    openDatabase: openLmdbDatabase,
+    openDatabase: openCheckedLmdb,
     dns: nodeDns,
     digest: nodeDigest,
     bcrypt: nodeBcrypt,

@@ -19,13 +19,13 @@ import { BufferPool } from "../storage/backend/buffer-pool.js";
 import {
   type Batch,
   type Committed,
-  type Database,
   type DatabaseOptions,
   type DatabaseRowVisitor,
   type DatabaseSize,
   type PinnedDatabase,
-  tableNames,
+  storedTableNames,
 } from "../storage/backend/database.js";
+import type { StampedDatabase } from "../storage/checksums/verify-tables.js";
 import {
   type CommitReply,
   carryOut,
@@ -87,7 +87,7 @@ const databaseOptions = {
 };
 
 /** What is slow about it, writing and syncing, is done off the loop. Rejects with `DatabaseFileError` or `DiskError`. */
-export async function openLmdbDatabase(directory: string, options: DatabaseOptions = {}): Promise<Database> {
+export async function openLmdbDatabase(directory: string, options: DatabaseOptions = {}): Promise<StampedDatabase> {
   const fileBytes = await checkLmdbFiles(directory, { mustExist: options.mustExist === true });
   const freeMin = options.freeBytesMin ?? freeBytesMin;
   try {
@@ -96,7 +96,7 @@ export async function openLmdbDatabase(directory: string, options: DatabaseOptio
     const root = open<Uint8Array, Uint8Array>(directory, { ...databaseOptions, mapSize });
     // Or each new table would be a transaction of its own, with two syncs.
     const tables = root.transactionSync(() =>
-      tableNames.map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions)),
+      storedTableNames.map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions)),
     );
     await syncFile(join(directory, dataFile));
     return new LmdbDatabase(directory, { mapSize, freeMin }, root, tables);
@@ -150,7 +150,7 @@ interface Pending {
   readonly reject: (error: Error) => void;
 }
 
-class LmdbDatabase implements Database {
+class LmdbDatabase implements StampedDatabase {
   readonly keySizeMax: number = keySizeMax;
   readonly #directory: string;
   readonly #limits: Limits;
@@ -264,6 +264,10 @@ class LmdbDatabase implements Database {
     return copy;
   }
 
+  lastCommitId(): number {
+    return (this.#root.getStats() as { readonly lastTxnId: number }).lastTxnId;
+  }
+
   refresh(): void {
     this.#root.resetReadTxn();
   }
@@ -306,7 +310,12 @@ class LmdbDatabase implements Database {
   }
 
   #start(): Worker {
-    const worker = startCommitWorker({ directory: this.#directory, tableNames, maxDbs, ...this.#limits });
+    const worker = startCommitWorker({
+      directory: this.#directory,
+      tableNames: storedTableNames,
+      maxDbs,
+      ...this.#limits,
+    });
     this.#workerExited = new Promise((resolve) => worker.once("exit", resolve));
     worker.on("message", (reply: CommitReply) => {
       const pending = this.#pending;

@@ -4,6 +4,7 @@
  */
 
 import type { BucketName } from "@etcd-ts/store";
+import type { DatabaseDamagedError } from "../checksums/damage.js";
 
 /**
  * The tables, by number: etcd's buckets, in byte order of their names, and one for rows whose key is too long for the
@@ -23,6 +24,10 @@ export const tableNames: readonly [...BucketName[], "overflow", "owner"] = [
   "overflow",
   "owner",
 ];
+
+/** With the table that only storage/checksums/ reads and writes, and that is not copied with the others. */
+export const storedTableNames: readonly string[] = [...tableNames, "checksums"];
+export const checksumsTable: number = tableNames.length;
 
 /** A committed row; both views are valid during the call only. False ends the scan. */
 export type DatabaseRowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;
@@ -61,11 +66,28 @@ export interface PinnedDatabase {
   get(table: number, key: Uint8Array): Uint8Array | undefined;
   /** As `Database.scan`. */
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
+  /** Pinned reads are not checked row by row: whoever reads a whole table passes its rows to this. */
+  startCheck?(table: number): TableCheck | undefined;
   /** Once; nothing may be read afterwards. */
   release(): void;
 }
 
+/** Takes all rows of a table. Both methods throw `DatabaseDamagedError`. */
+export interface TableCheck {
+  add(key: Uint8Array, value: Uint8Array): void;
+  finish(): void;
+}
+
+export interface DatabaseIntegrity {
+  /** Called whenever damage is found, before the error is thrown. */
+  onDamage: (error: DatabaseDamagedError) => void;
+  /** Throws `DatabaseDamagedError` unless `copy` was given exactly the rows that this database was given. */
+  verifyCopy(copy: Database): void;
+}
+
 export interface Database {
+  /** Present when rows have checksums: `get` and `scan` then throw `DatabaseDamagedError` for a bad or missing row. */
+  readonly integrity?: DatabaseIntegrity;
   /** Longest key a row may have, in bytes. */
   readonly keySizeMax: number;
   /** The row as of the last `refresh`; a view that is valid until the next call. */

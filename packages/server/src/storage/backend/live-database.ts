@@ -10,6 +10,7 @@
  */
 
 import { assert, emptyBytes } from "@etcd-ts/api";
+import type { DatabaseDamagedError } from "../checksums/damage.js";
 import { BatchWriter } from "./batch.js";
 import {
   type Batch,
@@ -67,6 +68,7 @@ class Place {
     return {
       get: (table, key) => pinned.get(table, key),
       scan: (table, lo, hi, visit) => pinned.scan(table, lo, hi, visit),
+      startCheck: (table) => pinned.startCheck?.(table),
       release: () => {
         pinned.release();
         this.#pins--;
@@ -86,6 +88,8 @@ class Place {
 
 export class LiveDatabase implements Database {
   readonly keySizeMax: number;
+  /** Called whenever a read of the database that is live finds damage, before the read throws. */
+  onDamage: (error: DatabaseDamagedError) => void = () => {};
   #place: Place;
   /** Where transactions go as well, while a move is under way. */
   #copy: Database | undefined;
@@ -97,7 +101,7 @@ export class LiveDatabase implements Database {
 
   constructor(database: Database) {
     this.keySizeMax = database.keySizeMax;
-    this.#place = new Place(database);
+    this.#place = this.#placeOf(database);
   }
 
   get(table: number, key: Uint8Array): Uint8Array | undefined {
@@ -206,6 +210,7 @@ export class LiveDatabase implements Database {
   async #switch(copy: Database, { checkpoint, switchOver }: MoveOptions): Promise<FormerDatabase> {
     if (this.#copyFailure !== undefined) throw this.#copyFailure;
     checkpoint();
+    this.#place.database.integrity?.verifyCopy(copy);
     try {
       await switchOver();
     } catch (error) {
@@ -214,8 +219,17 @@ export class LiveDatabase implements Database {
     }
     const former = this.#place;
     copy.refresh();
-    this.#place = new Place(copy);
+    this.#place = this.#placeOf(copy);
     return { database: former.database, unpinned: former.unpinned() };
+  }
+
+  #placeOf(database: Database): Place {
+    if (database.integrity !== undefined) {
+      database.integrity.onDamage = (error) => {
+        if (this.#place.database === database) this.onDamage(error);
+      };
+    }
+    return new Place(database);
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -2,6 +2,8 @@
  * The buckets of a pinned database as rows in order, the way etcd's own database has them: rows whose key was too long
  * for a table of ours stand in their bucket again.
  *
+ * Each table is checked against its digest as it is read: the visit of a damaged one throws before it ends.
+ *
  * Rows are read in chunks of bounded size, so that whoever pulls them may stop for any time between two of them.
  */
 
@@ -21,13 +23,20 @@ export class PinnedRows {
 
   constructor(pinned: PinnedDatabase) {
     this.#pinned = pinned;
+    const check = pinned.startCheck?.(overflowTable);
+    const overflow: Row[] = [];
     pinned.scan(overflowTable, emptyBytes, undefined, (hashed, stored) => {
-      const { table, key, value } = decodeLongRow(hashed, stored);
-      const rows = this.#longRows.get(table) ?? [];
-      rows.push([key.slice(), value.slice()]);
-      this.#longRows.set(table, rows);
+      check?.add(hashed, stored);
+      overflow.push([hashed.slice(), stored.slice()]);
       return true;
     });
+    check?.finish();
+    for (const [hashed, stored] of overflow) {
+      const { table, key, value } = decodeLongRow(hashed, stored);
+      const rows = this.#longRows.get(table) ?? [];
+      rows.push([key, value]);
+      this.#longRows.set(table, rows);
+    }
     for (const rows of this.#longRows.values()) rows.sort(([left], [right]) => compareBytes(left, right));
   }
 
@@ -46,6 +55,7 @@ export class PinnedRows {
   *visit(bucket: string, visitor: RowVisitor): Generator<undefined, void, undefined> {
     const table = tableOf(bucket);
     const longRows = this.#longRows.get(table) ?? [];
+    const check = this.#pinned.startCheck?.(table);
     let nextLong = 0;
     for (let last: Uint8Array | undefined = emptyBytes; last !== undefined; ) {
       const from: Uint8Array = last;
@@ -54,6 +64,7 @@ export class PinnedRows {
       last = undefined;
       this.#pinned.scan(table, from, undefined, (key, value) => {
         if (rows === 0 && compareBytes(key, from) === 0) return true;
+        check?.add(key, value);
         for (let long = longRows[nextLong]; long !== undefined && compareBytes(long[0], key) < 0; ) {
           visitor(...long);
           long = longRows[++nextLong];
@@ -66,6 +77,7 @@ export class PinnedRows {
       });
       yield;
     }
+    check?.finish();
     for (const long of longRows.slice(nextLong)) visitor(...long);
   }
 }
