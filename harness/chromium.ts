@@ -4,5 +4,5 @@ import { type Browser, chromium } from "playwright-core";
 export function startChromium(): Promise<Browser> {
   const executablePath = process.env["CHROMIUM"] ?? "/usr/bin/chromium";
   // Tests run as root where nothing else does; then Chromium has no sandbox.
-  return chromium.launch({ executablePath, args: ["--no-sandbox"] });
+  return chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-background-networking"] });
 }

@@ -16,7 +16,7 @@ const fonts = {
     "@fontsource-variable/atkinson-hyperlegible-mono/files/atkinson-hyperlegible-mono-latin-wght-normal.woff2",
 };
 /** What goes out with the page and is not ours. */
-const notice = `/*! Holds Preact (MIT, (c) 2015-present Jason Miller). Fonts: Atkinson Hyperlegible (OFL-1.1, Braille Institute). */`;
+const notice = `/*! Holds Preact (MIT, (c) 2015-present Jason Miller) and jsonc-parser (MIT, (c) Microsoft). Fonts: Atkinson Hyperlegible (OFL-1.1, Braille Institute). */`;
 
 export async function writeConsolePage(directory: string): Promise<void> {
   mkdirSync(directory);

@@ -37,9 +37,9 @@ test("a role, a user who has it, and signing in required; who may do less is off
   await click(page, "Add a role");
   await page.getByRole("textbox", { name: "Role" }).fill("app");
   await confirm(page, "Add a role");
-  await page.getByRole("row", { name: "app" }).getByRole("button", { name: "Permit more" }).click();
-  await page.getByLabel("Key or beginning").fill("/app/");
-  await confirm(page, "Permit more");
+  await page.getByRole("row", { name: "app" }).getByRole("button", { name: "Grant permission" }).click();
+  await page.getByLabel("Key or prefix").fill("/app/");
+  await confirm(page, "Grant permission");
 
   await click(page, "Add a user");
   await page.getByRole("textbox", { name: "User" }).fill("ann");
@@ -58,9 +58,9 @@ test("a role, a user who has it, and signing in required; who may do less is off
     expect.anything(),
   ]);
 
-  await click(page, "Require signing in…");
-  await page.getByLabel("Password for the user root").fill("rootpass");
-  await page.getByRole("dialog").getByRole("button", { name: "Require signing in…" }).click();
+  await click(page, "Enable authentication…");
+  await page.getByLabel("Password for the new user root").fill("rootpass");
+  await page.getByRole("dialog").getByRole("button", { name: "Enable authentication…" }).click();
   await page.getByRole("heading", { name: "Sign in" }).waitFor();
 
   await signIn(page, "root", "rootpass");
@@ -84,6 +84,6 @@ test("a role, a user who has it, and signing in required; who may do less is off
   await click(page, "Sign out");
   await signIn(page, "bo", "pass");
   await page.getByRole("link", { name: "Keys" }).click();
-  await page.getByText("Your roles permit you to read nothing here.").waitFor();
+  await page.getByText("Your roles do not permit reading these keys.").waitFor();
   expect(await page.getByRole("main").getByRole("button").count()).toBe(0);
 });

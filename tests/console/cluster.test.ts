@@ -3,6 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
+import { freePort } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 import { Desk } from "./desk.js";
 
@@ -28,12 +29,12 @@ test("is the cluster well? an alarm is told of and disarmed; the last hour is dr
   await ask("maintenance/alarm", { action: "ACTIVATE", memberID: header.member_id, alarm: "NOSPACE" });
   await page.getByText("The quota of console is used up").waitFor();
   await page.getByRole("button", { name: "Disarm the alarm" }).click();
-  await page.getByText("The cluster takes writes again.").waitFor();
+  await page.getByText("The cluster accepts writes again.").waitFor();
   await page.getByRole("dialog").getByRole("button", { name: "Disarm the alarm" }).click();
   await page.getByRole("heading", { name: "The cluster is well" }).waitFor();
   await desk.other.keyspace("").put("takes", "writes");
 
-  const disk = page.getByRole("figure").filter({ hasText: "Disk" });
+  const disk = page.getByRole("figure").filter({ hasText: "Disk latency" });
   await disk.locator("path").first().waitFor({ state: "attached" });
 });
 
@@ -54,7 +55,7 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
   const page = await desk.open("#/key//app/level");
   await page.locator(".value-text", { hasText: "info" }).waitFor();
   await page.getByRole("button", { name: "Edit" }).click();
-  await page.getByLabel("Value").fill("debug");
+  await page.getByLabel("Value", { exact: true }).fill("debug");
   await page.getByRole("button", { name: "Review change" }).click();
   await page.getByRole("button", { name: "Write" }).click();
   await page.locator(".value-text", { hasText: "debug" }).waitFor();
@@ -67,8 +68,8 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
 
   await page.getByRole("link", { name: "Cluster" }).click();
   await page.getByRole("heading", { name: "The cluster is well" }).waitFor();
-  await page.getByText("This member keeps no figures").waitFor();
-  await page.getByRole("button", { name: "What takes it?" }).click();
+  await page.getByText("This member keeps no metrics history").waitFor();
+  await page.getByRole("button", { name: "Usage by prefix" }).click();
   await page.getByRole("row", { name: "/app/" }).waitFor();
 });
 
@@ -106,8 +107,8 @@ test("put it right: a snapshot that etcdutl takes, and old revisions forgotten",
   expect(JSON.parse(String(stdout))).toMatchObject({ revision: 3 });
 
   await page.getByRole("button", { name: "Compact" }).click();
-  await page.getByText("cannot be brought back").waitFor();
-  await page.getByLabel("Forget what was before revision").fill("2");
+  await page.getByText("cannot be recovered").waitFor();
+  await page.getByLabel("Discard history before revision").fill("2");
   // The page is drawn anew meanwhile; what was typed stays.
   await keys.put("level", "warn");
   await page.locator(".revision", { hasText: "4" }).waitFor();
@@ -128,7 +129,7 @@ test("put it right, on a phone: the lead moved, a member removed, another one ad
   await row.getByText("Leader", { exact: true }).waitFor();
 
   await row.getByRole("button", { name: "Remove" }).click();
-  await page.getByText("The cluster then has 2 voters and can spare none of them.").waitFor();
+  await page.getByText("The cluster then has 2 voters and tolerates no failure.").waitFor();
   const cutOff =
     "(() => { const { scrollWidth, clientWidth } = document.querySelector('dialog'); return scrollWidth - clientWidth; })()";
   expect(await page.evaluate<number>(cutOff)).toBe(0);
@@ -136,13 +137,14 @@ test("put it right, on a phone: the lead moved, a member removed, another one ad
   await row.waitFor({ state: "detached" });
 
   await page.getByRole("button", { name: "Add a member" }).click();
+  const peerUrl = `http://127.0.0.1:${await freePort()}`;
   await page.getByLabel("Name").fill("new");
-  await page.getByLabel("Address for other members").fill("http://127.0.0.1:1");
+  await page.getByLabel("Peer URL").fill(peerUrl);
   await page.getByRole("dialog").getByRole("button", { name: "Add a member" }).click();
   await page.getByText("--initial-cluster-state existing").waitFor();
   const command = await page.getByRole("dialog").locator("pre").textContent();
   expect(command).toContain(`${leader.name}=http://`);
-  expect(command).toContain("new=http://127.0.0.1:1");
+  expect(command).toContain(`new=${peerUrl}`);
   await page.getByRole("button", { name: "Close" }).click();
   await page.getByRole("cell", { name: "Not started yet" }).waitFor();
 });

@@ -41,7 +41,7 @@ test("the leader dies: what somebody writes at another member is written once, a
   await live.getByText("No changes so far").waitFor();
   const page = await desk.open("#/key//app/level", { member });
   await page.getByRole("button", { name: "Edit" }).click();
-  await page.getByLabel("Value").fill("debug");
+  await page.getByLabel("Value", { exact: true }).fill("debug");
   await page.getByRole("button", { name: "Review change" }).click();
 
   const orders = writeOrders();
@@ -49,7 +49,7 @@ test("the leader dies: what somebody writes at another member is written once, a
   orders.turn();
   const write = page.getByRole("button", { name: "Write", exact: true });
   const written = page.locator(".value-text", { hasText: "debug" });
-  const unanswered = page.getByText("It may have been written all the same");
+  const unanswered = page.getByText("Outcome unknown");
   do {
     await write.click();
     await written.or(unanswered).first().waitFor();
@@ -68,8 +68,8 @@ test("the answer to a write gets lost: who tries again is told that it was writt
   await desk.other.keyspace("/app/").put("level", "info");
   const page = await desk.open("#/key//app/level");
   await page.getByRole("button", { name: "Edit" }).click();
-  await page.getByLabel("Value").fill("debug");
-  await page.getByLabel("Ends after").check();
+  await page.getByLabel("Value", { exact: true }).fill("debug");
+  await page.getByLabel("Expires after").check();
   await page.getByRole("button", { name: "Review change" }).click();
   const loseAnswer = async (route: Route): Promise<void> => {
     await route.fetch();
@@ -78,7 +78,7 @@ test("the answer to a write gets lost: who tries again is told that it was writt
   await page.route("**/v3/kv/txn", loseAnswer, { times: 1 });
   const write = page.getByRole("button", { name: "Write", exact: true });
   await write.click();
-  await page.getByText("It may have been written all the same").waitFor();
+  await page.getByText("Outcome unknown").waitFor();
   await write.click();
   await page.locator(".value-text", { hasText: "debug" }).waitFor();
   const { kvs } = await desk.other.client.kv.get("/app/level");

@@ -52,7 +52,7 @@ test("what is in there? keys are a tree, found by what they begin with and hold,
   await page.getByRole("heading", { name: "greeting" }).waitFor();
   expect(await shownValue(page)).toBe("hello 世界, <img src=x onerror=alert(1)>");
 
-  await page.getByLabel("Where to look").selectOption("value");
+  await page.getByLabel("Search in").selectOption("value");
   await page.getByLabel("Find keys").fill("BUILD");
   await page.getByText("1 found in 4 of 4 keys").waitFor();
   await page.getByRole("link", { name: "/config/plan" }).click();
@@ -89,7 +89,7 @@ test("a hundred thousand keys are asked for only as far as they are looked at; a
   await row(page, "/large").click();
   await page.getByText('"number": 0').waitFor();
   await button(page, "Edit").click();
-  await page.getByLabel("Value").waitFor();
+  await page.getByLabel("Value", { exact: true }).waitFor();
 });
 
 test("keys go into a file and come back after a look at what would change", async () => {
@@ -109,7 +109,7 @@ test("keys go into a file and come back after a look at what would change", asyn
   await button(page, "Import").click();
   const file = { name: "keys.json", mimeType: "application/json", buffer: Buffer.from(text) };
   await page.getByLabel("File of keys").setInputFiles(file);
-  await page.getByText("1 to be created, 1 to be changed, 0 the same as now.").waitFor();
+  await page.getByText("1 to create, 1 to change, 0 unchanged.").waitFor();
   expect((await desk.other.keyspace("/a/").get("1"))?.value).toBe("eins");
   await button(page, "Write 2 keys").click();
   await page.getByText("2 keys written.").waitFor();
@@ -119,24 +119,24 @@ test("keys go into a file and come back after a look at what would change", asyn
 test("change it, safely: the first key, a change that somebody else overtakes, an end, a folder that goes", async () => {
   const keys = desk.other.keyspace("");
   const page = await desk.open();
-  await page.getByRole("heading", { name: "Nothing is in here yet" }).waitFor();
+  await page.getByRole("heading", { name: "This cluster has no keys" }).waitFor();
   await page.getByRole("link", { name: "New key" }).click();
   await page.getByLabel("Key", { exact: true }).fill("/app/level");
-  await page.getByLabel("Value").fill("info");
+  await page.getByLabel("Value", { exact: true }).fill("info");
   await button(page, "Review change").click();
   await button(page, "Write").click();
   await page.getByRole("heading", { name: "/app/level" }).waitFor();
   expect((await keys.get("/app/level"))?.value).toBe("info");
 
   await button(page, "Edit").click();
-  await page.getByLabel("Value").fill("debug");
+  await page.getByLabel("Value", { exact: true }).fill("debug");
   await button(page, "Review change").click();
   await keys.put("/app/level", "warn");
   await button(page, "Write").click();
-  await page.getByText("Not written: somebody was faster").waitFor();
+  await page.getByText("Not written: another client changed the key").waitFor();
   expect((await keys.get("/app/level"))?.value).toBe("warn");
   expect(await page.locator(".removed .diff-text").textContent()).toBe("warn");
-  await page.getByLabel("Ends after").check();
+  await page.getByLabel("Expires after").check();
   await page.getByLabel("seconds").fill("500");
   await button(page, "Write").click();
   await page.getByText("8 min").waitFor();
@@ -147,9 +147,9 @@ test("change it, safely: the first key, a change that somebody else overtakes, a
   await put({ "/app/a": "1", "/app/b": "2", "/apple": "stays" });
   await page.getByRole("link", { name: "/app/" }).click();
   await button(page, "Delete all…").click();
-  await page.getByText("That is 3 keys.").waitFor();
+  await page.getByText("This deletes 3 keys.").waitFor();
   expect(await button(page, "Delete 3 keys").isDisabled()).toBe(true);
-  await page.getByLabel("Type the beginning once more").fill("/app/");
+  await page.getByLabel("Type the prefix to confirm").fill("/app/");
   await button(page, "Delete 3 keys").click();
   await page.getByText("3 keys deleted.").waitFor();
   expect((await desk.other.client.kv.get("/app", { prefix: true })).count).toBe(1);
@@ -159,12 +159,12 @@ test("what somebody types is kept while he looks at other keys, and the page ask
   await put({ "/app/level": "info", "/app/plan": "a" });
   const page = await desk.open("#/key//app/level");
   await button(page, "Edit").click();
-  await page.getByLabel("Value").fill("half of");
+  await page.getByLabel("Value", { exact: true }).fill("half of");
   await row(page, "plan").click();
   await page.getByRole("heading", { name: "/app/plan" }).waitFor();
   await page.locator(".value-text", { hasText: "a" }).waitFor();
   await row(page, "level").click();
-  expect(await page.getByLabel("Value").inputValue()).toBe("half of");
+  expect(await page.getByLabel("Value", { exact: true }).inputValue()).toBe("half of");
 
   const [question] = await Promise.all([page.waitForEvent("dialog"), page.close({ runBeforeUnload: true })]);
   expect(question.type()).toBe("beforeunload");
@@ -192,14 +192,14 @@ test("who changed this? two revisions side by side, one restored, the tree as it
   expect((await desk.other.keyspace("/app/").get("level"))?.value).toBe("info");
 
   await desk.other.keyspace("/app/").delete("level");
-  await page.getByText("There is no such key now.").waitFor();
+  await page.getByText("This key does not exist.").waitFor();
   await button(page, "History").click();
   await button(page, /Deleted/).waitFor();
   expect(await button(page, /Created|Changed|Deleted/).count()).toBe(5);
 
-  await page.getByTitle("Look back").click();
-  await page.getByLabel("Revision").fill("3");
-  await button(page, "Show the keys then").click();
+  await page.getByTitle("View a past revision").click();
+  await page.getByLabel("Revision", { exact: true }).fill("3");
+  await button(page, "Show keys").click();
   await page.locator(".value-text", { hasText: "verbose" }).waitFor();
   await page.getByText("As of revision").waitFor();
   expect(await row(page, "late").count()).toBe(0);

@@ -26,11 +26,11 @@ async function putSome(): Promise<void> {
 /** The address of each page, and what is there once it is drawn. */
 const pages: readonly (readonly [address: string, isDrawn: (page: Page) => Promise<unknown>])[] = [
   // The first is drawn before there are keys.
-  ["", (page) => page.getByRole("heading", { name: "Nothing is in here yet" }).waitFor()],
-  ["#/folder//app/", (page) => page.getByText("Written last").waitFor()],
+  ["", (page) => page.getByRole("heading", { name: "This cluster has no keys" }).waitFor()],
+  ["#/folder//app/", (page) => page.getByText("Recently modified").waitFor()],
   ["#/key//app/level", (page) => page.locator(".value-text").waitFor()],
   ["#/key//app/level?at=2", (page) => page.getByText("As of revision").waitFor({ state: "attached" })],
-  ["#/new//app/", (page) => page.getByLabel("Value").waitFor()],
+  ["#/new//app/", (page) => page.getByLabel("Value", { exact: true }).waitFor()],
   ["#/live/", (page) => page.getByText("No changes so far").waitFor()],
   ["#/leases", (page) => page.getByText("/services/web").waitFor()],
   ["#/cluster", (page) => page.getByRole("heading", { name: "The cluster is well" }).waitFor()],
@@ -54,7 +54,7 @@ test.each([
 
 test("what is fetched before anything is seen has at most 150 KB", async () => {
   const page = await desk.open();
-  await page.getByRole("heading", { name: "Nothing is in here yet" }).waitFor();
+  await page.getByRole("heading", { name: "This cluster has no keys" }).waitFor();
   const bytes = await page.evaluate<number>(
     `[...performance.getEntriesByType("resource"), ...performance.getEntriesByType("navigation")]
       .filter(({ name }) => name.includes("/console/")).reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`,

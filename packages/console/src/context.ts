@@ -5,6 +5,7 @@ import { useContext } from "preact/hooks";
 import { type Cell, useCell } from "./basics/cell.js";
 import type { Api } from "./gateway/api.js";
 import type { Drafts } from "./keys/draft.js";
+import type { ActionOutcome } from "./parts/use-action.js";
 import type { Whereabouts } from "./place.js";
 import type { Preferences } from "./preferences.js";
 import type { Session } from "./session.js";
@@ -18,6 +19,8 @@ export interface Console {
   readonly whereabouts: Whereabouts;
   readonly preferences: Preferences;
   readonly drafts: Drafts;
+  /** Outcomes of writes that are shown above the page until they are dismissed. */
+  readonly outcomes: Cell<readonly ActionOutcome[]>;
 }
 
 export const ConsoleContext = createContext<Console | undefined>(undefined);

@@ -5,13 +5,19 @@ import { Cell } from "./basics/cell.js";
 import { type Console, ConsoleContext } from "./context.js";
 import { Api } from "./gateway/api.js";
 import { Gateway } from "./gateway/gateway.js";
+import { StreamSlots } from "./gateway/stream-slots.js";
+import type { ActionOutcome } from "./parts/use-action.js";
 import { Whereabouts } from "./place.js";
 import { Preferences } from "./preferences.js";
 import { Session } from "./session.js";
 import { App } from "./shell/app.js";
 
-// The page lies at `…/console/`, the gateway beside it.
-const api = new Api(new Gateway(new URL("../v3/", location.href.replace(/#.*/, "")).href));
+const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+const isMultiplexed = /^h[23]$/.test(navigation?.nextHopProtocol ?? "");
+const slots = new StreamSlots(isMultiplexed ? undefined : new BroadcastChannel("etcd-console-watches"));
+document.addEventListener("freeze", () => slots.releaseAll());
+// The page is at `…/console/`, and the gateway is beside it.
+const api = new Api(new Gateway(new URL("../v3/", location.href.replace(/#.*/, "")).href), slots);
 const session = new Session(api);
 const console: Console = {
   api,
@@ -20,6 +26,7 @@ const console: Console = {
   whereabouts: new Whereabouts(),
   preferences: new Preferences(),
   drafts: new Map(),
+  outcomes: new Cell<readonly ActionOutcome[]>([]),
 };
 addEventListener("beforeunload", (event) => {
   if (console.drafts.size > 0) event.preventDefault();

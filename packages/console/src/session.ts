@@ -2,10 +2,10 @@
 
 import { allRights, type Rights, rightsOf } from "./access/rights.js";
 import { Cell } from "./basics/cell.js";
+import { pause } from "./basics/pause.js";
 import { consoleOf, nameOf, readMembers } from "./cluster/member-list.js";
 import type { Api, WithHeader } from "./gateway/api.js";
 import { Code, isCode } from "./gateway/gateway.js";
-import { pause } from "./gateway/watch.js";
 
 export type Access =
   /** Nobody was asked yet. */

@@ -12,10 +12,10 @@ export function AuthSwitch({ directory }: { readonly directory: Directory }): JS
   const { isEnabled, users } = directory;
   const needsPassword = !isEnabled && !users.some(({ name }) => name === "root");
   const act = async (form: FormData): Promise<void> => {
-    if (isEnabled) await api.call("auth/disable");
+    if (isEnabled) await api.write("auth/disable");
     else {
       await ensureRoot(api, textIn(form, "password"));
-      await api.call("auth/enable");
+      await api.write("auth/enable");
     }
     await session.lookAnew();
   };

@@ -61,9 +61,9 @@ export async function readDirectory(api: Api, signal: AbortSignal): Promise<Dire
 export async function ensureRoot(api: Api, password: string): Promise<void> {
   const { users = [] } = await api.call<WithHeader & { readonly users?: readonly string[] }>("auth/user/list");
   const { roles = [] } = await api.call<WithHeader & { readonly roles?: readonly string[] }>("auth/role/list");
-  if (!users.includes("root")) await api.call("auth/user/add", { name: "root", password });
-  if (!roles.includes("root")) await api.call("auth/role/add", { name: "root" });
+  if (!users.includes("root")) await api.write("auth/user/add", { name: "root", password });
+  if (!roles.includes("root")) await api.write("auth/role/add", { name: "root" });
   if (!(await rolesOf(api, "root")).includes("root")) {
-    await api.call("auth/user/grant", { user: "root", role: "root" });
+    await api.write("auth/user/grant", { user: "root", role: "root" });
   }
 }

@@ -92,7 +92,7 @@ interface TaskDialogProps {
 function TaskDialog({ task, directory, onClose }: TaskDialogProps): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const call = async (path: string, request: object): Promise<void> => void (await api.call(path, request));
+  const call = async (path: string, request: object): Promise<void> => void (await api.write(path, request));
   switch (task.kind) {
     case "add":
       return (
@@ -154,8 +154,11 @@ function Permit({ role, directory, onClose }: PermitProps): JSX.Element {
   const { api } = useConsole();
   const act = async (form: FormData): Promise<void> => {
     const key = parseKey(String(form.get("key")));
-    const range = rangeFor(key, form.get("scope") === "key");
-    await api.call("auth/role/grant", {
+    const isOneKey = form.get("scope") === "key";
+    // An empty field means all keys, which is not what a user who chose one key wants.
+    if (isOneKey && key === "") throw new Error(words.enterKey);
+    const range = rangeFor(key, isOneKey);
+    await api.write("auth/role/grant", {
       name: role.name,
       perm: { permType: String(form.get("type")), ...wireRange(range) },
     });

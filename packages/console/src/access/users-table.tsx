@@ -80,8 +80,8 @@ function AddUser({ directory, onClose }: { readonly directory: Directory; readon
   const { api } = useConsole();
   const add = async (form: FormData): Promise<void> => {
     const name = textIn(form, "name");
-    await api.call("auth/user/add", { name, password: String(form.get("password")) });
-    for (const role of form.getAll("role")) await api.call("auth/user/grant", { user: name, role });
+    await api.write("auth/user/add", { name, password: String(form.get("password")) });
+    for (const role of form.getAll("role")) await api.write("auth/user/grant", { user: name, role });
   };
   return (
     <ActionDialog title={words.addUser} confirm={words.addUser} act={add} onClose={onClose}>
@@ -104,10 +104,10 @@ function UserRoles({ directory, user, onClose }: UserTaskProps & { readonly dire
   const change = async (form: FormData): Promise<void> => {
     const wanted = form.getAll("role").map(String);
     for (const role of wanted) {
-      if (!user.roles.includes(role)) await api.call("auth/user/grant", { user: user.name, role });
+      if (!user.roles.includes(role)) await api.write("auth/user/grant", { user: user.name, role });
     }
     for (const role of user.roles) {
-      if (!wanted.includes(role)) await api.call("auth/user/revoke", { name: user.name, role });
+      if (!wanted.includes(role)) await api.write("auth/user/revoke", { name: user.name, role });
     }
   };
   return (
@@ -148,7 +148,7 @@ function Password({ user, onClose }: UserTaskProps): JSX.Element {
       title={words.passwordOf(user.name)}
       confirm={words.save}
       act={async (form) => {
-        await api.call("auth/user/changepw", { name: user.name, password: String(form.get("password")) });
+        await api.write("auth/user/changepw", { name: user.name, password: String(form.get("password")) });
       }}
       onClose={onClose}
     >
@@ -170,7 +170,7 @@ function DeleteUser({ user, onClose }: UserTaskProps): JSX.Element {
       confirm={words.delete}
       isDangerous
       act={async () => {
-        await api.call("auth/user/delete", { name: user.name });
+        await api.write("auth/user/delete", { name: user.name });
       }}
       onClose={onClose}
     >

@@ -35,19 +35,28 @@ export function decodeText(bytes: ByteText): string | undefined {
   }
 }
 
-/** What cannot be seen, or would turn the line's direction. */
-const unseen = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+/** Characters that are invisible, look like a space, or change the direction of the line. */
+const unseen = /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}]/u;
+/** A space is easy to see only when it is alone and between two other characters of a name. */
+const unseenSpace = /(?<![^ /]) | (?![^ /])/g;
 const scalar = /[^\x80-\xff]|[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;
 
-/** A key for people to read; bytes that are no text, and `\`, are escaped, so that `parseKey` finds the key again. */
+/**
+ * A key for people to read. Backslashes, invalid UTF-8 and whatever cannot be seen are escaped, so that such keys can be
+ * told apart and `parseKey` returns the same bytes.
+ */
 export function showKey(key: ByteText): string {
-  if (!/[^ -[\]-~]/.test(key)) return key;
-  return key.replace(scalar, (character) => {
+  if (!/[^!-[\]-~]/.test(key)) return key;
+  const whole = decodeText(key) ?? "";
+  // An "e" with a combining accent looks the same as the single character "é".
+  const hasLookalike = whole !== whole.normalize("NFC");
+  const shown = key.replace(scalar, (character) => {
     if (character === "\\") return "\\\\";
     const text = decodeText(character);
-    if (text === undefined) return escapeBytes(character);
-    return text.replace(unseen, () => escapeBytes(character));
+    const isEscaped = text === undefined || unseen.test(text) || (hasLookalike && /\p{M}/u.test(text));
+    return isEscaped ? escapeBytes(character) : text;
   });
+  return shown.replace(unseenSpace, "\\x20");
 }
 
 function escapeBytes(bytes: ByteText): string {
@@ -56,10 +65,10 @@ function escapeBytes(bytes: ByteText): string {
 
 export function parseKey(text: string): ByteText {
   return text
-    .split(/(\\x[0-9a-f]{2}|\\\\)/i)
-    .map((part) => {
-      if (part === "\\\\") return "\\";
-      return /^\\x..$/.test(part) ? String.fromCharCode(Number.parseInt(part.slice(2), 16)) : encodeText(part);
+    .split(/(\\x[0-9a-fA-F]{2}|\\\\)/)
+    .map((part, index) => {
+      if (index % 2 === 0) return encodeText(part);
+      return part === "\\\\" ? "\\" : String.fromCharCode(Number.parseInt(part.slice(2), 16));
     })
     .join("");
 }

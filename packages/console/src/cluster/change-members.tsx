@@ -24,7 +24,7 @@ export function MoveLeader({ member, onClose }: MemberTaskProps): JSX.Element {
       title={words.makeLeader}
       confirm={words.makeLeader}
       act={async () => {
-        await api.call("maintenance/transfer-leadership", { targetID: member.id });
+        await api.write("maintenance/transfer-leadership", { targetID: member.id });
         await session.look();
       }}
       onClose={onClose}
@@ -42,7 +42,7 @@ export function PromoteLearner({ member, onClose }: MemberTaskProps): JSX.Elemen
       title={words.promote}
       confirm={words.promote}
       act={async () => {
-        await api.call("cluster/member/promote", { ID: member.id });
+        await api.write("cluster/member/promote", { ID: member.id });
       }}
       onClose={onClose}
     >
@@ -70,7 +70,7 @@ export function RemoveMember({ member, state, onClose }: MemberTaskProps): JSX.E
       confirm={words.remove}
       isDangerous
       act={async () => {
-        await api.call("cluster/member/remove", { ID: member.id });
+        await api.write("cluster/member/remove", { ID: member.id });
       }}
       onClose={onClose}
     >
@@ -107,7 +107,7 @@ export function AddMember({ state, onClose }: Omit<MemberTaskProps, "member">): 
     const name = textIn(form, "name");
     const peerUrl = textIn(form, "url");
     const request = { peerURLs: [peerUrl], isLearner: form.get("learner") !== null };
-    const { members = [] } = await api.call<WireMemberAdd>("cluster/member/add", request);
+    const { members = [] } = await api.write<WireMemberAdd>("cluster/member/add", request);
     setCommand(startCommand({ name, peerUrl }, members));
   };
   return (
@@ -128,7 +128,7 @@ export function AddMember({ state, onClose }: Omit<MemberTaskProps, "member">): 
         <input name="url" type="url" class="mono" required placeholder="http://10.0.0.4:2380" spellcheck={false} />
       </label>
       <label class="tick">
-        <input name="learner" type="checkbox" checked />
+        <input name="learner" type="checkbox" defaultChecked />
         {words.asLearner}
       </label>
     </ActionDialog>

@@ -1,9 +1,9 @@
 /** What can be known of the cluster from the member that serves the page. */
 
 import { useEffect, useState } from "preact/hooks";
+import { pause } from "../basics/pause.js";
 import { useConsole } from "../context.js";
 import type { Api, WithHeader } from "../gateway/api.js";
-import { pause } from "../gateway/watch.js";
 import { type ClusterMember, readMembers } from "./member-list.js";
 
 export interface Alarm {
@@ -59,8 +59,8 @@ export async function readCluster(api: Api, signal?: AbortSignal): Promise<Clust
   const [{ ownId, members }, alarms, lastHour, variables] = await Promise.all([
     readMembers(api, signal),
     api.call<WireAlarms>("maintenance/alarm", { action: "GET" }, signal),
-    api.gateway.read<LastHour>("console/last-hour.json", signal),
-    api.gateway.read<DebugVariables>("debug/vars", signal),
+    api.gateway.read<LastHour>("console/last-hour.json", { signal }),
+    api.gateway.read<DebugVariables>("debug/vars", { signal }),
   ]);
   return {
     members,

@@ -10,6 +10,9 @@ interface WireSnapshot {
   readonly blob?: string;
 }
 
+/** A member may need a while to prepare the snapshot of a large database. */
+const timeoutMs = 5 * 60_000;
+
 /** `onProgress` gets how many bytes have come, of how many. The browser keeps large files on its disk. */
 export async function readSnapshot(
   api: Api,
@@ -19,7 +22,7 @@ export async function readSnapshot(
   const parts: Blob[] = [];
   let done = 0;
   let remaining = 0;
-  for await (const answer of api.gateway.stream<WireSnapshot>("maintenance/snapshot", [{}], signal)) {
+  for await (const answer of api.gateway.stream<WireSnapshot>("maintenance/snapshot", [{}], { signal, timeoutMs })) {
     const bytes = toBytes(atob(answer.blob ?? ""));
     parts.push(new Blob([bytes as BlobPart]));
     done += bytes.length;

@@ -1,7 +1,7 @@
 /** What somebody with the root role may do to put a cluster right. Each says first what it does. */
 
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
 import { formatBytes } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
@@ -10,6 +10,9 @@ import { downloadBlob } from "../parts/download.js";
 import type { MemberStatus } from "../session.js";
 import type { Alarm } from "./cluster-state.js";
 import { readSnapshot } from "./snapshot.js";
+
+/** Compaction and defragmentation of a large database take minutes. */
+const maintenanceTimeoutMs = 30 * 60_000;
 
 type Task = "compact" | "defragment" | "snapshot";
 const tasks: readonly Task[] = ["snapshot", "compact", "defragment"];
@@ -54,7 +57,11 @@ function Compact({ onClose }: Pick<TaskProps, "onClose">): JSX.Element {
       confirm={words.upkeepTasks.compact}
       isDangerous
       act={async (form) => {
-        await api.call("kv/compaction", { revision: textIn(form, "revision"), physical: true });
+        await api.write(
+          "kv/compaction",
+          { revision: textIn(form, "revision"), physical: true },
+          { timeoutMs: maintenanceTimeoutMs },
+        );
       }}
       onClose={onClose}
     >
@@ -76,7 +83,7 @@ function Defragment({ status, onClose }: TaskProps): JSX.Element {
       title={words.upkeepTasks.defragment}
       confirm={words.upkeepTasks.defragment}
       act={async () => {
-        await api.call("maintenance/defragment");
+        await api.write("maintenance/defragment", {}, { timeoutMs: maintenanceTimeoutMs, requiresLeader: false });
         await session.look();
       }}
       onClose={onClose}
@@ -90,11 +97,9 @@ function Snapshot({ status, onClose }: TaskProps): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
   const [progress, setProgress] = useState<{ readonly done: number; readonly total: number }>();
-  const controller = useRef(new AbortController());
-  useEffect(() => () => controller.current.abort(), []);
-  const save = async (): Promise<void> => {
+  const save = async (_: FormData, signal: AbortSignal): Promise<void> => {
     const revision = api.position.value?.revision ?? 0;
-    const file = await readSnapshot(api, controller.current.signal, (done, total) => setProgress({ done, total }));
+    const file = await readSnapshot(api, signal, (done, total) => setProgress({ done, total }));
     downloadBlob(`etcd-${revision}.db`, file);
   };
   return (
@@ -123,7 +128,7 @@ export function Disarm({ alarms, onClose }: DisarmProps): JSX.Element {
       confirm={words.disarm}
       act={async () => {
         for (const { memberId, kind } of alarms) {
-          await api.call("maintenance/alarm", { action: "DEACTIVATE", memberID: memberId, alarm: kind });
+          await api.write("maintenance/alarm", { action: "DEACTIVATE", memberID: memberId, alarm: kind });
         }
       }}
       onClose={onClose}

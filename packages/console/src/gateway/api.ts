@@ -6,7 +6,12 @@
 import { type ByteText, prefixEnd } from "../basics/bytes.js";
 import { Cell } from "../basics/cell.js";
 import type { KeyRange } from "../basics/ranges.js";
-import type { Gateway } from "./gateway.js";
+import type { Gateway, RequestOptions } from "./gateway.js";
+import { StreamSlots } from "./stream-slots.js";
+import { WriteError } from "./write-error.js";
+
+/** Source: etcd server/lease/lessor.go, MaxLeaseTTL. */
+export const ttlSecondsMax = 9_000_000_000;
 
 export interface KeyValue {
   readonly key: ByteText;
@@ -101,15 +106,48 @@ export class Api {
   /** Undefined until the first answer. */
   readonly position: Cell<Position | undefined> = new Cell<Position | undefined>(undefined);
 
-  constructor(gateway: Gateway) {
+  readonly slots: StreamSlots;
+  /** While the member has no leader, ranges are serializable: they read its own data, which may be stale. */
+  isLeaderless = false;
+  #writes = new AbortController();
+
+  constructor(gateway: Gateway, slots: StreamSlots = new StreamSlots(undefined)) {
     this.gateway = gateway;
+    this.slots = slots;
   }
 
-  /** Any method whose answer has a header, which tells where the cluster is. */
+  /** Any method that changes nothing. */
   async call<Answer extends WithHeader>(path: string, request: object = {}, signal?: AbortSignal): Promise<Answer> {
-    const answer = await this.gateway.call<Answer>(path, request, signal);
+    const answer = await this.gateway.call<Answer>(path, request, { signal });
     this.noteHeader(answer.header);
     return answer;
+  }
+
+  /** Any method that changes something. Throws `WriteError`. */
+  async write<Result extends WithHeader>(
+    path: string,
+    request: object = {},
+    options: Omit<RequestOptions, "signal"> = {},
+  ): Promise<Result> {
+    const { signal } = this.#writes;
+    try {
+      const response = await this.gateway.call<Result>(path, request, { requiresLeader: true, ...options, signal });
+      this.noteHeader(response.header);
+      return response;
+    } catch (error) {
+      throw new WriteError(signal.aborted ? "stopped waiting for the response" : error);
+    }
+  }
+
+  /** Aborts the writes in flight. One that the browser has not sent yet is never sent. */
+  abandonWrites(): void {
+    this.#writes.abort();
+    this.#writes = new AbortController();
+  }
+
+  /** A range request in the gateway's own form. */
+  async rawRange(request: object, signal?: AbortSignal): Promise<RangeAnswer> {
+    return readRange(await this.call<WireRange>("kv/range", { ...request, serializable: this.isLeaderless }, signal));
   }
 
   /** The revision never goes back, whichever answer comes first. */
@@ -126,14 +164,14 @@ export class Api {
   }
 
   async range(query: RangeQuery, signal?: AbortSignal): Promise<RangeAnswer> {
-    return readRange(await this.call<WireRange>("kv/range", rangeRequest(query), signal));
+    return this.rawRange(rangeRequest(query), signal);
   }
 
   /** Keys in all of the ranges. */
   async count(ranges: readonly KeyRange[], revision?: number, signal?: AbortSignal): Promise<number> {
     const counts = ranges.map(async (range) => {
       const request = { ...rangeRequest({ ...range, revision }), count_only: true };
-      return Number((await this.call<WireRange>("kv/range", request, signal)).count ?? 0);
+      return (await this.rawRange(request, signal)).count;
     });
     return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
   }
@@ -141,29 +179,21 @@ export class Api {
   /** Undefined when there was no such key. */
   async get(key: ByteText, revision?: number, signal?: AbortSignal): Promise<KeyValue | undefined> {
     const request = { key: btoa(key), revision: revision ?? 0 };
-    return readRange(await this.call<WireRange>("kv/range", request, signal)).kvs[0];
+    return (await this.rawRange(request, signal)).kvs[0];
   }
 
   /** All of one revision, in the order of the keys asked for. At most as many as a transaction may hold. */
   async getAll(keys: readonly ByteText[], signal?: AbortSignal): Promise<readonly (KeyValue | undefined)[]> {
-    const success = keys.map((key) => ({ request_range: { key: btoa(key) } }));
+    const success = keys.map((key) => ({ request_range: { key: btoa(key), serializable: this.isLeaderless } }));
     const { responses = [] } = await this.call<WireTxn>("kv/txn", { success }, signal);
     return keys.map((_, index) => readRange(responses[index]?.response_range ?? {}).kvs[0]);
   }
 
-  /** Writes all or, when one of them is not `current` any more, none. Leases stay. */
-  async putAll(
-    entries: readonly {
-      readonly key: ByteText;
-      readonly value: ByteText;
-      readonly current: KeyValue | undefined;
-    }[],
-  ): Promise<boolean> {
-    const answer = await this.call<WireTxn>("kv/txn", {
-      compare: entries.map(({ key, current }) => isUnchanged({ key, modRevision: current?.modRevision ?? 0 })),
-      success: entries.map(({ key, value, current }) => ({
-        request_put: { key: btoa(key), value: btoa(value), ignore_lease: current !== undefined },
-      })),
+  /** Writes all entries, or none if one of the keys has changed. */
+  async putAll(entries: readonly (NewValue & Unchanged)[]): Promise<boolean> {
+    const answer = await this.write<WireTxn>("kv/txn", {
+      compare: entries.map(isUnchanged),
+      success: entries.map(({ key, value, lease }) => ({ request_put: { key: btoa(key), value: btoa(value), lease } })),
     });
     return answer.succeeded === true;
   }
@@ -179,7 +209,7 @@ export class Api {
   }
 
   async #writeIf(unchanged: readonly Unchanged[], success: readonly object[]): Promise<WriteResult> {
-    const answer = await this.call<WireTxn>("kv/txn", {
+    const answer = await this.write<WireTxn>("kv/txn", {
       compare: unchanged.map(isUnchanged),
       success,
       failure: unchanged.map(({ key }) => ({ request_range: { key: btoa(key) } })),
@@ -196,7 +226,7 @@ export class Api {
    */
   async deleteRange({ start, end }: KeyRange, revision: number): Promise<number | undefined> {
     const range = { key: btoa(start), range_end: btoa(end) };
-    const answer = await this.call<WireTxn>("kv/txn", {
+    const answer = await this.write<WireTxn>("kv/txn", {
       compare: [{ ...range, target: "MOD", result: "LESS", mod_revision: revision + 1 }],
       success: [{ request_delete_range: range }],
     });
@@ -204,9 +234,19 @@ export class Api {
     return Number(answer.responses?.[0]?.response_delete_range?.deleted ?? 0);
   }
 
+  /** The TTL with which a lease was granted; undefined when it does not exist. */
+  async grantedTtl(id: string, signal?: AbortSignal): Promise<number | undefined> {
+    const { grantedTTL } = await this.call<WithHeader & { readonly grantedTTL?: string }>(
+      "lease/timetolive",
+      { ID: id },
+      signal,
+    );
+    return Number(grantedTTL ?? 0) > 0 ? Number(grantedTTL) : undefined;
+  }
+
   /** The id of a new lease. */
   async grantLease(ttlSeconds: number): Promise<string> {
-    const answer = await this.call<WithHeader & { readonly ID?: string }>("lease/grant", { TTL: ttlSeconds });
+    const answer = await this.write<WithHeader & { readonly ID?: string }>("lease/grant", { TTL: ttlSeconds });
     return answer.ID ?? "0";
   }
 }

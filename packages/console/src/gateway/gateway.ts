@@ -1,13 +1,17 @@
 /**
- * Calls to the JSON gateway, which the member offers to everybody. The user's token lives in this object and nowhere
- * else: it ends with the page.
+ * Requests to the member's JSON gateway. Every request has a time limit, and a response that breaks off is an error. The
+ * user's token is kept in this object only, so it ends with the page.
  */
 
-/** gRPC's numbers for why a call failed, as far as the page acts on them. */
+import { Deadline } from "./deadline.js";
+
+/** The gRPC status codes that the page acts on. */
 export const Code = {
   invalidArgument: 3,
   notFound: 5,
+  alreadyExists: 6,
   permissionDenied: 7,
+  resourceExhausted: 8,
   failedPrecondition: 9,
   outOfRange: 11,
   unimplemented: 12,
@@ -17,13 +21,21 @@ export const Code = {
 
 export class GatewayError extends Error {
   override readonly name = "GatewayError";
-  /** One of gRPC's; `unavailable` when no answer came at all. */
+  /** A gRPC status code; `unavailable` when no complete response arrived in time. */
   readonly code: number;
 
   constructor(code: number, message: string) {
     super(message);
     this.code = code;
   }
+}
+
+export interface RequestOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** How long the member may send nothing before the request fails. A slow download is not cut off. */
+  readonly timeoutMs?: number | undefined;
+  /** Makes a member without a leader refuse the request at once, instead of waiting for one. */
+  readonly requiresLeader?: boolean;
 }
 
 interface Failure {
@@ -33,11 +45,14 @@ interface Failure {
   readonly error?: string | Failure;
 }
 
+/** Above the 7 s after which a member with default settings fails a request itself, and says why. */
+const defaultTimeoutMs = 10_000;
+
 export class Gateway {
   readonly #base: string;
   /** Undefined while nobody has signed in. */
   token: string | undefined;
-  /** Called when the member no longer takes the token. */
+  /** Called when the member rejects the token. */
   onTokenRefused: () => void = () => undefined;
 
   /** `base` ends with `/v3/`. */
@@ -45,72 +60,107 @@ export class Gateway {
     this.#base = base;
   }
 
-  async call<Answer>(path: string, request: object, signal?: AbortSignal): Promise<Answer> {
-    const response = await this.#send(path, JSON.stringify(request), signal);
-    const answer = (await response.json().catch(() => ({}))) as Answer & Failure;
-    if (!response.ok) throw this.#failed(answer, response.status);
-    return answer;
+  call<Result>(path: string, request: object, options: RequestOptions = {}): Promise<Result> {
+    return whole(this.#exchange(path, JSON.stringify(request), options));
   }
 
-  /** What lies beside the gateway, such as `debug/vars`; undefined when this member has no such thing. */
-  async read<Answer>(path: string, signal?: AbortSignal): Promise<Answer | undefined> {
-    const response = await fetch(new URL(`../${path}`, this.#base), { signal: signal ?? null, cache: "no-store" });
-    return response.ok ? ((await response.json()) as Answer) : undefined;
-  }
-
-  /** The answers of a stream whose requests are all known at its start. Ends when the member ends it. */
-  async *stream<Answer>(path: string, requests: readonly object[], signal: AbortSignal): AsyncGenerator<Answer> {
-    const body = requests.map((request) => JSON.stringify(request)).join("\n");
-    const response = await this.#send(path, body, signal);
-    if (!response.ok || response.body === null) {
-      throw this.#failed((await response.json().catch(() => ({}))) as Failure, response.status);
-    }
-    let rest = "";
-    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  /** GETs JSON from beside the gateway, such as `console/cluster.json`; undefined when the member has no such path. */
+  async read<Result>(path: string, options: RequestOptions = {}): Promise<Result | undefined> {
     try {
-      for (let part = await reader.read(); !part.done; part = await reader.read()) {
-        const lines = (rest + part.value).split("\n");
-        rest = lines.pop() ?? "";
-        for (const line of lines) if (line.trim() !== "") yield this.#read(line);
-      }
-    } finally {
-      // Also ends the request, when whoever reads stops before the member does.
-      await reader.cancel().catch(() => undefined);
+      return await whole<Result>(this.#exchange(`../${path}`, undefined, options));
+    } catch (error) {
+      if (isCode(error, Code.notFound)) return undefined;
+      throw error;
     }
   }
 
-  #read<Answer>(line: string): Answer {
-    const { result, error } = JSON.parse(line) as { readonly result?: Answer; readonly error?: Failure };
-    if (result === undefined) throw this.#failed(error ?? {}, 200);
-    return result;
+  /**
+   * The responses of a stream whose requests are all known at its start. Without `timeoutMs` the stream may be silent
+   * for any time after its first bytes, as a watch is.
+   */
+  async *stream<Result>(path: string, requests: readonly object[], options: RequestOptions): AsyncGenerator<Result> {
+    const body = requests.map((request) => JSON.stringify(request)).join("\n");
+    let rest = "";
+    for await (const part of this.#exchange(path, body, { ...options, mayIdle: options.timeoutMs === undefined })) {
+      const lines = part.split("\n");
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? "";
+      for (const line of lines) {
+        if (line.trim() === "") continue;
+        const { result, error } = JSON.parse(line) as { readonly result?: Result; readonly error?: Failure };
+        if (result === undefined) throw this.#failed(error ?? {}, 200);
+        yield result;
+      }
+    }
   }
 
-  async #send(path: string, body: string, signal: AbortSignal | undefined): Promise<Response> {
+  /** The body of a successful response, in the parts in which it arrives. */
+  async *#exchange(
+    path: string,
+    body: string | undefined,
+    { signal, timeoutMs = defaultTimeoutMs, requiresLeader, mayIdle }: RequestOptions & { readonly mayIdle?: boolean },
+  ): AsyncGenerator<string> {
     const headers: Record<string, string> = { "content-type": "application/json" };
     if (this.token !== undefined) headers["authorization"] = this.token;
+    if (requiresLeader) headers["grpc-metadata-hasleader"] = "true";
+    const deadline = new Deadline(signal);
     try {
-      return await fetch(this.#base + path, {
-        method: "POST",
-        headers,
-        body,
-        signal: signal ?? null,
-        cache: "no-store",
-      });
+      deadline.set(timeoutMs);
+      const request = body === undefined ? {} : { method: "POST", body };
+      const url = new URL(path, this.#base);
+      const response = await fetch(url, { ...request, headers, signal: deadline.signal, cache: "no-store" });
+      if (!response.ok || response.body === null) throw this.#failed(failureIn(await response.text()), response.status);
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+      for (let part = await reader.read(); !part.done; part = await reader.read()) {
+        deadline.set(mayIdle ? undefined : timeoutMs);
+        yield part.value;
+      }
     } catch (error) {
-      if (signal?.aborted) throw error;
-      throw new GatewayError(Code.unavailable, "the member does not answer");
+      if (error instanceof GatewayError || signal?.aborted) throw error;
+      const message = deadline.hasExpired ? `no response within ${timeoutMs / 1000} s` : "the connection failed";
+      throw new GatewayError(Code.unavailable, message);
+    } finally {
+      deadline.close();
     }
   }
 
   #failed(failure: Failure, status: number): GatewayError {
     if (typeof failure.error === "object") return this.#failed(failure.error, status);
     const message = failure.message ?? failure.error ?? `HTTP status ${status}`;
-    const code = failure.code ?? failure.grpc_code ?? (status === 401 ? Code.unauthenticated : Code.unavailable);
+    const code = failure.code ?? failure.grpc_code ?? codeOfStatus[status] ?? Code.unavailable;
     if (this.token !== undefined && /invalid auth token|auth: revision in header is old/.test(message)) {
       this.onTokenRefused();
       return new GatewayError(Code.unauthenticated, message);
     }
-    return new GatewayError(code, message);
+    // A member that times out reports DEADLINE_EXCEEDED or UNKNOWN; like UNAVAILABLE, this is worth another try.
+    return new GatewayError(/context deadline exceeded/.test(message) ? Code.unavailable : code, message);
+  }
+}
+
+/** For errors that do not come from the gateway, but from the HTTP server or a reverse proxy. */
+const codeOfStatus: Readonly<Record<number, number>> = {
+  400: Code.invalidArgument,
+  401: Code.unauthenticated,
+  403: Code.permissionDenied,
+  404: Code.notFound,
+  413: Code.resourceExhausted,
+};
+
+async function whole<Result>(parts: AsyncIterable<string>): Promise<Result> {
+  let text = "";
+  for await (const part of parts) text += part;
+  try {
+    return JSON.parse(text) as Result;
+  } catch {
+    throw new GatewayError(Code.unavailable, "the response is incomplete");
+  }
+}
+
+function failureIn(text: string): Failure {
+  try {
+    return (JSON.parse(text) as Failure | null) ?? {};
+  } catch {
+    return {};
   }
 }
 

@@ -1,9 +1,7 @@
-/**
- * Follows what changes in a range. A browser opens few connections to a host, and a watch holds one: pages follow one
- * range at a time.
- */
+/** Watches ranges of keys. After a failure, or after giving up its connection, a watch resumes where it stopped. */
 
 import type { ByteText } from "../basics/bytes.js";
+import { pause } from "../basics/pause.js";
 import type { KeyRange } from "../basics/ranges.js";
 import { type Api, type KeyValue, readKeyValue, type WireKeyValue, type WithHeader } from "./api.js";
 import { Code, GatewayError } from "./gateway.js";
@@ -50,9 +48,15 @@ export async function follow(
   tell: (news: WatchNews) => void,
 ): Promise<void> {
   const watches = ranges.map((range) => ({ range, next: from ?? 0 }));
+  const id = Math.random().toString(36);
   while (!signal.aborted && watches.length > 0) {
     try {
-      await followOnce(api, watches, signal, tell);
+      const gaveWay = await api.slots.run(id, signal, (slot) => followOnce(api, watches, slot, tell));
+      // A hidden tab leaves the connections to visible ones.
+      if (gaveWay) {
+        do await api.slots.wait(signal);
+        while (document.hidden && !signal.aborted);
+      }
     } catch (error) {
       if (signal.aborted) return;
       tell({ kind: "interrupted", error });
@@ -80,10 +84,11 @@ async function followOnce(
       range_end: btoa(end),
       start_revision: next,
       prev_kv: true,
+      progress_notify: true,
       watch_id: index + 1,
     },
   }));
-  for await (const answer of api.gateway.stream<WireWatch>("watch", requests, signal)) {
+  for await (const answer of api.gateway.stream<WireWatch>("watch", requests, { signal })) {
     api.noteHeader(answer.header);
     const watch = watches[Number(answer.watch_id ?? 0) - 1];
     if (watch === undefined) throw new GatewayError(Code.permissionDenied, answer.cancel_reason ?? "watch refused");
@@ -111,14 +116,4 @@ function readChange({ type, kv = {}, prev_kv: previous }: NonNullable<WireWatch[
   const before = previous === undefined ? undefined : readKeyValue(previous);
   const kind = type === "DELETE" ? "delete" : "put";
   return { kind, key: read.key, revision: read.modRevision, now: kind === "put" ? read : undefined, before };
-}
-
-export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    signal.addEventListener("abort", () => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
 }

@@ -4,7 +4,7 @@
  */
 
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { type ByteText, parseKey, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
@@ -12,6 +12,7 @@ import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
+import { useAction } from "../parts/use-action.js";
 import { useAnswer } from "../parts/use-answer.js";
 import { type Deleted, deleteInSteps } from "./delete-in-steps.js";
 
@@ -28,10 +29,10 @@ export function DeleteFolder({
   const words = useWords();
   const { api, preferences } = useConsole();
   const language = useCell(preferences.language);
-  const controller = useRef(new AbortController());
+  const action = useAction(`${words.delete} ${showKey(prefix)}…`);
   const [typed, setTyped] = useState("");
   const [deleted, setDeleted] = useState<Deleted>();
-  const [error, setError] = useState<unknown>();
+  const { error, isPending } = action;
   const counted = useAnswer(
     async (signal) => {
       const { count, revision } = await api.range({ ...prefixRange(prefix), limit: 1, keysOnly: true }, signal);
@@ -39,15 +40,10 @@ export function DeleteFolder({
     },
     [api, prefix],
   );
-  const close = (): void => {
-    controller.current.abort();
-    onClose();
-  };
+  const close = isPending ? action.stop : onClose;
   const { count = 0, revision = 0 } = counted.value ?? {};
-  const run = (): void => {
-    const { signal } = controller.current;
-    deleteInSteps(api, prefixRange(prefix), { revision, signal }, setDeleted).catch(setError);
-  };
+  const run = (): void =>
+    action.run((signal) => deleteInSteps(api, prefixRange(prefix), { revision, signal }, setDeleted));
   const isConfirmed = count <= typedAbove || parseKey(typed) === prefix;
   const shownCount = formatNumber(count, language);
   return (
@@ -69,12 +65,17 @@ export function DeleteFolder({
       {deleted !== undefined && <Progress deleted={deleted} count={count} />}
       <div class="actions">
         {deleted === undefined && (
-          <button type="button" class="button danger filled" disabled={!isConfirmed || count === 0} onClick={run}>
+          <button
+            type="button"
+            class="button danger filled"
+            disabled={isPending || !isConfirmed || count === 0}
+            onClick={run}
+          >
             {words.deleteCount(count, shownCount)}
           </button>
         )}
         <button type="button" class="button" onClick={close}>
-          {deleted === undefined ? words.cancel : deleted.state === "running" ? words.stop : words.close}
+          {isPending ? words.stop : deleted === undefined ? words.cancel : words.close}
         </button>
       </div>
     </Dialog>

@@ -11,23 +11,28 @@ export interface Deleted {
 /** Keys to a transaction: one that deletes a million keeps all other writers waiting. */
 const stepKeys = 1000;
 
-/** Deletes the range, as it was at `revision`, from its first key to its last. */
+/** Deletes the range, as it was at `revision`, from its first key to its last. Returns whether all of it was deleted. */
 export async function deleteInSteps(
   api: Api,
   range: KeyRange,
   { revision, signal }: { readonly revision: number; readonly signal: AbortSignal },
   tell: (deleted: Deleted) => void,
-): Promise<void> {
+): Promise<boolean> {
   let count = 0;
+  const end = (state: Deleted["state"]): boolean => {
+    tell({ count, state });
+    return state === "done";
+  };
   while (!signal.aborted) {
     const { kvs, more } = await api.range({ ...range, limit: stepKeys, keysOnly: true }, signal);
     const last = kvs.at(-1);
-    if (last === undefined) return tell({ count, state: "done" });
+    if (last === undefined) return end("done");
     const step = { start: range.start, end: more ? after(last.key) : range.end };
     const removed = await api.deleteRange(step, revision);
-    if (removed === undefined) return tell({ count, state: "overtaken" });
+    if (removed === undefined) return end("overtaken");
     count += removed;
-    tell({ count, state: more ? "running" : "done" });
-    if (!more) return;
+    if (!more) return end("done");
+    tell({ count, state: "running" });
   }
+  return false;
 }

@@ -6,6 +6,7 @@ import { useConsole, useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
+import { useAction } from "../parts/use-action.js";
 
 /** Deletes a key if it is still the one that was looked at. */
 export function DeleteKey(props: { readonly current: KeyValue; readonly onClose: () => void }): JSX.Element {
@@ -14,31 +15,34 @@ export function DeleteKey(props: { readonly current: KeyValue; readonly onClose:
   const [current] = useState(props.current);
   const words = useWords();
   const { api, preferences } = useConsole();
-  const [error, setError] = useState<unknown>();
+  const { run, stop, isPending, error } = useAction(`${words.delete} ${showKey(current.key)}`);
   const [isChanged, setChanged] = useState(false);
-  const remove = async (): Promise<void> => {
-    try {
-      const result = await api.deleteKey(current);
-      // Gone is gone: by somebody else, or by a first try whose answer was lost.
-      if (result.kind === "written" || result.current === undefined) onClose();
-      else setChanged(true);
-    } catch (caught) {
-      setError(caught);
-    }
+  const remove = async (): Promise<boolean> => {
+    const result = await api.deleteKey(current);
+    // The key may have been deleted by another client, or by an earlier attempt whose response was lost.
+    const isGone = result.kind === "written" || result.current === undefined;
+    setChanged(!isGone);
+    return isGone;
   };
+  const close = isPending ? stop : onClose;
   const revision = formatNumber(current.modRevision, preferences.language.value);
   return (
-    <Dialog title={words.deleteThisKey} onClose={onClose}>
+    <Dialog title={words.deleteThisKey} onClose={close}>
       <p class="mono">{showKey(current.key)}</p>
       <p>{words.deletedIfUnchanged(revision)}</p>
       {isChanged && <Notice kind="past">{words.changedNotDeleted}</Notice>}
       {error !== undefined && <Failure error={error} />}
       <div class="actions">
-        <button type="button" class="button danger filled" disabled={isChanged} onClick={() => void remove()}>
+        <button
+          type="button"
+          class="button danger filled"
+          disabled={isChanged || isPending}
+          onClick={() => run(remove, onClose)}
+        >
           {words.delete}
         </button>
-        <button type="button" class="button" onClick={onClose}>
-          {words.cancel}
+        <button type="button" class="button" onClick={close}>
+          {isPending ? words.stopWaiting : words.cancel}
         </button>
       </div>
     </Dialog>

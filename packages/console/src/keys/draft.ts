@@ -1,6 +1,7 @@
-/** What somebody was writing, kept while he looks at something else: it is lost only with the page, which asks first. */
+/** An edit in progress. It is kept while the user looks at other keys, and the page asks before it is lost. */
 
 import { useState } from "preact/hooks";
+import type { ByteText } from "../basics/bytes.js";
 import { useConsole } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 
@@ -9,15 +10,16 @@ export type Lifetime =
   | { readonly kind: "forever" }
   /** With a lease that there is already. */
   | { readonly kind: "lease"; readonly id: string }
-  /** With a lease of its own, granted when the key is written. */
-  | { readonly kind: "seconds"; readonly seconds: number };
+  /** With a lease of its own, granted when the key is written. `seconds` is the text of the field, as typed. */
+  | { readonly kind: "seconds"; readonly seconds: string };
 
 export interface Draft {
   /** The key, as it is shown. */
   readonly name: string;
-  readonly text: string;
-  /** The text is JSON that is laid out to be written on one line. */
-  readonly isOneLineJson: boolean;
+  /** The bytes that the edit began with: the current value, or the one being restored. */
+  readonly original: ByteText;
+  /** The content of the text area; undefined for a binary value, which is written as it is. */
+  readonly text: string | undefined;
   readonly lifetime: Lifetime;
   /** What the text was made from, and must still be there when it is written; undefined for no such key. */
   readonly base: KeyValue | undefined;

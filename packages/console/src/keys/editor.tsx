@@ -5,16 +5,15 @@
 
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { type ByteText, encodeText, parseKey, showKey } from "../basics/bytes.js";
+import { type ByteText, parseKey, showKey } from "../basics/bytes.js";
 import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
-import { Code, isCode } from "../gateway/gateway.js";
+import { isOutcomeUnknown } from "../gateway/write-error.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
 import { compactJson, formatJson, isJson } from "../values/json-text.js";
-import { editableText } from "../values/value-kind.js";
-import { comparableText } from "../values/value-view.js";
+import { editableText, editedValue } from "../values/text-edit.js";
 import { type Draft, type Lifetime, useDraft } from "./draft.js";
 import { LifetimeChoice } from "./lifetime.js";
 import { useWrite } from "./use-write.js";
@@ -38,29 +37,25 @@ export function Editor(props: EditorProps): JSX.Element {
   const { preferences } = useConsole();
   const { draft, change, forget } = useDraft(address, () => firstDraft(props));
   const { text, lifetime, base } = draft;
-  const [isReviewed, setReviewed] = useState(props.draft !== undefined);
+  const [isReviewed, setReviewed] = useState(props.draft !== undefined || text === undefined);
   const [isNew] = useState(current === undefined);
   const key = isNew ? parseKey(draft.name) : name;
   // Not with every letter that is typed: a value may have a megabyte.
-  const value = useMemo(() => (isReviewed ? storedValue(draft) : ""), [isReviewed, draft]);
-  const { write, isOvertaken, error } = useWrite(
+  const value = useMemo(() => (isReviewed ? draftValue(draft) : ""), [isReviewed, draft.original, text]);
+  const { write, stop, isPending, hasConflict, error } = useWrite(
     { key, value, lifetime, modRevision: base?.modRevision ?? 0 },
     {
-      onWritten: () => {
-        forget();
-        onDone(key);
-      },
-      // The difference is made again, with what came in between.
-      onOvertaken: (now) => change({ base: now }),
+      onWritten: forget,
+      onDone: () => onDone(key),
+      // The review then compares with what the other client wrote.
+      onConflict: (now) => change({ base: now }),
     },
   );
   const submit = (event: Event): void => {
     event.preventDefault();
-    if (isReviewed) void write();
+    if (key === "") return;
+    if (isReviewed) write();
     else setReviewed(true);
-  };
-  const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) submit(event);
   };
   const cancel = (): void => {
     forget();
@@ -68,17 +63,19 @@ export function Editor(props: EditorProps): JSX.Element {
   };
   const revision = formatNumber(base?.modRevision ?? 0, preferences.language.value);
   return (
-    <form class="editor" onSubmit={submit} onKeyDown={onKeyDown}>
+    <form class="editor" onSubmit={submit} onKeyDown={submitOnControlEnter}>
       {isNew && <NameField value={draft.name} isFixed={isReviewed} onChange={(typed) => change({ name: typed })} />}
-      {isOvertaken && (
+      {hasConflict && (
         <Notice kind="past">{base === undefined ? words.deletedMeanwhile : words.changedMeanwhile(revision)}</Notice>
       )}
       {error !== undefined && <Failure error={error} />}
-      {isCode(error, Code.unavailable) && <Notice kind="past">{words.mayBeWritten}</Notice>}
-      {isReviewed ? (
-        <Review before={base?.value} after={value} />
+      {isOutcomeUnknown(error) && <p>{words.safeToRetry}</p>}
+      {isReviewed || text === undefined ? (
+        <div class="review">
+          <DiffView before={base?.value} after={value} />
+        </div>
       ) : (
-        <TextField text={text} onChange={(typed) => change({ text: typed })} isJson={isJson(text)} />
+        <TextField text={text} onChange={(typed) => change({ text: typed })} />
       )}
       <LifetimeChoice
         lifetime={lifetime}
@@ -86,16 +83,16 @@ export function Editor(props: EditorProps): JSX.Element {
         onChange={(chosen) => change({ lifetime: chosen })}
       />
       <div class="actions">
-        <button type="submit" class="button primary" disabled={key === ""}>
-          {isReviewed ? words.write : words.review}
+        <button type="submit" class="button primary" disabled={key === "" || isPending}>
+          {isPending ? words.working : isReviewed ? words.write : words.review}
         </button>
-        {isReviewed && (
+        {isReviewed && text !== undefined && !isPending && (
           <button type="button" class="button" onClick={() => setReviewed(false)}>
             {words.editFurther}
           </button>
         )}
-        <button type="button" class="button quiet" onClick={cancel}>
-          {words.cancel}
+        <button type="button" class="button quiet" onClick={isPending ? stop : cancel}>
+          {isPending ? words.stopWaiting : words.cancel}
         </button>
         <span class="hint">{words.controlEnter}</span>
       </div>
@@ -103,15 +100,22 @@ export function Editor(props: EditorProps): JSX.Element {
   );
 }
 
-function storedValue({ text, isOneLineJson }: Draft): ByteText {
-  return encodeText(isOneLineJson && isJson(text) ? compactJson(text) : text);
+function submitOnControlEnter(event: KeyboardEvent & { readonly currentTarget: HTMLFormElement }): void {
+  if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+  event.preventDefault();
+  // This validates the fields, as a click on the button does.
+  event.currentTarget.requestSubmit();
+}
+
+function draftValue({ original, text }: Draft): ByteText {
+  return text === undefined ? original : editedValue(original, text);
 }
 
 function firstDraft({ current, name, draft }: EditorProps): Draft {
-  const { text = "", isOneLineJson = false } = editableText(draft ?? current?.value ?? "") ?? {};
+  const original = draft ?? current?.value ?? "";
   const lease = current?.lease ?? "0";
   const lifetime: Lifetime = lease === "0" ? { kind: "forever" } : { kind: "lease", id: lease };
-  return { name: showKey(name), text, isOneLineJson, lifetime, base: current };
+  return { name: showKey(name), original, text: editableText(original), lifetime, base: current };
 }
 
 interface NameFieldProps {
@@ -145,21 +149,27 @@ const wrappedMax = 100_000;
 
 interface TextFieldProps {
   readonly text: string;
-  readonly isJson: boolean;
+
   readonly onChange: (text: string) => void;
 }
 
-function TextField({ text, isJson: isValid, onChange }: TextFieldProps): JSX.Element {
+function TextField({ text, onChange }: TextFieldProps): JSX.Element {
   const words = useWords();
   const looksLikeJson = /^\s*[[{]/.test(text);
+  const isValid = looksLikeJson && isJson(text);
+  const isOneLine = !text.trim().includes("\n");
   return (
     <div class="field grows">
       <div class="field-head">
         <label for="value-text">{words.value}</label>
         {looksLikeJson && !isValid && <span class="warned">{words.notJson}</span>}
-        {looksLikeJson && isValid && (
-          <button type="button" class="link" onClick={() => onChange(formatJson(text))}>
-            {words.layOut}
+        {isValid && (
+          <button
+            type="button"
+            class="link"
+            onClick={() => onChange(reformatted(text, isOneLine ? formatJson : compactJson))}
+          >
+            {isOneLine ? words.formatJson : words.minifyJson}
           </button>
         )}
       </div>
@@ -175,10 +185,7 @@ function TextField({ text, isJson: isValid, onChange }: TextFieldProps): JSX.Ele
   );
 }
 
-function Review({ before, after }: { readonly before: ByteText | undefined; readonly after: ByteText }): JSX.Element {
-  return (
-    <div class="review">
-      <DiffView before={comparableText(before ?? "")} after={comparableText(after)} />
-    </div>
-  );
+/** Whitespace around the JSON, such as a final newline, is kept. */
+function reformatted(text: string, format: (json: string) => string): string {
+  return text.replace(text.trim(), (json) => format(json));
 }

@@ -4,7 +4,7 @@ import { CopyButton } from "../parts/copy-button.js";
 import { addressOf } from "../place.js";
 
 /** What to do with a cluster in which nothing is yet. */
-export function EmptyCluster(): JSX.Element {
+export function EmptyCluster({ onImport }: { readonly onImport: () => void }): JSX.Element {
   const words = useWords();
   const { origin } = location;
   const command = `etcdctl --endpoints=${origin} put greeting hello`;
@@ -36,6 +36,12 @@ export function EmptyCluster(): JSX.Element {
           </a>
         </li>
       </ol>
+      <div class="actions">
+        <button type="button" class="button" onClick={onImport}>
+          {words.importKeys}
+        </button>
+        <span class="quiet-text">{words.importFirst}</span>
+      </div>
     </article>
   );
 }

@@ -43,7 +43,14 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   };
   if (rights.readable.length === 0) return <Notice kind="plain">{words.mayReadNothing}</Notice>;
   const isEmpty = prefix === "" && count.value === 0 && at === undefined;
-  if (isEmpty && rights.writable.length > 0) return <EmptyCluster />;
+  if (isEmpty && rights.writable.length > 0) {
+    return (
+      <>
+        <EmptyCluster onImport={() => setTask("import")} />
+        {task === "import" && <ImportDialog onClose={close} />}
+      </>
+    );
+  }
   const all = covers(rights.readable, allKeys) ? words.allKeys : words.keysYouMayRead;
   return (
     <article class="folder-view">
@@ -87,7 +94,7 @@ function FolderActions({ prefix, at, onTask }: FolderActionsProps): JSX.Element 
       <button type="button" class="button" onClick={() => onTask("export")}>
         {words.exportKeys}
       </button>
-      {isNow && prefix === "" && rights.writable.length > 0 && (
+      {isNow && rights.writable.length > 0 && (
         <button type="button" class="button" onClick={() => onTask("import")}>
           {words.importKeys}
         </button>

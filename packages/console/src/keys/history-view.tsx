@@ -9,7 +9,6 @@ import { useConsole, useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { Failure } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
-import { comparableText } from "../values/value-view.js";
 import { type Moment, type Past, readLog, stepBack } from "./history.js";
 
 export interface HistoryViewProps {
@@ -182,11 +181,7 @@ function Comparison({ moments, shown, current, onRestore, isWaiting }: Compariso
       {before === undefined && isWaiting ? (
         <p class="quiet-text">{words.loading}</p>
       ) : (
-        <DiffView
-          before={comparableText(before?.entry?.value ?? "")}
-          after={comparableText(entry?.value ?? "")}
-          isSplit={true}
-        />
+        <DiffView before={before?.entry?.value} after={entry?.value} isSplit={true} />
       )}
     </div>
   );

@@ -176,7 +176,7 @@ export class KeyTree {
     let nodes: readonly Node[] = this.roots.flatMap((root) => root.children);
     for (;;) {
       const next = nodes.find((node) => node.kind === "folder" && key.startsWith(node.place.prefix));
-      if (next?.kind !== "folder" || next.place.prefix === key) return;
+      if (next?.kind !== "folder") return;
       if (!next.isOpen) await this.open(next);
       nodes = next.children;
     }
@@ -193,7 +193,9 @@ export class KeyTree {
     for (const child of folder.children) {
       if (child.kind === "key") {
         const { key } = child.entry;
-        rows.push({ kind: "key", id: `k${key}`, depth, label: showKey(key.slice(prefix.length)), leaf: child });
+        // A key with the name of its folder would have an empty label.
+        const label = showKey(key.slice(key === prefix ? (folder.parent?.place.prefix.length ?? 0) : prefix.length));
+        rows.push({ kind: "key", id: `k${key}`, depth, label, leaf: child });
         continue;
       }
       const label = showKey(child.place.prefix.slice(prefix.length));

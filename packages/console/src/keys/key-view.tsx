@@ -13,8 +13,8 @@ import { download } from "../parts/download.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { addressOf } from "../place.js";
 import { DiffView } from "../values/diff-view.js";
-import { editableText } from "../values/value-kind.js";
-import { comparableText, ValueView } from "../values/value-view.js";
+import { editableText } from "../values/text-edit.js";
+import { ValueView } from "../values/value-view.js";
 import { DeleteKey } from "./delete-key.js";
 import { Editor } from "./editor.js";
 import { HistoryView } from "./history-view.js";
@@ -51,6 +51,7 @@ export function KeyView({ name, at }: { readonly name: ByteText; readonly at: nu
   return (
     <article class="key-view">
       <KeyPath path={name} at={at} />
+      <FolderNamedKey name={name} at={at} />
       {seen.error !== undefined && <Failure error={seen.error} />}
       {isThere && current === undefined && <Missing at={at} />}
       {current !== undefined && <Facts current={current} />}
@@ -77,6 +78,25 @@ export function KeyView({ name, at }: { readonly name: ByteText; readonly at: nu
       )}
       {current !== undefined && task.kind === "delete" && <DeleteKey current={current} onClose={done} />}
     </article>
+  );
+}
+
+/** A key that ends with the separator has the same heading as the folder of that name. */
+function FolderNamedKey({
+  name,
+  at,
+}: {
+  readonly name: ByteText;
+  readonly at: number | undefined;
+}): JSX.Element | null {
+  const words = useWords();
+  const separator = useCell(useConsole().preferences.separator);
+  if (separator === "" || !name.endsWith(separator)) return null;
+  return (
+    <p class="quiet-text">
+      {words.keyEndsWithSeparator(separator)}{" "}
+      <a href={addressOf({ page: "folder", prefix: name, at })}>{words.openFolder}</a>
+    </p>
   );
 }
 
@@ -139,7 +159,7 @@ function Actions({ current, lost, isWritable, task, onTask }: ActionsProps): JSX
         {words.history}
       </button>
       {text !== undefined && <CopyButton text={text} label={words.copyValue} />}
-      {current !== undefined && !isText && (
+      {current !== undefined && (
         <button type="button" class="button" onClick={() => download(showKey(current.key), toBytes(current.value))}>
           {words.download}
         </button>
@@ -160,7 +180,7 @@ function JustChanged({ before, current }: { readonly before: KeyValue; readonly 
   return (
     <details class="just-changed" key={current.modRevision}>
       <summary>{words.justChanged(formatNumber(current.modRevision, language))}</summary>
-      <DiffView before={comparableText(before.value)} after={comparableText(current.value)} />
+      <DiffView before={before.value} after={current.value} />
     </details>
   );
 }

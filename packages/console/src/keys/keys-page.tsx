@@ -47,7 +47,7 @@ function folderOfPlace(place: KeysPlace): Place {
 function Detail({ place, at }: { readonly place: KeysPlace; readonly at: number | undefined }): JSX.Element {
   const words = useWords();
   const { whereabouts } = useConsole();
-  if (place.page === "folder") return <FolderView prefix={place.prefix} at={at} />;
+  if (place.page === "folder") return <FolderView key={place.prefix} prefix={place.prefix} at={at} />;
   if (place.page === "key") return <KeyView name={place.key} at={at} />;
   return (
     <article class="key-view">

@@ -3,6 +3,7 @@
 import type { JSX } from "preact";
 import { formatId } from "../basics/format.js";
 import { useWords } from "../context.js";
+import { ttlSecondsMax } from "../gateway/api.js";
 import type { Lifetime } from "./draft.js";
 
 export interface LifetimeChoiceProps {
@@ -12,7 +13,7 @@ export interface LifetimeChoiceProps {
   readonly onChange: (lifetime: Lifetime) => void;
 }
 
-const secondsFirst = 60;
+const secondsFirst = "60";
 
 export function LifetimeChoice({ lifetime, lease, onChange }: LifetimeChoiceProps): JSX.Element {
   const words = useWords();
@@ -33,11 +34,11 @@ export function LifetimeChoice({ lifetime, lease, onChange }: LifetimeChoiceProp
           <input
             type="number"
             min={1}
+            max={ttlSecondsMax}
+            required
             value={lifetime.seconds}
             aria-label={words.seconds}
-            onInput={({ currentTarget }) =>
-              onChange({ kind: "seconds", seconds: Math.max(1, Math.floor(currentTarget.valueAsNumber || 1)) })
-            }
+            onInput={({ currentTarget }) => onChange({ kind: "seconds", seconds: currentTarget.value })}
           />
           {words.seconds}
         </label>

@@ -1,5 +1,5 @@
 import type { KeyRange } from "../basics/ranges.js";
-import { type Api, type KeyValue, readKeyValue, type WireKeyValue, type WithHeader } from "../gateway/api.js";
+import type { Api, KeyValue } from "../gateway/api.js";
 
 const shownMax = 12;
 
@@ -13,8 +13,7 @@ export async function recentChanges(
   const order = { sort_target: "MOD", sort_order: "DESCEND", limit: shownMax, keys_only: true };
   const found = ranges.map(async ({ start, end }) => {
     const request = { key: btoa(start), range_end: btoa(end), revision: at ?? 0, ...order };
-    const answer = await api.call<WithHeader & { readonly kvs?: readonly WireKeyValue[] }>("kv/range", request, signal);
-    return (answer.kvs ?? []).map(readKeyValue);
+    return (await api.rawRange(request, signal)).kvs;
   });
   const all = (await Promise.all(found)).flat();
   return all.sort((a, b) => b.modRevision - a.modRevision).slice(0, shownMax);

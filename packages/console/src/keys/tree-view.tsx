@@ -207,10 +207,11 @@ function RowNote({ row }: { readonly row: Exclude<Row, { kind: "rest" }> }): JSX
       <span class="tree-note">{formatNumber(count, preferences.language.value)}</span>
     );
   }
-  const { lease, modRevision } = row.leaf.entry;
+  const { key, lease, modRevision } = row.leaf.entry;
   const isFresh = openedRevision.value > 0 && modRevision > openedRevision.value;
   return (
     <span class="tree-note">
+      {key === row.leaf.parent.place.prefix && words.keyNotFolder}
       {lease !== "0" && (
         <span title={words.hasLease}>
           <Icon name="clock" />

@@ -2,10 +2,11 @@
 
 import { useEffect, useState } from "preact/hooks";
 import type { ByteText } from "../basics/bytes.js";
+import { pause } from "../basics/pause.js";
 import { useConsole } from "../context.js";
 import { type KeyValue, keyRange } from "../gateway/api.js";
 import { Code, isCode } from "../gateway/gateway.js";
-import { follow, pause, retryMs } from "../gateway/watch.js";
+import { follow, retryMs } from "../gateway/watch.js";
 import type { Moment } from "./history.js";
 
 export interface SeenKey {

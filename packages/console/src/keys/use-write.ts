@@ -1,66 +1,77 @@
 /**
- * Writes a key unless somebody was faster. When no answer comes, nobody knows whether it was written: whoever tries once
- * more is told that it was, instead of that somebody was faster, who was himself.
+ * Writes a key if it has not changed since it was read. After an attempt with an unknown outcome, a second attempt
+ * recognises the first one's value and reports success instead of a conflict, so nothing is written twice.
  */
 
 import { useRef, useState } from "preact/hooks";
-import type { ByteText } from "../basics/bytes.js";
-import { useConsole } from "../context.js";
+import { type ByteText, showKey } from "../basics/bytes.js";
+import { useConsole, useWords } from "../context.js";
 import type { Api, KeyValue, NewValue } from "../gateway/api.js";
+import { WriteError } from "../gateway/write-error.js";
+import { type Action, useAction } from "../parts/use-action.js";
 import type { Lifetime } from "./draft.js";
 
 export interface Writing {
   readonly key: ByteText;
   readonly value: ByteText;
   readonly lifetime: Lifetime;
-  /** Of the key now; 0 = there is none. */
+  /** Of the key as it was read; 0 = it did not exist. */
   readonly modRevision: number;
 }
 
-export interface WriteReports {
+export interface WriteListeners {
+  /** Called even if the editor is gone by then. */
   readonly onWritten: () => void;
-  /** `current` is what somebody else has written; undefined when he has deleted it. */
-  readonly onOvertaken: (current: KeyValue | undefined) => void;
+  /** Called after `onWritten` if the editor is still open. */
+  readonly onDone: () => void;
+  /** `current` is what another client has written; undefined when it has deleted the key. */
+  readonly onConflict: (current: KeyValue | undefined) => void;
 }
 
-export interface WriteState {
-  readonly write: () => Promise<void>;
-  /** The last try was refused for what somebody else had done. */
-  readonly isOvertaken: boolean;
-  /** Of the last try. */
-  readonly error: unknown;
+export interface WriteState extends Omit<Action, "run"> {
+  readonly write: () => void;
+  /** The last attempt was refused because the key had changed. */
+  readonly hasConflict: boolean;
 }
 
-export function useWrite(writing: Writing, { onWritten, onOvertaken }: WriteReports): WriteState {
+export function useWrite(writing: Writing, { onWritten, onDone, onConflict }: WriteListeners): WriteState {
   const { api } = useConsole();
-  const [isOvertaken, setOvertaken] = useState(false);
-  const [error, setError] = useState<unknown>();
-  const unanswered = useRef<NewValue[]>([]);
-  const write = async (): Promise<void> => {
-    setError(undefined);
-    const { key, value, lifetime, modRevision } = writing;
-    try {
-      const lease = await leaseFor(api, lifetime);
-      const sent = { key, value, lease };
-      const earlier = [...unanswered.current];
-      unanswered.current.push(sent);
-      const result = await api.put(sent, { modRevision });
-      unanswered.current = [];
-      if (result.kind === "written") return onWritten();
-      // Nothing hangs on the new lease. If it cannot be revoked now, it ends by itself.
-      if (lifetime.kind === "seconds") api.call("lease/revoke", { ID: lease }).catch(() => undefined);
+  const { key, value, lifetime, modRevision } = writing;
+  const { run, ...action } = useAction(`${useWords().write} ${showKey(key)}`);
+  const [hasConflict, setConflict] = useState(false);
+  const unconfirmed = useRef<readonly NewValue[]>([]);
+  const attempt = async (): Promise<boolean> => {
+    setConflict(false);
+    const sent = { key, value, lease: await leaseFor(api, lifetime) };
+    const earlier = unconfirmed.current;
+    unconfirmed.current = [...earlier, sent];
+    const result = await api.put(sent, { modRevision });
+    unconfirmed.current = [];
+    if (result.kind === "conflict") {
+      // No key is attached to the new lease. If it cannot be revoked now, it expires.
+      if (lifetime.kind === "seconds") api.write("lease/revoke", { ID: sent.lease }).catch(() => undefined);
       const { current } = result;
-      if (earlier.some((entry) => entry.value === current?.value && entry.lease === current.lease)) return onWritten();
-      setOvertaken(true);
-      onOvertaken(current);
-    } catch (caught) {
-      setError(caught);
+      const isOwn = current?.value === value && earlier.some((entry) => isSame(entry, current));
+      if (!isOwn) {
+        setConflict(true);
+        onConflict(current);
+        return false;
+      }
     }
+    onWritten();
+    return true;
   };
-  return { write, isOvertaken, error };
+  return { ...action, hasConflict, write: () => run(attempt, onDone) };
+}
+
+function isSame(a: NewValue, b: NewValue): boolean {
+  return a.key === b.key && a.value === b.value && a.lease === b.lease;
 }
 
 async function leaseFor(api: Api, lifetime: Lifetime): Promise<string> {
-  if (lifetime.kind === "seconds") return api.grantLease(lifetime.seconds);
-  return lifetime.kind === "lease" ? lifetime.id : "0";
+  if (lifetime.kind !== "seconds") return lifetime.kind === "lease" ? lifetime.id : "0";
+  // Whatever became of the lease, the key has not been written.
+  return api.grantLease(Number(lifetime.seconds)).catch((error: unknown) => {
+    throw new WriteError(error, "notDone");
+  });
 }

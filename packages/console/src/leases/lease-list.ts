@@ -1,8 +1,11 @@
 /** Leases with what hangs on them, and the locks and elections that are held with them. */
 
 import type { ByteText } from "../basics/bytes.js";
-import type { Api, KeyValue, WithHeader } from "../gateway/api.js";
+import { mapConcurrently } from "../basics/concurrently.js";
+import type { KeyRange } from "../basics/ranges.js";
+import type { Api, WithHeader } from "../gateway/api.js";
 import { Code, isCode } from "../gateway/gateway.js";
+import { type Lock, lockNames, readLock, searchableKeys } from "./locks.js";
 
 export interface Lease {
   /** Decimal digits. */
@@ -17,38 +20,38 @@ export interface LeaseList {
   /** At most as many as were asked for, those that end first in front. */
   readonly leases: readonly Lease[];
   readonly count: number;
-  readonly contests: readonly Contest[];
+  /** At most as many as were asked for. */
+  readonly locks: readonly Lock[];
+  readonly hasMoreLocks: boolean;
+  /** False when there are too many keys to search: only the locks of `leases` were found. */
+  readonly areAllKeysSearched: boolean;
 }
 
-/**
- * A lock or an election: whoever wants it puts a key below its name, called like his lease. The oldest of them has it,
- * the others wait for their turn. Source: etcd client/v3/concurrency/mutex.go, election.go.
- */
-export interface Contest {
-  readonly name: ByteText;
-  /** In the order of their turn: the first one is the holder. */
-  readonly entries: readonly KeyValue[];
-}
-
-/** Keys of a contest that are read at a time: as many as a transaction may hold. */
-const readMax = 100;
-
-export async function readLeases(api: Api, limit: number, signal: AbortSignal): Promise<LeaseList> {
+/** `readable` are the keys that the user may read. */
+export async function readLeases(
+  api: Api,
+  readable: readonly KeyRange[],
+  limit: number,
+  signal: AbortSignal,
+): Promise<LeaseList> {
   const list = await api.call<WithHeader & { readonly leases?: readonly { readonly ID?: string }[] }>(
     "lease/leases",
     {},
     signal,
   );
   const ids = (list.leases ?? []).map(({ ID = "0" }) => ID);
-  const found = await Promise.all(ids.slice(0, limit).map((id) => readLease(api, id, signal)));
+  const found = await mapConcurrently(ids.slice(0, limit), (id) => readLease(api, id, signal));
   const leases = found.filter((lease) => lease !== undefined).sort((a, b) => a.secondsLeft - b.secondsLeft);
-  const keys = leases.flatMap((lease) => (lease.keys ?? []).filter((key) => contestOf(key, lease.id) !== undefined));
-  const entries: KeyValue[] = [];
-  for (let at = 0; at < keys.length; at += readMax) {
-    const read = await api.getAll(keys.slice(at, at + readMax), signal);
-    entries.push(...read.filter((entry) => entry !== undefined));
-  }
-  return { leases, count: ids.length, contests: contestsIn(entries) };
+  const allKeys = ids.length > limit ? await searchableKeys(api, readable, signal) : undefined;
+  const names = lockNames(allKeys ?? leases.flatMap(({ keys }) => keys ?? []), ids);
+  const locks = await mapConcurrently(names.slice(0, limit), (name) => readLock(api, name, signal));
+  return {
+    leases,
+    count: ids.length,
+    locks: locks.filter((lock) => lock !== undefined),
+    hasMoreLocks: names.length > limit,
+    areAllKeysSearched: ids.length <= limit || allKeys !== undefined,
+  };
 }
 
 interface WireTimeToLive extends WithHeader {
@@ -70,24 +73,4 @@ async function readLease(api: Api, id: string, signal: AbortSignal): Promise<Lea
   if (secondsLeft < 0) return undefined;
   const keys = isHidden ? undefined : (answer.keys ?? []).map(atob);
   return { id, secondsLeft, secondsGranted: Number(answer.grantedTTL ?? 0), keys };
-}
-
-/** The name of the lock or election that a key stands for somebody in; undefined for other keys. */
-export function contestOf(key: ByteText, lease: string): ByteText | undefined {
-  const end = `/${BigInt.asUintN(64, BigInt(lease)).toString(16)}`;
-  return key.endsWith(end) && key.length > end.length ? key.slice(0, -end.length) : undefined;
-}
-
-export function contestsIn(entries: readonly KeyValue[]): readonly Contest[] {
-  const byName = new Map<ByteText, KeyValue[]>();
-  for (const entry of entries) {
-    const name = contestOf(entry.key, entry.lease);
-    if (name === undefined) continue;
-    const others = byName.get(name);
-    if (others === undefined) byName.set(name, [entry]);
-    else others.push(entry);
-  }
-  return [...byName]
-    .map(([name, all]) => ({ name, entries: all.sort((a, b) => a.createRevision - b.createRevision) }))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

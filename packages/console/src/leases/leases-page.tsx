@@ -12,7 +12,8 @@ import { Failure } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
 import { useAnswer } from "../parts/use-answer.js";
 import { addressOf } from "../place.js";
-import { type Contest, type Lease, readLeases } from "./lease-list.js";
+import { type Lease, readLeases } from "./lease-list.js";
+import type { Lock } from "./locks.js";
 
 const pageSize = 50;
 const askMs = 3000;
@@ -21,10 +22,16 @@ const keysShownMax = 10;
 
 export function LeasesPage(): JSX.Element {
   const words = useWords();
-  const { api, preferences } = useConsole();
+  const { api, preferences, session } = useConsole();
+  const { readable } = useCell(session.rights);
   const language = useCell(preferences.language);
   const [limit, setLimit] = useState(pageSize);
-  const { value: list, error, isWaiting, again } = useAnswer((signal) => readLeases(api, limit, signal), [api, limit]);
+  const {
+    value: list,
+    error,
+    isWaiting,
+    again,
+  } = useAnswer((signal) => readLeases(api, readable, limit, signal), [api, readable, limit]);
   useEffect(() => {
     if (isWaiting) return undefined;
     const timer = setInterval(() => {
@@ -33,6 +40,11 @@ export function LeasesPage(): JSX.Element {
     return () => clearInterval(timer);
   }, [isWaiting]);
   const number = (value: number): string => formatNumber(value, language);
+  const showMore = (
+    <button type="button" class="button" onClick={() => setLimit(limit + pageSize)}>
+      {words.showMore}
+    </button>
+  );
   return (
     <main class="leases page" id="main">
       <h1>{words.leases}</h1>
@@ -43,19 +55,16 @@ export function LeasesPage(): JSX.Element {
         <>
           <section>
             <h2>{words.locks}</h2>
-            <Contests contests={list.contests} />
-            {list.count > limit && <p class="hint">{words.locksOfShown(number(limit), number(list.count))}</p>}
+            <Locks locks={list.locks} />
+            {list.hasMoreLocks && showMore}
+            {!list.areAllKeysSearched && <p class="hint">{words.locksOfShown(number(limit), number(list.count))}</p>}
           </section>
           <section>
             <h2>
               {words.leases} <span class="quiet-text">{number(list.count)}</span>
             </h2>
             <LeaseTable leases={list.leases} onChanged={again} />
-            {list.count > limit && (
-              <button type="button" class="button" onClick={() => setLimit(limit + pageSize)}>
-                {words.showMore}
-              </button>
-            )}
+            {list.count > limit && showMore}
           </section>
         </>
       )}
@@ -63,12 +72,12 @@ export function LeasesPage(): JSX.Element {
   );
 }
 
-function Contests({ contests }: { readonly contests: readonly Contest[] }): JSX.Element {
+function Locks({ locks }: { readonly locks: readonly Lock[] }): JSX.Element {
   const words = useWords();
-  if (contests.length === 0) return <p class="quiet-text">{words.noLocks}</p>;
+  if (locks.length === 0) return <p class="quiet-text">{words.noLocks}</p>;
   return (
     <Table columns={[words.key, words.held, words.waiting]}>
-      {contests.map(({ name, entries: [holder, ...waiting] }) => (
+      {locks.map(({ name, count, queue: [holder, ...waiting] }) => (
         <tr key={name}>
           <th scope="row" class="mono">
             {showKey(name)}
@@ -84,6 +93,7 @@ function Contests({ contests }: { readonly contests: readonly Contest[] }): JSX.
                     <Contender entry={entry} />
                   </li>
                 ))}
+                {count > waiting.length + 1 && <li class="hint">{words.andMore(count - waiting.length - 1)}</li>}
               </ol>
             )}
           </td>
@@ -149,7 +159,7 @@ function LeaseTable({ leases, onChanged }: LeaseTableProps): JSX.Element {
           confirm={words.endLease}
           isDangerous
           act={async () => {
-            await api.call("lease/revoke", { ID: ending.id });
+            await api.write("lease/revoke", { ID: ending.id });
           }}
           onClose={close}
         >

@@ -13,7 +13,6 @@ import { Failure, Notice } from "../parts/notice.js";
 import { addressOf } from "../place.js";
 import { DiffView } from "../values/diff-view.js";
 import { hasControls } from "../values/value-kind.js";
-import { comparableText } from "../values/value-view.js";
 
 interface Seen {
   readonly change: Change;
@@ -36,7 +35,7 @@ const nothing: Live = { seen: [], total: 0, isConnected: false, error: undefined
 
 export function LivePage({ prefix }: { readonly prefix: ByteText }): JSX.Element {
   const words = useWords();
-  const { whereabouts, preferences, session } = useConsole();
+  const { preferences, session } = useConsole();
   const language = useCell(preferences.language);
   const isReadable = readableIn(useCell(session.rights), prefixRange(prefix)).length > 0;
   const live = useLive(prefix);
@@ -46,18 +45,7 @@ export function LivePage({ prefix }: { readonly prefix: ByteText }): JSX.Element
     <main class="live page" id="main">
       <h1>{words.live}</h1>
       <div class="live-bar">
-        <label class="field inline">
-          <span>{words.keyBeginsWith}</span>
-          <input
-            class="mono"
-            value={showKey(prefix)}
-            placeholder={words.allKeys}
-            spellcheck={false}
-            onChange={({ currentTarget }) =>
-              whereabouts.go({ page: "live", prefix: parseKey(currentTarget.value) }, { replace: true })
-            }
-          />
-        </label>
+        <PrefixField prefix={prefix} />
         {isReadable && (
           <>
             <button type="button" class="button" onClick={() => setPaused(paused === undefined ? live : undefined)}>
@@ -84,6 +72,41 @@ export function LivePage({ prefix }: { readonly prefix: ByteText }): JSX.Element
         ))}
       </ol>
     </main>
+  );
+}
+
+/** Time without typing after which the filter is applied. */
+const settleMs = 300;
+
+/** Keeps its own text, so that events that arrive while the user types do not reset it. */
+function PrefixField({ prefix }: { readonly prefix: ByteText }): JSX.Element {
+  const words = useWords();
+  const { whereabouts } = useConsole();
+  const [text, setText] = useState(showKey(prefix));
+  const applied = useRef(prefix);
+  useEffect(() => {
+    // The address was changed by something other than this field, such as the Back button.
+    if (prefix !== applied.current) setText(showKey(prefix));
+    applied.current = prefix;
+  }, [prefix]);
+  useEffect(() => {
+    const timer = setTimeout(() => {
+      applied.current = parseKey(text);
+      whereabouts.go({ page: "live", prefix: applied.current }, { replace: true });
+    }, settleMs);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return (
+    <label class="field inline">
+      <span>{words.keyBeginsWith}</span>
+      <input
+        class="mono"
+        value={text}
+        placeholder={words.allKeys}
+        spellcheck={false}
+        onInput={({ currentTarget }) => setText(currentTarget.value)}
+      />
+    </label>
   );
 }
 
@@ -144,7 +167,7 @@ function ChangeRow({ seen: { change, time } }: { readonly seen: Seen }): JSX.Ele
       </button>
       {isOpen && (
         <div class="change-body">
-          <DiffView before={comparableText(before?.value ?? "")} after={comparableText(now?.value ?? "")} />
+          <DiffView before={before?.value} after={now?.value} />
           <a href={addressOf({ page: "key", key })}>{words.openKey}</a>
         </div>
       )}

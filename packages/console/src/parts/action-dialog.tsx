@@ -1,10 +1,11 @@
 /** Says what will be done, and does it when somebody agrees. */
 
 import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
+
 import { useWords } from "../context.js";
 import { Dialog } from "./dialog.js";
 import { Failure } from "./notice.js";
+import { useAction } from "./use-action.js";
 
 export interface ActionDialogProps {
   readonly title: string;
@@ -14,7 +15,7 @@ export interface ActionDialogProps {
   readonly isDangerous?: boolean;
   readonly isReady?: boolean;
   /** Gets what was filled in. The dialog shows why not when it throws. */
-  readonly act: (form: FormData) => Promise<void>;
+  readonly act: (form: FormData, signal: AbortSignal) => Promise<void>;
   /** When it is done; without it the dialog closes. */
   readonly onDone?: () => void;
   readonly onClose: () => void;
@@ -24,25 +25,15 @@ export interface ActionDialogProps {
 export function ActionDialog(props: ActionDialogProps): JSX.Element {
   const { title, confirm, isDangerous = false, isReady = true, act, onClose, onDone = onClose, children } = props;
   const words = useWords();
-  const [error, setError] = useState<unknown>();
-  const [isWaiting, setWaiting] = useState(false);
-  const submit = async (form: HTMLFormElement): Promise<void> => {
-    setWaiting(true);
-    setError(undefined);
-    try {
-      await act(new FormData(form));
-      onDone();
-    } catch (caught) {
-      setError(caught);
-      setWaiting(false);
-    }
-  };
+  const { run, stop, isPending, error } = useAction(title);
+  const submit = (form: FormData): void => run(async (signal) => void (await act(form, signal)), onDone);
+  const close = isPending ? stop : onClose;
   return (
-    <Dialog title={title} onClose={onClose}>
+    <Dialog title={title} onClose={close}>
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          void submit(event.currentTarget);
+          submit(new FormData(event.currentTarget));
         }}
       >
         {children}
@@ -51,12 +42,12 @@ export function ActionDialog(props: ActionDialogProps): JSX.Element {
           <button
             type="submit"
             class={`button ${isDangerous ? "danger filled" : "primary"}`}
-            disabled={isWaiting || !isReady}
+            disabled={isPending || !isReady}
           >
-            {isWaiting ? words.working : confirm}
+            {isPending ? words.working : confirm}
           </button>
-          <button type="button" class="button" onClick={onClose}>
-            {words.cancel}
+          <button type="button" class="button" onClick={close}>
+            {isPending ? words.stopWaiting : words.cancel}
           </button>
         </div>
       </form>
@@ -64,8 +55,8 @@ export function ActionDialog(props: ActionDialogProps): JSX.Element {
   );
 }
 
-/** What somebody filled in; browsers see to it that required fields are. */
+/** A field exactly as it was typed: spaces may be part of a password. */
 export function textIn(form: FormData, name: string): string {
   const value = form.get(name);
-  return typeof value === "string" ? value.trim() : "";
+  return typeof value === "string" ? value : "";
 }

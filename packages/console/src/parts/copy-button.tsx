@@ -23,10 +23,17 @@ export function CopyButton({ text, label }: { readonly text: string; readonly la
 /** Browsers offer the clipboard to pages over HTTPS or from this machine; elsewhere a selected text is copied. */
 async function copyText(text: string): Promise<void> {
   if (isSecureContext) return navigator.clipboard.writeText(text);
+  // The text goes into the event, because a text area would turn its CRLF into LF.
+  const onCopy = (event: ClipboardEvent): void => {
+    event.clipboardData?.setData("text/plain", text);
+    event.preventDefault();
+  };
   const field = document.createElement("textarea");
   field.value = text;
   document.body.append(field);
   field.select();
+  document.addEventListener("copy", onCopy);
   document.execCommand("copy");
+  document.removeEventListener("copy", onCopy);
   field.remove();
 }

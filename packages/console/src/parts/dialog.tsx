@@ -21,7 +21,17 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
       ref={element}
       class={isWide ? "dialog wide" : "dialog"}
       aria-label={title}
-      onClose={onClose}
+      onCancel={(event) => {
+        // The owner decides whether the dialog closes: it stays open to show the outcome of a pending write.
+        if (!event.cancelable) return;
+        event.preventDefault();
+        onClose();
+      }}
+      onClose={() => {
+        // Browsers let a page refuse Escape only once in a row. If the owner keeps the dialog, it opens again.
+        onClose();
+        setTimeout(() => element.current?.isConnected && element.current.showModal());
+      }}
       onClick={(event) => {
         if (event.target === element.current) onClose();
       }}

@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useWords } from "../context.js";
 import { Code, isCode, messageOf } from "../gateway/gateway.js";
+import { isOutcomeUnknown, WriteError } from "../gateway/write-error.js";
 
 export interface NoticeProps {
   readonly kind: "bad" | "past" | "good" | "plain";
@@ -19,22 +20,37 @@ export function Notice({ kind, children }: NoticeProps): JSX.Element {
 /** What went wrong, and what can be done about it. */
 export function Failure({ error, retry }: { readonly error: unknown; readonly retry?: () => void }): JSX.Element {
   const words = useWords();
-  const advice = isCode(error, Code.permissionDenied)
-    ? words.notPermitted
-    : isCode(error, Code.unavailable)
-      ? words.unreachableAdvice
-      : undefined;
   return (
-    <Notice kind="bad">
-      <p>
-        <b>{words.failed}</b> {messageOf(error)}
-      </p>
-      {advice !== undefined && <p>{advice}</p>}
+    <Notice kind={failureKind(error)}>
+      <FailureText error={error} />
       {retry !== undefined && (
         <button type="button" class="button" onClick={retry}>
           {words.tryAgain}
         </button>
       )}
     </Notice>
+  );
+}
+
+export function failureKind(error: unknown): NoticeProps["kind"] {
+  return isOutcomeUnknown(error) ? "past" : "bad";
+}
+
+export function FailureText({ error }: { readonly error: unknown }): JSX.Element {
+  const words = useWords();
+  const advice = isOutcomeUnknown(error)
+    ? words.mayBeApplied
+    : isCode(error, Code.permissionDenied)
+      ? words.notPermitted
+      : isCode(error, Code.unavailable)
+        ? words.unreachableAdvice
+        : undefined;
+  return (
+    <>
+      <p>
+        <b>{error instanceof WriteError ? words.outcomes[error.outcome] : words.failed}</b> {messageOf(error)}
+      </p>
+      {advice !== undefined && <p>{advice}</p>}
+    </>
   );
 }

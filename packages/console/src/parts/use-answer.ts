@@ -4,8 +4,9 @@
  */
 
 import { useCallback, useEffect, useState } from "preact/hooks";
+import { pause } from "../basics/pause.js";
 import { Code, isCode } from "../gateway/gateway.js";
-import { pause, retryMs } from "../gateway/watch.js";
+import { retryMs } from "../gateway/watch.js";
 
 export interface Answer<Value> {
   /** The last one, also while another is on its way. */

@@ -14,6 +14,7 @@ import { Mark } from "../parts/icon.js";
 import { Notice } from "../parts/notice.js";
 import { addressOf, home, type Place } from "../place.js";
 import type { Words } from "../words.js";
+import { Outcomes } from "./outcomes.js";
 import { PreferenceMenu } from "./preference-menu.js";
 import { RevisionControl } from "./revision-control.js";
 import { SignIn } from "./sign-in.js";
@@ -45,7 +46,10 @@ export function App(): JSX.Element {
           <PreferenceMenu />
         </div>
       </header>
-      {!isReachable && <Unreachable place={place} />}
+      <div class="banners">
+        {!isReachable && <Unreachable place={place} />}
+        <Outcomes />
+      </div>
       {access.kind === "signed-out" ? <SignIn isExpired={access.expired} /> : <Page place={place} />}
     </div>
   );

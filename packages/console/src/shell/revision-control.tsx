@@ -46,11 +46,13 @@ interface RevisionDialogProps {
 function RevisionDialog({ place, now, onClose }: RevisionDialogProps): JSX.Element {
   const words = useWords();
   const { whereabouts } = useConsole();
-  const [revision, setRevision] = useState("at" in place && place.at !== undefined ? place.at : Math.max(1, now - 1));
+  const [revision, setRevision] = useState(
+    String("at" in place && place.at !== undefined ? place.at : Math.max(1, now - 1)),
+  );
   const go = (event: Event): void => {
     event.preventDefault();
     onClose();
-    const at = Math.min(revision, now);
+    const at = Number(revision);
     whereabouts.go(place.page === "key" ? { page: "key", key: place.key, at } : { page: "folder", prefix: "", at });
   };
   return (
@@ -64,8 +66,9 @@ function RevisionDialog({ place, now, onClose }: RevisionDialogProps): JSX.Eleme
             class="mono"
             min={1}
             max={now}
+            required
             value={revision}
-            onInput={({ currentTarget }) => setRevision(currentTarget.valueAsNumber || 1)}
+            onInput={({ currentTarget }) => setRevision(currentTarget.value)}
           />
         </label>
         <div class="actions">

@@ -1,127 +1,153 @@
-/** The difference of two texts, with a few lines around each change. */
+/** The difference between two values. It says "No difference" only if their bytes are equal. */
 
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { useWords } from "../context.js";
+import type { ByteText } from "../basics/bytes.js";
+import { useCell } from "../basics/cell.js";
+import { formatNumber } from "../basics/format.js";
+import { useConsole, useWords } from "../context.js";
 import { useMedia } from "../parts/use-media.js";
-import { type DiffLine, diffLines } from "./text-diff.js";
-
-/** Unchanged lines shown before and behind a change. */
-const context = 3;
-
-type Part =
-  | { readonly kind: "lines"; readonly lines: readonly DiffLine[] }
-  | { readonly kind: "gap"; readonly count: number };
+import { diffRows } from "./diff-rows.js";
+import { DiffText } from "./diff-text.js";
+import type { DiffLine } from "./text-diff.js";
+import { commonEnds, type DiffFormat, diffFormats, diffValues } from "./value-diff.js";
 
 export interface DiffViewProps {
-  readonly before: string;
-  readonly after: string;
+  /** Undefined when the key does not exist. */
+  readonly before: ByteText | undefined;
+  readonly after: ByteText | undefined;
   /** Old and new side by side, where there is room. */
   readonly isSplit?: boolean;
 }
 
+/** Rows rendered at first, and added by each "Show more". */
+const pageRows = 500;
+
 export function DiffView({ before, after, isSplit = false }: DiffViewProps): JSX.Element {
   const words = useWords();
-  const isRoomy = useMedia("(min-width: 1200px)");
-  const [isWhole, setWhole] = useState(false);
-  const lines = useMemo(() => diffLines(before, after), [before, after]);
-  const parts = useMemo(() => (isWhole ? [{ kind: "lines" as const, lines }] : partsOf(lines)), [lines, isWhole]);
+  const [old, now] = [before ?? "", after ?? ""];
+  const formats = useMemo(() => diffFormats(old, now), [old, now]);
+  const [chosen, choose] = useState<DiffFormat>();
+  const format = chosen !== undefined && formats.includes(chosen) ? chosen : (formats[0] ?? "bytes");
   if (before === after) return <p class="value-empty">{words.sameText}</p>;
+  return (
+    <div class="value">
+      <div class="value-bar">
+        <fieldset class="choices" aria-label={words.showAs}>
+          {formats.map((each) => (
+            <button type="button" key={each} aria-pressed={each === format} onClick={() => choose(each)}>
+              {words.looks[each]}
+            </button>
+          ))}
+        </fieldset>
+        <Summary before={before} after={after} />
+      </div>
+      {old !== now && <DiffTable before={old} after={now} format={format} isSplit={isSplit} />}
+    </div>
+  );
+}
+
+function Summary({ before, after }: DiffViewProps): JSX.Element {
+  const words = useWords();
+  const language = useCell(useConsole().preferences.language);
+  const size = (value: ByteText | undefined): string =>
+    value === undefined ? words.noKey : words.byteCount(value.length, formatNumber(value.length, language));
+  const notes = [`${size(before)} → ${size(after)}`];
+  if (before && after) {
+    notes.push(words.firstDifference(formatNumber(commonEnds(before, after).prefix, language)));
+    if (before.endsWith("\n") !== after.endsWith("\n")) {
+      notes.push(after.endsWith("\n") ? words.finalNewlineAdded : words.finalNewlineRemoved);
+    }
+  }
+  return <span class="hint diff-summary">{notes.join(", ")}</span>;
+}
+
+interface DiffTableProps {
+  readonly before: ByteText;
+  readonly after: ByteText;
+  readonly format: DiffFormat;
+  readonly isSplit: boolean;
+}
+
+function DiffTable({ before, after, format, isSplit }: DiffTableProps): JSX.Element {
+  const words = useWords();
+  const isRoomy = useMedia("(min-width: 1200px)");
+  const [isFolded, setFolded] = useState(true);
+  const [limit, setLimit] = useState(pageRows);
+  const lines = useMemo(() => diffValues(before, after, format), [before, after, format]);
+  const rows = useMemo(() => diffRows(lines, { isFolded }), [lines, isFolded]);
+  const Pair = isSplit && isRoomy && format !== "bytes" ? SplitPair : UnifiedPair;
   return (
     <table class="diff">
       <caption class="unseen">{words.difference}</caption>
       <tbody>
-        {parts.map((part, index) =>
-          part.kind === "gap" ? (
-            <tr key={`gap${index}`} class="gap">
-              <td colSpan={4}>
-                <button type="button" onClick={() => setWhole(true)}>
-                  {words.unchangedLines(part.count)}
-                </button>
-              </td>
-            </tr>
-          ) : isSplit && isRoomy ? (
-            pairsOf(part.lines).map(([old, now]) => (
-              <PairRow key={`${old?.before}-${now?.after}`} old={old} now={now} />
-            ))
-          ) : (
-            part.lines.map((line) => <DiffRow key={`${line.before}-${line.after}`} line={line} />)
-          ),
+        {rows
+          .slice(0, limit)
+          .map((row, index) =>
+            row.kind === "gap" ? (
+              <Gap key={index} label={words.unchangedLines(row.count)} onClick={() => setFolded(false)} />
+            ) : (
+              <Pair key={index} old={row.old} now={row.now} />
+            ),
+          )}
+        {rows.length > limit && (
+          <Gap label={words.moreLines(rows.length - limit)} onClick={() => setLimit(limit + pageRows)} />
         )}
       </tbody>
     </table>
   );
 }
 
+function Gap({ label, onClick }: { readonly label: string; readonly onClick: () => void }): JSX.Element {
+  return (
+    <tr class="gap">
+      <td colSpan={4}>
+        <button type="button" onClick={onClick}>
+          {label}
+        </button>
+      </td>
+    </tr>
+  );
+}
+
+interface PairProps {
+  readonly old: DiffLine | undefined;
+  readonly now: DiffLine | undefined;
+}
+
 const marks = { same: " ", removed: "−", added: "+" } as const;
 
-function DiffRow({ line }: { readonly line: DiffLine }): JSX.Element {
-  return (
+function UnifiedPair({ old, now }: PairProps): JSX.Element {
+  const row = (line: DiffLine, other: DiffLine | undefined): JSX.Element => (
     <tr class={line.kind}>
       <td class="line-number">{line.before}</td>
       <td class="line-number">{line.after}</td>
       <td class="diff-mark">{marks[line.kind]}</td>
-      <td class="diff-text">{line.text}</td>
+      <td class="diff-text">
+        <DiffText text={line.text} other={other?.text} />
+      </td>
     </tr>
+  );
+  return (
+    <>
+      {old !== undefined && row(old, now)}
+      {now !== undefined && now !== old && row(now, old)}
+    </>
   );
 }
 
-type Pair = readonly [old: DiffLine | undefined, now: DiffLine | undefined];
-
-/** Lines that were replaced stand beside those that replaced them. */
-function pairsOf(lines: readonly DiffLine[]): readonly Pair[] {
-  const pairs: Pair[] = [];
-  let removed: DiffLine[] = [];
-  let added: DiffLine[] = [];
-  const flush = (): void => {
-    for (let at = 0; at < Math.max(removed.length, added.length); at++) pairs.push([removed[at], added[at]]);
-    removed = [];
-    added = [];
-  };
-  for (const line of lines) {
-    if (line.kind === "removed") removed.push(line);
-    else if (line.kind === "added") added.push(line);
-    else {
-      flush();
-      pairs.push([line, line]);
-    }
-  }
-  flush();
-  return pairs;
-}
-
-function PairRow({
-  old,
-  now,
-}: {
-  readonly old: DiffLine | undefined;
-  readonly now: DiffLine | undefined;
-}): JSX.Element {
-  const kindOf = (line: DiffLine | undefined): string => line?.kind ?? "nothing";
+function SplitPair({ old, now }: PairProps): JSX.Element {
+  const cell = (line: DiffLine | undefined, other: DiffLine | undefined): JSX.Element => (
+    <td class={`diff-text ${line?.kind ?? "nothing"}`}>
+      {line !== undefined && <DiffText text={line.text} other={other?.text} />}
+    </td>
+  );
   return (
     <tr class="pair">
       <td class="line-number">{old?.before}</td>
-      <td class={`diff-text ${kindOf(old)}`}>{old?.text}</td>
+      {cell(old, now)}
       <td class="line-number">{now?.after}</td>
-      <td class={`diff-text ${kindOf(now)}`}>{now?.text}</td>
+      {cell(now, old)}
     </tr>
   );
-}
-
-function partsOf(lines: readonly DiffLine[]): readonly Part[] {
-  const parts: Part[] = [];
-  const isNear = lines.map(() => false);
-  for (const [index, { kind }] of lines.entries()) {
-    if (kind !== "same") isNear.fill(true, Math.max(0, index - context), index + context + 1);
-  }
-  let start = 0;
-  while (start < lines.length) {
-    let end = start;
-    while (end < lines.length && isNear[end] === isNear[start]) end++;
-    const run = lines.slice(start, end);
-    // A line that says one line is missing takes as much room.
-    parts.push(isNear[start] || run.length === 1 ? { kind: "lines", lines: run } : { kind: "gap", count: run.length });
-    start = end;
-  }
-  return parts;
 }

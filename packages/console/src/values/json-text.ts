@@ -3,7 +3,7 @@
  * `JSON.parse` does not grant.
  */
 
-const tokens = /"(?:[^"\\]|\\.)*"|[^\s{}[\],:"]+|[{}[\],:]/g;
+const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s{}[\],:"]+|[{}[\],:]/g;
 
 export function isJson(text: string): boolean {
   try {

@@ -1,7 +1,7 @@
 /** What a value seems to be, and its text for people. */
 
 import { type ByteText, decodeText } from "../basics/bytes.js";
-import { formatJson, isJson } from "./json-text.js";
+import { isJson } from "./json-text.js";
 import { isKubernetes } from "./kubernetes.js";
 
 export type ValueKind = "json" | "yaml" | "text" | "kubernetes" | "bytes";
@@ -27,20 +27,4 @@ function isYaml(text: string): boolean {
     .filter((line) => line.trim() !== "");
   const typical = lines.filter((line) => /^\s*(- |#|---|(- )?[\w."'/-]+:(\s|$))/.test(line));
   return lines.length > 1 && /^\s*(- )?[\w."'/-]+:(\s|$)/m.test(text) && typical.length * 4 >= lines.length * 3;
-}
-
-/** Text that people may edit, and how it becomes the value again. */
-export interface EditableText {
-  readonly text: string;
-  /** JSON that was on one line goes back to one line. */
-  readonly isOneLineJson: boolean;
-}
-
-/** Undefined for what is no text. */
-export function editableText(value: ByteText): EditableText | undefined {
-  const kind = kindOf(value);
-  if (kind === "bytes" || kind === "kubernetes") return undefined;
-  const text = decodeText(value) ?? "";
-  const isOneLineJson = kind === "json" && !text.trim().includes("\n") && text.length > 40;
-  return { text: isOneLineJson ? formatJson(text) : text, isOneLineJson };
 }

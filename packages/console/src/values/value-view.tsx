@@ -93,8 +93,3 @@ function textOf(value: ByteText, look: Look): string {
   const text = decodeText(value) ?? "";
   return look === "json" ? formatJson(text) : text;
 }
-
-/** The text that two values are compared by. */
-export function comparableText(value: ByteText): string {
-  return textOf(value, kindOf(value));
-}

@@ -3,7 +3,7 @@ import { encodeText } from "../basics/bytes.js";
 import { hexDump } from "./hex.js";
 import { jsonText, yamlText } from "./highlight.js";
 import { compactJson, formatJson } from "./json-text.js";
-import { editableText, kindOf } from "./value-kind.js";
+import { kindOf } from "./value-kind.js";
 
 const compact = '{"id":12345678901234567890,"tags":[],"nested":{"a":[1,{"b":"x, {y}: \\"z\\""}],"c":{}}}';
 
@@ -22,11 +22,6 @@ test("values are recognised", () => {
   expect(kindOf(encodeText("你好"))).toBe("text");
   expect(kindOf("\xff\0")).toBe("bytes");
   expect(kindOf("a\0b")).toBe("bytes");
-});
-
-test("JSON on one line is edited on many", () => {
-  expect(editableText(compact)).toEqual({ text: formatJson(compact), isOneLineJson: true });
-  expect(editableText("\xff")).toBeUndefined();
 });
 
 test("pieces joined are the text", () => {

@@ -1,0 +1,51 @@
+import { once } from "node:events";
+import { createServer, type RequestListener, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { afterEach, expect, test } from "vitest";
+import { Api } from "./api.js";
+import { Code, Gateway } from "./gateway.js";
+
+let server: Server;
+
+afterEach(() => {
+  server.closeAllConnections();
+  server.close();
+});
+
+async function apiOf(listener: RequestListener) {
+  server = createServer(listener);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return new Api(new Gateway(`http://127.0.0.1:${(server.address() as AddressInfo).port}/v3/`));
+}
+
+test("a response that breaks off is an error, not an empty range", async () => {
+  const api = await apiOf((_, response) => response.end('{"header":{},"kvs":[{"key":'));
+  await expect(api.get("a")).rejects.toMatchObject({ code: Code.unavailable });
+});
+
+test.each([
+  ["before", () => undefined],
+  ["within", (response) => response.write("{")],
+])("a write times out %s the response, and its outcome is unknown", async (_, respond) => {
+  const api = await apiOf((_, response) => respond(response));
+  const error = { outcome: "unknown", message: "no response within 0.05 s" };
+  await expect(api.write("kv/put", {}, { timeoutMs: 50 })).rejects.toMatchObject(error);
+});
+
+test("an abandoned write has an unknown outcome", async () => {
+  const api = await apiOf(() => api.abandonWrites());
+  await expect(api.write("kv/put")).rejects.toMatchObject({ outcome: "unknown" });
+});
+
+test.each([
+  [14, "etcdserver: no leader", "notDone"],
+  [7, "etcdserver: permission denied", "notDone"],
+  [3, "etcdserver: request is too large", "notDone"],
+  [14, "etcdserver: request timed out", "unknown"],
+  [4, "context deadline exceeded", "unknown"],
+  [2, "something else", "unknown"],
+  [8, "etcdserver: mvcc: database space exceeded", "unknown"],
+])("code %i, %s: %s", async (code, message, outcome) => {
+  const api = await apiOf((_, response) => response.writeHead(500).end(JSON.stringify({ code, message })));
+  await expect(api.write("kv/put")).rejects.toMatchObject({ outcome });
+});

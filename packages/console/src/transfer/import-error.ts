@@ -1,0 +1,32 @@
+/** Why a file cannot be imported. The dialog turns the problem into a sentence in the user's language. */
+
+export type ImportProblem =
+  | { readonly kind: "encoding" | "tooLarge" | "notKeyFile" | "noKeys" | "keysOnly" | "notEntry" }
+  | { readonly kind: "syntax"; readonly near: string }
+  | { readonly kind: FieldProblem; readonly field: string }
+  /** `key` is written as `showKey` writes it. */
+  | { readonly kind: "duplicateKey"; readonly key: string };
+
+export type FieldProblem =
+  | "missingField"
+  | "unknownField"
+  | "repeatedField"
+  | "nullValue"
+  | "notString"
+  | "notBase64"
+  | "loneSurrogate"
+  | "badLease"
+  | "badTtl";
+
+export class ImportError extends Error {
+  override readonly name = "ImportError";
+  readonly problem: ImportProblem;
+  /** Counted from 1; undefined for a problem of the whole file. */
+  readonly line: number | undefined;
+
+  constructor(problem: ImportProblem, line?: number) {
+    super(`${line === undefined ? "" : `line ${line}: `}${Object.values(problem).join(" ")}`);
+    this.problem = problem;
+    this.line = line;
+  }
+}

@@ -1,0 +1,79 @@
+/** A JSON file as a syntax tree, which keeps the source text of numbers and the line of every node. */
+
+import { type Node, type ParseError, parseTree } from "jsonc-parser";
+import { type ByteText, encodeText } from "../basics/bytes.js";
+import { ImportError, type ImportProblem } from "./import-error.js";
+
+export type { Node };
+
+/** All methods throw `ImportError`. */
+export class JsonDocument {
+  readonly root: Node;
+  readonly #text: string;
+
+  constructor(text: string) {
+    this.#text = text;
+    const errors: ParseError[] = [];
+    const root = parse(text, errors);
+    const [error] = errors;
+    if (text.trim() === "") throw new ImportError({ kind: "noKeys" });
+    if (error !== undefined || root === undefined) {
+      const offset = error?.offset ?? 0;
+      throw this.error({ kind: "syntax", near: text.slice(offset, offset + 30).split(/[\r\n]/)[0] ?? "" }, { offset });
+    }
+    this.root = root;
+  }
+
+  error(problem: ImportProblem, { offset }: Pick<Node, "offset">): ImportError {
+    return new ImportError(problem, this.#text.slice(0, offset).split(/\r\n|\r|\n/).length);
+  }
+
+  source({ offset, length }: Node): string {
+    return this.#text.slice(offset, offset + length);
+  }
+
+  /** The fields of an object; `known` lists those that it may have. */
+  fields(object: Node, known?: readonly string[]): ReadonlyMap<string, Node> {
+    if (object.type !== "object") throw this.error({ kind: "notEntry" }, object);
+    const fields = new Map<string, Node>();
+    for (const property of object.children ?? []) {
+      const [name, value = property] = property.children ?? [];
+      const field = String(name?.value);
+      if (known?.includes(field) === false) throw this.error({ kind: "unknownField", field }, property);
+      if (fields.has(field)) throw this.error({ kind: "repeatedField", field }, property);
+      fields.set(field, value);
+    }
+    return fields;
+  }
+
+  /** A string as UTF-8. */
+  text(node: Node, field: string): ByteText {
+    const text = this.#string(node, field);
+    // The encoder would replace it with U+FFFD.
+    if (/\p{Surrogate}/u.test(text)) throw this.error({ kind: "loneSurrogate", field }, node);
+    return encodeText(text);
+  }
+
+  /** Only canonical base64 is accepted: `atob` alone would also decode most plain words. */
+  base64(node: Node, field: string): ByteText {
+    const text = this.#string(node, field).replace(/[\r\n]/g, "");
+    const bytes = text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(text) ? atob(text) : undefined;
+    if (bytes === undefined || btoa(bytes) !== text) throw this.error({ kind: "notBase64", field }, node);
+    return bytes;
+  }
+
+  #string(node: Node, field: string): string {
+    if (node.type !== "string") throw this.error({ kind: "notString", field }, node);
+    return String(node.value);
+  }
+}
+
+function parse(text: string, errors: ParseError[]): Node | undefined {
+  try {
+    return parseTree(text, errors, { disallowComments: true });
+  } catch (error) {
+    // The parser recurses, so thousands of nested brackets overflow the stack.
+    if (error instanceof RangeError) throw new ImportError({ kind: "notKeyFile" });
+    throw error;
+  }
+}

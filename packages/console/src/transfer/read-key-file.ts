@@ -1,0 +1,125 @@
+/**
+ * Reads a file to import: the console's export format, or the output of `etcdctl get --write-out=json`. Every value is
+ * either read exactly or refused with its cause and line; nothing is guessed.
+ */
+
+import { type ByteText, encodeText, showKey } from "../basics/bytes.js";
+import { ttlSecondsMax } from "../gateway/api.js";
+import { compactJson } from "../values/json-text.js";
+import { decodeFile } from "./file-text.js";
+import { ImportError } from "./import-error.js";
+import { JsonDocument, type Node } from "./json-document.js";
+import type { Entry, EntryLease } from "./key-file.js";
+
+export interface KeyFile {
+  readonly entries: readonly Entry[];
+  /** Values that the file gives as a JSON number, boolean, object or array. They are stored as JSON text. */
+  readonly jsonValueCount: number;
+  /** etcdctl stopped at its `--limit`, so the file lacks some keys of the range. */
+  readonly isPartial: boolean;
+}
+
+/** The file and its syntax tree are held in memory. */
+export const fileBytesMax = 256 * 1024 * 1024;
+
+/** Throws `ImportError`. */
+export function readKeyFile(bytes: Uint8Array): KeyFile {
+  const document = new JsonDocument(decodeFile(bytes));
+  if (document.root.type !== "object") throw document.error({ kind: "notKeyFile" }, document.root);
+  const fields = document.fields(document.root);
+  const isEtcdctl = fields.has("header") && !fields.has("keys");
+  const list = fields.get(isEtcdctl ? "kvs" : "keys");
+  if (isEtcdctl && list === undefined) throw new ImportError({ kind: "noKeys" });
+  if (list?.type !== "array" || (!isEtcdctl && fields.has("kvs"))) {
+    throw document.error({ kind: "notKeyFile" }, list ?? document.root);
+  }
+  const nodes = list.children ?? [];
+  if (nodes.length === 0) throw new ImportError({ kind: "noKeys" });
+  const read = nodes.map((node) => (isEtcdctl ? readEtcdctlEntry(document, node) : readExportedEntry(document, node)));
+  // etcdctl omits empty values, so a file without any value cannot be told from one written with --keys-only.
+  if (read.every(({ form }) => form === "omitted")) throw document.error({ kind: "keysOnly" }, nodes[0] ?? list);
+  return {
+    entries: withoutRepeats(document, read),
+    jsonValueCount: read.filter(({ form }) => form === "json").length,
+    isPartial: fields.get("more")?.value === true,
+  };
+}
+
+interface ReadEntry {
+  readonly node: Node;
+  readonly entry: Entry;
+  /** How the file gives the value. */
+  readonly form: "string" | "json" | "omitted";
+}
+
+const exportedFields = ["key", "keyBase64", "value", "valueBase64", "lease", "ttl"];
+
+function readExportedEntry(document: JsonDocument, node: Node): ReadEntry {
+  const fields = document.fields(node, exportedFields);
+  const bytesOf = (field: string, read: (plain: Node) => ByteText): ByteText => {
+    const [plain, encoded] = [fields.get(field), fields.get(`${field}Base64`)];
+    if (plain !== undefined && encoded !== undefined) throw document.error({ kind: "repeatedField", field }, encoded);
+    if (encoded !== undefined) return document.base64(encoded, `${field}Base64`);
+    if (plain === undefined) throw document.error({ kind: "missingField", field }, node);
+    return read(plain);
+  };
+  const key = bytesOf("key", (plain) => document.text(plain, "key"));
+  if (key === "") throw document.error({ kind: "missingField", field: "key" }, node);
+  const value = bytesOf("value", (plain) => {
+    if (plain.type === "null") throw document.error({ kind: "nullValue", field: "value" }, plain);
+    return plain.type === "string" ? document.text(plain, "value") : encodeText(compactJson(document.source(plain)));
+  });
+  const form = (fields.get("value")?.type ?? "string") === "string" ? "string" : "json";
+  return { node, entry: { key, value, lease: exportedLease(document, fields) }, form };
+}
+
+function exportedLease(document: JsonDocument, fields: ReadonlyMap<string, Node>): EntryLease | undefined {
+  const [lease, ttl] = [fields.get("lease"), fields.get("ttl")];
+  if (lease === undefined) {
+    if (ttl !== undefined) throw document.error({ kind: "missingField", field: "lease" }, ttl);
+    return undefined;
+  }
+  const hex = document.text(lease, "lease");
+  if (!/^(?!0+$)[0-9a-f]{1,16}$/i.test(hex)) throw document.error({ kind: "badLease", field: "lease" }, lease);
+  const id = BigInt.asIntN(64, BigInt(`0x${hex}`)).toString();
+  if (ttl === undefined) return { id, ttlSeconds: undefined };
+  const ttlSeconds = Number(document.source(ttl));
+  if (!Number.isInteger(ttlSeconds) || ttlSeconds < 1 || ttlSeconds > ttlSecondsMax) {
+    throw document.error({ kind: "badTtl", field: "ttl" }, ttl);
+  }
+  return { id, ttlSeconds };
+}
+
+const etcdctlFields = ["key", "value", "lease", "create_revision", "mod_revision", "version"];
+
+function readEtcdctlEntry(document: JsonDocument, node: Node): ReadEntry {
+  const fields = document.fields(node, etcdctlFields);
+  const [keyNode, valueNode, leaseNode] = [fields.get("key"), fields.get("value"), fields.get("lease")];
+  const key = keyNode === undefined ? "" : document.base64(keyNode, "key");
+  if (key === "") throw document.error({ kind: "missingField", field: "key" }, node);
+  const value = valueNode === undefined ? "" : document.base64(valueNode, "value");
+  const lease = leaseNode === undefined ? undefined : etcdctlLease(document, leaseNode);
+  return { node, entry: { key, value, lease }, form: valueNode === undefined ? "omitted" : "string" };
+}
+
+/** A 64-bit number, which the JSON gateway writes in quotes. */
+function etcdctlLease(document: JsonDocument, node: Node): EntryLease | undefined {
+  const id = document.source(node).replaceAll('"', "");
+  if (!/^-?\d{1,19}$/.test(id) || BigInt.asIntN(64, BigInt(id)).toString() !== id) {
+    throw document.error({ kind: "badLease", field: "lease" }, node);
+  }
+  return id === "0" ? undefined : { id, ttlSeconds: undefined };
+}
+
+/** A key may be repeated only with the same value and lease. */
+function withoutRepeats(document: JsonDocument, read: readonly ReadEntry[]): readonly Entry[] {
+  const entries = new Map<ByteText, Entry>();
+  for (const { node, entry } of read) {
+    const earlier = entries.get(entry.key);
+    if (earlier !== undefined && (earlier.value !== entry.value || earlier.lease?.id !== entry.lease?.id)) {
+      throw document.error({ kind: "duplicateKey", key: showKey(entry.key.slice(0, 200)) }, node);
+    }
+    entries.set(entry.key, entry);
+  }
+  return [...entries.values()];
+}

@@ -1,0 +1,111 @@
+/** The texts of import and export. */
+
+import { both } from "./both.js";
+
+export const transferWords = {
+  exportKeys: both("Export", "导出"),
+  exporting: both("Exporting", "正在导出"),
+  importKeys: both("Import", "导入"),
+  importHow: both(
+    "Choose a file exported here, or the output of etcdctl get --write-out=json. You see a preview before anything is written.",
+    "选择从这里导出的文件，或 etcdctl get --write-out=json 的输出。写入前会先显示将要更改的内容。",
+  ),
+  importFirst: both("Or import keys from a file.", "也可以从文件导入键。"),
+  chooseFile: both("File of keys", "键文件"),
+  importRefused: both(
+    (line: number | undefined, cause: string) =>
+      `Nothing was imported. ${line === undefined ? "" : `Line ${line}: `}${cause}`,
+    (line, cause) => `未导入任何内容。${line === undefined ? "" : `第 ${line} 行：`}${cause}`,
+  ),
+  importProblems: both(
+    {
+      encoding: "The file is not valid UTF-8 or UTF-16. If it is in GBK or Windows-1252, save it as UTF-8.",
+      tooLarge: "The file is larger than 256 MB. Split it, or restore a snapshot instead.",
+      notKeyFile: 'Expected {"keys": [{"key": "…", "value": "…"}]}, or the output of etcdctl get --write-out=json.',
+      noKeys: "The file contains no keys.",
+      keysOnly:
+        'No key has a value, as in the output of --keys-only. Run etcdctl without that flag, or add "value": "" if the values are empty.',
+      notEntry: 'Each entry must be an object with "key" and "value".',
+    },
+    {
+      encoding: "文件不是有效的 UTF-8 或 UTF-16。如果是 GBK 或 Windows-1252 编码，请另存为 UTF-8。",
+      tooLarge: "文件超过 256 MB。请拆分文件，或改用快照恢复。",
+      notKeyFile: '文件应为 {"keys": [{"key": "…", "value": "…"}]}，或 etcdctl get --write-out=json 的输出。',
+      noKeys: "文件中没有键。",
+      keysOnly: '所有键都没有值，像是 --keys-only 的输出。请去掉该参数重新导出；如果值确实为空，请添加 "value": ""。',
+      notEntry: '每个条目都必须是包含 "key" 和 "value" 的对象。',
+    },
+  ),
+  importFieldProblems: both(
+    {
+      missingField: (field: string) => `The entry has no ${field}.`,
+      unknownField: (field: string) => `The field ${field} is unknown.`,
+      repeatedField: (field: string) => `The field ${field} is given twice.`,
+      nullValue: (field: string) => `The field ${field} is null. Write "" for an empty value, or remove the entry.`,
+      notString: (field: string) => `The field ${field} must be a string.`,
+      notBase64: (field: string) => `The field ${field} is not valid base64.`,
+      loneSurrogate: (field: string) => `The field ${field} contains half a surrogate pair, which UTF-8 cannot store.`,
+      badLease: (field: string) => `The field ${field} is not a lease ID.`,
+      badTtl: (field: string) => `The field ${field} must be a whole number of seconds, from 1 to 9,000,000,000.`,
+    },
+    {
+      missingField: (field) => `条目缺少 ${field}。`,
+      unknownField: (field) => `未知字段 ${field}。`,
+      repeatedField: (field) => `字段 ${field} 出现了两次。`,
+      nullValue: (field) => `字段 ${field} 为 null。空值请写 ""，或删除该条目。`,
+      notString: (field) => `字段 ${field} 必须是字符串。`,
+      notBase64: (field) => `字段 ${field} 不是有效的 base64。`,
+      loneSurrogate: (field) => `字段 ${field} 含有不成对的代理项，无法保存为 UTF-8。`,
+      badLease: (field) => `字段 ${field} 不是租约 ID。`,
+      badTtl: (field) => `字段 ${field} 必须是 1 到 9,000,000,000 之间的整数秒。`,
+    },
+  ),
+  importSyntax: both(
+    (near: string): string => (near === "" ? "The JSON is incomplete." : `Invalid JSON at: ${near}`),
+    (near) => (near === "" ? "JSON 不完整。" : `JSON 无效，位置：${near}`),
+  ),
+  importDuplicate: both(
+    (key: string) => `The key ${key} appears earlier with another value or lease.`,
+    (key) => `键 ${key} 已在前面出现，且值或租约不同。`,
+  ),
+  importPlan: both(
+    (created: string, changed: string, same: string) =>
+      `${created} to create, ${changed} to change, ${same} unchanged.`,
+    (created, changed, same) => `将新建 ${created} 个、修改 ${changed} 个，${same} 个与现在相同。`,
+  ),
+  importSkipped: both(
+    (count: string) => `${count} skipped.`,
+    (count) => `跳过 ${count} 个。`,
+  ),
+  importPartial: both(
+    "etcdctl stopped at its limit, so the file holds only a part of the range.",
+    "etcdctl 达到了数量上限，文件只包含该范围内的部分键。",
+  ),
+  importJsonValues: both(
+    (count: number) =>
+      `${count === 1 ? "1 value is" : `${count} values are`} not a string in the file, and will be stored as JSON text.`,
+    (count) => `文件中有 ${count} 个值不是字符串，将按 JSON 文本保存。`,
+  ),
+  missingLeases: both(
+    (count: number) =>
+      `${count === 1 ? "1 key has" : `${count} keys have`} a lease that does not exist in this cluster`,
+    (count) => `有 ${count} 个键的租约在本集群中不存在`,
+  ),
+  missingLeasePolicies: both(
+    { skip: "Skip", grant: "Grant a new lease with the same TTL", detach: "Write without a lease, never to expire" },
+    { skip: "跳过", grant: "创建 TTL 相同的新租约", detach: "不带租约写入，永不过期" },
+  ),
+  writing: both("Writing", "正在写入"),
+  writeCount: both(
+    (count: number) => (count === 1 ? "Write 1 key" : `Write ${count} keys`),
+    (count) => `写入 ${count} 个键`,
+  ),
+  writtenCount: both(
+    (count: number, shown: string) => (count === 1 ? "1 key written." : `${shown} keys written.`),
+    (_, shown) => `已写入 ${shown} 个键。`,
+  ),
+  importIncomplete: both(
+    "The import is incomplete: it was interrupted, or another client changed one of the remaining keys. Import the file again to see what still differs.",
+    "导入未完成：操作被中断，或其他客户端修改了剩余的某个键。请重新导入该文件，查看剩余差异。",
+  ),
+};
