@@ -51,7 +51,6 @@ const empty = {
 describe("attacks on one connection", () => {
   const hang = requestPairs("/test.Echo/Hang");
   const attacks: [name: string, make: (i: number) => Uint8Array][] = [
-    ["rapid reset", (i) => concat(headers(2 * i + 1, hang), reset(2 * i + 1, 8))],
     ["made resets", (i) => concat(headers(2 * i + 1, hang), windowUpdate(2 * i + 1, 0))],
     [
       "CONTINUATION flood",
@@ -93,6 +92,21 @@ describe("attacks on one connection", () => {
     }
     expect(gone).toBe(true);
     expect(honest.state).toBe("ready");
+  });
+
+  it("rapid reset is read no faster than its rate, and the connection stays", async () => {
+    const limits = { abandonedBurst: 100, abandonedPerSecond: 10_000 };
+    const server = new GrpcServer({ services: echoTable(), limits });
+    closers.push(() => server.close(0));
+    const { port } = (await server.listen({ host: "127.0.0.1", port: 0 })) as { port: number };
+    const client = connect(port, "127.0.0.1");
+    closers.push(() => void client.destroy());
+    const streams = Array.from({ length: 6000 }, (_, i) => concat(headers(2 * i + 1, hang), reset(2 * i + 1, 8)));
+    const beganMs = performance.now();
+    client.write(concat(clientPreface, settings(), ...streams, request(12_001, "/test.Echo/Unary", "served")));
+    await new Promise((resolve) => client.on("data", (chunk) => chunk.includes("served") && resolve(undefined)));
+    // The last read, of up to a thousand streams, is not waited for.
+    expect(performance.now() - beganMs).toBeGreaterThan(450);
   });
 
   it("2 000 silent connections do not keep an honest one from its answers", async () => {

@@ -29,6 +29,7 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_backup_failures_total: ["maintenance/backup-schedule.test.ts", "failures: 1"],
   etcd_ts_audit_lines_dropped_total: ["platform/logger.test.ts", "lines.onDropped = "],
   etcd_ts_client_answer_bytes: ["rpc/client-pressure.test.ts", "metrics.answerBytesHeld"],
+  etcd_ts_client_limits_reached_total: ["rpc/client-pressure.test.ts", "metrics.clientLimitsReached"],
   etcd_ts_client_connections_dismissed_total: ["rpc/client-pressure.test.ts", "connectionsDismissed: 3"],
   etcd_ts_client_connections_refused_total: ["rpc/client-pressure.test.ts", "connectionsRefused: 1"],
 };

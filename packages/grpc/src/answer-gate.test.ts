@@ -96,6 +96,35 @@ test("who waits too long is refused, and who is gone is forgotten", () => {
   expect(bench.gate.refusedCount).toBe(2);
 });
 
+test("a reader waits for as long as the responses before it keep leaving", () => {
+  const bench = new Bench();
+  bench.gate.add(5000);
+  bench.read("a");
+  for (let i = 0; i < 10; i++) {
+    bench.gate.add(-1);
+    expect(bench.advance(50)).toEqual([]);
+  }
+  expect(bench.advance(50)).toEqual(["a refused"]);
+});
+
+test("a reader behind its own connection's responses is judged by that connection's progress", () => {
+  const bench = new Bench();
+  const [reading, stalled] = ["reading", "stalled"].map((name) => {
+    const reader = { ended: false, connectionUnsentBytes: 600, connectionSentBytes: 0 };
+    bench.gate.wait(reader, 0, {
+      read: () => bench.events.push(name),
+      refuse: () => bench.events.push(`${name} refused`),
+    });
+    return reader;
+  });
+  reading!.connectionSentBytes++;
+  bench.gate.add(-1);
+  expect(bench.advance(50)).toEqual(["stalled refused"]);
+  reading!.connectionUnsentBytes = stalled!.connectionUnsentBytes = 0;
+  bench.gate.add(-1);
+  expect(bench.turn()).toEqual(["reading"]);
+});
+
 test("waiters are bounded in number and in what they keep", () => {
   const bench = new Bench({ waitersMax: 100, waitingBytesMax: 25 });
   bench.gate.add(1000);

@@ -1,9 +1,9 @@
 /**
- * A budget for answers: what clients have asked for and not yet taken is held in memory, however small the requests
- * were. While more is held than the budget, readers wait here, and are refused when they are too many or wait too
- * long. How large an answer gets is not known before it is read, so that one larger than the budget passes: alone.
+ * The response budget. Responses that clients have not read yet are held in memory, however small the requests were.
+ * While more is held than the budget, reads wait here for as long as responses keep leaving; they are refused when too
+ * many wait or nothing moves. The size of a response is unknown before it is read, so one may exceed the budget.
  *
- * The connections of a server count what they hold by `add`; so may whoever gathers an answer or sends one otherwise.
+ * The connections of a server count what they hold with `add`.
  */
 import type { ServerCall } from "./call.js";
 import type { InProcessScheduler } from "./in-process.js";
@@ -17,7 +17,7 @@ export interface AnswerBudget {
   readonly waitersMax: number;
   /** Bytes of their requests. */
   readonly waitingBytesMax: number;
-  /** One that has waited this long is refused. */
+  /** A reader is refused when the responses that it waits for have made no progress for this long. */
   readonly waitMsMax: number;
 }
 
@@ -29,19 +29,21 @@ export function answerBudget(memoryBytes: number): AnswerBudget {
   return {
     totalBytes,
     connectionBytes: totalBytes / 4,
-    waitersMax: 1000,
+    waitersMax: 50_000,
     waitingBytesMax: totalBytes / 4,
-    waitMsMax: 5000,
+    waitMsMax: 30_000,
   };
 }
 
 /** A call whose answer may be large. */
-export type Reader = Pick<ServerCall, "ended" | "connectionUnsentBytes">;
+export type Reader = Pick<ServerCall, "ended" | "connectionUnsentBytes" | "connectionSentBytes">;
 
 interface Waiter {
   readonly reader: Reader;
   readonly requestBytes: number;
-  readonly sinceMs: number;
+  /** When progress was last seen, and the value of `#progressFor` then. */
+  sinceMs: number;
+  progress: number;
   readonly read: () => void;
   readonly refuse: () => void;
 }
@@ -64,6 +66,7 @@ export class AnswerGate {
   readonly #budget: AnswerBudget;
   readonly #onError: (error: unknown) => void;
   #heldBytes = 0;
+  #releasedBytes = 0;
   #waiting: Waiter[] = [];
   #waitingBytes = 0;
   /** Somebody waits for others than those of its own connection: who comes now waits behind. */
@@ -90,7 +93,9 @@ export class AnswerGate {
   /** So many bytes more are held, or fewer when negative. */
   add(bytes: number): void {
     this.#heldBytes += bytes;
-    if (bytes < 0 && this.#waiting.length > 0) this.#planLook();
+    if (bytes >= 0 || this.#waiting.length === 0) return;
+    this.#releasedBytes -= bytes;
+    this.#planLook();
   }
 
   /** Whether a reader may go on at once. If not, it has to `wait`. */
@@ -99,7 +104,7 @@ export class AnswerGate {
   }
 
   /**
-   * Calls `read` when there is room, or `refuse` when that takes too long; neither when the call has ended by then.
+   * Calls `read` when there is room, or `refuse` when nothing moves; neither when the call has ended by then.
    * `requestBytes` is what the reader itself keeps meanwhile.
    */
   wait(
@@ -115,13 +120,19 @@ export class AnswerGate {
       return;
     }
     if (this.#connectionHasRoom(reader)) this.#crowded = true;
-    this.#waiting.push({ reader, requestBytes, sinceMs: this.#clock.now(), ...callbacks });
+    const progress = this.#progressFor(reader);
+    this.#waiting.push({ reader, requestBytes, sinceMs: this.#clock.now(), progress, ...callbacks });
     this.#waitingBytes += requestBytes;
     this.#timer ??= this.#clock.setTimer(Math.min(stuckLookMs, this.#budget.waitMsMax), () => this.#onTimer());
   }
 
   #connectionHasRoom({ connectionUnsentBytes = 0 }: Reader): boolean {
     return connectionUnsentBytes < this.#budget.connectionBytes;
+  }
+
+  /** A counter that changes while the responses that the reader waits for are leaving. */
+  #progressFor(reader: Reader): number {
+    return this.#connectionHasRoom(reader) ? this.#releasedBytes : (reader.connectionSentBytes ?? 0);
   }
 
   /** Not at once: bytes are given back in the midst of writing. */
@@ -162,7 +173,13 @@ export class AnswerGate {
 
   #onTimer(): void {
     this.#timer = undefined;
-    const beforeMs = this.#clock.now() - this.#budget.waitMsMax;
+    const nowMs = this.#clock.now();
+    for (const waiter of this.#waiting) {
+      const progress = this.#progressFor(waiter.reader);
+      if (progress !== waiter.progress) waiter.sinceMs = nowMs;
+      waiter.progress = progress;
+    }
+    const beforeMs = nowMs - this.#budget.waitMsMax;
     const late = this.#waiting.filter(({ sinceMs }) => sinceMs <= beforeMs);
     this.#waiting = this.#waiting.filter(({ sinceMs }) => sinceMs > beforeMs);
     for (const { reader, requestBytes, refuse } of late) {

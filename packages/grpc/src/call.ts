@@ -97,6 +97,11 @@ export interface ServerCall {
    * cap is cancelled with RESOURCE_EXHAUSTED.
    */
   send(sizeBytes: number, write: MessageWriter): boolean;
+  /**
+   * For handlers that send on many streams at once. False when the streams of the connection together have too large a
+   * backlog for a message of about this size: keep it until `onDrain`. Absent where calls share no connection.
+   */
+  canSend?(sizeBytes: number): boolean;
   /** As `send`, for a large message in pieces: see `respondPieces`. */
   sendPieces(pieces: readonly Uint8Array[]): boolean;
   /** One message, status OK, end: headers, data and trailers leave together. */
@@ -112,6 +117,8 @@ export interface ServerCall {
   readonly unsentBytes: number;
   /** The same of all calls of the connection, with what its socket holds; undefined where calls share none. */
   readonly connectionUnsentBytes?: number;
+  /** Response bytes that the connection has sent so far. It grows while the client reads. */
+  readonly connectionSentBytes?: number;
 
   /** Stops and resumes the delivery of messages; while paused, no receive window is given back to the client. */
   pauseReceiving(): void;

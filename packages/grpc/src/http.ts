@@ -8,9 +8,19 @@ export type HttpHeaders = Readonly<Record<string, string>>;
 
 /** The body of a request. `bytes` is valid only during the call. */
 export interface HttpBodyReceiver {
+  /** The body is a stream of requests that may stay open and silent for any time. Other bodies have a timeout. */
+  readonly isStream?: boolean | undefined;
   onData(bytes: Uint8Array): void;
   /** The whole body has been received. */
   onEnd(): void;
+}
+
+/** A connection that has left the HTTP server. The fields are Node's objects, for platform code alone. */
+export interface UpgradedConnection {
+  /** The `IncomingMessage` that asked for the upgrade. */
+  readonly request: unknown;
+  /** The paused `Socket`. */
+  readonly socket: unknown;
 }
 
 /** One request and its answer. All methods do nothing once the exchange has ended. */
@@ -36,6 +46,10 @@ export interface HttpExchange {
   open(status: number, headers: HttpHeaders): void;
   /** Sends a part of the body; the bytes are copied. False: stop until `onDrain`. */
   send(bytes: Uint8Array): boolean;
+  /** As `send`, without a copy: the bytes must not change any more. Over HTTP/1.1 both write exactly one chunk. */
+  give?(bytes: Uint8Array): boolean;
+  /** HTTP/1.1 only: ends the exchange without a response and hands its connection over to another protocol. */
+  upgrade?(): UpgradedConnection | undefined;
   /** Ends the body. */
   end(): void;
   /** Gives the answer up, so that the client cannot take what it has got for the whole. */

@@ -24,9 +24,15 @@ export {
   slowClient,
   tooLargeToSend,
 } from "./call.js";
-export { type ConnectionLimits, clientLimits, type KeepaliveLimits, serverLimits } from "./core/limits.js";
-export { TlsDoor, type TlsDoorOptions } from "./deprecated.js";
-export type { HttpBodyReceiver, HttpExchange, HttpHandler, HttpHeaders } from "./http.js";
+export {
+  type ConnectionLimits,
+  clientLimits,
+  type KeepaliveLimits,
+  type LimitName,
+  serverLimits,
+} from "./core/limits.js";
+export { TlsDoor, type TlsDoorOptions, writeDirectly } from "./deprecated.js";
+export type { HttpBodyReceiver, HttpExchange, HttpHandler, HttpHeaders, UpgradedConnection } from "./http.js";
 export {
   connectInProcess,
   type InProcessConnection,
@@ -36,8 +42,8 @@ export {
 export { BoundPort, type BoundPortOptions, type PortPlace } from "./sockets/bound-port.js";
 export { type ChannelOptions, type ChannelState, GrpcChannel } from "./sockets/channel.js";
 export type { PlacesObserver } from "./sockets/connection-places.js";
-export { writeDirectly } from "./sockets/direct-write.js";
 export { inTurn } from "./sockets/in-turn.js";
+export { enableKeepAlive } from "./sockets/keep-alive.js";
 export { GrpcServer, type GrpcServerOptions, type ListenTarget, type PortService } from "./sockets/server.js";
 export { TlsAcceptor, type TlsAcceptorOptions, type TlsGuard, type TlsSource } from "./sockets/tls-acceptor.js";
 export { flushAnswers, flushAnswersAfter } from "./sockets/turn-flush.js";

@@ -3,7 +3,7 @@
  * part of a message it owes, for a sign of life. One timer of the connection looks at all of them every few seconds.
  */
 import type { FrameReader } from "./frame-reader.js";
-import type { ConnectionLimits } from "./limits.js";
+import type { ConnectionLimits, LimitName } from "./limits.js";
 import { ErrorCode } from "./protocol.js";
 import type { TimerEntry, TimerWheel } from "./timer-wheel.js";
 
@@ -19,6 +19,8 @@ export interface TimedConnection {
   /** Ends streams whose next bytes have been owed since `sinceMs` or longer. False: it has not looked at all yet. */
   failOwing(sinceMs: number): boolean;
   sendKeepalive(): void;
+  reviewBacklog(): void;
+  reportLimit(limit: LimitName): void;
 }
 
 /** Between two parts of one look at very many streams. */
@@ -86,16 +88,18 @@ export class ConnectionTimeouts implements TimerEntry {
     connection.nowMs = nowMs;
     this.#timers.schedule(this, nowMs + this.#intervalMs);
     if (!connection.greeted) {
-      if (nowMs - this.#startedMs >= prefaceTimeoutMs)
-        connection.fail(ErrorCode.settingsTimeout, "no SETTINGS in time");
-      return;
+      if (nowMs - this.#startedMs < prefaceTimeoutMs) return;
+      connection.reportLimit("request-timeout");
+      return connection.fail(ErrorCode.settingsTimeout, "no SETTINGS in time");
     }
     if (this.#unfinishedSinceMs >= 0 && nowMs - this.#unfinishedSinceMs >= headersTimeoutMs) {
+      connection.reportLimit("request-timeout");
       return connection.fail(ErrorCode.enhanceYourCalm, "a frame was not finished in time");
     }
     const isWhole = bodyTimeoutMs === 0 || connection.failOwing(nowMs - bodyTimeoutMs);
     this.#lookForLife(nowMs);
-    if (isWhole || connection.over) return;
+    if (connection.over) return;
+    if (isWhole) return connection.reviewBacklog();
     this.#timers.cancel(this);
     this.#timers.schedule(this, nowMs + nextPartMs);
   }

@@ -8,7 +8,7 @@ import { ConnectionTimeouts } from "./connection-timeouts.js";
 import { ControlFrames, pingPurpose } from "./control-frames.js";
 import { FrameReader } from "./frame-reader.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
-import type { ConnectionLimits } from "./limits.js";
+import type { ConnectionLimits, LimitName } from "./limits.js";
 import type { ChunkPool, OutputChunk } from "./output.js";
 import { applySettings } from "./peer-settings.js";
 import { PingPolicy } from "./ping-policy.js";
@@ -29,6 +29,7 @@ import { type FramePlace, type OutputLoad, SendScheduler } from "./send-schedule
 import { Http2Stream, idleSink, type StreamClosure, type StreamSink } from "./stream.js";
 import { StreamFrames, wrongLength } from "./stream-frames.js";
 import { StreamTable } from "./stream-table.js";
+import { smallMessageBytes } from "./streaming-backlog.js";
 import { latin1String } from "./text.js";
 import type { TimerWheel } from "./timer-wheel.js";
 import { TokenBucket } from "./token-bucket.js";
@@ -47,6 +48,8 @@ export interface ConnectionRole {
   onOver(why: string): void;
   /** There is something to flush; called once until `flush`. */
   onOutput(): void;
+  /** The peer has reached a limit. */
+  onLimit?(limit: LimitName): void;
 }
 
 export interface ConnectionConfig {
@@ -67,6 +70,14 @@ export interface ConnectionConfig {
 const streamsSeenPerToken = 1000;
 /** and so does letting this many write: each may send a frame of one byte. */
 const streamsWokenPerToken = 50;
+/**
+ * grpc-go raises its window by a third or more at a time, up to 16 MiB, however many streams are open. Such steps are few,
+ * and free. Source: grpc-go internal/transport/bdp_estimator.go.
+ */
+const freeWindowGrowth = 1.3;
+const freeWindowBytesMax = 16 * 1024 * 1024;
+/** The connection's cap leaves room for this many messages of any size: several huge responses may complete at once. */
+const largeMessagesMin = 8;
 /** Places of the table of streams that are looked at at a time for messages that are owed. */
 const placesPerLook = 16_384;
 
@@ -78,6 +89,8 @@ export class Http2Connection {
   readonly limits: ConnectionLimits;
   /** Parts of unfinished messages held for the streams' sinks; the sinks keep the count. */
   partialMessageBytes = 0;
+  /** Set by `receive`: how long the socket should not be read, because the peer abandons streams too fast. */
+  readDelayMs = 0;
 
   readonly #role: ConnectionRole;
   readonly #isServer: boolean;
@@ -89,10 +102,12 @@ export class Http2Connection {
   readonly #streamFrames: StreamFrames;
   readonly #timeouts: ConnectionTimeouts;
   readonly #resets: TokenBucket;
+  readonly #abandoned: TokenBucket;
   readonly #idleFrames: TokenBucket;
   readonly #pingPolicy: PingPolicy;
 
   #prefaceBytesRead: number;
+  #largestPeerWindowBytes: number = initialWindowBytes;
   #settingsSeen = false;
   #over = false;
   #overWhy = "";
@@ -132,13 +147,20 @@ export class Http2Connection {
         closeStream: (stream) => this.#close(stream),
         streamError: (streamId, code, why) => this.#streamError(streamId, code, why),
         fail: (code, why) => this.fail(code, why),
-        countReset: () => this.#countReset(),
+        refuseStream: (streamId, code) => {
+          this.#writeReset(streamId, code);
+          this.#countAbandoned();
+        },
+        countAbandoned: () => this.#countAbandoned(),
+        reportLimit: (limit) => this.reportLimit(limit),
         countIdleFrame: () => this.#countIdleFrame(),
       },
       { isServer, limits, table: this.#table, windows: this.#windows },
     );
     this.#timeouts = new ConnectionTimeouts(this, { limits, timers, isServer });
     this.#resets = new TokenBucket(limits.resetBurst, limits.resetsPerSecond, this.nowMs);
+    const { abandonedBurst = Number.POSITIVE_INFINITY, abandonedPerSecond = 0 } = limits;
+    this.#abandoned = new TokenBucket(abandonedBurst, abandonedPerSecond, this.nowMs);
     this.#idleFrames = new TokenBucket(limits.idleFrameBurst, limits.idleFramesPerSecond, this.nowMs);
     this.#prefaceBytesRead = isServer && config.expectPreface !== false ? 0 : clientPreface.length;
     this.#pingPolicy = new PingPolicy(limits.keepalive);
@@ -164,6 +186,7 @@ export class Http2Connection {
   /** Takes what the socket received. The bytes are not kept. */
   receive(chunk: Uint8Array, nowMs: number): void {
     this.nowMs = nowMs;
+    this.readDelayMs = 0;
     if (this.#over) return;
     this.#timeouts.received(nowMs);
     let at = 0;
@@ -175,6 +198,7 @@ export class Http2Connection {
     }
     this.#reader.push(chunk, at);
     this.#timeouts.readUpTo(this.#reader, this.#streamFrames.midBlock, nowMs);
+    if (this.readDelayMs > 0) this.reportLimit("abandoned-streams");
   }
 
   /** What to write to the socket now. Each chunk goes back to the pool once written, with `sent`. */
@@ -295,12 +319,23 @@ export class Http2Connection {
     this.#scheduler.end(stream, trailers);
   }
 
-  /** Whether a stream may still send: its unsent bytes and the connection's are below their caps. */
-  withinCaps(stream: Http2Stream): boolean {
-    return (
-      stream.unsentBytes <= this.limits.unsentStreamBytesMax &&
-      this.#scheduler.unsentBytes <= this.limits.unsentConnectionBytesMax
-    );
+  /** Whether a stream may send another message. If not, the limit is reported and the caller resets the stream. */
+  withinCaps(stream: Http2Stream, sizeBytes = 0): boolean {
+    const { unsentStreamBytesMax, unsentConnectionBytesMax } = this.limits;
+    if (stream.unsentBytes === 0 && sizeBytes <= smallMessageBytes) return true;
+    const capBytes = Math.max(unsentConnectionBytesMax, largeMessagesMin * sizeBytes);
+    if (stream.unsentBytes <= unsentStreamBytesMax && this.#scheduler.unsentBytes <= capBytes) return true;
+    this.reportLimit("unread-responses");
+    return false;
+  }
+
+  /** False: the connection's streams have too large a backlog, and this one should wait for its sink's `onWritable`. */
+  canSend(stream: Http2Stream, sizeBytes: number): boolean {
+    return this.#scheduler.streaming.admits(stream, sizeBytes);
+  }
+
+  reportLimit(limit: LimitName): void {
+    this.#role.onLimit?.(limit);
   }
 
   /** What is held for the peer: bytes that wait with their streams, and those that the socket has. */
@@ -311,6 +346,11 @@ export class Http2Connection {
   /** What the peer has taken since the connection was made. */
   get takenBytes(): number {
     return this.#scheduler.takenBytes;
+  }
+
+  /** Bytes of DATA frames that were sent from the streams' backlogs. */
+  get sentDataBytes(): number {
+    return this.#scheduler.sentDataBytes;
   }
 
   /** Gives receive window back for bytes the handler is done with. */
@@ -435,8 +475,11 @@ export class Http2Connection {
   #setInitialWindow(bytes: number): boolean {
     if (!this.#scheduler.setStreamWindow(bytes)) return true;
     const streams = this.#table.list((stream) => stream.unsentBytes > 0 || stream.sendCredit > 0);
+    const isFree = bytes >= this.#largestPeerWindowBytes * freeWindowGrowth && bytes <= freeWindowBytesMax;
+    this.#largestPeerWindowBytes = Math.max(this.#largestPeerWindowBytes, bytes);
     const cost = this.#table.size / streamsSeenPerToken + streams.length / streamsWokenPerToken;
-    if (!this.#idleFrames.take(this.nowMs, cost)) {
+    if (!isFree && !this.#idleFrames.take(this.nowMs, cost)) {
+      this.reportLimit("ineffective-frames");
       this.fail(ErrorCode.enhanceYourCalm, "the windows of too many streams changed too often");
       return false;
     }
@@ -464,6 +507,7 @@ export class Http2Connection {
     const { wrote } = this.#scheduler;
     this.#scheduler.wrote = false;
     if (!this.#pingPolicy.allows(this.nowMs, { wrote, streams: this.#table.size })) {
+      this.reportLimit("pings");
       this.fail(ErrorCode.enhanceYourCalm, "too_many_pings");
     }
   }
@@ -549,6 +593,7 @@ export class Http2Connection {
     stream.closed = true;
     this.#table.remove(stream);
     if (stream.unsentBytes > 0 || stream.queue !== undefined) this.#scheduler.drop(stream);
+    this.#scheduler.streaming.forget(stream);
     if (this.#table.size === 0) this.#lastStreamMs = this.nowMs;
     if (this.closing) this.#finishWhenDrained();
     this.#role.onStreamClosed();
@@ -565,11 +610,19 @@ export class Http2Connection {
   }
 
   #countReset(): void {
-    if (!this.#resets.take(this.nowMs)) this.fail(ErrorCode.enhanceYourCalm, "too many stream resets");
+    if (this.#over || this.#resets.take(this.nowMs)) return;
+    this.reportLimit("stream-errors");
+    this.fail(ErrorCode.enhanceYourCalm, "too many stream resets");
+  }
+
+  /** A client with short deadlines looks like a rapid-reset flood (CVE-2023-44487), so it is slowed down, not closed. */
+  #countAbandoned(): void {
+    this.readDelayMs = this.#abandoned.borrow(this.nowMs);
   }
 
   #countIdleFrame(): boolean {
     if (this.#idleFrames.take(this.nowMs)) return true;
+    this.reportLimit("ineffective-frames");
     this.fail(ErrorCode.enhanceYourCalm, "too many frames without effect");
     return false;
   }
@@ -623,9 +676,15 @@ export class Http2Connection {
   failOwing(sinceMs: number): boolean {
     const owing = this.#table.part(placesPerLook, (stream) => stream.owedSinceMs >= 0 && stream.owedSinceMs <= sinceMs);
     for (const stream of owing) {
-      if (!stream.closed) this.#streamError(stream.id, ErrorCode.cancel, "the message was not finished in time");
+      if (stream.closed) continue;
+      this.reportLimit("request-timeout");
+      this.#streamError(stream.id, ErrorCode.cancel, "the message was not finished in time");
     }
     return this.#table.cameRound;
+  }
+
+  reviewBacklog(): void {
+    if (this.#scheduler.streaming.review()) this.#wantFlush();
   }
 
   sendKeepalive(): void {

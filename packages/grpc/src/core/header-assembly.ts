@@ -3,8 +3,11 @@
  * to make us collect for ever (CVE-2023-45288). Source: RFC 9113 §4.3, §6.10.
  */
 
-/** CONTINUATION frames of one block. */
+/** CONTINUATION frames of one block, besides one for each `continuationBytes` that it has. */
 const continuationsMax = 32;
+const continuationBytes = 4096;
+/** A larger buffer is not kept for the next block. */
+const keptBytesMax = 64 * 1024;
 
 export class HeaderAssembly {
   readonly #bytesMax: number;
@@ -41,13 +44,16 @@ export class HeaderAssembly {
 
   /** Takes a further part. False: the block is too large, or has too many parts. */
   continue(bytes: Uint8Array, start: number, end: number): boolean {
-    return ++this.#continuations <= continuationsMax && this.#append(bytes, start, end);
+    const allowed = continuationsMax + this.#length / continuationBytes;
+    return ++this.#continuations <= allowed && this.#append(bytes, start, end);
   }
 
   /** The whole block, valid until the next begins. */
   finish(): Uint8Array {
     this.#streamId = 0;
-    return this.#bytes.subarray(0, this.#length);
+    const block = this.#bytes.subarray(0, this.#length);
+    if (this.#bytes.length > keptBytesMax) this.#bytes = new Uint8Array(0);
+    return block;
   }
 
   #append(bytes: Uint8Array, start: number, end: number): boolean {

@@ -5,6 +5,7 @@
  */
 import { DynamicTable, fieldSize, type HeaderField, staticTable } from "./hpack-table.js";
 import { huffmanDecode } from "./huffman.js";
+import { noBytes } from "./protocol.js";
 import { latin1String } from "./text.js";
 
 /** A decoded header block. Shared by all requests with the same bytes: never changed, except for `memo`. */
@@ -35,6 +36,14 @@ const cachedBlockBytesMax = 512;
 const cachedBlocksMax = 64;
 /** How far a list may pass its limit before the block is not even read to its end. */
 const bombFactor = 4;
+/**
+ * A list may be this large whatever its block's size, and beyond that `expansionMax` times the block. Otherwise a few
+ * hundred references to one table entry would cost as much time and memory as a megabyte of headers.
+ */
+const expandedBytesMin = 16 * 1024;
+const expansionMax = 16;
+/** A larger buffer for Huffman strings is not kept. */
+const scratchBytesMax = 64 * 1024;
 
 export class HpackDecoder {
   readonly #limits: HeaderLimits;
@@ -95,6 +104,7 @@ export class HpackDecoder {
     this.#failed = false;
     this.#usedTable = false;
     const fields: HeaderField[] = [];
+    const listBytesMax = Math.min(this.#limits.listBytesMax, expandedBytesMin + expansionMax * (end - start));
     let listBytes = 0;
     let truncated = false;
     let sizeUpdateAllowed = true;
@@ -111,11 +121,13 @@ export class HpackDecoder {
       if (field === undefined) return undefined;
       listBytes += fieldSize(field);
       // A block that stands for far more than it is costs time with every field: no client sends it by accident.
-      if (listBytes > this.#limits.listBytesMax * bombFactor) return undefined;
+      if (listBytes > listBytesMax * bombFactor) return undefined;
       // Past the limits the block is still read to its end, for the table's sake, but nothing more is kept.
-      if (listBytes > this.#limits.listBytesMax || fields.length >= this.#limits.pairsMax) truncated = true;
+      if (listBytes > listBytesMax || fields.length >= this.#limits.pairsMax) truncated = true;
       else fields.push(field);
     }
+    if ((this.#scratch?.length ?? 0) > scratchBytesMax) this.#scratch = undefined;
+    this.#bytes = noBytes;
     return { fields, truncated, memo: undefined };
   }
 

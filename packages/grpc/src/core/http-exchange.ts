@@ -56,8 +56,14 @@ export class Http2Exchange implements HttpExchange, StreamSink {
       handler(this);
       if (this.ended) return;
       if (endStream) this.#receiver?.onEnd();
-      else this.#stream.owedSinceMs = this.#connection.nowMs;
+      else this.#expectBody();
     });
+  }
+
+  /** Starts the timeout for the next part of the body. */
+  #expectBody(): void {
+    if (this.ended || this.#paused || this.#stream.remoteEnded || this.#receiver?.isStream === true) return;
+    this.#stream.owedSinceMs = this.#connection.nowMs;
   }
 
   /** What a handler throws ends its exchange alone. */
@@ -87,6 +93,7 @@ export class Http2Exchange implements HttpExchange, StreamSink {
   resumeReceiving(): void {
     this.#paused = false;
     this.#guard(() => this.#deliverHeld());
+    this.#expectBody();
   }
 
   #deliverHeld(): void {
@@ -118,15 +125,26 @@ export class Http2Exchange implements HttpExchange, StreamSink {
   }
 
   send(bytes: Uint8Array): boolean {
+    return this.#send(bytes, { isOwned: false });
+  }
+
+  give(bytes: Uint8Array): boolean {
+    return this.#send(bytes, { isOwned: true });
+  }
+
+  #send(bytes: Uint8Array, { isOwned }: { readonly isOwned: boolean }): boolean {
     if (this.ended || !this.#opened || this.method === "HEAD") return !this.ended;
-    if (!this.#connection.withinCaps(this.#stream)) {
+    if (!this.#connection.withinCaps(this.#stream, bytes.length)) {
       this.#connection.reset(this.#stream, ErrorCode.enhanceYourCalm);
       this.onClosed();
       return false;
     }
     if (bytes.length === 0) return !this.#stream.choked;
-    const at = this.#connection.reserveData(this.#stream, bytes.length);
-    this.#connection.target.set(bytes, at);
+    if (isOwned) this.#connection.give(this.#stream, bytes);
+    else {
+      const at = this.#connection.reserveData(this.#stream, bytes.length);
+      this.#connection.target.set(bytes, at);
+    }
     return !this.#stream.choked;
   }
 
@@ -164,6 +182,7 @@ export class Http2Exchange implements HttpExchange, StreamSink {
       else {
         this.#guard(() => this.#receiver?.onData(bytes.subarray(start, end)));
         this.#connection.consume(this.#stream, end - start);
+        this.#expectBody();
       }
     }
     if (endStream) this.#guard(() => this.#onEnd());

@@ -1,5 +1,17 @@
 /** Every limit of a connection, with its default, in one place. Times are milliseconds, sizes bytes. */
 
+/** A limit that a client has reached. docs/reference/limits.md says what happens at each. */
+export type LimitName =
+  | "abandoned-streams"
+  | "concurrent-streams"
+  | "header-size"
+  | "ineffective-frames"
+  | "partial-messages"
+  | "pings"
+  | "request-timeout"
+  | "stream-errors"
+  | "unread-responses";
+
 export interface KeepaliveLimits {
   /** Without anything received for this long a PING is sent; 0 = never. */
   readonly intervalMs: number;
@@ -29,7 +41,10 @@ export interface ConnectionLimits {
   readonly unsentLowWaterBytes: number;
   /** A stream that sends again above this is cancelled. One message may be larger. */
   readonly unsentStreamBytesMax: number;
-  /** The same for all streams of the connection together. */
+  /**
+   * The same for all streams of the connection together; small messages on streams without a backlog still pass. Senders
+   * that ask `canSend` get backpressure long before.
+   */
   readonly unsentConnectionBytesMax: number;
   /** Framed bytes that may wait in the socket; the rest stays with its stream. */
   readonly socketBytesMax: number;
@@ -41,7 +56,13 @@ export interface ConnectionLimits {
   /** Parts of unfinished messages, all streams together. */
   readonly partialMessageBytesMax: number;
 
-  /** Stream resets, by the peer or made necessary by it: this many at once, */
+  /**
+   * Streams that end before their response has begun, because the peer cancelled them or they were refused: this many at
+   * once, and this many a second in the long run. Above that the connection is read more slowly; it is never closed.
+   */
+  readonly abandonedBurst?: number;
+  readonly abandonedPerSecond?: number;
+  /** Stream resets that the peer forces by breaking the protocol: this many at once, */
   readonly resetBurst: number;
   /** and this many a second in the long run, then GOAWAY ENHANCE_YOUR_CALM. */
   readonly resetsPerSecond: number;
@@ -60,13 +81,14 @@ export interface ConnectionLimits {
 }
 
 const shared = {
-  headerListBytesMax: 16 * 1024,
-  headerPairsMax: 100,
+  // Go's net/http accepts as much.
+  headerListBytesMax: 1024 * 1024,
+  headerPairsMax: 4096,
   headerTableBytesMax: 4096,
   unsentHighWaterBytes: 64 * 1024,
   unsentLowWaterBytes: 32 * 1024,
   unsentStreamBytesMax: 8 * 1024 * 1024,
-  unsentConnectionBytesMax: 256 * 1024 * 1024,
+  unsentConnectionBytesMax: 1024 * 1024 * 1024,
   socketBytesMax: 256 * 1024,
   controlBytesMax: 64 * 1024,
   sendMessageBytesMax: 0x7fff_ffff,
@@ -82,6 +104,8 @@ export const serverLimits: ConnectionLimits = {
   connectionWindowBytes: 8 * 1024 * 1024,
   receiveMessageBytesMax: 2 * 1024 * 1024,
   partialMessageBytesMax: 64 * 1024 * 1024,
+  abandonedBurst: 10_000,
+  abandonedPerSecond: 30_000,
   resetBurst: 1000,
   resetsPerSecond: 33,
   idleFrameBurst: 1000,

@@ -17,6 +17,7 @@ import {
 } from "./protocol.js";
 import type { Http2Stream, Segment } from "./stream.js";
 import { StreamQueue } from "./stream-queue.js";
+import { StreamingBacklog } from "./streaming-backlog.js";
 
 /** Segments are this long where many small messages wait on a stream. */
 const segmentBytesUsual = 4096;
@@ -60,6 +61,9 @@ export class SendScheduler {
   wrote = false;
   /** All bytes that the socket has let go of. */
   takenBytes = 0;
+  /** All bytes that have left the streams' backlogs in DATA frames. */
+  sentDataBytes = 0;
+  readonly streaming: StreamingBacklog;
   /** Bytes of all streams that wait. */
   #unsentBytes = 0;
   /** Bytes handed to the socket that it still holds. */
@@ -85,6 +89,7 @@ export class SendScheduler {
     this.#pool = pool;
     this.#load = load;
     this.#output = new Output(pool);
+    this.streaming = new StreamingBacklog(limits.unsentConnectionBytesMax);
   }
 
   get unsentBytes(): number {
@@ -123,6 +128,7 @@ export class SendScheduler {
   sendHeaders(stream: Http2Stream, block: Uint8Array, endStream: boolean): void {
     assert(!stream.localEnding, "headers come before the end");
     stream.waitingHeaders = block;
+    stream.headersSent = true;
     stream.localEnding = endStream;
     if (this.#ready.first === undefined && this.framedBytes < this.#limits.socketBytesMax) this.#writeTurn(stream);
     else this.#enqueue(stream);
@@ -151,7 +157,7 @@ export class SendScheduler {
   reserveLastData(stream: Http2Stream, size: number): number {
     assert(!stream.localEnding, "data come before the end");
     this.#owner.onOutput();
-    stream.localEnding = true;
+    this.#beginEnding(stream);
     if (!this.#fits(stream, size)) return this.#reserveSegment(stream, size);
     const at = this.#reserveFrame(stream, size, Flag.endStream);
     this.#ended(stream);
@@ -175,6 +181,7 @@ export class SendScheduler {
     copyFrame(target, data + frameHeaderBytes + size, tail, stream.id);
     stream.sendCredit -= size;
     this.connectionWindow -= size;
+    stream.headersSent = true;
     stream.localEnding = true;
     stream.localEnded = true;
     this.#owner.onOutput();
@@ -184,7 +191,7 @@ export class SendScheduler {
   /** Ends the stream behind what waits: with trailers, or with END_STREAM alone. */
   end(stream: Http2Stream, trailers: Uint8Array | undefined): void {
     assert(!stream.localEnding, "a stream ends once");
-    stream.localEnding = true;
+    this.#beginEnding(stream);
     stream.waitingTrailers = trailers;
     const first = this.#ready.first === undefined && stream.unsentBytes === 0;
     if (first && this.framedBytes < this.#limits.socketBytesMax) this.#writeTurn(stream);
@@ -291,13 +298,19 @@ export class SendScheduler {
   #wait(stream: Http2Stream, bytes: number): void {
     stream.unsentBytes += bytes;
     this.#unsentBytes += bytes;
+    if (!stream.localEnding) this.streaming.sizeBytes += bytes;
     this.#load?.add(bytes);
   }
 
+  #beginEnding(stream: Http2Stream): void {
+    stream.localEnding = true;
+    this.streaming.sizeBytes -= stream.unsentBytes;
+  }
+
   #tellWritable(): boolean {
+    this.streaming.wake();
     const writable = this.#writable;
-    if (writable.length === 0) return false;
-    this.#writable = [];
+    if (writable.length > 0) this.#writable = [];
     for (const stream of writable) {
       if (stream.closed || !stream.choked || stream.unsentBytes > this.#limits.unsentLowWaterBytes) continue;
       stream.choked = false;
@@ -428,6 +441,7 @@ export class SendScheduler {
     stream.sendCredit -= size;
     this.connectionWindow -= size;
     this.#wait(stream, -size);
+    this.sentDataBytes += size;
     if (last) stream.localEnded = true;
     if (stream.choked && stream.unsentBytes <= this.#limits.unsentLowWaterBytes) this.#writable.push(stream);
     return true;

@@ -127,6 +127,14 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     return this.#config.connection.heldBytes;
   }
 
+  get connectionSentBytes(): number {
+    return this.#config.connection.sentDataBytes;
+  }
+
+  canSend(sizeBytes: number): boolean {
+    return !this.ended && this.#config.connection.canSend(this.#stream, sizeBytes);
+  }
+
   header(name: string): string | undefined {
     const { metadata } = this.#request;
     // By index: each call of a user looks for several.
@@ -211,6 +219,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   pauseReceiving(): void {
     this.#paused = true;
+    this.#stream.owedSinceMs = -1;
   }
 
   resumeReceiving(): void {
@@ -407,8 +416,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#giveBack();
     const held = this.#reader?.heldBytes ?? 0;
     const owes = this.#request.handler.kind === "stream" ? held > 0 : !this.#requestSeen;
-    if (!owes) this.#stream.owedSinceMs = -1;
-    else if (this.#stream.owedSinceMs < 0) this.#stream.owedSinceMs = connection.nowMs;
+    // Each part restarts the timeout: a slow upload, or a busy stream that is always within a message, makes progress.
+    this.#stream.owedSinceMs = owes ? connection.nowMs : -1;
     if (this.#halfCloseDue) this.#halfClose();
   }
 
@@ -424,6 +433,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     connection.partialMessageBytes += held - this.#countedBytes;
     this.#countedBytes = held;
     if (connection.partialMessageBytes > connection.limits.partialMessageBytesMax) {
+      connection.reportLimit("partial-messages");
       this.#refuse({ code: StatusCode.resourceExhausted, message: "grpc: too many unfinished messages" });
     }
   }
@@ -456,7 +466,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       this.end(tooLargeToSend(sizeBytes, sizeMax));
       return false;
     }
-    if (connection.withinCaps(this.#stream)) return true;
+    if (connection.withinCaps(this.#stream, sizeBytes)) return true;
     this.#abort(ErrorCode.enhanceYourCalm, StatusCode.resourceExhausted);
     this.#tellCancelled(slowClient);
     return false;

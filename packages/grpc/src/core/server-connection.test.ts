@@ -60,7 +60,7 @@ function largeRequest(streamId: number, path: string, size: number): Uint8Array 
 describe("settings and preface", () => {
   it("answers the preface with its settings and window, and acknowledges the client's", () => {
     const server = new MemoryServer();
-    expect(server.said()).toEqual(["settings 4=524288 6=16384 3=1000", "windowUpdate +8323073"]);
+    expect(server.said()).toEqual(["settings 4=524288 6=1048576 3=1000", "windowUpdate +8323073"]);
     server.receive(clientPreface, settings({ 4: 1000 }));
     expect(server.said()).toEqual(["settings ack"]);
   });

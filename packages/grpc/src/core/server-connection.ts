@@ -12,7 +12,7 @@ import {
 } from "./grpc-request.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { Http2Exchange } from "./http-exchange.js";
-import type { ConnectionLimits } from "./limits.js";
+import type { ConnectionLimits, LimitName } from "./limits.js";
 import { parseRequest, type RequestHead } from "./message-head.js";
 import type { Gunzip } from "./message-reader.js";
 import type { ChunkPool } from "./output.js";
@@ -42,6 +42,7 @@ export interface ServerConnectionConfig {
 export interface ServerConnectionOwner {
   onOutput(): void;
   onOver(why: string): void;
+  onLimit?(limit: LimitName): void;
 }
 
 /** What a request's header block came to. Kept as the block's memo. */
@@ -97,6 +98,10 @@ export class ServerConnection implements ConnectionRole {
 
   onOutput(): void {
     this.#owner.onOutput();
+  }
+
+  onLimit(limit: LimitName): void {
+    this.#owner.onLimit?.(limit);
   }
 
   #judge(block: HeaderBlock): Judged {

@@ -4,7 +4,7 @@
  */
 import { HeaderAssembly } from "./header-assembly.js";
 import { type HeaderBlock, HpackDecoder } from "./hpack-decoder.js";
-import type { ConnectionLimits } from "./limits.js";
+import type { ConnectionLimits, LimitName } from "./limits.js";
 import { ErrorCode, Flag, readUint32, streamIdMax } from "./protocol.js";
 import type { ReceiveWindows } from "./receive-windows.js";
 import { Http2Stream, idleSink } from "./stream.js";
@@ -22,9 +22,13 @@ export interface StreamFramesOwner {
   closeStream(stream: Http2Stream): void;
   /** The peer broke a rule on a stream, which need not be open. */
   streamError(streamId: number, code: ErrorCode, why: string): void;
+  /** Resets a stream that is not open, for a reason that well-behaved peers meet too. */
+  refuseStream(streamId: number, code: ErrorCode): void;
   /** The peer broke a rule of the connection. */
   fail(code: ErrorCode, why: string): void;
-  countReset(): void;
+  /** The peer cancelled a stream before its response had begun. */
+  countAbandoned(): void;
+  reportLimit(limit: LimitName): void;
   /** False: there were too many, and the connection has failed. */
   countIdleFrame(): boolean;
 }
@@ -112,7 +116,8 @@ export class StreamFrames {
     this.#windows.giveBack(length);
     // What was sent before our reset reached the peer is not its fault.
     if (this.#table.wasReset(streamId) || streamId > this.#table.acceptsUpTo) return;
-    this.#owner.streamError(streamId, ErrorCode.streamClosed, "DATA on a closed stream");
+    // Only the latest resets are remembered, so this may be such a frame too.
+    this.#owner.refuseStream(streamId, ErrorCode.streamClosed);
   }
 
   onHeaders(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): void {
@@ -150,6 +155,7 @@ export class StreamFrames {
 
   /** The rest cannot be decoded without it, so that the connection is over. */
   #onBlockTooLarge(): void {
+    this.#owner.reportLimit("header-size");
     this.#owner.fail(ErrorCode.enhanceYourCalm, "header block too large");
   }
 
@@ -184,9 +190,13 @@ export class StreamFrames {
       return this.#owner.streamError(streamId, ErrorCode.protocolError, "a stream depends on itself");
     }
     if (this.#table.size >= this.#limits.streamsMax) {
-      return this.#owner.streamError(streamId, ErrorCode.refusedStream, "too many streams");
+      this.#owner.reportLimit("concurrent-streams");
+      return this.#owner.refuseStream(streamId, ErrorCode.refusedStream);
     }
-    if (block.truncated) return this.#owner.streamError(streamId, ErrorCode.frameSizeError, "header list too large");
+    if (block.truncated) {
+      this.#owner.reportLimit("header-size");
+      return this.#owner.refuseStream(streamId, ErrorCode.frameSizeError);
+    }
     const stream = new Http2Stream(streamId, idleSink, this.#limits.streamWindowBytes);
     stream.remoteEnded = endStream;
     this.#table.add(stream);
@@ -226,8 +236,8 @@ export class StreamFrames {
       if (this.#table.isIdle(streamId)) this.#owner.fail(ErrorCode.protocolError, "RST_STREAM on an idle stream");
       return;
     }
+    if (!stream.headersSent) this.#owner.countAbandoned();
     this.#owner.closeStream(stream);
     stream.sink.onClosed({ kind: "reset", code: readUint32(bytes, start) });
-    this.#owner.countReset();
   }
 }

@@ -71,6 +71,8 @@ export class Http2Stream {
   /** Since when the peer owes us the next bytes; −1 = it owes nothing. */
   owedSinceMs = -1;
 
+  /** Our headers are sent or queued: on a server, the response has begun. */
+  headersSent = false;
   /** END_STREAM is sent or waits behind the data. */
   localEnding = false;
   /** END_STREAM has been written. */

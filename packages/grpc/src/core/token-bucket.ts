@@ -14,10 +14,21 @@ export class TokenBucket {
 
   /** Takes one, or `cost`, for which it may go into debt; false when there is none left. */
   take(nowMs: number, cost = 1): boolean {
-    this.#tokens = Math.min(this.#burst, this.#tokens + (nowMs - this.#updatedMs) * this.#perMs);
-    this.#updatedMs = nowMs;
+    this.#refill(nowMs);
     if (this.#tokens < 1) return false;
     this.#tokens -= cost;
     return true;
+  }
+
+  /** Takes one, even if there is none. Returns the milliseconds until the debt is repaid; 0 without debt. */
+  borrow(nowMs: number): number {
+    this.#refill(nowMs);
+    this.#tokens--;
+    return this.#tokens < 0 ? -this.#tokens / this.#perMs : 0;
+  }
+
+  #refill(nowMs: number): void {
+    this.#tokens = Math.min(this.#burst, this.#tokens + (nowMs - this.#updatedMs) * this.#perMs);
+    this.#updatedMs = nowMs;
   }
 }

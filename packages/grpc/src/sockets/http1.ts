@@ -9,36 +9,39 @@ import {
   type HttpHandler,
   type HttpHeaders,
   originForm,
+  type UpgradedConnection,
 } from "../http.js";
-import { inTurn } from "./in-turn.js";
+import type { Http1Connection } from "./http1-connection.js";
 import { peerOf } from "./peer.js";
-import { destroyIfSilent } from "./silence.js";
 
 export interface Http1Limits {
-  /** From the first byte to the end of the headers. */
-  readonly headersTimeoutMs: number;
-  /** From the first byte to the end of the body. */
+  /** The longest pause within a request's body. */
   readonly bodyTimeoutMs: number;
   readonly headerListBytesMax: number;
 }
 
-/** A server of `handler`. It listens nowhere by itself: give it sockets with `emit("connection", socket)`. */
+/** A server of `handler`. It does not listen: pass it each `Http1Connection` with `emit("connection", connection)`. */
 export function createHttp1Server(handler: HttpHandler, limits: Http1Limits, onError: OnError): Server {
-  const server = createServer(
-    {
-      headersTimeout: limits.headersTimeoutMs,
-      requestTimeout: limits.headersTimeoutMs + limits.bodyTimeoutMs,
-      connectionsCheckingInterval: Math.max(10, Math.min(5000, limits.headersTimeoutMs / 2)),
-      maxHeaderSize: limits.headerListBytesMax,
-      noDelay: true,
-    },
-    inTurn((request, response) => new Http1Exchange(request, response, onError).start(handler)),
-  );
-  // Emitted for connections that wait for their next request.
-  server.on("timeout", destroyIfSilent);
-  // The timeouts are watched from the moment a server listens, which this one never does by itself.
-  server.emit("listening");
-  return server;
+  // Node's timeouts would close idle connections and streams of requests, which Go's server keeps. The connection has its own.
+  const options = {
+    headersTimeout: 0,
+    requestTimeout: 0,
+    keepAliveTimeout: 0,
+    maxHeaderSize: limits.headerListBytesMax,
+  };
+  return createServer(options, (request, response) => {
+    const connection = request.socket as unknown as Http1Connection;
+    const { bodyTimeoutMs } = limits;
+    connection.enqueue(response, () => {
+      new Http1Exchange(request, response, { connection, bodyTimeoutMs, onError }).start(handler);
+    });
+  });
+}
+
+interface ExchangeContext {
+  readonly connection: Http1Connection;
+  readonly bodyTimeoutMs: number;
+  readonly onError: OnError;
 }
 
 class Http1Exchange implements HttpExchange {
@@ -48,21 +51,21 @@ class Http1Exchange implements HttpExchange {
   readonly headers: HttpHeaders;
   readonly peer: PeerInfo;
   ended = false;
-  readonly #onError: OnError;
+  readonly #context: ExchangeContext;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   #receiver: HttpBodyReceiver | undefined;
   #cancelCallback: (() => void) | undefined;
   #drainCallback: (() => void) | undefined;
 
-  constructor(request: IncomingMessage, response: ServerResponse, onError: OnError) {
-    this.#onError = onError;
+  constructor(request: IncomingMessage, response: ServerResponse, context: ExchangeContext) {
+    this.#context = context;
     this.#request = request;
     this.#response = response;
     this.method = request.method ?? "";
     this.target = originForm(request.url ?? "");
     this.headers = joinHeaders(request);
-    this.peer = peerOf(request.socket);
+    this.peer = peerOf(context.connection.socket);
     response.on("drain", () => {
       if (!this.ended) this.#guard(() => this.#drainCallback?.());
     });
@@ -84,13 +87,23 @@ class Http1Exchange implements HttpExchange {
       this.#request.resume();
       return;
     }
+    this.#expectBody();
     this.#request.on("data", (chunk: Uint8Array) => {
       if (this.ended) return;
+      this.#expectBody();
       this.#guard(() => receiver.onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)));
     });
     this.#request.on("end", () => {
-      if (!this.ended) this.#guard(() => receiver.onEnd());
+      if (this.ended) return;
+      this.#context.connection.stopTimeout();
+      this.#guard(() => receiver.onEnd());
     });
+  }
+
+  /** Starts the timeout for the next part of the body. */
+  #expectBody(): void {
+    if (this.ended || this.#request.complete || this.#request.isPaused() || this.#receiver?.isStream === true) return;
+    this.#context.connection.startTimeout(this.#context.bodyTimeoutMs);
   }
 
   /** What a handler throws ends its exchange alone. */
@@ -101,7 +114,7 @@ class Http1Exchange implements HttpExchange {
       // Behind a part of an answer only the end of the connection says that the rest is missing.
       if (!this.ended && this.#response.headersSent) this.#response.destroy();
       else this.respond(500, {}, "Internal Server Error\n");
-      this.#onError(error);
+      this.#context.onError(error);
     }
   }
 
@@ -111,10 +124,12 @@ class Http1Exchange implements HttpExchange {
 
   pauseReceiving(): void {
     this.#request.pause();
+    if (!this.ended) this.#context.connection.stopTimeout();
   }
 
   resumeReceiving(): void {
     this.#request.resume();
+    this.#expectBody();
   }
 
   respond(status: number, headers: HttpHeaders, body: Uint8Array | string): void {
@@ -132,8 +147,17 @@ class Http1Exchange implements HttpExchange {
   }
 
   send(bytes: Uint8Array): boolean {
-    if (this.ended) return false;
-    return this.#response.write(Uint8Array.from(bytes));
+    return this.give(new Uint8Array(bytes));
+  }
+
+  give(bytes: Uint8Array): boolean {
+    return !this.ended && this.#response.write(bytes);
+  }
+
+  upgrade(): UpgradedConnection | undefined {
+    if (this.ended || this.#response.headersSent) return undefined;
+    this.ended = true;
+    return { request: this.#request, socket: this.#context.connection.detach() };
   }
 
   end(): void {

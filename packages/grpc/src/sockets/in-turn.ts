@@ -8,7 +8,7 @@ import type { Socket } from "node:net";
 
 type Listener = (request: IncomingMessage, response: ServerResponse) => void;
 
-/** Requests that may wait on one connection; one more ends it. Browsers and libraries send none ahead. */
+/** Requests that may wait on one connection; one more ends it. Node still parses the rest of that read, 64 KiB at most. */
 const waitingMax = 100;
 
 export function inTurn(listener: Listener): Listener {
@@ -16,6 +16,7 @@ export function inTurn(listener: Listener): Listener {
   const waiting = new WeakMap<Socket, (() => void)[]>();
   return (request, response) => {
     const { socket } = request;
+    if (socket.destroyed) return;
     const begin = (): void => {
       response.once("close", () => {
         const next = socket.destroyed ? undefined : waiting.get(socket)?.shift();
@@ -29,16 +30,6 @@ export function inTurn(listener: Listener): Listener {
     if (queue === undefined) {
       waiting.set(socket, []);
       begin();
-    } else if (queue.push(begin) > waitingMax) cutOff(socket);
+    } else if (queue.push(begin) > waitingMax) socket.destroy();
   };
-}
-
-/**
- * Node would go on making requests of what it has read, thousands of them. Its parser stops when it is told that another
- * protocol follows, for which there is no public way. Source: Node lib/_http_server.js, parserOnIncoming.
- */
-function cutOff(socket: Socket & { readonly parser?: { onIncoming: () => number } | null }): void {
-  const anotherProtocolFollows = 2;
-  if (socket.parser) socket.parser.onIncoming = () => anotherProtocolFollows;
-  socket.destroy();
 }

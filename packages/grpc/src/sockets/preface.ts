@@ -18,8 +18,9 @@ function isHttp1(received: Buffer): boolean | undefined {
 
 /**
  * Finds out by the first bytes whether a client speaks HTTP/2. `found` gets them; nothing is called when the socket
- * closes first. One that says nothing in time, or nothing sensible, is destroyed. The caller has an error listener on
- * the socket.
+ * closes first. It may be silent for any time, as the connections of a pool are before their first request. One that
+ * stops within its first word for `timeoutMs`, or sends neither protocol, is destroyed. The caller has an error listener
+ * on the socket.
  */
 export function detectProtocol(
   socket: Socket,
@@ -27,13 +28,15 @@ export function detectProtocol(
   found: (protocol: Protocol, received: Buffer) => void,
 ): void {
   let received: Buffer = Buffer.alloc(0);
-  const timeout = setTimeout(() => destroyIfSilent(socket), timeoutMs).unref();
+  let timeout: NodeJS.Timeout | undefined;
   const stop = (): void => {
     clearTimeout(timeout);
     socket.off("data", onData);
     socket.off("close", stop);
   };
   const onData = (chunk: Buffer): void => {
+    clearTimeout(timeout);
+    timeout = setTimeout(() => destroyIfSilent(socket), timeoutMs).unref();
     received = received.length === 0 ? chunk : Buffer.concat([received, chunk]);
     const length = Math.min(received.length, clientPreface.length);
     let same = 0;

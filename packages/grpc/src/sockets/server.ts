@@ -7,7 +7,7 @@ import type { AnswerGate } from "../answer-gate.js";
 import type { OnError, ServiceTable } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { type GrpcServices, grpcServices } from "../core/grpc-request.js";
-import { type ConnectionLimits, serverLimits } from "../core/limits.js";
+import { type ConnectionLimits, type LimitName, serverLimits } from "../core/limits.js";
 import { ErrorCode } from "../core/protocol.js";
 import { ServerConnection } from "../core/server-connection.js";
 import type { HttpHandler } from "../http.js";
@@ -15,10 +15,13 @@ import { BoundPort, type PortPlace } from "./bound-port.js";
 import { ConnectionPlaces, type PlacesObserver, type TrackedConnection } from "./connection-places.js";
 import { AttachedServer } from "./deprecated.js";
 import { createHttp1Server } from "./http1.js";
+import { Http1Connection } from "./http1-connection.js";
+import { enableKeepAlive } from "./keep-alive.js";
 import { nodeGunzip } from "./node-gunzip.js";
 import { NodeTimers } from "./node-timers.js";
 import { peerOf } from "./peer.js";
 import { detectProtocol } from "./preface.js";
+import { ReadProgress } from "./read-progress.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
 import { TlsAcceptor, type TlsGuard, type TlsSource } from "./tls-acceptor.js";
 import { flushAnswers } from "./turn-flush.js";
@@ -43,8 +46,10 @@ export interface GrpcServerOptions {
   readonly handshakesMax?: number;
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number;
-  /** Is told of the bytes that are held for clients. While it is stuck, the one that takes least of most is closed. */
+  /** Counts the bytes that are held for clients. While it keeps others waiting, clients that do not read are closed. */
   readonly answers?: AnswerGate;
+  /** Called whenever a client reaches a limit, with the client's IP address. */
+  readonly onLimit?: (limit: LimitName, address: string) => void;
   /** Hears of exceptions in handlers and elsewhere: they end a call or a connection. Default: a warning of the process. */
   readonly onError?: OnError;
 }
@@ -65,8 +70,6 @@ export type ListenTarget = PortPlace & PortService;
 
 /** One that has not said yet what it speaks is idle once it has been silent for this long. */
 const silenceMs = 1000;
-/** Who takes no more than this from one look for hoarders to the next does not read. */
-const slowBytes = 1024 * 1024;
 
 const noServices = grpcServices(new Map());
 
@@ -100,7 +103,7 @@ export class GrpcServer {
       observer: options.placesObserver,
       now: () => this.#timers.now(),
     });
-    if (options.answers !== undefined) options.answers.onStuck = () => this.#closeHoarder();
+    if (options.answers !== undefined) options.answers.onStuck = () => this.#closeStalled();
     this.#http1 = options.http === undefined ? undefined : createHttp1Server(options.http, this.#limits, this.#onError);
   }
 
@@ -142,6 +145,7 @@ export class GrpcServer {
   /** Serves one connected socket; a TLS socket when its handshake is done. */
   accept(socket: Socket, only?: PortService["only"]): void {
     socket.on("error", () => socket.destroy());
+    enableKeepAlive(socket);
     const client = new Client(socket, this.#timers, only);
     if (!this.#places.take(client)) {
       socket.destroy();
@@ -168,9 +172,9 @@ export class GrpcServer {
     for (const acceptor of this.#acceptors) acceptor.close();
     for (const client of this.#clients) {
       client.connection?.drain();
+      client.http1?.drain();
       if (client.protocol === undefined) client.destroy();
     }
-    this.#http1?.closeIdleConnections();
     const deadline = setTimeout(() => this.#closeAll(), graceMs);
     await this.#idle();
     clearTimeout(deadline);
@@ -210,7 +214,11 @@ export class GrpcServer {
         onError: this.#onError,
         ...(this.#options.answers && { load: this.#options.answers }),
       },
-      { onOutput: () => driver.wake(), onOver: () => undefined },
+      {
+        onOutput: () => driver.wake(),
+        onOver: () => undefined,
+        onLimit: (limit) => this.#options.onLimit?.(limit, client.address),
+      },
     );
     const driver = new SocketDriver(socket, connection, this.#timers, this.#onError);
     client.protocol = "http2";
@@ -226,21 +234,23 @@ export class GrpcServer {
       return;
     }
     client.protocol = "http1";
-    this.#http1.emit("connection", client.socket);
-    client.socket.unshift(received);
+    client.http1 = new Http1Connection(client.socket, received, {
+      headersTimeoutMs: this.#limits.headersTimeoutMs,
+      now: () => this.#timers.now(),
+      onTimeout: () => this.#options.onLimit?.("request-timeout", client.address),
+    });
+    this.#http1.emit("connection", client.http1);
   }
 
-  /** Closes the client for whom most is held, of those that have hardly taken anything since the last look. */
-  #closeHoarder(): void {
-    let hoarder: Http2Connection | undefined;
-    for (const client of this.#clients) {
-      const { connection, takenBytes } = client;
-      if (connection === undefined) continue;
-      client.takenBytes = connection.takenBytes;
-      if (takenBytes < 0 || connection.takenBytes - takenBytes > slowBytes) continue;
-      if (connection.heldBytes > (hoarder?.heldBytes ?? 0)) hoarder = connection;
+  /** Of the clients that do not read, closes the one for which most is held. */
+  #closeStalled(): void {
+    let worst: Http2Connection | undefined;
+    for (const { connection, progress } of this.#clients) {
+      if (connection === undefined || !progress.hasStalled(connection)) continue;
+      if (connection.heldBytes > (worst?.heldBytes ?? 0)) worst = connection;
     }
-    hoarder?.fail(ErrorCode.enhanceYourCalm, "too many answers are not read");
+    worst?.reportLimit("unread-responses");
+    worst?.fail(ErrorCode.enhanceYourCalm, "too many responses are not read");
   }
 
   #onClosed(client: Client): void {
@@ -277,8 +287,9 @@ class Client implements TrackedConnection {
   protocol: "http1" | "http2" | undefined;
   /** Set once the client speaks HTTP/2. */
   connection: Http2Connection | undefined;
-  /** What it had taken when hoarders were looked for last; −1 = nobody has looked. */
-  takenBytes = -1;
+  /** Set once it speaks HTTP/1.1. */
+  http1: Http1Connection | undefined;
+  readonly progress: ReadProgress = new ReadProgress();
   readonly only: PortService["only"];
   readonly #timers: NodeTimers;
   readonly #acceptedMs: number;
@@ -291,16 +302,17 @@ class Client implements TrackedConnection {
     this.#acceptedMs = timers.now();
   }
 
-  /** `node:http` itself closes connections without a request after a few seconds. */
   get idleSinceMs(): number | undefined {
     if (this.connection !== undefined) return this.connection.idleSinceMs;
-    if (this.protocol === "http1" || this.#timers.wheel.nowMs - this.#acceptedMs < silenceMs) return undefined;
+    if (this.http1 !== undefined) return this.http1.idleSinceMs;
+    if (this.#timers.wheel.nowMs - this.#acceptedMs < silenceMs) return undefined;
     // One that says nothing is no client yet: all others stay longer.
     return this.#acceptedMs - Number.MAX_SAFE_INTEGER / 2;
   }
 
   dismiss(): void {
-    if (this.connection === undefined) this.destroy();
+    if (this.http1 !== undefined) this.http1.drain();
+    else if (this.connection === undefined) this.destroy();
     else this.connection.close("another client needs the place");
   }
 

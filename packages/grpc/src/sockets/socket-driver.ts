@@ -7,7 +7,6 @@ import type { Socket } from "node:net";
 import type { OnError } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
-import { writeDirectly } from "./direct-write.js";
 import type { NodeTimers } from "./node-timers.js";
 import { turnFlush } from "./turn-flush.js";
 
@@ -26,6 +25,8 @@ export class SocketDriver {
   #hasRoom = false;
   #flushScheduled = false;
   #paused = false;
+  /** Reading is suspended for the connection's `readDelayMs`. */
+  #throttled = false;
   #ending = false;
   readonly #onError: OnError | undefined;
 
@@ -68,7 +69,16 @@ export class SocketDriver {
       this.#onBroken(error);
     }
     this.#receiving = false;
+    if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
     this.flush();
+  }
+
+  #throttle(delayMs: number): void {
+    this.#throttled = true;
+    setTimeout(() => {
+      this.#throttled = false;
+      if (!this.#ending) this.#control();
+    }, delayMs).unref();
   }
 
   /** Writes what the connection has. */
@@ -94,26 +104,19 @@ export class SocketDriver {
     if (socket.destroyed) return;
     const chunks = this.#connection.flush();
     if (chunks.length > 1) this.#writeAll(chunks);
-    else if (chunks.length === 1) this.#writeOne(chunks[0] as OutputChunk);
+    else if (chunks.length === 1) this.#queue(chunks[0] as OutputChunk);
     if (this.#connection.over) this.#end();
     else this.#control();
   }
 
-  #writeOne(chunk: OutputChunk): void {
-    const { bytes, lengthBytes } = chunk;
-    const written = writeDirectly(this.#socket, bytes, lengthBytes);
-    if (written === lengthBytes) this.#onWritten(bytes, lengthBytes);
-    else this.#queue(chunk, written);
-  }
-
   #writeAll(chunks: readonly OutputChunk[]): void {
     this.#socket.cork();
-    for (const chunk of chunks) this.#queue(chunk, 0);
+    for (const chunk of chunks) this.#queue(chunk);
     this.#socket.uncork();
   }
 
-  #queue({ bytes, lengthBytes }: OutputChunk, start: number): void {
-    this.#socket.write(bytes.subarray(start, lengthBytes), () => this.#onWritten(bytes, lengthBytes));
+  #queue({ bytes, lengthBytes }: OutputChunk): void {
+    this.#socket.write(bytes.subarray(0, lengthBytes), () => this.#onWritten(bytes, lengthBytes));
   }
 
   /** Called for failed writes too: the socket holds the bytes no longer. */
@@ -126,10 +129,10 @@ export class SocketDriver {
   }
 
   #control(): void {
-    const congested = this.#connection.congested;
-    if (congested === this.#paused) return;
-    this.#paused = congested;
-    if (congested) this.#socket.pause();
+    const shouldPause = this.#throttled || this.#connection.congested;
+    if (shouldPause === this.#paused) return;
+    this.#paused = shouldPause;
+    if (shouldPause) this.#socket.pause();
     else this.#socket.resume();
   }
 

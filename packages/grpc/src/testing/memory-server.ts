@@ -1,7 +1,7 @@
 /** A server connection without a socket or a clock: tests are its client, and its time. */
 import type { OnError, PeerInfo, ServiceTable } from "../call.js";
 import { grpcServices } from "../core/grpc-request.js";
-import { type ConnectionLimits, serverLimits } from "../core/limits.js";
+import { type ConnectionLimits, type LimitName, serverLimits } from "../core/limits.js";
 import type { Gunzip } from "../core/message-reader.js";
 import { ChunkPool } from "../core/output.js";
 import { clientPreface } from "../core/protocol.js";
@@ -30,6 +30,7 @@ export class MemoryServer {
   over: string | undefined;
   /** How often the server has asked to be flushed. */
   wakes = 0;
+  readonly limitsReached: LimitName[] = [];
   /** While false, the "socket" takes bytes but never lets go of them. */
   draining = true;
   readonly #pool = new ChunkPool();
@@ -57,6 +58,7 @@ export class MemoryServer {
         onOver: (why) => {
           this.over = why;
         },
+        onLimit: (limit) => void this.limitsReached.push(limit),
       },
     );
     this.server.connection.start();

@@ -26,9 +26,13 @@ import { processFacts } from "../platform/process-facts.js";
 import { registerProcessMetrics } from "../platform/process-metrics.js";
 import { SpanExporter } from "../platform/span-exporter.js";
 import { tlsGuard } from "../platform/tls.js";
+import { connectionBacklogBytesMax, connectionsMax } from "../rpc/client-capacity.js";
 import { ClientPressure } from "../rpc/client-pressure.js";
 import { HealthService } from "../rpc/health.js";
 import { memberServices } from "../rpc/services.js";
+
+/** Scrapers and probes need few. */
+const metricsConnectionsMax = 1024;
 
 const servingInsecurely = "serving client traffic insecurely; this is strongly discouraged!";
 
@@ -82,8 +86,12 @@ export class ClientPorts {
       parts: { ...parts, refusesCommonName },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
     });
-    const { onError } = pressure;
-    this.#metricsServer = new GrpcServer({ services: new Map(), http: createMetricsHandler(parts), onError });
+    this.#metricsServer = new GrpcServer({
+      services: new Map(),
+      http: createMetricsHandler(parts),
+      connectionsMax: metricsConnectionsMax,
+      ...pressure.observers,
+    });
   }
 
   /** The URLs to advertise: those that are configured, with the ports that the system chose. */
@@ -196,6 +204,7 @@ function clientServer(
   const limits = {
     streamsMax: config.maxConcurrentStreams,
     receiveMessageBytesMax: requestBytesMax,
+    unsentConnectionBytesMax: connectionBacklogBytesMax(memoryBytes()),
     keepalive: {
       intervalMs: config.grpcKeepaliveIntervalMs,
       timeoutMs: config.grpcKeepaliveTimeoutMs,
@@ -208,18 +217,8 @@ function clientServer(
     http,
     limits,
     answers: pressure.answers,
-    placesObserver: pressure,
-    onError: pressure.onError,
-    connectionsMax: connectionsMax(processFacts.fileDescriptorLimit),
+    ...pressure.observers,
+    connectionsMax: connectionsMax({ fileLimit: processFacts.fileDescriptorLimit, memoryBytes: memoryBytes() }),
     connectionsPerAddressMax: config.maxConnectionsPerAddress,
   });
-}
-
-/**
- * Client connections that leave enough files for the member itself. `fileLimit` is 0 where the system does not tell.
- * Source: etcd embed/etcd.go, reservedInternalFDNum.
- */
-function connectionsMax(fileLimit: number): number {
-  const most = 10_000;
-  return fileLimit === 0 ? most : Math.max(16, Math.min(most, fileLimit - 150));
 }

@@ -94,6 +94,7 @@ export class WholeBody implements HttpBodyReceiver {
 
 /** The body of a method that takes a stream of requests. */
 export class StreamBody implements HttpBodyReceiver {
+  readonly isStream = true;
   readonly #call: GatewayCall;
   readonly #reader: RequestReader;
   readonly #values: JsonValueSplitter;

@@ -433,6 +433,16 @@ describe("bidirectional streams", () => {
     expect(calls[0]?.ended).toBe(true);
   });
 
+  test("each message is one chunk, whatever its size", async () => {
+    const exchange = open();
+    const empty = methodsByPath.get(watch)!.response.decode(new Uint8Array());
+    const reasons = [1, 65_500, 65_505, 65_506, 65_507, 2, 200_000, 1_500_000, 3].map((size) => "x".repeat(size));
+    for (const cancelReason of reasons) send(calls[0]!, { ...empty, cancelReason });
+    calls[0]?.end({ code: StatusCode.ok, message: "" });
+    await exchange.done;
+    expect(exchange.chunks).toEqual(reasons.map((reason) => `{"result":{"cancel_reason":"${reason}"}}\n`));
+  });
+
   test("a client that does not read is told to wait, then given up", async () => {
     const exchange = open();
     const [call] = calls;
@@ -443,10 +453,8 @@ describe("bidirectional streams", () => {
       cancelReason: "x".repeat(1 << 20),
     };
     expect(send(call!, message)).toBe(false);
-    await settle();
-    // One chunk has been handed over, the rest waits as it came.
-    expect(exchange.body.length).toBeLessThan(1 << 17);
     expect(call?.unsentBytes).toBeGreaterThan(1 << 20);
+    while (exchange.body === "") await settle();
     exchange.drain();
     await drained;
     expect(call?.unsentBytes).toBe(0);

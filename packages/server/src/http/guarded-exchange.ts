@@ -10,6 +10,7 @@ import {
   type HttpHeaders,
   type PeerInfo,
   StatusCode,
+  type UpgradedConnection,
 } from "@etcd-ts/grpc";
 import type { Logger } from "../env.js";
 import { pathOf } from "./target.js";
@@ -92,6 +93,7 @@ class GuardedExchange implements MemberExchange {
 
   receive(receiver: HttpBodyReceiver): void {
     this.#exchange.receive({
+      isStream: receiver.isStream,
       onData: (bytes) => this.run(() => receiver.onData(bytes)),
       onEnd: () => this.run(() => receiver.onEnd()),
     });
@@ -116,6 +118,14 @@ class GuardedExchange implements MemberExchange {
 
   send(bytes: Uint8Array): boolean {
     return this.#exchange.send(bytes);
+  }
+
+  give(bytes: Uint8Array): boolean {
+    return this.#exchange.give?.(bytes) ?? this.#exchange.send(bytes);
+  }
+
+  upgrade(): UpgradedConnection | undefined {
+    return this.#exchange.upgrade?.();
   }
 
   end(): void {

@@ -1,6 +1,9 @@
 /**
  * The answer of a gateway's call: messages become JSON piece by piece, no faster than the client takes them. Long
  * ones share the loop with all others.
+ *
+ * A message of a stream leaves as one HTTP chunk however long it is, as from Go's server: clients such as Python's etcd3gw
+ * parse each chunk alone.
  */
 
 import { type Base64Writer, JsonStream } from "@etcd-ts/api";
@@ -43,6 +46,8 @@ export class JsonAnswer {
   /** Not written to their end, the first one perhaps in part. */
   #messages: Message[] = [];
   #isFirstBegun = false;
+  /** The JSON so far of a streamed message that is longer than `chunk`. */
+  #line: LongLine | undefined;
   #isOpen = false;
   /** The exchange takes no more for now. */
   #isChoked = false;
@@ -125,27 +130,82 @@ export class JsonAnswer {
     });
   }
 
-  /** Writes one chunk of the first message. */
+  /** Does one step of the work on the first message. */
   #write(): void {
     const { streaming, headers } = this.#shape;
     const [message] = this.#messages;
     if (message === undefined) return;
-    let end = 0;
-    if (streaming && !this.#isFirstBegun) {
-      chunk.set(linePrefix);
-      end = linePrefix.length;
-    }
-    end = message.json.fill(messageRoom, end);
-    this.#isFirstBegun = !message.json.ended;
+    if (streaming) return this.#writeLine(message);
+    const end = message.json.fill(messageRoom, 0);
+    this.#isFirstBegun = true;
     if (message.json.ended) {
-      this.#messages.shift();
-      this.unsentBytes -= message.sizeBytes;
-      if (streaming) {
-        chunk.set(lineSuffix, end);
-        end += lineSuffix.length;
-      } else if (!this.#isOpen) return this.#exchange.respond(200, headers, chunk.subarray(0, end));
+      this.#dropFirst(message);
+      if (!this.#isOpen) return this.#exchange.respond(200, headers, chunk.subarray(0, end));
     }
     this.open(200, headers);
     this.#isChoked = !this.#exchange.send(chunk.subarray(0, end));
+  }
+
+  #writeLine(message: Message): void {
+    const { json } = message;
+    this.open(200, this.#shape.headers);
+    if (this.#line === undefined || !json.ended) {
+      const part = this.#encodeLinePart(json);
+      if (this.#line === undefined && json.ended) {
+        this.#dropFirst(message);
+        this.#isChoked = !this.#exchange.send(part);
+        return;
+      }
+      this.#line ??= new LongLine();
+      return this.#line.add(part);
+    }
+    const line = this.#line.join();
+    if (line === undefined) return;
+    this.#dropFirst(message);
+    this.#isChoked = !(this.#exchange.give?.(line) ?? this.#exchange.send(line));
+  }
+
+  /** A view of `chunk`. */
+  #encodeLinePart(json: JsonStream): Uint8Array {
+    if (!this.#isFirstBegun) chunk.set(linePrefix);
+    const end = json.fill(messageRoom, this.#isFirstBegun ? 0 : linePrefix.length);
+    this.#isFirstBegun = true;
+    if (!json.ended) return chunk.subarray(0, end);
+    chunk.set(lineSuffix, end);
+    return chunk.subarray(0, end + lineSuffix.length);
+  }
+
+  #dropFirst(message: Message): void {
+    this.#messages.shift();
+    this.unsentBytes -= message.sizeBytes;
+    this.#isFirstBegun = false;
+    this.#line = undefined;
+  }
+}
+
+/** Parts that `LongLine.join` copies in one step. */
+const joinedPartsMax = 8;
+
+/** A line whose length is known only when all its parts are there. */
+class LongLine {
+  readonly #parts: Uint8Array[] = [];
+  #sizeBytes = 0;
+  #whole: Uint8Array | undefined;
+  #joinedBytes = 0;
+
+  /** Copies the part. */
+  add(part: Uint8Array): void {
+    this.#parts.push(part.slice());
+    this.#sizeBytes += part.length;
+  }
+
+  /** Joins some more parts; returns the line when all are joined. */
+  join(): Uint8Array | undefined {
+    this.#whole ??= new Uint8Array(this.#sizeBytes);
+    for (const part of this.#parts.splice(0, joinedPartsMax)) {
+      this.#whole.set(part, this.#joinedBytes);
+      this.#joinedBytes += part.length;
+    }
+    return this.#parts.length === 0 ? this.#whole : undefined;
   }
 }

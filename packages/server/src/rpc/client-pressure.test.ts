@@ -16,7 +16,21 @@ test("what is done to clients is counted each time and logged once a minute", ()
   expect(logger.lines).toHaveLength(2);
   now = 60_000;
   pressure.dismissed("10.0.0.1");
-  expect(logger.lines[2]?.fields).toEqual({ "remote-ip": "10.0.0.1", "not-logged-before": 2 });
+  expect(logger.lines[2]?.fields).toEqual({
+    limit: "idle-connections",
+    "remote-ip": "10.0.0.1",
+    "not-logged-before": 2,
+  });
+});
+
+test("a limit of the transport is counted under its name, and logged with the client's address", () => {
+  const metrics = new MemberMetrics({ extensive: false });
+  const logger = new LogLines();
+  const { onLimit } = new ClientPressure({ clock: { now: () => 0 } as Clock, logger }, metrics, 1 << 30).observers;
+  for (let n = 0; n < 2; n++) onLimit("pings", "10.0.0.3");
+  const counted = [...metrics.clientLimitsReached.cells()].filter(({ value }) => value > 0);
+  expect(counted).toEqual([{ labels: ["pings"], value: 2 }]);
+  expect(logger.lines).toMatchObject([{ fields: { limit: "pings", "remote-ip": "10.0.0.3" } }]);
 });
 
 test("answers that a client leaves unread are told at a scrape", () => {

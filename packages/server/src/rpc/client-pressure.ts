@@ -1,28 +1,74 @@
 /**
- * What clients do to the transport beyond what it has room for, and what went wrong within it: counted, and logged so
- * that an operator hears of it once a minute, however often it happens.
+ * The limits that clients reach, and exceptions in their calls. Each limit is counted every time and logged at most once a
+ * minute. docs/reference/limits.md lists them.
  */
 
-import { AnswerGate, answerBudget, type PlacesObserver, type ServerCall } from "@etcd-ts/grpc";
+import {
+  AnswerGate,
+  answerBudget,
+  type GrpcServerOptions,
+  type LimitName,
+  type PlacesObserver,
+  type ServerCall,
+} from "@etcd-ts/grpc";
 import type { Env, LogFields } from "../env.js";
+import { LabelledNumbers } from "../observability/metrics/labelled.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { ResponseBudget } from "./context.js";
 
 const quietMs = 60_000;
 
+type ClientLimit = LimitName | "connections" | "connections-per-address" | "idle-connections" | "response-budget";
+
+/** What is logged, by the label of the metric. */
+export const limitMessages: Readonly<Record<ClientLimit, string>> = {
+  "abandoned-streams": "slowed down a connection: its client cancels requests at a very high rate",
+  "concurrent-streams": "refused a stream: its connection has reached --max-concurrent-streams",
+  connections: "refused a client's connection: the connection limit is reached and none is idle",
+  "connections-per-address": "refused a client's connection: its address has reached --max-connections-per-address",
+  "header-size": "refused a request: its headers are too large",
+  "idle-connections": "closed the connection that was idle longest: the connection limit is reached",
+  "ineffective-frames": "closed a connection: its client sends too many HTTP/2 frames without effect",
+  "partial-messages": "refused a request: its connection has too many bytes of incomplete messages",
+  pings: "closed a connection: its client pings more often than --grpc-keepalive-min-time allows, or without a call",
+  "request-timeout": "ended a request: the client did not finish sending it in time",
+  "response-budget": "refused a read: clients do not read the responses they have requested",
+  "stream-errors": "closed a connection: its client breaks the HTTP/2 protocol on too many streams",
+  "unread-responses": "ended a stream or connection: its client does not read the responses",
+};
+
+export type PressureMetrics = Pick<
+  MemberMetrics,
+  "answerBytesHeld" | "clientLimitsReached" | "connectionsDismissed" | "connectionsRefused"
+>;
+
+/** For a program that is not a member. */
+export function createPressureMetrics(): PressureMetrics {
+  const clientLimitsReached = new LabelledNumbers();
+  return { answerBytesHeld: 0, clientLimitsReached, connectionsDismissed: 0, connectionsRefused: 0 };
+}
+
 export class ClientPressure implements PlacesObserver, ResponseBudget {
-  /** Counts the answers of all clients, whichever way they come. */
+  /** Counts the responses that are held for clients. */
   readonly answers: AnswerGate;
   readonly #env: Pick<Env, "clock" | "logger">;
-  readonly #metrics: MemberMetrics;
+  readonly #metrics: PressureMetrics;
   /** By message: when it was logged last, and how often it would have been since. */
   readonly #logged = new Map<string, { atMs: number; since: number }>();
 
   /** `memoryBytes` is what the member may use. */
-  constructor(env: Pick<Env, "clock" | "logger">, metrics: MemberMetrics, memoryBytes: number) {
+  constructor(env: Pick<Env, "clock" | "logger">, metrics: PressureMetrics, memoryBytes: number) {
     this.#env = env;
     this.#metrics = metrics;
     this.answers = new AnswerGate(env.clock, answerBudget(memoryBytes), this.onError);
+    // A series that begins at 1 shows no increase.
+    for (const limit of Object.keys(limitMessages)) metrics.clientLimitsReached.with(limit);
+  }
+
+  /** The options with which a server reports here. */
+  get observers(): Required<Pick<GrpcServerOptions, "onError" | "onLimit" | "placesObserver">> {
+    const onLimit = (limit: LimitName, address: string): void => this.#reached(limit, { "remote-ip": address });
+    return { onError: this.onError, onLimit, placesObserver: this };
   }
 
   hasRoomFor(call: ServerCall): boolean {
@@ -37,7 +83,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
     this.answers.wait(call, keptBytes, {
       read: goOn,
       refuse: () => {
-        this.#warn("refused a read: clients do not take the answers they have asked for", {
+        this.#reached("response-budget", {
           "remote-addr": call.peer.address,
           "held-bytes": this.answers.heldBytes,
         });
@@ -59,23 +105,24 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
 
   dismissed(address: string): void {
     this.#metrics.connectionsDismissed++;
-    this.#warn("closed the connection that was idle longest: another client needs its place", { "remote-ip": address });
+    this.#reached("idle-connections", { "remote-ip": address });
   }
 
   refused(address: string, why: "server" | "address"): void {
     this.#metrics.connectionsRefused++;
-    const reason = why === "server" ? "all are busy" : "too many from its address";
-    this.#warn(`refused a client's connection: ${reason}`, { "remote-ip": address });
+    this.#reached(why === "server" ? "connections" : "connections-per-address", { "remote-ip": address });
   }
 
-  #warn(message: string, fields: LogFields): void {
+  #reached(limit: ClientLimit, fields: LogFields): void {
+    this.#metrics.clientLimitsReached.with(limit).value++;
+    const message = limitMessages[limit];
     const nowMs = this.#env.clock.now();
     const logged = this.#logged.get(message);
     if (logged !== undefined && nowMs - logged.atMs < quietMs) {
       logged.since++;
       return;
     }
-    this.#env.logger.log("warn", message, { ...fields, "not-logged-before": logged?.since ?? 0 });
+    this.#env.logger.log("warn", message, { limit, ...fields, "not-logged-before": logged?.since ?? 0 });
     this.#logged.set(message, { atMs: nowMs, since: 0 });
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { latin1FromBytes, limits, watch } from "@etcd-ts/api";
-import type { StreamReceiver } from "@etcd-ts/grpc";
+import type { ServerCall, StreamReceiver } from "@etcd-ts/grpc";
 import { type AuthTable, type Mvcc, type WatchHub, WatchSession } from "@etcd-ts/store";
 import type { Clock, Random } from "../env.js";
 import type { AnswerHeaders } from "../member/answer-headers.js";
@@ -24,6 +24,12 @@ export interface WatchServiceOptions {
 
 /** Part of the interval by which streams differ, so that their notifications do not come all at once. */
 const jitter = 0.1;
+
+/**
+ * etcd sends a watcher that keeps up one response per revision, and HTTP clients rely on it: many read lines of at most
+ * 64 KiB (Go's bufio.Scanner, asyncio). Responses that merge several revisions stay below that as JSON.
+ */
+const gatewayResponseLimits = { eventsMax: 100, bytesMax: 30 * 1024 };
 
 /** What the watch service needs of the member. */
 export interface WatchedMember {
@@ -49,6 +55,11 @@ export function watchServices(member: WatchedMember, options: WatchServiceOption
   return new Map([[watch.watch.path, { kind: "stream", open }]]);
 }
 
+/** Events wait in their stream, where watchers share their bytes, until the connection has room for a copy. */
+function fitsConnection(call: ServerCall, eventBytes: number): boolean {
+  return eventBytes === 0 || call.canSend?.(eventBytes) !== false;
+}
+
 function openWatch(
   member: WatchedMember,
   context: Context,
@@ -56,7 +67,8 @@ function openWatch(
 ): StreamReceiver {
   const { call } = context;
   const hub = member.watchHub;
-  const stream = hub.openStream({ nowMs: member.clock.now(), ...options });
+  const responseLimits = call.peer.isGateway ? gatewayResponseLimits : undefined;
+  const stream = hub.openStream({ nowMs: member.clock.now(), responseLimits, ...options });
   const session = new WatchSession(hub, stream, {
     authorize: (key, rangeEnd) => {
       const range = [latin1FromBytes(key), latin1FromBytes(rangeEnd)] as const;
@@ -78,7 +90,7 @@ function openWatch(
   let paused = false;
   const pump = (): void => {
     reconsider();
-    while (!blocked && !call.ended) {
+    while (!blocked && !call.ended && fitsConnection(call, stream.nextEventBytes)) {
       const response = stream.next(member.headers.watch);
       if (response === undefined) break;
       const { pieces } = response;

@@ -17,7 +17,8 @@ export class SlicedRead<Result> {
   readonly #open: () => ReadHold<Result>;
   readonly #budget = new Budget(0);
   #hold: ReadHold<Result> | undefined;
-  #task: Task<Result>;
+  /** Undefined while the read is suspended. */
+  #task: Task<Result> | undefined;
 
   constructor(open: () => ReadHold<Result>) {
     this.#open = open;
@@ -28,8 +29,8 @@ export class SlicedRead<Result> {
   /** Works for about `units` keys; the result, once there is one. Must not be called after that, nor after `cancel`. */
   step(units: number): Result | undefined {
     assert(this.#hold !== undefined, "the read is still running");
-    if (this.#hold.isStale()) {
-      this.#hold.release();
+    if (this.#hold.isStale()) this.suspend();
+    if (this.#task === undefined) {
       this.#hold = this.#open();
       this.#task = this.#hold.makeTask(this.#budget);
     }
@@ -38,6 +39,13 @@ export class SlicedRead<Result> {
     if (step.done !== true) return undefined;
     this.cancel();
     return step.value;
+  }
+
+  /** Gives up what was gathered, and the history. The next `step` starts over, with the store as it is then. */
+  suspend(): void {
+    if (this.#hold === undefined || this.#task === undefined) return;
+    this.#hold.release();
+    this.#task = undefined;
   }
 
   /** Works to the end in one go. */
@@ -50,7 +58,7 @@ export class SlicedRead<Result> {
 
   /** Ends the read, whether or not it has a result. */
   cancel(): void {
-    this.#hold?.release();
+    this.suspend();
     this.#hold = undefined;
   }
 }

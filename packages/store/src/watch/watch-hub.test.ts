@@ -97,6 +97,35 @@ describe("live events", () => {
     expect(describeAll(slow)).toEqual(["1@4 +a=1(2) +a=2(3) +a=3(4)", "3@4 +a=2(3) +a=3(4)"]);
   });
 
+  it("are merged only within the stream's response limits, and a revision stays whole", () => {
+    const world = new World();
+    const stream = world.open({ responseLimits: { eventsMax: 2, bytesMax: 1000 } });
+    world.watch(stream, { id: 1n, kind: "range", key: "", end: undefined });
+    world.write("a=1");
+    world.write("a=2", "b=2", "c=2");
+    for (const value of [3, 4, 5]) world.write(`a=${value}`);
+    expect(describeAll(stream)).toEqual([
+      "1@2 +a=1(2)",
+      "1@3 +a=2(3) +b=2(3) +c=2(3)",
+      "1@5 +a=3(4) +a=4(5)",
+      "1@6 +a=5(6)",
+    ]);
+    expect([stream.queuedEvents, stream.queuedBytes]).toEqual([0, 0]);
+  });
+
+  it("stay below gRPC's default limit of 4 MiB when a watcher catches up on deletes with previous values", () => {
+    const world = new World();
+    for (let i = 0; i < 12; i++) world.write(`k${i}=${"v".repeat(400_000)}`);
+    for (let i = 0; i < 12; i++) world.write(`-k${i}`);
+    const stream = world.open();
+    world.watch(stream, { id: 1n, kind: "range", key: "", end: undefined, startRevision: 14, prevKv: true });
+    world.sync();
+    const counts: number[] = [];
+    for (let response = take(stream); response !== undefined; response = take(stream))
+      counts.push(response.events.length);
+    expect(counts).toEqual([2, 2, 2, 2, 2, 2]);
+  });
+
   it("are filtered", () => {
     const world = new World();
     const stream = world.open();

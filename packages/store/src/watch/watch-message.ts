@@ -22,6 +22,12 @@ export interface WatchResponse {
   readonly pieces?: readonly Uint8Array[];
 }
 
+/** Events and bytes of one response. */
+export interface ResponseLimits {
+  readonly eventsMax: number;
+  readonly bytesMax: number;
+}
+
 export type QueuedMessage = EventsMessage | PackedMessage | ReplyMessage;
 
 const fragmentTag = 0x38;
@@ -67,6 +73,27 @@ export class EventsMessage {
     for (const event of batch.events) this.#owned.push(event);
     this.eventBytes += batch.bytes;
     this.revision = batch.revision;
+  }
+
+  /**
+   * Removes as many leading revisions as fit the limits, at least one, and returns them as a message of their own. Undefined
+   * when the whole message fits, or has one revision.
+   */
+  takeFront({ eventsMax, bytesMax }: ResponseLimits): EventsMessage | undefined {
+    const events = this.#events;
+    if (events.length <= eventsMax && this.eventBytes <= bytesMax) return undefined;
+    if (events[0]?.revision === events.at(-1)?.revision) return undefined;
+    let front = { count: 0, bytes: 0, revision: 0 };
+    let bytes = 0;
+    for (const [index, event] of events.entries()) {
+      bytes += event.bytes(this.watcher.prevKv).length;
+      if (front.count > 0 && (index >= eventsMax || bytes > bytesMax)) break;
+      if (events[index + 1]?.revision !== event.revision) front = { count: index + 1, bytes, revision: event.revision };
+    }
+    this.#owned = events.slice(front.count);
+    this.#events = this.#owned;
+    this.eventBytes -= front.bytes;
+    return new EventsMessage(this.watcher, { ...front, events: events.slice(0, front.count) }, this.epoch);
   }
 }
 

@@ -25,6 +25,7 @@ import {
   type QueuedMessage,
   ReplyMessage,
   ReplyResponse,
+  type ResponseLimits,
   type WatchResponse,
 } from "./watch-message.js";
 import type { Watcher } from "./watcher.js";
@@ -42,6 +43,8 @@ export interface WatchStreamOptions extends StreamLimits {
   readonly progressIntervalMs: number;
   /** Above this size a response to a watcher with `fragment` is split: `--max-request-bytes` plus 512 KiB. */
   readonly fragmentBytes: number;
+  /** The most that a response with several revisions holds; defaults in limits.ts. One revision is never split. */
+  readonly responseLimits?: ResponseLimits | undefined;
 }
 
 /** Events of one watcher up to a revision; `bytes` in the form the watcher gets. */
@@ -68,11 +71,13 @@ export interface StreamOwner {
 }
 
 const everyWatcher = -1n;
+const defaultResponseLimits: ResponseLimits = { eventsMax: Number.POSITIVE_INFINITY, bytesMax: mergedBytesMax };
 
 export class WatchStream {
   readonly progressIntervalMs: number;
   readonly #owner: StreamOwner;
   readonly #fragmentBytes: number;
+  readonly #responseLimits: ResponseLimits;
   readonly #eventsMax: number;
   readonly #bytesMax: number;
   readonly #watchers = new Map<bigint, Watcher>();
@@ -103,6 +108,7 @@ export class WatchStream {
     this.#owner = owner;
     this.progressIntervalMs = options.progressIntervalMs;
     this.#fragmentBytes = options.fragmentBytes;
+    this.#responseLimits = options.responseLimits ?? defaultResponseLimits;
     this.#eventsMax = options.eventsMax;
     this.#bytesMax = options.bytesMax;
   }
@@ -144,6 +150,12 @@ export class WatchStream {
   /** Too many replies wait: read no further requests before some were taken. */
   get isReplyQueueFull(): boolean {
     return this.#queuedReplies >= streamRepliesMax;
+  }
+
+  /** An upper bound for the bytes of events in the next response. */
+  get nextEventBytes(): number {
+    const message = this.#splitting?.message ?? this.#head;
+    return message === undefined || message.kind === "reply" ? 0 : message.eventBytes;
   }
 
   get queuedEvents(): number {
@@ -283,6 +295,8 @@ export class WatchStream {
   #shift(): QueuedMessage | undefined {
     const message = this.#head;
     if (message === undefined) return undefined;
+    const front = message.kind === "events" ? message.takeFront(this.#responseLimits) : undefined;
+    if (front !== undefined) return front;
     this.#head = message.next;
     if (this.#head === undefined) this.#last = undefined;
     message.next = undefined;

@@ -18,6 +18,8 @@ export class FakeExchange implements HttpExchange {
   status = 0;
   answerHeaders: HttpHeaders = {};
   body = "";
+  /** The body as it was passed to `send`. */
+  readonly chunks: string[] = [];
   receiver: HttpBodyReceiver | undefined;
   paused = false;
   /** What `send` returns. */
@@ -63,7 +65,8 @@ export class FakeExchange implements HttpExchange {
   }
 
   send(bytes: Uint8Array): boolean {
-    this.body += new TextDecoder().decode(bytes);
+    this.chunks.push(new TextDecoder().decode(bytes));
+    this.body += this.chunks.at(-1);
     return this.writable;
   }
 

@@ -267,6 +267,12 @@ export const families: readonly Family[] = [
   ),
 
   // Pressure of clients.
+  counters(
+    "etcd_ts_client_limits_reached_total",
+    ["limit"],
+    "Times that a client was slowed down, refused or disconnected, by the limit that it reached.",
+    (m) => m.clientLimitsReached,
+  ),
   counter(
     "etcd_ts_client_connections_dismissed_total",
     "Idle connections closed because another client needed the place.",

@@ -121,6 +121,8 @@ export class MemberMetrics {
   readonly grpcMethods: ReadonlyMap<string, GrpcMethodMetrics>;
 
   // Pressure of clients.
+  /** By limit. */
+  readonly clientLimitsReached: LabelledNumbers = new LabelledNumbers();
   connectionsDismissed = 0;
   connectionsRefused = 0;
   answerBytesHeld = 0;
