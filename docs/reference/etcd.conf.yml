@@ -226,6 +226,9 @@ backup-retention: 604800000000000
 # How many of the prefixes that take most space are in the metrics, up to 100. They are parts of keys, which whoever may read the metrics then sees. 0 measures none.
 metrics-largest-prefixes: 0
 
+# Time between two background checks of all rows of the database against their checksums. 0 never checks.
+scrub-interval: 21600000000000
+
 # During a run of quick writes, send entries every 10 ms to a follower that has no clients and that the quorum does not need.
 follower-pacing: true
 

@@ -65,6 +65,21 @@ test("it is refused when it starts", async () => {
   expect((await cluster!.others(victim)[0]!.client.maintenance.alarmList()).alarms).toEqual([]);
 });
 
+test("started first, it does not keep the others from starting, and leaves the service once they outvote it", async () => {
+  const victim = await startWithOneCorrupt([]);
+  const [second, third] = cluster!.others(victim) as [ClusterMember, ClusterMember];
+  await Promise.all([second.process.stop(), third.process.stop()]);
+  const victimReady = victim.process.boot();
+  await until("its peer port", 30_000, () => fetch(`${victim.peerUrl}/version`).catch(() => undefined));
+  await Promise.all([victimReady, second.process.boot()]);
+  await third.process.boot();
+  await until("the quarantine", 30_000, async () => (await victim.process.get("/readyz"))?.status === 503 || undefined);
+  await expect(victim.client.kv.get("key19")).rejects.toThrow(/corrupt cluster/);
+  await cluster!.leader([second, third]);
+  await third.client.kv.put("still", "writable");
+  expect((await second.client.kv.get("key19")).kvs[0]?.value).toEqual(new TextEncoder().encode("value19"));
+});
+
 test("the hashes of a compaction tell the leader which member it is, and nobody may write any more", async () => {
   const gates = ["--feature-gates", "InitialCorruptCheck=false", "--compact-hash-check-time", "200ms"];
   const victim = await startWithOneCorrupt(gates);
@@ -76,9 +91,16 @@ test("the hashes of a compaction tell the leader which member it is, and nobody 
   await expect(client.kv.put("x", "y")).rejects.toThrow(/corrupt cluster/);
 });
 
-test("so does the comparison of all data", async () => {
+test("so does the comparison of all data; the member serves nothing and does not keep the leadership", async () => {
   const flags = ["--feature-gates", "InitialCorruptCheck=false", "--corrupt-check-time", "200ms"];
   const victim = await startWithOneCorrupt(flags);
-  await victim.process.boot();
+  // It may be quarantined before it is seen to be ready.
+  victim.process.boot().catch(() => {});
   expect(await alarmedMembers()).toEqual([victim.id]);
+  await until("its client port", 30_000, () => victim.client.maintenance.status().catch(() => undefined));
+  await expect(victim.client.kv.get("key19")).rejects.toThrow(/corrupt cluster/);
+  const healthy = cluster!.others(victim);
+  expect((await healthy[0]!.client.kv.get("key19")).kvs).toHaveLength(1);
+  await (await cluster!.leader(healthy)).client.maintenance.moveLeader(victim.id);
+  await cluster!.leader(healthy);
 });

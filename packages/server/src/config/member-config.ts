@@ -78,6 +78,8 @@ export interface MemberConfig {
   readonly autoCompaction: AutoCompaction;
   /** 0 = never. */
   readonly corruptCheckMs: number;
+  /** Milliseconds between two background checks of all rows; 0 or absent = never. */
+  readonly scrubIntervalMs?: number;
   readonly compactHashCheckMs: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;

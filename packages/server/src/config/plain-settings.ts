@@ -79,6 +79,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     raftReadTimeoutMs: Math.max(values.get("raft-read-timeout"), raftTimeoutMsMin),
     raftWriteTimeoutMs: Math.max(values.get("raft-write-timeout"), raftTimeoutMsMin),
     featureGates: values.get("feature-gates"),
+    scrubIntervalMs: values.get("scrub-interval"),
     corruptCheckMs: values.get("corrupt-check-time"),
     compactHashCheckMs: values.get("compact-hash-check-time"),
     compactionBatchLimit: values.get("compaction-batch-limit") || limits.compactionBatchLimit,

@@ -11,6 +11,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import { startFields } from "../config/start-fields.js";
 import type { Env } from "../env.js";
 import { BackupSchedule } from "../maintenance/backup-schedule.js";
+import { Scrubber } from "../maintenance/scrubber.js";
 import { SpaceSurvey } from "../maintenance/space-survey.js";
 import type { Member } from "../member/member.js";
 import { MemberMetrics } from "../observability/metrics/member-metrics.js";
@@ -74,11 +75,18 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     const clients = new ClientPorts(env, config, member, access);
     const backups = scheduledBackups(member, config);
     const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
+    const scrubber = new Scrubber({
+      clock: member.clock,
+      counts: { bytes: 0, lastCompletedSeconds: 0 },
+      intervalMs: config.scrubIntervalMs ?? 0,
+      database: () => member.database,
+    });
     const named = { name: config.name, "data-dir": config.dataDir };
     close = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", named);
       survey.stop();
+      scrubber.stop();
       await backups?.stop();
       assembled.versions.stop();
       assembled.corruption.stop();
@@ -95,6 +103,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
     clients.serve();
     backups?.start();
+    if (!config.memory) scrubber.start();
     if (config.metricsLargestPrefixes > 0) survey.start();
     env.logger.log("info", "ready to serve client requests");
     if (!config.memory) await markAsOurs(env.disk, config.dataDir);

@@ -12,6 +12,8 @@ import type { MemberHandler } from "./guarded-exchange.js";
 export interface HealthProbe {
   /** Names of the alarms that are on, `NOSPACE` or `CORRUPT`, once for each member they are on at. */
   alarms(): readonly string[];
+  /** Whether this member has found its own data to be wrong, which raises no alarm. */
+  isCorrupt?(): boolean;
   hasLeader(): boolean;
   isLearner(): boolean;
   /** Reads any one key from this member's own data; undefined when that went well, else the error's text. */
@@ -73,6 +75,7 @@ interface HealthQuestion {
 async function unhealthyReason(probe: HealthProbe, { excluded, serializable }: HealthQuestion): Promise<string> {
   const alarm = probe.alarms().find((name) => !excluded.has(name));
   if (alarm !== undefined) return `ALARM ${alarm === "NOSPACE" || alarm === "CORRUPT" ? alarm : "UNKNOWN"}`;
+  if (probe.isCorrupt?.() === true) return "DATA CORRUPT";
   if (!serializable && !probe.hasLeader()) return "RAFT NO LEADER";
   const error = await (serializable ? probe.serializableRead() : probe.linearizableRead());
   return error === undefined ? "" : `RANGE ERROR:${error}`;
@@ -90,7 +93,10 @@ function createChecks(probe: HealthProbe) {
     linearizableRead: { name: "linearizable_read", run: () => probe.linearizableRead() },
     dataCorruption: {
       name: "data_corruption",
-      run: async () => (probe.alarms().includes("CORRUPT") ? "alarm activated: CORRUPT" : undefined),
+      run: async () => {
+        if (probe.alarms().includes("CORRUPT")) return "alarm activated: CORRUPT";
+        return probe.isCorrupt?.() === true ? "this member's data is corrupt" : undefined;
+      },
     },
     nonLearner: { name: "non_learner", run: async () => (probe.isLearner() ? "not supported for learner" : undefined) },
   };

@@ -3,15 +3,17 @@
 import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { isDamage } from "../storage/checksums/damage.js";
 
 export interface BackgroundParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly watchHub: WatchHub;
   readonly machine: StateMachine;
-  readonly mvcc: Pick<Mvcc, "compactionHashes" | "counts" | "nextCompactionStep">;
+  readonly mvcc: Pick<Mvcc, "close" | "compactionHashes" | "counts" | "nextCompactionStep">;
   readonly metrics: MemberMetrics;
   readonly lessor: Lessor;
+  readonly quarantine: { readonly hasFailedChecksum: boolean };
   /** Rows of one batch of a compaction, and the pause after each, so that requests come in between. */
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
@@ -39,7 +41,7 @@ export class BackgroundWork {
     this.#syncing = true;
     this.#parts.clock.defer(() => {
       this.#syncing = false;
-      if (!this.#stopped && this.#parts.watchHub.syncStep()) this.syncWatchers();
+      if (!this.#stopped && untilDamage(() => this.#parts.watchHub.syncStep()) === true) this.syncWatchers();
     });
   }
 
@@ -52,7 +54,15 @@ export class BackgroundWork {
     clock.setTimer(compactionSleepMs, () => {
       this.#compacting = false;
       if (this.#stopped) return;
-      if (this.#compactionStep()) this.compact();
+      // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
+      // a damaged database.
+      const { quarantine, mvcc } = this.#parts;
+      const isMoreLeft = quarantine.hasFailedChecksum ? undefined : untilDamage(() => this.#compactionStep());
+      if (isMoreLeft === true) this.compact();
+      else if (isMoreLeft === undefined) {
+        this.#compaction = undefined;
+        mvcc.close();
+      }
     });
   }
 
@@ -96,5 +106,15 @@ export class BackgroundWork {
     this.#parts.clock.defer(() => {
       if (!this.#stopped && this.#parts.lessor.promotionStep()) this.refreshLeases();
     });
+  }
+}
+
+/** Undefined when the step met a damaged row. The member is then quarantined, which ends its watches. */
+function untilDamage(step: () => boolean): boolean | undefined {
+  try {
+    return step();
+  } catch (error) {
+    if (isDamage(error)) return undefined;
+    throw error;
   }
 }

@@ -8,6 +8,9 @@ let own: KeyValueHash[];
 let compactions: KeyValueHash[];
 let peers: Record<number, PeerHash[]>;
 let memberIds: bigint[];
+let learnerIds: bigint[];
+let connected: bigint[];
+let finding: string | undefined;
 let alarmed: bigint[];
 let isLeader: boolean;
 let timers: (() => void)[];
@@ -27,6 +30,9 @@ beforeEach(() => {
   compactions = [];
   peers = {};
   memberIds = [1n, 2n, 3n];
+  learnerIds = [];
+  connected = [];
+  finding = undefined;
   alarmed = [];
   isLeader = true;
   timers = [];
@@ -51,14 +57,21 @@ beforeEach(() => {
       currentRevision: () => 10,
       compactionHashes: () => compactions,
     },
-    membership: { members: () => memberIds.map((id) => ({ id })) },
+    membership: { members: () => memberIds.map((id) => ({ id, isLearner: learnerIds.includes(id) })) },
+    connections: { isActive: (id: bigint) => connected.includes(id) },
+    quarantine: {
+      get finding() {
+        return finding;
+      },
+      outvoted: (found: string) => (finding = found),
+    },
     hashKv: (_revision: number, done: (result: unknown) => void) => done(own.length > 1 ? own.shift() : own[0]),
     linearizableRead: (done: (refusal: undefined) => void) => done(undefined),
     raiseCorrupt: (memberId: bigint) => alarmed.push(memberId),
   } as unknown as CheckedMember;
   monitor = new CorruptionMonitor({
     member,
-    peerHashes: (revision) => Promise.resolve(peers[revision] ?? []),
+    peerHashes: (revision, ids) => Promise.resolve((peers[revision] ?? []).filter(({ id }) => ids.includes(id))),
     allEveryMs: 0,
     compactionsEveryMs: 1000,
   });
@@ -75,15 +88,70 @@ async function finished(check: Promise<void>): Promise<void> {
   await check;
 }
 
+/** Runs the timers that are set, and those that they set, `count` in all. */
+async function runTimers(count: number): Promise<void> {
+  for (let i = 0; i < count; i++) {
+    timers.shift()?.();
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
+/**
+ * Sets up a cluster from one character for each other member: its hash, where this member's is 7, or "-" when it does
+ * not respond. Those behind a "+" are learners.
+ */
+function setCluster(description: string, revision: number): void {
+  const others = [...description.replace("+", "")].map((hash, i) => ({ hash, id: BigInt(i + 2) }));
+  memberIds = [self, ...others.map(({ id }) => id)];
+  learnerIds = description.includes("+") ? memberIds.slice(description.indexOf("+") + 1) : [];
+  peers[revision] = others.filter(({ hash }) => hash !== "-").map(({ id, hash }) => peer(id, Number(hash)));
+  connected = peers[revision].map(({ id }) => id);
+}
+
 describe("before serving", () => {
-  test.each<[string, PeerHash[], string | undefined]>([
-    ["equal", [peer(2n), peer(3n)], undefined],
-    ["nobody answers", [], undefined],
-    ["one differs", [peer(2n), peer(3n, 8)], "1 found data inconsistency with peers"],
-    ["one that differs has compacted elsewhere", [peer(3n, 8, 4)], undefined],
-  ])("%s", async (_name, answers, expected) => {
-    peers[10] = answers;
-    expect(await monitor.checkInitially()).toBe(expected);
+  test.each(["77", "--", "78", "8-", "89", "8", "7788", "88--", "8899", "7-+88", "8-+88", "+8"])(
+    "a member starts beside %s",
+    async (others) => {
+      setCluster(others, 10);
+      expect(await monitor.checkInitially()).toBeUndefined();
+    },
+  );
+
+  test.each(["88", "888-", "7888", "88+77"])("a member is outvoted by %s", async (others) => {
+    setCluster(others, 10);
+    expect(await monitor.checkInitially()).toMatch(/^1 found data inconsistency with peers.*etcdctl member replace/);
+  });
+
+  test("a learner is outvoted by the only voter", async () => {
+    setCluster("8", 10);
+    learnerIds = [self];
+    expect(await monitor.checkInitially()).toMatch("found data inconsistency with peers");
+  });
+
+  test("members that have compacted at another revision have no vote", async () => {
+    peers[10] = [peer(2n, 8, 4), peer(3n, 8, 4)];
+    expect(await monitor.checkInitially()).toBeUndefined();
+  });
+
+  test.each<[string[], boolean, bigint[]]>([
+    [["--", "8-", "88"], true, []],
+    [["--", "8-", "87"], false, []],
+    [["8-", "8-"], false, []],
+    [["--", "89"], false, [0n]],
+    [["-", "8"], false, [0n]],
+    [["----", "88--", "888-"], true, []],
+    [["----", "88--", "887-", "8877"], false, []],
+  ])("a check without a majority is finished as the members come: %j", async (stages, isOutvoted, alarms) => {
+    setCluster(stages[0]!, 10);
+    expect(await monitor.checkInitially()).toBeUndefined();
+    monitor.start();
+    for (const stage of stages) {
+      expect(finding).toBeUndefined();
+      setCluster(stage, 10);
+      await runTimers(12);
+    }
+    expect(finding !== undefined).toBe(isOutvoted);
+    expect(alarmed).toEqual(alarms);
   });
 
   test("alone there is nothing to compare", async () => {
@@ -163,15 +231,50 @@ describe("hashes of compactions", () => {
 describe("all data", () => {
   test.each<[string, KeyValueHash[], PeerHash[], bigint[]]>([
     ["equal", [hash(10), hash(12)], [peer(2n), peer(3n)], []],
-    ["a peer differs", [hash(10), hash(12)], [peer(2n, 8), peer(3n, 9)], [2n]],
+    ["a peer differs", [hash(10), hash(12)], [peer(2n, 8), peer(3n)], [2n]],
     ["this member differs from itself", [hash(10), hash(10, 8)], [peer(2n, 8)], [self]],
-    ["a peer is ahead of what is committed", [hash(10), hash(12)], [peer(3n, 7, 3, 13)], [3n]],
-    ["a peer has compacted what was never to be", [hash(10), hash(12)], [peer(3n, 7, 4)], [3n]],
+    ["a peer is ahead of what is committed", [hash(10), hash(12)], [peer(2n), peer(3n, 7, 3, 13)], [3n]],
+    ["the leader is behind all others", [hash(10)], [peer(2n, 7, 3, 13), peer(3n, 7, 3, 14)], [self]],
+    ["a peer has compacted what was never to be", [hash(10), hash(12)], [peer(2n), peer(3n, 7, 4)], [3n]],
     ["compacted meanwhile", [hash(10), hash(12, 7, 4)], [peer(3n, 8, 4)], []],
   ])("%s", async (_name, hashes, answers, expected) => {
     own = hashes;
     peers[10] = answers;
-    await monitor.checkAll();
+    await finished(monitor.checkAll());
     expect(alarmed).toEqual(expected);
+  });
+});
+
+describe.each([
+  ["all data", () => monitor.checkAll()],
+  ["hashes of compactions", () => monitor.checkCompactions()],
+])("the majority of the voters decides: %s", (_name, check) => {
+  test.each<[string, bigint[]]>([
+    ["88", [self]],
+    ["87", [2n]],
+    ["89", [0n]],
+    ["8", [0n]],
+    ["7-", []],
+    ["8978", [0n]],
+    ["7878", [3n, 5n]],
+    ["7888", [self, 2n]],
+    ["877-", [2n]],
+    ["77+888", [4n, 5n, 6n]],
+    ["88+77", [self, 4n, 5n]],
+    ["+8", [2n]],
+    ["--+8", []],
+  ])("beside %s the alarm names %s", async (others, expected) => {
+    compactions = [hash(10)];
+    setCluster(others, 10);
+    await finished(check());
+    expect(alarmed).toEqual(expected);
+  });
+
+  test("a leader that knows its data to be wrong blames nobody", async () => {
+    compactions = [hash(10)];
+    finding = "damaged";
+    setCluster("8-", 10);
+    await finished(check());
+    expect(alarmed).toEqual([]);
   });
 });

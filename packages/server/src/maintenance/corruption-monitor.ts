@@ -1,9 +1,11 @@
 /**
- * Compares this member's data with the other members': once before it serves anybody, and, while it leads, the hashes
- * that compactions leave behind, and all data if asked to. Members whose data differ are put under the CORRUPT alarm:
- * the cluster takes no more writes until an operator has seen to it.
+ * Compares this member's data with that of the other members. The majority of the voters decides who is wrong
+ * (hash-vote.ts), and hashes are compared only where both sides hashed the same range of revisions.
  *
- * Hashes are compared only where both sides hashed the same range of revisions.
+ * - Every member checks itself before it starts. If too few peers can be compared then, it starts, and checks again once
+ *   they are there. A member that is outvoted takes itself out of service; the others are not affected.
+ * - The leader compares the hashes that compactions leave behind, and all data if configured. As in etcd, it raises the
+ *   CORRUPT alarm for those who are wrong, and the cluster takes no writes until an operator has cleared it.
  *
  * Source: etcd server/etcdserver/corrupt.go.
  */
@@ -13,6 +15,7 @@ import type { KeyValueHash, Mvcc } from "@etcd-ts/store";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock, Logger, Timer } from "../env.js";
+import { judge, type Opinion, type Verdict } from "./hash-vote.js";
 
 /** What another member says of its data. */
 export interface PeerHash {
@@ -30,7 +33,9 @@ export interface CheckedMember {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly mvcc: Pick<Mvcc, "currentRevision" | "compactionHashes">;
-  readonly membership: { members(): readonly { readonly id: bigint }[] };
+  readonly membership: { members(): readonly { readonly id: bigint; readonly isLearner: boolean }[] };
+  readonly connections: { isActive(id: bigint): boolean };
+  readonly quarantine: { readonly finding: string | undefined; outvoted(finding: string): void };
   hashKv(revision: number, done: (result: KeyValueHash | Reason) => void): void;
   linearizableRead(done: ReadDone): void;
   raiseCorrupt(memberId: bigint, done: ProposalDone): void;
@@ -38,8 +43,8 @@ export interface CheckedMember {
 
 export interface CorruptionMonitorOptions {
   readonly member: CheckedMember;
-  /** The hashes at a revision of the other members that can be asked. */
-  readonly peerHashes: (revision: number) => Promise<readonly PeerHash[]>;
+  /** The hashes at a revision of those among the members `ids` that respond. */
+  readonly peerHashes: (revision: number, ids: readonly bigint[]) => Promise<readonly PeerHash[]>;
   /** Milliseconds between two comparisons of all data; 0 = never. */
   readonly allEveryMs: number;
   /** Milliseconds between two comparisons of the hashes of compactions; 0 = never. */
@@ -49,18 +54,15 @@ export interface CorruptionMonitorOptions {
 /** An alarm's member when nobody can tell who is wrong. */
 const unknownMember = 0n;
 
-/** How long members that cannot be compared yet are waited for when the others do not tell who is wrong. */
+/** How long the leader waits for members that cannot be compared yet when the others have no majority. */
 const undecidedMsMax = 10_000;
 const askAgainMs = 500;
+/** Time for the peers to apply a revision that this member has applied. */
+const applyLagMs = 200;
+/** A start-up check is repeated this often at most, since each time every voter hashes all its data. */
+const repeatsMax = 5;
 
-interface Comparison {
-  /** Members by hash. */
-  readonly groups: readonly (readonly bigint[])[];
-  /** The group that is a quorum. */
-  readonly right: readonly bigint[] | undefined;
-  /** All members could be compared. */
-  readonly isWhole: boolean;
-}
+type Opinions = Map<bigint, Opinion>;
 
 export class CorruptionMonitor {
   readonly #options: CorruptionMonitorOptions;
@@ -68,6 +70,8 @@ export class CorruptionMonitor {
   readonly #timers = new Set<Timer>();
   /** All members' hashes agreed up to here. */
   #checkedRevision = 0;
+  /** The start-up check found no majority for or against this member. */
+  #isUndecided = false;
   #stopped = false;
 
   constructor(options: CorruptionMonitorOptions) {
@@ -80,6 +84,7 @@ export class CorruptionMonitor {
     const { allEveryMs, compactionsEveryMs } = this.#options;
     if (allEveryMs > 0) this.#every(allEveryMs, () => this.checkAll());
     if (compactionsEveryMs > 0) this.#every(compactionsEveryMs, () => this.checkCompactions());
+    if (this.#isUndecided) this.#finishInitialCheck().catch((error: unknown) => this.#logFailure(error));
   }
 
   stop(): void {
@@ -89,48 +94,45 @@ export class CorruptionMonitor {
 
   /**
    * To be called before the member serves anybody and applies entries: why it must not start, or undefined. A member
-   * that cannot be asked, or has compacted elsewhere, says nothing.
+   * that does not respond, or has compacted at another revision, has no vote.
    */
   async checkInitially(): Promise<string | undefined> {
     const { logger, memberId } = this.#member;
     const id = memberId.toString(16);
     // Nothing was ever stored, or nobody is there to compare with.
     const revision = this.#member.mvcc.currentRevision();
-    if (revision <= 1 || this.#peerCount === 0) return undefined;
+    if (revision <= 1 || this.#peers().length === 0) return undefined;
     logger.log("info", "starting initial corruption check", { "local-member-id": id });
-    // First theirs: when a whole cluster starts nobody answers, and hashing millions of keys in vain takes seconds.
-    const peers = await this.#options.peerHashes(revision);
-    if (peers.length > 0) {
-      const own = await this.#hash();
-      if (own === undefined) return `${id} failed to fetch hash`;
-      const other = peers.find((peer) => differs(own, peer));
-      if (other !== undefined) {
-        logger.log("warn", "found different hash values from remote peer", describe(id, own, other));
-        return `${id} found data inconsistency with peers`;
-      }
-    }
-    logger.log("info", "initial corruption checking passed; no corruption", { "local-member-id": id });
+    const opinions = await this.#compareSelf(revision, this.#peers());
+    const { wrong } = judge(opinions, this.#voters());
+    if (wrong?.includes(memberId)) return `${id} found data inconsistency with peers: ${outvoted(revision)}`;
+    // The only voter is its own majority.
+    this.#isUndecided = wrong === undefined && this.#voters().some((voter) => voter !== memberId);
+    if (this.#isUndecided)
+      logger.log("info", "initial corruption check has no majority yet", { "local-member-id": id });
+    else this.#logPassed();
     return undefined;
   }
 
-  /** Compares all data; raises at most one alarm. */
+  /** Compares all data. */
   async checkAll(): Promise<void> {
-    const { memberId } = this.#member;
-    const first = await this.#hash();
+    const { memberId, logger } = this.#member;
+    const first = await this.#hash(0);
     if (first === undefined) return;
-    const peers = await this.#options.peerHashes(first.hashRevision);
+    const answers = await this.#options.peerHashes(first.hashRevision, this.#peers());
     if ((await this.#caughtUp()) === false) return;
-    const second = await this.#hash();
+    const second = await this.#hash(0);
     if (second === undefined) return;
     const isSameRange = first.hashRevision === second.hashRevision && first.compactRevision === second.compactRevision;
     if (isSameRange && first.hash !== second.hash) return this.#raise(memberId);
-    const wrong = peers.find(
-      (peer) =>
-        peer.revision > second.hashRevision || peer.compactRevision > second.compactRevision || differs(first, peer),
-    );
-    if (wrong === undefined) return;
-    this.#member.logger.log("warn", "found corruption", describe(memberId.toString(16), first, wrong));
-    this.#raise(wrong.id);
+    const opinions = this.#opinionsOf(first, answers);
+    for (const { id, revision, compactRevision } of answers) {
+      if (revision > second.hashRevision || compactRevision > second.compactRevision) opinions.set(id, "ahead");
+    }
+    const blamed = await this.#blame(first, opinions);
+    if (blamed.length === 0) return;
+    logger.log("error", "found corruption", mismatchFields(first, blamed));
+    for (const id of blamed) this.#raise(id);
   }
 
   /** Compares the hashes that compactions left behind, newest first, down to what was compared before. */
@@ -144,10 +146,15 @@ export class CorruptionMonitor {
 
   async #checkCompactions(hashes: readonly KeyValueHash[]): Promise<void> {
     for (const own of hashes) {
-      const comparison = await this.#compare(own);
-      if (comparison === undefined) return;
-      if (comparison.groups.length > 1) return this.#raiseMinorities(own, comparison);
-      if (comparison.isWhole) {
+      const opinions = this.#opinionsOf(own, await this.#options.peerHashes(own.hashRevision, this.#peers()));
+      const blamed = await this.#blame(own, opinions);
+      if (!this.#leads) return;
+      if (blamed.length > 0) {
+        this.#member.logger.log("error", "Detected compaction hash mismatch", mismatchFields(own, blamed));
+        for (const id of blamed) this.#raise(id);
+        return;
+      }
+      if (this.#peers().every((id) => opinions.get(id) === own.hash)) {
         this.#checkedRevision = own.hashRevision;
         return;
       }
@@ -155,35 +162,74 @@ export class CorruptionMonitor {
   }
 
   /**
-   * Who has which hash for the range of `own`; undefined when this member leads no more. One member may still be
-   * compacting while two others differ already: that one's hash will tell who of them is wrong, so it is waited for.
+   * The members that the leader raises the alarm for. A voter may be restarting or still compacting while the others
+   * differ without a majority: its hash will decide, so it is waited for, and added to `opinions`.
    */
-  async #compare(own: KeyValueHash): Promise<Comparison | undefined> {
-    const { clock, memberId } = this.#member;
-    const deadline = clock.now() + undecidedMsMax;
-    for (;;) {
-      const peers = await this.#options.peerHashes(own.hashRevision);
-      if (this.#stopped || !this.#member.isLeader) return undefined;
-      const comparable = peers.filter(({ compactRevision }) => compactRevision === own.compactRevision);
-      const byHash = new Map<number, bigint[]>([[own.hash, [memberId]]]);
-      for (const { hash, id } of comparable) byHash.set(hash, [...(byHash.get(hash) ?? []), id]);
-      const groups = [...byHash.values()];
-      const right = groups.find((ids) => ids.length >= this.#quorum);
-      const isWhole = comparable.length === this.#peerCount;
-      if (groups.length === 1 || right !== undefined || isWhole || clock.now() >= deadline)
-        return { groups, right, isWhole };
-      await new Promise<void>((resolve) => this.#after(askAgainMs, resolve));
+  async #blame(own: KeyValueHash, opinions: Opinions): Promise<readonly bigint[]> {
+    const { clock } = this.#member;
+    for (const deadline = clock.now() + undecidedMsMax; this.#leads; ) {
+      const { wrong, isSplit } = judge(opinions, this.#voters());
+      if (wrong !== undefined || !isSplit) return wrong ?? [];
+      const missing = this.#voters().filter((id) => !opinions.has(id));
+      if (missing.length === 0 || clock.now() >= deadline) return [unknownMember];
+      await this.#sleep(askAgainMs);
+      const late = this.#opinionsOf(own, await this.#options.peerHashes(own.hashRevision, missing));
+      for (const id of missing) if (late.has(id)) opinions.set(id, late.get(id) as Opinion);
+    }
+    return [];
+  }
+
+  /** Repeats the start-up check whenever voters have connected that could decide it. */
+  async #finishInitialCheck(): Promise<void> {
+    const { memberId, mvcc } = this.#member;
+    let compared: ReadonlyMap<bigint, unknown> = new Map();
+    for (let repeats = 0; repeats < repeatsMax && this.#member.quarantine.finding === undefined; ) {
+      await this.#sleep(askAgainMs);
+      const { connections } = this.#member;
+      const reachable = this.#voters().filter((id) => id !== memberId && connections.isActive(id));
+      if (reachable.every((id) => compared.has(id)) || !(await this.#caughtUp())) continue;
+      const revision = mvcc.currentRevision();
+      await this.#sleep(applyLagMs);
+      const opinions = await this.#compareSelf(revision, reachable);
+      if (this.#stopped || this.#concludes(judge(opinions, this.#voters()), opinions, revision)) return;
+      compared = opinions;
+      if (reachable.every((id) => opinions.has(id))) continue;
+      await this.#sleep(askAgainMs * 4 ** repeats++);
     }
   }
 
-  #raiseMinorities(own: KeyValueHash, { groups, right }: Comparison): void {
-    const wrong = right === undefined ? [unknownMember] : groups.filter((ids) => ids !== right).flat();
-    this.#member.logger.log("error", "Detected compaction hash mismatch", {
-      "corrupted-members": wrong.map((id) => id.toString(16)),
-      "compact-revision": own.compactRevision,
-      revision: own.hashRevision,
-    });
-    for (const id of wrong) this.#raise(id);
+  /** Acts on the result of a repeated start-up check; false when it needs more voters. */
+  #concludes({ wrong, isSplit }: Verdict, opinions: Opinions, revision: number): boolean {
+    const { memberId, logger, quarantine } = this.#member;
+    if (wrong !== undefined) {
+      if (wrong.includes(memberId)) quarantine.outvoted(outvoted(revision));
+      else this.#logPassed();
+      return true;
+    }
+    if (!isSplit) return false;
+    logger.log("error", "the members' data differ, and no hash has a majority", { revision });
+    if (!this.#voters().every((id) => opinions.has(id))) return false;
+    this.#raise(unknownMember);
+    return true;
+  }
+
+  /** The opinions of this member and of those among `ids` that can be compared with it; none when there is no such peer. */
+  async #compareSelf(revision: number, ids: readonly bigint[]): Promise<Opinions> {
+    // First theirs: when a whole cluster starts nobody responds, and hashing millions of keys in vain takes seconds.
+    const answers = await this.#options.peerHashes(revision, ids);
+    const own = answers.length === 0 || this.#stopped ? undefined : await this.#hash(revision);
+    return own === undefined ? new Map() : this.#opinionsOf(own, answers);
+  }
+
+  #opinionsOf(own: KeyValueHash, answers: readonly PeerHash[]): Opinions {
+    const { logger, memberId } = this.#member;
+    const opinions: Opinions = new Map([[memberId, own.hash]]);
+    for (const peer of answers.filter(({ compactRevision }) => compactRevision === own.compactRevision)) {
+      opinions.set(peer.id, peer.hash);
+      if (peer.hash === own.hash) continue;
+      logger.log("warn", "found different hash values from remote peer", describe(memberId.toString(16), own, peer));
+    }
+    return opinions;
   }
 
   #raise(memberId: bigint): void {
@@ -193,18 +239,35 @@ export class CorruptionMonitor {
     });
   }
 
-  get #peerCount(): number {
-    return this.#member.membership.members().length - 1;
+  #logPassed(): void {
+    const { logger, memberId } = this.#member;
+    logger.log("info", "initial corruption checking passed; no corruption", {
+      "local-member-id": memberId.toString(16),
+    });
   }
 
-  get #quorum(): number {
-    return Math.floor((this.#peerCount + 1) / 2) + 1;
+  #logFailure(error: unknown): void {
+    this.#member.logger.log("warn", "failed to check the members' hashes", { error: String(error) });
+  }
+
+  /** A member that knows its own data to be wrong judges nobody. */
+  get #leads(): boolean {
+    return !this.#stopped && this.#member.isLeader && this.#member.quarantine.finding === undefined;
+  }
+
+  #peers(): readonly bigint[] {
+    const { membership, memberId } = this.#member;
+    return membership.members().flatMap(({ id }) => (id === memberId ? [] : [id]));
+  }
+
+  #voters(): readonly bigint[] {
+    return this.#member.membership.members().flatMap(({ id, isLearner }) => (isLearner ? [] : [id]));
   }
 
   /** Undefined when the store cannot be hashed now. */
-  #hash(): Promise<KeyValueHash | undefined> {
+  #hash(revision: number): Promise<KeyValueHash | undefined> {
     return new Promise((resolve) => {
-      this.#member.hashKv(0, (result) => {
+      this.#member.hashKv(revision, (result) => {
         resolve(typeof result === "string" ? undefined : result);
       });
     });
@@ -217,19 +280,21 @@ export class CorruptionMonitor {
   /** Checks are the leader's task, one at a time. */
   #every(intervalMs: number, check: () => Promise<void>): void {
     this.#after(intervalMs, () => {
-      const again = (): void => {
-        if (!this.#stopped) this.#every(intervalMs, check);
-      };
-      if (!this.#member.isLeader) return again();
+      const again = (): void => this.#every(intervalMs, check);
+      if (!this.#leads) return again();
       check()
-        .catch((error: unknown) => {
-          this.#member.logger.log("warn", "failed to check the members' hashes", { error: String(error) });
-        })
+        .catch((error: unknown) => this.#logFailure(error))
         .finally(again);
     });
   }
 
+  /** Never resolves once the monitor is stopped. */
+  #sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.#after(delayMs, resolve));
+  }
+
   #after(delayMs: number, callback: () => void): void {
+    if (this.#stopped) return;
     const timer = this.#member.clock.setTimer(delayMs, () => {
       this.#timers.delete(timer);
       callback();
@@ -238,8 +303,19 @@ export class CorruptionMonitor {
   }
 }
 
-function differs(own: KeyValueHash, peer: PeerHash): boolean {
-  return peer.compactRevision === own.compactRevision && peer.hash !== own.hash;
+function outvoted(revision: number): string {
+  return (
+    `its data at revision ${revision} differ from those of the majority of the cluster; ` +
+    "replace this member with `etcdctl member replace` (docs/operations/corruption.md)"
+  );
+}
+
+function mismatchFields(own: KeyValueHash, blamed: readonly bigint[]): Record<string, unknown> {
+  return {
+    "corrupted-members": blamed.map((id) => id.toString(16)),
+    "compact-revision": own.compactRevision,
+    revision: own.hashRevision,
+  };
 }
 
 function describe(id: string, own: KeyValueHash, peer: PeerHash): Record<string, unknown> {

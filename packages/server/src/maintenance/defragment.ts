@@ -4,6 +4,7 @@ import type { Clock, Logger } from "../env.js";
 import type { Live } from "../member/member-parts.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
 
 export interface DefragmentParts {
@@ -28,7 +29,7 @@ export async function defragment(
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
     logger.log("warn", "failed to defragment", { error: text });
-    return { code: 2, message: text };
+    return isDamage(error) ? "corrupt" : { code: 2, message: text };
   } finally {
     metrics.defragInflight = defragmentation.isRunning ? 1 : 0;
   }

@@ -9,6 +9,7 @@ import type { Clock, Timer } from "../env.js";
 import { LabelledNumbers } from "../observability/metrics/labelled.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { keyText } from "../observability/telemetry/shown-request.js";
+import { isDamage } from "../storage/checksums/damage.js";
 
 export interface SurveyedMember {
   readonly clock: Clock;
@@ -61,7 +62,15 @@ export class SpaceSurvey {
       this.#read = mvcc.startPrefixUsage(depth);
     }
     const startedAt = clock.now();
-    const usages = this.#read.step(stepUnits);
+    let usages: readonly PrefixUsage[] | undefined;
+    try {
+      usages = this.#read.step(stepUnits);
+    } catch (error) {
+      // The member is quarantined now; the metrics keep their last values.
+      if (!isDamage(error)) throw error;
+      this.#read = undefined;
+      return this.#after(restMsMin);
+    }
     const endedAt = clock.now();
     if (usages === undefined) return this.#after(Math.max(pauseMsMin, (endedAt - startedAt) * pauseFactor));
     this.#read = undefined;

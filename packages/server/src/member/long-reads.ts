@@ -7,6 +7,7 @@
 import type { SlicedRead } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import { runSlices, sliceUnits } from "../scheduler/slices.js";
+import { isDamage } from "../storage/checksums/damage.js";
 
 const underWayMax = 4;
 const waitingMax = 1000;
@@ -27,10 +28,11 @@ export class LongReads {
   }
 
   /**
-   * Carries a read to its end; `done` gets undefined, at once, when too many wait. Returns a function that gives it up.
+   * Carries a read to its end; `done` gets undefined, at once, when too many wait, and "corrupt" when the read meets a
+   * damaged row. Returns a function that gives it up.
    */
-  run<Result>(read: SlicedRead<Result>, done: (result: Result | undefined) => void): () => void {
-    const first = read.step(this.#waiting.size === 0 ? sliceUnits : contendedUnits);
+  run<Result>(read: SlicedRead<Result>, done: (result: Result | "corrupt" | undefined) => void): () => void {
+    const first = stepOf(read, this.#waiting.size === 0 ? sliceUnits : contendedUnits);
     if (first !== undefined || this.#waiting.size >= waitingMax) {
       if (first === undefined) read.cancel();
       done(first);
@@ -43,7 +45,7 @@ export class LongReads {
       // Given up between its turn's announcement and its beginning.
       if (isOver) return this.#end();
       hasBegun = true;
-      const step = (): Result | undefined => read.step(sliceUnits);
+      const step = (): Result | "corrupt" | undefined => stepOf(read, sliceUnits);
       stop = runSlices(this.#clock, step, (result) => {
         isOver = true;
         done(result);
@@ -75,5 +77,16 @@ export class LongReads {
     this.#waiting.delete(begin);
     this.#underWay++;
     this.#clock.defer(begin);
+  }
+}
+
+/** A read changes nothing, so damage ends the read and not the member. */
+function stepOf<Result>(read: SlicedRead<Result>, units: number): Result | "corrupt" | undefined {
+  try {
+    return read.step(units);
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    read.cancel();
+    return "corrupt";
   }
 }

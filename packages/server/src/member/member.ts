@@ -49,6 +49,7 @@ import { Leases } from "./leases.js";
 import type { Live, MemberParts, MemberSettings, Promoted, Promotion } from "./member-parts.js";
 import { logMembership } from "./membership-log.js";
 import { OwnRequests } from "./own-requests.js";
+import { Quarantine } from "./quarantine.js";
 import { Requests } from "./requests.js";
 import { SnapshotInstaller } from "./snapshot-installer.js";
 
@@ -78,6 +79,7 @@ export class Member {
   readonly leases: Leases;
   readonly images: ImageMaker;
   readonly journal: StateJournal;
+  readonly quarantine: Quarantine;
   readonly flushQueue: FlushQueue;
   readonly watchSends: WatchSendTimes;
   readonly headers: AnswerHeaders;
@@ -117,12 +119,18 @@ export class Member {
     this.alarms = parts.alarms;
     this.auth = parts.auth;
     this.membership = parts.membership;
+    this.quarantine = this.#makeQuarantine();
     this.watchHub = new WatchHub(parts.mvcc, { ...parts.watch, onWork: () => this.syncWatchersSoon() });
     this.watchHub.follow(parts.mvcc);
     this.watchSends = new WatchSendTimes(parts.metrics);
     this.flushQueue = new FlushQueue(parts.clock, (ms) => this.watchSends.took(ms));
     this.headers = new AnswerHeaders(parts, () => this.appliedTerm);
-    this.#background = new BackgroundWork({ ...parts, ...parts.settings, watchHub: this.watchHub });
+    this.#background = new BackgroundWork({
+      ...parts,
+      ...parts.settings,
+      watchHub: this.watchHub,
+      quarantine: this.quarantine,
+    });
     this.slow = this.#makeSlowRequests();
     this.#consensus = new Consensus(parts, this.#consensusPorts());
     this.ids = this.#consensus.ids;
@@ -143,6 +151,7 @@ export class Member {
   /** Votes, applies and answers from now on. */
   start(): void {
     this.#consensus.start();
+    this.quarantine.update();
     this.#leaseLoop.start();
     this.#autoCompactor?.start();
   }
@@ -152,6 +161,7 @@ export class Member {
     if (this.#stopped) return;
     await this.#consensus.leadership.transferBeforeStop();
     this.#stopped = true;
+    this.quarantine.stop();
     this.#leaseLoop.stop();
     this.#autoCompactor?.stop();
     this.#consensus.stop();
@@ -171,6 +181,11 @@ export class Member {
   /** The live database; a received snapshot replaces it. */
   get backend(): BufferedBackend {
     return this.#live.backend;
+  }
+
+  /** The committed rows below the backend. */
+  get database(): Pick<Live["database"], "scan"> {
+    return this.#live.database;
   }
 
   /** 0n while none is known. */
@@ -441,7 +456,25 @@ export class Member {
       },
       linearizableRead: (done) => this.#consensus.linearizableRead(done),
       raiseNoSpace: (done) => this.#ownRequests.raiseNoSpace(done),
+      quarantine: this.quarantine,
     });
+  }
+
+  #makeQuarantine(): Quarantine {
+    const { memberId, clock, logger, alarms, membership, live } = this.#parts;
+    const quarantine = new Quarantine({
+      ...{ memberId, clock, logger, alarms, membership },
+      isLeader: () => this.isLeader,
+      progress: () => this.raftStatus().progress,
+      isConnected: (id) => this.connections.isActive(id),
+      moveLeader: (to, done) => this.moveLeader(to, done),
+      raiseCorrupt: (done) => this.raiseCorrupt(memberId, done),
+    });
+    live.database.onDamage = (error) => quarantine.damaged(error);
+    quarantine.onChange(() => {
+      if (quarantine.isActive) this.images.abort();
+    });
+    return quarantine;
   }
 
   #makeAuthentication(): Authentication {
@@ -480,6 +513,7 @@ export class Member {
       counts: metrics,
       backend: () => this.backend,
       appliedIndex: () => machine.applied.index,
+      quarantine: this.quarantine,
     });
   }
 
@@ -537,7 +571,10 @@ export class Member {
   // Inside.
 
   #applied(id: bigint, outcome: Outcome): void {
-    const refusedForSpace = outcome.kind === "refused" && outcome.reason === "noSpace";
+    if (outcome.kind === "alarm") this.quarantine.update();
+    // A damaged database is not compacted any more; that it fills up must not stop the writes of the others.
+    const refusedForSpace =
+      outcome.kind === "refused" && outcome.reason === "noSpace" && !this.quarantine.hasFailedChecksum;
     if (refusedForSpace && !this.alarms.has(AlarmType.NOSPACE)) return this.#settleAfterAlarm(id, outcome);
     this.#consensus.settle(id, outcome);
     if (this.mvcc.compactionPending) this.#background.compact();
@@ -564,6 +601,9 @@ export class Member {
   #snapshotInstalled(live: Live, index: number): Live {
     const previous = this.#live;
     this.#live = live;
+    previous.database.onDamage = () => {};
+    live.database.onDamage = (error) => this.quarantine.damaged(error);
+    this.quarantine.databaseReplaced();
     this.journal.restartAt({ ...this.#parts.machine.applied, revision: this.mvcc.currentRevision() });
     live.backend.observer = this.journal;
     this.watchHub.restored();

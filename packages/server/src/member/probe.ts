@@ -21,6 +21,7 @@ function textOf(refusal: Refusal): string {
 export function memberProbe(member: Member): MemberProbe {
   return {
     alarms: () => member.alarms.get(0).map((alarm) => alarmNames[alarm.alarm] ?? "UNKNOWN"),
+    isCorrupt: () => member.quarantine.finding !== undefined,
     hasLeader: () => member.leader !== 0n,
     isLearner: () => member.isLearner,
     serializableRead: () => Promise.resolve(undefined),

@@ -103,6 +103,7 @@ export interface RequestPorts {
   readonly lessor: Pick<Lessor, "keysTask">;
   /** Tells the cluster that this member's database is full; `done` when all know it. */
   raiseNoSpace(done: () => void): void;
+  readonly quarantine?: { readonly refusesReads: boolean };
 }
 
 export class Requests {
@@ -181,7 +182,7 @@ export class Requests {
    * Carries a read to its end in slices, a few at a time, without asking for permission or room. `done` gets undefined when
    * too many wait. Returns a function that gives it up.
    */
-  inSlices<Result>(read: SlicedRead<Result>, done: (result: Result | undefined) => void): () => void {
+  inSlices<Result>(read: SlicedRead<Result>, done: (result: Result | "corrupt" | undefined) => void): () => void {
     const { share } = this.#ports;
     let isGivenUp = false;
     let giveUp = (): void => {
@@ -253,6 +254,11 @@ export class Requests {
     });
   }
 
+  /** Asked again when a read is done: the alarm may have been applied while it waited for its confirmation. */
+  get #refusesReads(): boolean {
+    return this.#ports.quarantine?.refusesReads === true;
+  }
+
   #readConfirmed<Result>(requester: RequestContext, read: ShortRead<Result>, refusal: Reason | undefined): void {
     if (requester.ended) return;
     try {
@@ -270,7 +276,7 @@ export class Requests {
 
   #readNow<Result>(requester: RequestContext, read: ShortRead<Result>): void {
     if (!requester.hasRoom) return requester.waitForRoom(read.keptBytes, () => this.#readNow(requester, read));
-    const refusal = this.refusal(requester, read);
+    const refusal = this.#refusesReads ? "corrupt" : this.refusal(requester, read);
     const { times, slow } = this.#ports;
     const { arrivedMs } = requester;
     if (refusal !== undefined) {
@@ -304,8 +310,14 @@ export class Requests {
     const beganMs = clock.now();
     const cancel = this.#longReads.run(read.start(), (result) => {
       try {
-        this.#longReadEnded(requester, read, beganMs, result !== undefined && !isRefused(result));
+        this.#longReadEnded(
+          requester,
+          read,
+          beganMs,
+          result !== undefined && result !== "corrupt" && !isRefused(result),
+        );
         if (result === undefined) requester.refuse("requestTooManyRequests");
+        else if (result === "corrupt" || this.#refusesReads) requester.refuse("corrupt");
         else if (isRefused(result)) requester.refuse(result.reason);
         // Permissions have changed since the read began, or since the token was made: that is told even where none was needed.
         else if (asked !== 0 && asked !== auth.revision) requester.refuse("authOldRevision");

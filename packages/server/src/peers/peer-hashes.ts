@@ -32,9 +32,9 @@ export function corruptionOptions(
   };
   return {
     member,
-    peerHashes: (revision) => {
-      const others = member.membership.members().filter(({ id }) => id !== member.memberId);
-      return askPeerHashes(ports, others, revision);
+    peerHashes: (revision, ids) => {
+      const peers = member.membership.members().filter(({ id }) => ids.includes(id));
+      return askPeerHashes(ports, peers, revision);
     },
     allEveryMs: config.corruptCheckMs,
     compactionsEveryMs: config.featureGates.CompactHashCheck ? config.compactHashCheckMs : 0,

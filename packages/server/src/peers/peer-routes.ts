@@ -133,6 +133,9 @@ export class PeerRoutes {
     if (clusterId !== "" && clusterId !== hexId(this.#member.clusterId)) {
       return request.respond(412, plain, "cluster ID mismatch\n");
     }
+    // A member that knows its data to be wrong has no vote, and gives the leader no cause to stop all writes.
+    if (this.#member.quarantine.finding !== undefined)
+      return request.respond(400, { ...plain, ...closing }, "corrupt member\n");
     this.#read(request, hashBodyBytesMax).then(
       (body) => {
         const revision = requestedRevision(body);

@@ -19,6 +19,7 @@ import { Context, type ContextMember, type ResponseBudget } from "./context.js";
 import { LeaderMonitor } from "./leader-monitor.js";
 import type { Handler, Handlers, RequestHandler } from "./method.js";
 import { commonNameHeader, memberHeader } from "./own-client.js";
+import { isQuarantined, type QuarantineState } from "./quarantine-rules.js";
 import { type Rule, ruleOf } from "./rules.js";
 import { statusOf } from "./status.js";
 
@@ -32,6 +33,7 @@ export interface AdmittingMember {
   /** 0n while none is known. */
   readonly leader: bigint;
   readonly isLearner: boolean;
+  readonly quarantine?: QuarantineState;
   readonly electionTimeoutMs: number;
 }
 
@@ -86,7 +88,7 @@ export class Admission {
       open: (call) => {
         const context = this.#contextOf(call, rule);
         const begin = (): StreamReceiver => {
-          const refusal = rule && this.#refusal(context, rule, undefined);
+          const refusal = this.#refusal(context, rule, undefined);
           if (refusal !== undefined) {
             call.end(statusOf(refusal));
             return ignored;
@@ -107,7 +109,7 @@ export class Admission {
 
   #answer(context: Context, handler: RequestHandler, rule: Rule | undefined, request: Uint8Array): void {
     try {
-      const refusal = rule && this.#refusal(context, rule, request);
+      const refusal = this.#refusal(context, rule, request);
       if (refusal === undefined) handler.handle(context, request);
       else context.refuse(refusal);
     } catch (error) {
@@ -123,7 +125,11 @@ export class Admission {
     return new Context(call, this.#contexts, { header: (name) => call.header(name), peer, isMember });
   }
 
-  #refusal(context: Context, { learner, access }: Rule, request: Uint8Array | undefined): Refusal | undefined {
+  #refusal(context: Context, rule: Rule | undefined, request: Uint8Array | undefined): Refusal | undefined {
+    // Also for the member's own calls: it takes its backups through them.
+    if (isQuarantined(this.#member.quarantine, context.call.path)) return "corrupt";
+    if (rule === undefined) return undefined;
+    const { learner, access } = rule;
     if (this.#member.isLearner && learner !== "answers" && !(learner === "serializable" && isSerializable(request))) {
       return "notSupportedForLearner";
     }

@@ -5,6 +5,7 @@ import type { Authentication, Credentials } from "../auth/authentication.js";
 import type { Logger } from "../env.js";
 import type { Caller, RequestContext } from "../member/request-context.js";
 import type { Refusal } from "../refusal.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import { internalError, statusOf } from "./status.js";
 
 export interface ContextMember {
@@ -89,6 +90,8 @@ export class Context implements RequestContext {
   }
 
   failed(error: unknown): void {
+    // The quarantine has logged it.
+    if (isDamage(error)) return this.refuse("corrupt");
     const stack = error instanceof Error ? error.stack : undefined;
     this.#member.logger.log("error", "a call ended with an internal error", {
       method: this.call.path,

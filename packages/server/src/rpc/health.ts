@@ -13,18 +13,31 @@ const serviceUnknown = 3 as const;
 
 export class HealthService {
   #serving = true;
+  #isQuarantined = false;
   readonly #watchers = new Set<ServerCall>();
 
   /** Tells all who watch, when it changes. */
   setServing(isServing: boolean): void {
-    if (this.#serving === isServing) return;
+    const before = this.#status("");
     this.#serving = isServing;
-    for (const call of this.#watchers) sendWith(call, health.watch.response, { status: this.#status("") });
+    this.#reportChange(before);
+  }
+
+  /** A quarantined member is not serving either. */
+  setQuarantined(isQuarantined: boolean): void {
+    const before = this.#status("");
+    this.#isQuarantined = isQuarantined;
+    this.#reportChange(before);
+  }
+
+  #reportChange(before: number): void {
+    const status = this.#status("");
+    if (status !== before) for (const call of this.#watchers) sendWith(call, health.watch.response, { status });
   }
 
   #status(service: string): 1 | 2 | 3 {
     if (service !== "") return serviceUnknown;
-    return this.#serving ? serving : notServing;
+    return this.#serving && !this.#isQuarantined ? serving : notServing;
   }
 
   handlers(): Handlers {

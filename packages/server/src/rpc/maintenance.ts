@@ -11,6 +11,7 @@ import {
 import type { Member } from "../member/member.js";
 import { alarmNames } from "../member/probe.js";
 import type { Refusal } from "../refusal.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import { serverVersion } from "../version.js";
 import { type Handler, type Handlers, unary } from "./method.js";
 import { snapshotService } from "./snapshot.js";
@@ -45,6 +46,7 @@ export type MaintainedMember = DowngradingMember &
     | "leader"
     | "moveLeader"
     | "mvcc"
+    | "quarantine"
     | "quotaBytes"
     | "requests"
     | "storageVersion"
@@ -80,7 +82,7 @@ export function maintenanceServices(member: MaintainedMember): Handlers {
     unary(maintenance.hash, (context, _request, respond) => {
       member.images.hash().then(
         (hash) => respond({ header: member.headerFields(member.mvcc.currentRevision()), hash }),
-        () => context.refuse("stopped"),
+        (error: unknown) => context.refuse(isDamage(error) ? "corrupt" : "stopped"),
       );
     }),
 
@@ -105,6 +107,7 @@ function statusOf(member: MaintainedMember): StatusResponseInit {
   const downgrade = membership.downgrade();
   const errors = member.leader === 0n ? ["etcdserver: no leader"] : [];
   for (const alarm of alarms.get(0)) errors.push(alarmText(alarm));
+  if (member.quarantine.finding !== undefined) errors.push(`quarantined: ${member.quarantine.finding}`);
   return {
     header: member.headerFields(member.mvcc.currentRevision()),
     version: serverVersion,

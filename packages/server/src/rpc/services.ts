@@ -27,6 +27,7 @@ export interface ServiceOptions extends KvServiceOptions, WatchServiceOptions, C
 
 export function memberServices(member: Member, health: HealthService, options: ServiceOptions): ServiceTable {
   const listeners = [new SlowCalls(member.clock, member.slow), ...(options.listeners ?? [])];
+  member.quarantine.onChange(() => health.setQuarantined(member.quarantine.isActive));
   const admission = new Admission(member, options.room, listeners);
   const data = [kvServices(member, options), watchServices(member, options), leaseServices(member)];
   const client = ownClient(admission.admitOwn(data), member.clock);

@@ -8,9 +8,11 @@ import { maintenance } from "@etcd-ts/api";
 import { type ServerCall, StatusCode } from "@etcd-ts/grpc";
 import type { Sha256 } from "../env.js";
 import type { Member } from "../member/member.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import type { DatabaseImage } from "../storage/snapshot/database-image.js";
 import { ImageAbortedError } from "../storage/snapshot/pin.js";
 import { decodeRequest, type Handler, sendWith } from "./method.js";
+import { statusOf } from "./status.js";
 
 const chunkBytes = 32 * 1024;
 
@@ -85,6 +87,7 @@ class Room {
 }
 
 function failure(error: unknown): { readonly code: StatusCode; readonly message: string } {
+  if (isDamage(error)) return statusOf("corrupt");
   const message = error instanceof Error ? error.message : String(error);
   return { code: error instanceof ImageAbortedError ? StatusCode.unavailable : StatusCode.internal, message };
 }

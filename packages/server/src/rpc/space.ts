@@ -17,6 +17,7 @@ export function spaceServices(member: Pick<Member, "headerFields" | "mvcc" | "re
       const header = member.headerFields(mvcc.currentRevision());
       const giveUp = requests.inSlices(mvcc.startPrefixUsage(depth || depthDefault), (usages) => {
         if (usages === undefined) return context.refuse("requestTooManyRequests");
+        if (usages === "corrupt") return context.refuse(usages);
         const prefixes = usages.slice(0, limit || usages.length).map((usage) => {
           return { ...usage, prefix: bytesFromLatin1(usage.prefix) };
         });

@@ -14,9 +14,9 @@ import { watchServices } from "./watch.js";
 
 /** For who owns the member: the program that has embedded it, and the member itself. */
 export function trustedOwnClient(member: Member, config: MemberConfig): EtcdClient {
-  const { clock, logger, metrics, requests, electionTimeoutMs, authentication } = member;
+  const { clock, logger, metrics, requests, electionTimeoutMs, authentication, quarantine } = member;
   const owner = {
-    ...{ clock, logger, metrics, requests, electionTimeoutMs, leader: 0n, isLearner: false },
+    ...{ clock, logger, metrics, requests, electionTimeoutMs, quarantine, leader: 0n, isLearner: false },
     authentication: {
       permissions: 0,
       callerOf: () => authentication.member,

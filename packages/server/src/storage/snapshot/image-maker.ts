@@ -19,6 +19,8 @@ export interface ImageMakerOptions {
   backend(): BufferedBackend;
   /** Index of the last entry whose effects are in it. */
   appliedIndex(): number;
+  /** A member whose data is known to be wrong makes no images. */
+  readonly quarantine?: { readonly isActive: boolean };
 }
 
 /** Waiting for an image at most. Source: etcd server.go maxInFlightMsgSnap. */
@@ -43,7 +45,8 @@ export class ImageMaker {
   async withImage<Result>(consumer: ImageConsumer, use: (image: DatabaseImage) => Promise<Result>): Promise<Result> {
     const release = await this.#lanes[consumer].enter();
     try {
-      const { clock, counts, backend, appliedIndex } = this.#options;
+      const { clock, counts, backend, appliedIndex, quarantine } = this.#options;
+      if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
       const aborted = this.#aborted.signal;
       const pinned = await backend().pinDurable(appliedIndex());
       const startedAt = clock.now();

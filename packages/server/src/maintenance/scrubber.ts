@@ -1,0 +1,92 @@
+/**
+ * Reads all rows of the database in the background, so that damage in rows that nobody reads is found while the other
+ * members still have good copies. The database checks what is read and reports damage itself.
+ *
+ * A step reads a small chunk of the live database, so no read transaction stays open. The start of a member has just
+ * checked every row, so the first pass begins one interval later.
+ */
+
+import { compareBytes, emptyBytes } from "@etcd-ts/api";
+import type { Clock, Timer } from "../env.js";
+import { type Database, tableNames } from "../storage/backend/database.js";
+import { isDamage } from "../storage/checksums/damage.js";
+
+export interface ScrubberPorts {
+  readonly clock: Clock;
+  /** Bytes that were read, and the Unix time in seconds when a pass last ended without a finding. */
+  readonly counts: { bytes: number; lastCompletedSeconds: number };
+  /** From the end of one pass to the beginning of the next. */
+  readonly intervalMs: number;
+  /** The live database, which may be another one at each step. */
+  database(): Pick<Database, "scan">;
+}
+
+/** At most 6.4 MB or 12,500 rows a second. */
+const stepBytesMax = 128 * 1024;
+const stepRowsMax = 250;
+const pauseMs = 20;
+/** About 24 days; a longer timer would fire at once. */
+const timerMsMax = 2 ** 31 - 1;
+
+export class Scrubber {
+  readonly #ports: ScrubberPorts;
+  #timer: Timer | undefined;
+  #table = 0;
+  /** The last key that was read in the table. */
+  #last: Uint8Array = emptyBytes;
+
+  constructor(ports: ScrubberPorts) {
+    this.#ports = ports;
+  }
+
+  start(): void {
+    if (this.#ports.intervalMs > 0) this.#awaitNextPass();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  #awaitNextPass(): void {
+    this.#table = 0;
+    this.#last = emptyBytes;
+    this.#after(Math.min(this.#ports.intervalMs, timerMsMax));
+  }
+
+  #after(delayMs: number): void {
+    this.#timer = this.#ports.clock.setTimer(delayMs, () => this.#step());
+  }
+
+  #step(): void {
+    const { clock, counts } = this.#ports;
+    let bytes: number;
+    try {
+      bytes = this.#readChunk();
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      return this.#awaitNextPass();
+    }
+    counts.bytes += bytes;
+    // A row that is larger than a step takes the time of several.
+    if (this.#table < tableNames.length) return this.#after(pauseMs * Math.max(1, bytes / stepBytesMax));
+    counts.lastCompletedSeconds = Math.floor(clock.wallTime() / 1000);
+    this.#awaitNextPass();
+  }
+
+  /** Returns the bytes that were read. */
+  #readChunk(): number {
+    const from = this.#last;
+    let rows = 0;
+    let bytes = 0;
+    this.#last = emptyBytes;
+    this.#ports.database().scan(this.#table, from, undefined, (key, value) => {
+      if (rows === 0 && compareBytes(key, from) === 0) return true;
+      bytes += key.length + value.length;
+      if (++rows < stepRowsMax && bytes < stepBytesMax) return true;
+      this.#last = key.slice();
+      return false;
+    });
+    if (this.#last.length === 0) this.#table++;
+    return bytes;
+  }
+}

@@ -1,0 +1,82 @@
+import { expect, test } from "vitest";
+import { DatabaseDamagedError } from "../storage/checksums/damage.js";
+import { Quarantine, type QuarantinePorts } from "./quarantine.js";
+
+const damage = new DatabaseDamagedError("data.mdb", "a row does not match");
+
+/** Member 1 leads. A higher id has a longer log; 9 is a learner. Every transfer fails at once. */
+function setUp(voters: bigint[]) {
+  const world = { alarmed: [] as bigint[], disconnected: [] as bigint[], asked: [] as bigint[], changes: 0 };
+  let due: (() => void)[] = [];
+  const later = (callback: () => void) => {
+    due.push(callback);
+    return { cancel: () => (due = due.filter((other) => other !== callback)) };
+  };
+  const quarantine = new Quarantine({
+    memberId: 1n,
+    clock: { defer: later, setTimer: (_ms: number, callback: () => void) => later(callback) },
+    logger: { log: () => {} },
+    alarms: { get: () => world.alarmed.map((memberId) => ({ memberId })) },
+    membership: { voters: () => voters.map((id) => ({ id })) },
+    isLeader: () => true,
+    progress: () => [...voters, 9n].map((id) => ({ id, match: Number(id), isLearner: id === 9n })),
+    isConnected: (id: bigint) => !world.disconnected.includes(id),
+    moveLeader: (to: bigint, done: () => void) => {
+      world.asked.push(to);
+      done();
+    },
+    raiseCorrupt: (done: () => void) => {
+      world.alarmed.push(1n);
+      done();
+    },
+  } as unknown as QuarantinePorts);
+  quarantine.onChange(() => world.changes++);
+  const run = (steps: number) => {
+    for (let i = 0; i < steps; i++) due.shift()?.();
+  };
+  return { world, quarantine, run };
+}
+
+test("a leader asks the other voters in turn, but none that is alarmed or disconnected, and raises no alarm", () => {
+  const { world, quarantine, run } = setUp([1n, 2n, 3n, 4n, 5n]);
+  world.alarmed.push(5n);
+  world.disconnected.push(4n);
+  quarantine.damaged(damage);
+  expect(quarantine.refusesReads).toBe(true);
+  run(3);
+  expect(world).toMatchObject({ asked: [3n, 2n, 3n], alarmed: [5n], changes: 1 });
+});
+
+test("the only voter raises the alarm once, and serves the rows that pass", () => {
+  const { world, quarantine, run } = setUp([1n]);
+  quarantine.damaged(damage);
+  run(3);
+  quarantine.update();
+  expect(world).toMatchObject({ asked: [], alarmed: [1n] });
+  expect(quarantine).toMatchObject({ isActive: true, refusesReads: false });
+});
+
+test.each([
+  [0n, false],
+  [1n, true],
+  [2n, false],
+])("an alarm for member %s quarantines member 1 until it is cleared: %s", (id, isActive) => {
+  const { world, quarantine } = setUp([1n, 2n, 3n]);
+  world.alarmed = [id];
+  quarantine.update();
+  expect(quarantine.refusesReads).toBe(isActive);
+  world.alarmed = [];
+  quarantine.update();
+  expect(quarantine.isActive).toBe(false);
+});
+
+test("the member's own finding outlasts the alarm, and ends when a snapshot replaces the database", () => {
+  const { world, quarantine, run } = setUp([1n, 2n, 3n]);
+  quarantine.damaged(damage);
+  quarantine.update();
+  expect(quarantine.isActive).toBe(true);
+  quarantine.databaseReplaced();
+  run(3);
+  expect(quarantine).toMatchObject({ isActive: false, finding: undefined, hasFailedChecksum: false });
+  expect(world.asked).toEqual([]);
+});
