@@ -1,7 +1,6 @@
 /** Flags, variables, the configuration file, URLs and revocation lists: what operators write, and those they copy from. */
 
 import {
-  DerError,
   der,
   derInteger,
   derName,
@@ -97,7 +96,7 @@ export const revocationList: FuzzTarget = {
   },
   decode(input) {
     expectRefusal(
-      (error) => error instanceof DerError,
+      (error) => error instanceof RangeError,
       () => revokedSerials(input),
     );
   },

@@ -1,7 +1,6 @@
 /** Members of a cluster as DNS names them for clients. Source: etcd client/pkg/srv/srv.go GetClient. */
 
-import { getServers } from "node:dns";
-import { resolveSrv } from "node:dns/promises";
+import { inForeground, systemResolver } from "@etcd-ts/grpc/internal";
 import { textOf } from "./exit.js";
 
 export interface DiscoveredEndpoint {
@@ -27,11 +26,10 @@ export async function discoverEndpoints(domain: string, serviceName: string): Pr
   for (const [scheme, service] of services) {
     const name = `_${service}${suffix}._tcp.${domain}`;
     try {
-      const records = await resolveSrv(name);
-      for (const { name: host, ...record } of records) found.push({ scheme, host: host.replace(/\.$/, ""), ...record });
+      const records = await inForeground(systemResolver.services(name));
+      for (const { target: host, ...record } of records) found.push({ scheme, host, ...record });
     } catch (error) {
-      const isMissing = error instanceof Error && "code" in error && error.code === "ENOTFOUND";
-      errors.push(isMissing ? noSuchHost(name) : textOf(error));
+      errors.push(textOf(error));
     }
   }
   if (errors.length === services.length) throw new Error(`dns lookup errors: ${errors.join(" and ")}`);
@@ -40,11 +38,4 @@ export async function discoverEndpoints(domain: string, serviceName: string): Pr
 
 export function endpointUrl({ scheme, host, port }: DiscoveredEndpoint): string {
   return `${scheme}://${host.includes(":") ? `[${host}]` : host}:${port}`;
-}
-
-/** What Go says of a name that nobody knows. */
-export function noSuchHost(name: string): string {
-  const [server = ""] = getServers();
-  const asked = server === "" ? "" : ` on ${/:\d+$/.test(server) ? server : `${server}:53`}`;
-  return `lookup ${name}${asked}: no such host`;
 }

@@ -5,7 +5,7 @@
 
 export { type Command, flag, type Invocation, type Io, intFlag, stringFlag, type Terminal } from "./command.js";
 export { makeCompletionCommand } from "./completion-scripts.js";
-export { type DiscoveredEndpoint, discoverEndpoints, endpointUrl, noSuchHost } from "./discovery.js";
+export { type DiscoveredEndpoint, discoverEndpoints, endpointUrl } from "./discovery.js";
 export { badArguments, ExitCode, ExitError, fileErrorText, textOf } from "./exit.js";
 export type { FlagSpec, FlagValues } from "./flags.js";
 export { FlagError, type ParsedFlags, parseFlags } from "./flags.js";

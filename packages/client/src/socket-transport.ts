@@ -3,20 +3,28 @@
  * a growing pause, for as long as the client lives.
  */
 
-import { isIP } from "node:net";
-import type { ConnectionOptions } from "node:tls";
 import { GrpcChannel } from "@etcd-ts/grpc";
+import { clientTlsSource, type DialTls } from "@etcd-ts/grpc/internal";
 import { type Endpoint, parseEndpoint } from "./endpoint.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import type { CancelSignal, ClientClock, Connection, Timer, Transport } from "./transport.js";
 
 /** TLS as users set it up. Certificates and keys are PEM. */
 export interface TlsOptions {
-  /** Certificates trusted to sign the server's; default: those of Node. */
+  /** Trusted certificates, be they roots or intermediates; default: those of the system and of Node. */
   readonly ca?: string | Uint8Array | undefined;
   /** The client's own certificate and its key, when the server asks for one. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
+  /**
+   * Paths of files that take the place of `ca`, `cert` and `key`. They are read again for each new connection, so
+   * rotated certificates are picked up.
+   */
+  readonly caFile?: string | undefined;
+  readonly certFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+  /** Refuses a server whose certificate has its name in the common name only, as Go does. Default false. */
+  readonly requireSubjectAltName?: boolean | undefined;
   /** The name the server's certificate must have; default: the endpoint's host. */
   readonly serverName?: string | undefined;
   /** Takes any server for the right one. For tests only. */
@@ -59,6 +67,7 @@ export class SocketTransport implements Transport {
   #servers: Server[];
   readonly #others: Map<string, Server> = new Map();
   readonly #waiters: Set<Waiter> = new Set();
+  readonly #tls: () => DialTls;
   #turn = 0;
   /** A server has been there: it is waited for from now on, since servers are restarted. */
   #wasReady = false;
@@ -68,6 +77,9 @@ export class SocketTransport implements Transport {
   constructor(options: SocketTransportOptions) {
     if (options.endpoints.length === 0) throw new TypeError("a client needs at least one endpoint");
     this.#options = options;
+    this.#tls = clientTlsSource(options.tls);
+    // A file that cannot be read is reported now, and not by some later call.
+    if (options.tls?.caFile || options.tls?.certFile || options.tls?.keyFile) this.#tls();
     this.#servers = options.endpoints.map((text) => this.#serverOf(text));
   }
 
@@ -163,6 +175,7 @@ export class SocketTransport implements Transport {
 
   #serverOf(text: string): Server {
     return new Server(parseEndpoint(text), this.#options, {
+      tls: this.#tls,
       onReady: () => {
         this.#wasReady = true;
         for (const waiter of [...this.#waiters]) {
@@ -184,6 +197,8 @@ export class SocketTransport implements Transport {
 }
 
 interface ServerOwner {
+  /** The TLS options for a new connection. */
+  tls(): DialTls;
   onReady(): void;
   /** The connection is lost, or could not be made. */
   onDown(): void;
@@ -255,7 +270,7 @@ class Server {
     if (this.#over) return;
     const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, receiveMessageBytesMax, sendMessageBytesMax } =
       this.#options;
-    const tls = this.#tls();
+    const tls = this.#isSecure ? this.#owner.tls() : undefined;
     const { target } = this.endpoint;
     const channel: GrpcChannel = new GrpcChannel({
       target,
@@ -290,7 +305,7 @@ class Server {
   #lost(why: string): void {
     this.socketError = this.#channel?.socketError;
     this.#channel = undefined;
-    this.why = explained(why, { isSecure: this.#tls() !== undefined });
+    this.why = explained(why, { isSecure: this.#isSecure });
     if (this.#over) return;
     const { clock } = this.#options;
     const delayMs =
@@ -299,18 +314,8 @@ class Server {
     this.#owner.onDown();
   }
 
-  #tls(): ConnectionOptions | undefined {
-    const { tls } = this.#options;
-    if (!(this.endpoint.secure ?? tls !== undefined)) return undefined;
-    const host = "host" in this.endpoint.target ? this.endpoint.target.host : "localhost";
-    const serverName = tls?.serverName ?? host;
-    return {
-      ...(tls?.ca === undefined ? {} : { ca: asPem(tls.ca) }),
-      ...(tls?.cert === undefined ? {} : { cert: asPem(tls.cert) }),
-      ...(tls?.key === undefined ? {} : { key: asPem(tls.key) }),
-      ...(isIP(serverName) === 0 ? { servername: serverName } : {}),
-      ...(tls?.insecureSkipVerify === true ? { rejectUnauthorized: false } : {}),
-    };
+  get #isSecure(): boolean {
+    return this.endpoint.secure ?? this.#options.tls !== undefined;
   }
 }
 
@@ -321,13 +326,17 @@ function socketAuthority(path: string): string {
 
 /** What a user can do about it, where the system's words do not say so. */
 const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; readonly text: string }[] = [
-  { sign: /self-signed|unable to (get|verify)/i, isSecure: true, text: "give the authority that signed it as tls.ca" },
+  { sign: /signed by unknown authority/, isSecure: true, text: "give the authority that signed it as tls.ca" },
   {
     sign: /wrong version number|packet length too long|before secure TLS/i,
     isSecure: true,
     text: "does the server speak TLS?",
   },
-  { sign: /alert (certificate required|bad certificate)/i, isSecure: true, text: "give tls.cert and tls.key" },
+  {
+    sign: /alert (certificate required|bad certificate|unknown ca|handshake failure)/i,
+    isSecure: true,
+    text: "give tls.cert and tls.key",
+  },
   // Node's servers say no more.
   {
     sign: /peer closed|ECONNRESET/,
@@ -349,10 +358,6 @@ function explained(why: string, { isSecure }: { readonly isSecure: boolean }): s
 
 /** OpenSSL puts numbers and places in its own source around its words. */
 const opensslPlaces = /[0-9A-F]+:error:[0-9A-F]+:[^:]*:[^:]*:([^:]+):[^:]*:\d+:.*\n?/;
-
-function asPem(text: string | Uint8Array): string | Buffer {
-  return typeof text === "string" ? text : Buffer.from(text);
-}
 
 const closedConnection: Connection = {
   open(_path, _options, receiver) {

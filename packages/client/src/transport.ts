@@ -4,6 +4,7 @@
  */
 
 import type { MessageWriter, MetadataEntries, Status } from "@etcd-ts/grpc";
+import { setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 
 /** The part of an `AbortSignal` that is used. */
 export interface CancelSignal {
@@ -99,19 +100,15 @@ export interface ClientClock {
 /** How many clients are busy, and the timer that keeps the process alive meanwhile. */
 let busyClients = 0;
 let anchor: NodeJS.Timeout | undefined;
-const anchorMs = 2 ** 31 - 1;
 
 /** Node's clock. */
 export const nodeClock: ClientClock = {
   now: () => performance.now(),
-  setTimer(delayMs, callback) {
-    const timeout = setTimeout(callback, delayMs).unref();
-    return { cancel: () => clearTimeout(timeout) };
-  },
+  setTimer: (delayMs, callback) => setLongTimeout(callback, delayMs, { background: true }),
   random: () => Math.random(),
   setBusy(isBusy) {
     busyClients += isBusy ? 1 : -1;
-    anchor ??= setInterval(() => {}, anchorMs);
+    anchor ??= setInterval(() => {}, timerDelayMaxMs);
     if (busyClients === 0) anchor.unref();
     else anchor.ref();
   },

@@ -4,7 +4,7 @@
  */
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { badArguments, fileErrorText } from "@etcd-ts/cli";
 import type { TlsOptions } from "@etcd-ts/client";
 
@@ -26,14 +26,15 @@ export function readTls({ cert, key, ca, skipVerify, isInsecure, serverName }: T
   }
   return {
     ...(cert === "" ? {} : readPair(cert, key)),
-    ca: ca === "" ? undefined : readAuthorities(ca),
+    ca: ca === "" ? undefined : Buffer.from(readAuthorities(ca)),
     insecureSkipVerify: skipVerify,
+    requireSubjectAltName: true,
     serverName: serverName === "" ? undefined : serverName,
   };
 }
 
 /** Source: Go crypto/tls X509KeyPair. */
-function readPair(certificatePath: string, keyPath: string): Pick<TlsOptions, "cert" | "key"> {
+function readPair(certificatePath: string, keyPath: string): TlsOptions {
   const [cert, key] = [readText(certificatePath), readText(keyPath)];
   const wrong = whyNoCertificate(blockTypes(cert)) ?? whyNoKey(blockTypes(key));
   if (wrong !== undefined) throw badArguments(`tls: ${wrong}`);
@@ -41,7 +42,9 @@ function readPair(certificatePath: string, keyPath: string): Pick<TlsOptions, "c
   if (!parseCertificate(cert).checkPrivateKey(privateKey)) {
     throw badArguments("tls: private key does not match public key");
   }
-  return { cert, key };
+  // Files are read again at each connection, since they may be rotated. A pipe can be read only once.
+  const areFiles = [certificatePath, keyPath].every((path) => statSync(path).isFile());
+  return areFiles ? { certFile: certificatePath, keyFile: keyPath } : { cert, key };
 }
 
 function whyNoCertificate(types: readonly string[]): string | undefined {

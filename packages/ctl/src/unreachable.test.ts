@@ -31,14 +31,13 @@ it.each([
     { code: "ECONNREFUSED", address: "127.0.0.1", port: 2379 },
     "transport: Error while dialing: dial tcp :2379: connect: connection refused",
   ],
-  [{ code: "DEPTH_ZERO_SELF_SIGNED_CERT" }, `${untrusted} certificate signed by unknown authority`],
   [
-    {
-      code: "ERR_TLS_CERT_ALTNAME_INVALID",
-      host: "localhost",
-      cert: { subjectaltname: "DNS:etcd.example, IP Address:127.0.0.2" },
-    },
-    `${untrusted} certificate is valid for etcd.example, not localhost`,
+    { message: "x509: certificate signed by unknown authority" },
+    `${untrusted} certificate signed by unknown authority`,
+  ],
+  [
+    { code: "EAI_AGAIN", message: "lookup a.example on 10.0.0.1:53: i/o timeout" },
+    "transport: Error while dialing: dial tcp: lookup a.example on 10.0.0.1:53: i/o timeout",
   ],
 ])("%j is told as Go's client tells it", (cause, text) => {
   expect(logged(late, cause)).toBe(JSON.stringify(text));

@@ -5,9 +5,7 @@
  * Source: etcd client/v3/retry_interceptor.go; the texts of Go's net, crypto/tls and crypto/x509.
  */
 
-import { isIP } from "node:net";
 import type { Io } from "@etcd-ts/cli";
-import { noSuchHost } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError } from "@etcd-ts/client";
 import { logLine } from "./log-line.js";
 
@@ -37,6 +35,7 @@ function whyUnreachable(error: unknown, endpoints: readonly string[]): string | 
 /** What a server finds wrong with the client's certificate, as OpenSSL names it, and Go. */
 const alertTexts: Readonly<Record<string, string>> = {
   "certificate required": "certificate required",
+  "handshake failure": "handshake failure",
   "unknown ca": "unknown certificate authority",
   "bad certificate": "bad certificate",
   "certificate expired": "expired certificate",
@@ -72,9 +71,6 @@ interface ConnectionFailure extends Error {
   readonly code?: string;
   readonly address?: string;
   readonly port?: number;
-  readonly hostname?: string;
-  readonly host?: string;
-  readonly cert?: { readonly subjectaltname?: string; readonly valid_to?: string; readonly valid_from?: string };
   /** One for each address of a host. */
   readonly errors?: readonly Error[];
 }
@@ -88,18 +84,10 @@ const systemTexts: Readonly<Record<string, string>> = {
   ETIMEDOUT: "i/o timeout",
 };
 
-const unknownAuthority = new Set([
-  "DEPTH_ZERO_SELF_SIGNED_CERT",
-  "SELF_SIGNED_CERT_IN_CHAIN",
-  "UNABLE_TO_GET_ISSUER_CERT",
-  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
-  "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
-]);
-
 function goText(failure: ConnectionFailure, endpoints: readonly string[]): string {
   const last = failure.errors?.at(-1);
   if (last !== undefined) return goText(last, endpoints);
-  const { code = "", address = "", port, hostname, message } = failure;
+  const { code = "", address = "", port, message } = failure;
   const system = systemTexts[code];
   if (system !== undefined && port === undefined) return `Error while dialing: dial unix ${address}: ${system}`;
   if (system !== undefined) {
@@ -107,31 +95,13 @@ function goText(failure: ConnectionFailure, endpoints: readonly string[]): strin
     const host = endpoints.includes(`:${port}`) ? "" : address.includes(":") ? `[${address}]` : address;
     return `Error while dialing: dial tcp ${host}:${port}: ${system}`;
   }
-  if (code === "ENOTFOUND" || code === "EAI_AGAIN") {
-    return `Error while dialing: dial tcp: ${noSuchHost(hostname ?? "")}`;
-  }
-  const certificate = certificateText(failure, code);
-  if (certificate !== undefined) {
-    return `authentication handshake failed: tls: failed to verify certificate: x509: ${certificate}`;
+  if (code === "ENOTFOUND" || code === "EAI_AGAIN") return `Error while dialing: dial tcp: ${message}`;
+  if (message.startsWith("x509: ")) {
+    return `authentication handshake failed: tls: failed to verify certificate: ${message}`;
   }
   if (code === "ECONNRESET") return "authentication handshake failed: EOF";
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG") {
     return "authentication handshake failed: tls: first record does not look like a TLS handshake";
   }
   return `Error while dialing: ${message}`;
-}
-
-function certificateText({ cert, host }: ConnectionFailure, code: string): string | undefined {
-  if (unknownAuthority.has(code)) return "certificate signed by unknown authority";
-  if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID")
-    return "certificate has expired or is not yet valid";
-  if (code !== "ERR_TLS_CERT_ALTNAME_INVALID") return undefined;
-  const kind = isIP(host ?? "") === 0 ? "DNS:" : "IP Address:";
-  const names = (cert?.subjectaltname ?? "").split(", ").filter((name) => name.startsWith(kind));
-  if (names.length > 0) {
-    return `certificate is valid for ${names.map((name) => name.slice(kind.length)).join(", ")}, not ${host}`;
-  }
-  return kind === "DNS:"
-    ? `certificate is not valid for any names, but wanted to match ${host}`
-    : `cannot validate certificate for ${host} because it doesn't contain any IP SANs`;
 }

@@ -8,4 +8,22 @@ export { IdTable } from "./core/id-table.js";
 export { ChunkPool } from "./core/output.js";
 export { ServerConnection, type ServerConnectionConfig } from "./core/server-connection.js";
 export { TimerWheel } from "./core/timer-wheel.js";
+export { type ClientTlsSettings, clientTlsSource } from "./sockets/client-tls.js";
+export { type DialTls, dial, httpDialer } from "./sockets/dial.js";
+export { Resolver, systemResolver } from "./sockets/dns/resolver.js";
+export { parseHosts, parseResolvConf } from "./sockets/dns/system-files.js";
+export { addressBytes, canonicalAddress, joinHostPort } from "./sockets/ip-address.js";
+export { bindHost, isUnspecified, listen } from "./sockets/listen.js";
+export {
+  inForeground,
+  type LongTimer,
+  setLongInterval,
+  setLongTimeout,
+  timerDelayMaxMs,
+} from "./sockets/long-timer.js";
 export { nodeGunzip } from "./sockets/node-gunzip.js";
+export type { TlsAlert } from "./sockets/tls-alert.js";
+export { type Certificate, parseCertificate, parseCertificates } from "./sockets/x509/certificate.js";
+export { derElements, derValue } from "./sockets/x509/der.js";
+export { commonNameOf, hostnameError } from "./sockets/x509/names.js";
+export { presentedChain, TrustStore } from "./sockets/x509/trust.js";

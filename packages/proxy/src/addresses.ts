@@ -1,8 +1,8 @@
 /** Where the programs beside members listen, and where they find members. */
 
 import { readFileSync } from "node:fs";
-import { connect } from "node:tls";
 import { type DiscoveredEndpoint, discoverEndpoints, endpointUrl } from "@etcd-ts/cli";
+import { dial } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 
 const validationTimeoutMs = 5_000;
@@ -19,7 +19,7 @@ export interface Discovery {
   readonly serviceName: string;
   /** Takes members that show no certificate of the domain. */
   readonly isInsecure: boolean;
-  /** Authority that has signed them; "" = those of Node. */
+  /** Authority that has signed them; "" = those of the system. */
   readonly caFile: string;
 }
 
@@ -52,10 +52,12 @@ function whyInsecure(
   if (endpoint.scheme !== "https") return Promise.resolve(`${JSON.stringify(url)} is insecure`);
   return new Promise((resolve) => {
     const { host, port } = endpoint;
-    const socket = connect({ host, port, servername: domain, ...(ca === undefined ? {} : { ca }) });
-    socket.setTimeout(validationTimeoutMs, () => socket.destroy(new Error("connection timed out")));
+    const socket = dial({ host, port }, { expectedHost: domain, ca });
+    const timer = setTimeout(() => socket.destroy(new Error("connection timed out")), validationTimeoutMs);
+    socket.once("close", () => clearTimeout(timer));
     socket.once("secureConnect", () => {
-      resolve(undefined);
+      // The socket of a server that is not trusted is destroyed, and its error follows.
+      if (!socket.destroyed) resolve(undefined);
       socket.destroy();
     });
     socket.once("error", (error) => resolve(`${url}: ${error.message}`));

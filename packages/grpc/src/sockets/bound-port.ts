@@ -3,6 +3,7 @@
  * a Go server that has not begun to accept.
  */
 import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from "node:net";
+import { bindHost, listen } from "./listen.js";
 
 /** `{ host, port }`, `{ path }` of a unix socket, or `{ fd }` of a socket that is bound already. */
 export type PortPlace = Pick<ListenOptions, "host" | "port" | "path"> & { readonly fd?: number };
@@ -15,6 +16,8 @@ const waitingMax = 1024;
 export interface BoundPortOptions {
   /** Closes connections that come before there is anybody to serve them, instead of letting them wait. */
   readonly closesEarly?: boolean;
+  /** `0.0.0.0` stands for IPv4 alone. By default it stands for both address families, as `::` does. */
+  readonly ipv4Only?: boolean;
 }
 
 export class BoundPort {
@@ -33,14 +36,9 @@ export class BoundPort {
   /** Rejects with the system's error. */
   static async bind(place: PortPlace, options: BoundPortOptions = {}): Promise<BoundPort> {
     const port = new BoundPort(options);
-    const server = port.#server;
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen({ ...place, backlog }, () => {
-        server.off("error", reject);
-        resolve();
-      });
-    });
+    const { host } = place;
+    if (host === undefined || options.ipv4Only === true) await listen(port.#server, { ...place, backlog });
+    else await bindHost(host, (address) => listen(port.#server, { ...place, host: address, backlog }));
     return port;
   }
 

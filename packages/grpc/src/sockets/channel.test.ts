@@ -258,6 +258,6 @@ describe("GrpcChannel", () => {
     const port = portOf(await server.listen({ host: "127.0.0.1", port: 0, tls: { key, cert } }));
     closers.push(() => server.close(100));
     const channel = new GrpcChannel({ target: { host: "127.0.0.1", port }, tls: {} });
-    await expect(channel.connect()).rejects.toThrow(/self-signed/);
+    await expect(channel.connect()).rejects.toThrow("x509: certificate signed by unknown authority");
   });
 });

@@ -1,11 +1,13 @@
 /** A client's connection to one server. When it is gone it stays gone: whoever wants another makes a new channel. */
-import { connect as connectNet, type NetConnectOpts, type Socket } from "node:net";
-import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
+import type { NetConnectOpts, Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
 import { StatusCode } from "../call.js";
 import type { CallOpener, ClientCall, ClientCallOptions, ClientReceiver } from "../client-call.js";
 import { ClientConnection } from "../core/client-connection.js";
 import { GrpcClientCall } from "../core/grpc-client-call.js";
 import { type ConnectionLimits, clientLimits } from "../core/limits.js";
+import { type DialTls, dial } from "./dial.js";
+import { type LongTimer, setLongTimeout } from "./long-timer.js";
 import { nodeGunzip } from "./node-gunzip.js";
 import { NodeTimers } from "./node-timers.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
@@ -20,7 +22,7 @@ export interface ChannelOptions {
   /** `{ host, port }`, or `{ path }` of a unix socket. */
   readonly target: NetConnectOpts;
   /** Over TLS, with these options. */
-  readonly tls?: ConnectionOptions;
+  readonly tls?: DialTls;
   /** `:authority` of the calls; default `host:port`, or "localhost" for a unix socket. */
   readonly authority?: string;
   readonly userAgent?: string;
@@ -46,7 +48,7 @@ export class GrpcChannel implements CallOpener {
   #socketError: Error | undefined;
   #socket: Socket | undefined;
   #driver: SocketDriver | undefined;
-  #connectTimeout: NodeJS.Timeout | undefined;
+  #connectTimeout: LongTimer | undefined;
   #waiters: { resolve: () => void; reject: (error: Error) => void }[] = [];
 
   constructor(options: ChannelOptions) {
@@ -127,15 +129,12 @@ export class GrpcChannel implements CallOpener {
     this.#setState("connecting", "");
     // Calls may be made from now on; what they send waits for the socket.
     this.#client.connection.start();
-    const { target, tls } = this.#options;
-    const socket =
-      tls === undefined
-        ? connectNet(target)
-        : connectTls({ ...(target as ConnectionOptions), ALPNProtocols: ["h2"], ...tls });
+    const { target, tls, background = false } = this.#options;
+    const socket = dial(target, tls && { ALPNProtocols: ["h2"], ...tls });
     this.#socket = socket;
-    if (this.#options.background === true) socket.unref();
+    if (background) socket.unref();
     const timeoutMs = this.#options.connectTimeoutMs ?? 20_000;
-    this.#connectTimeout = setTimeout(() => this.#fail("connection timed out"), timeoutMs).unref();
+    this.#connectTimeout = setLongTimeout(() => this.#fail("connection timed out"), timeoutMs, { background });
     // The driver reports errors itself once it has the socket.
     const onEarlyError = (error: Error): void => {
       this.#socketError = error;
@@ -144,6 +143,8 @@ export class GrpcChannel implements CallOpener {
     socket.on("error", onEarlyError);
     socket.on("close", () => this.#fail("connection closed before the server answered"));
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
+      // A server that is not trusted: the error follows.
+      if (socket.destroyed) return;
       socket.off("error", onEarlyError);
       if (tls !== undefined && (socket as TLSSocket).alpnProtocol !== "h2") {
         this.#fail("the server did not agree to speak HTTP/2");
@@ -164,7 +165,7 @@ export class GrpcChannel implements CallOpener {
     if (this.#state === state || this.#state === "closed") return;
     this.#state = state;
     this.#why = why;
-    if (state !== "connecting") clearTimeout(this.#connectTimeout);
+    if (state !== "connecting") this.#connectTimeout?.cancel();
     if (state === "closed" && this.#driver === undefined) this.#socket?.destroy();
     this.#options.onState?.(state, why);
     if (state === "connecting") return;

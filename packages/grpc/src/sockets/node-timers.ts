@@ -2,6 +2,7 @@
 import { performance } from "node:perf_hooks";
 import type { OnError } from "../call.js";
 import { TimerWheel } from "../core/timer-wheel.js";
+import { timerDelayMaxMs } from "./long-timer.js";
 
 export class NodeTimers {
   readonly wheel: TimerWheel = new TimerWheel(performance.now());
@@ -30,7 +31,7 @@ export class NodeTimers {
     clearTimeout(this.#timeout);
     this.#timeout = undefined;
     if (this.#stopped || this.wheel.wakeAtMs === Number.POSITIVE_INFINITY) return;
-    const delayMs = Math.max(1, this.wheel.wakeAtMs - performance.now());
+    const delayMs = Math.min(timerDelayMaxMs, Math.max(1, this.wheel.wakeAtMs - performance.now()));
     // Timers alone do not keep a process alive: listeners and sockets do.
     this.#timeout = setTimeout(() => {
       try {

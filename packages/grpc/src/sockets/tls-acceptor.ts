@@ -5,9 +5,12 @@
  */
 import type { Socket } from "node:net";
 import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer } from "node:tls";
+import { alertRecord, serverTrafficSecret, type TlsAlert } from "./tls-alert.js";
 
 /** Has its say about TLS connections when their handshake has ended. */
 export interface TlsGuard {
+  /** Called first. Returns the alert with which the connection is refused, if it is. Must not throw. */
+  refuses?(socket: TLSSocket): TlsAlert | undefined;
   /** False = the connection is closed. Must not reject. */
   admits(socket: TLSSocket): Promise<boolean>;
   /** Told of a handshake that failed; the socket is closed. */
@@ -54,6 +57,8 @@ export class TlsAcceptor {
    */
   readonly #silent: Map<string, Socket> = new Map();
   readonly #heard: Map<string, Socket> = new Map();
+  /** What an alert would be encrypted with, until the handshake has ended. */
+  readonly #secrets: WeakMap<TLSSocket, Buffer> = new WeakMap();
 
   /** Throws when there is no certificate. `onSecure` gets the connections that have been let in. */
   constructor(options: TlsAcceptorOptions, onSecure: (socket: TLSSocket) => void) {
@@ -72,6 +77,10 @@ export class TlsAcceptor {
       ...this.#current,
     });
     this.#server.on("secureConnection", (socket: TLSSocket) => void this.#letIn(socket));
+    this.#server.on("keylog", (line, socket) => {
+      const secret = serverTrafficSecret(line);
+      if (secret !== undefined) this.#secrets.set(socket, secret);
+    });
     this.#server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
       this.#guard?.handshakeFailed(error, socket);
       socket.destroy();
@@ -134,7 +143,11 @@ export class TlsAcceptor {
   async #letIn(socket: TLSSocket): Promise<void> {
     const client = nameOf(socket);
     socket.on("error", () => socket.destroy());
-    if (this.#guard !== undefined && !(await this.#guard.admits(socket))) socket.destroy();
+    const alert = this.#guard?.refuses?.(socket);
+    const record = alert && alertRecord(socket, alert, this.#secrets.get(socket));
+    this.#secrets.delete(socket);
+    if (record !== undefined) this.#heard.get(client)?.write(record);
+    if (alert !== undefined || (this.#guard !== undefined && !(await this.#guard.admits(socket)))) socket.destroy();
     this.#forget(client);
     if (!socket.destroyed) this.#onSecure(socket);
   }

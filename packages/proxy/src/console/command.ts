@@ -3,7 +3,6 @@
  * asks on to a member.
  */
 
-import { readFileSync } from "node:fs";
 import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag } from "@etcd-ts/cli";
 import { GrpcServer } from "@etcd-ts/grpc";
 import type { Logger } from "@etcd-ts/server/internal";
@@ -17,6 +16,7 @@ import {
   withAccess,
 } from "@etcd-ts/server/internal";
 import { forwarding } from "./forward.js";
+import { memberRequests } from "./member-request.js";
 
 export function consoleCommand(logger: Logger): Command<Invocation> {
   return {
@@ -37,18 +37,15 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
       const parsed = parseUrlList(`http://${address}`);
       const [listenUrl] = parsed.kind === "ok" ? parsed.value : [];
       if (listenUrl === undefined) throw new ExitError(ExitCode.error, `invalid listen address: ${address}`);
-      const fileOf = (name: string): Buffer | undefined => {
-        const path = flags.string(name);
-        return path === "" ? undefined : readFileSync(path);
-      };
       const forward = forwarding({
         endpoints,
-        tls: {
-          ca: fileOf("cacert"),
-          cert: fileOf("cert"),
-          key: fileOf("key"),
-          rejectUnauthorized: !flags.bool("insecure-skip-tls-verify"),
-        },
+        send: memberRequests({
+          caFile: flags.string("cacert"),
+          certFile: flags.string("cert"),
+          keyFile: flags.string("key"),
+          insecureSkipVerify: flags.bool("insecure-skip-tls-verify"),
+          requireSubjectAltName: true,
+        }),
         onFailure: (endpoint, error) =>
           logger.log("warn", "a member does not answer", { endpoint: endpoint.href, error: error.message }),
       });

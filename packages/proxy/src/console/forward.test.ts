@@ -5,6 +5,7 @@ import { guarding } from "@etcd-ts/server/internal";
 import { afterEach, expect, test } from "vitest";
 import { ask } from "../../../server/src/http/testing/fake-exchange.js";
 import { forwarding } from "./forward.js";
+import { memberRequests } from "./member-request.js";
 
 const servers: Server[] = [];
 
@@ -32,7 +33,9 @@ async function member(name: string, raftState = "StateFollower"): Promise<URL> {
 }
 
 const handler = (endpoints: readonly URL[], failed: string[] = []) =>
-  guarding(forwarding({ endpoints, tls: {}, onFailure: ({ href }) => failed.push(href) }), { log: () => undefined });
+  guarding(forwarding({ endpoints, send: memberRequests({}), onFailure: ({ href }) => failed.push(href) }), {
+    log: () => undefined,
+  });
 
 test("hands on the question and the answer, and of the headers what both are about", async () => {
   const headers = { authorization: "token", cookie: "secret", "content-type": "application/json" };

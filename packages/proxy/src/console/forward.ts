@@ -1,16 +1,15 @@
 /** Hands HTTP requests on to a member, as a browser's page could not: it may speak to its own origin only. */
 
-import { type IncomingMessage, request as plainRequest } from "node:http";
-import { request as tlsRequest } from "node:https";
-import type { SecureContextOptions } from "node:tls";
+import type { IncomingMessage } from "node:http";
 import type { HttpHeaders } from "@etcd-ts/grpc";
 import type { MemberExchange, MemberHandler } from "@etcd-ts/server/internal";
 import { findLeader } from "./leader.js";
+import type { MemberRequest } from "./member-request.js";
 
 export interface ForwardOptions {
   /** At least one. */
   readonly endpoints: readonly URL[];
-  readonly tls: SecureContextOptions & { readonly rejectUnauthorized?: boolean };
+  readonly send: MemberRequest;
   /** Told of each endpoint that could not be asked. */
   readonly onFailure: (endpoint: URL, error: Error) => void;
 }
@@ -25,25 +24,24 @@ const lookEveryMs = 5000;
  * answered as unavailable: a part of it may have been done. If the leader is among the endpoints it is the one: it alone
  * knows how far behind the others are, and can hand over its lead.
  */
-export function forwarding({ endpoints, tls, onFailure }: ForwardOptions): MemberHandler {
+export function forwarding({ endpoints, send, onFailure }: ForwardOptions): MemberHandler {
   let current = 0;
   let lookedAt = Number.NEGATIVE_INFINITY;
   const turnToLeader = async (): Promise<void> => {
     if (endpoints.length === 1 || performance.now() - lookedAt < lookEveryMs) return;
     lookedAt = performance.now();
-    current = (await findLeader({ endpoints, tls })) ?? current;
+    current = (await findLeader({ endpoints, send })) ?? current;
   };
   return (exchange) => {
     void turnToLeader();
     const endpoint = endpoints[current % endpoints.length] as URL;
     const chosen = current;
-    const send = endpoint.protocol === "https:" ? tlsRequest : plainRequest;
     const headers: Record<string, string> = {};
     for (const name of requestHeaders) {
       const value = exchange.headers[name];
       if (value !== undefined) headers[name] = value;
     }
-    const options = { ...tls, method: exchange.method, headers };
+    const options = { method: exchange.method, headers };
     const request = send(new URL(exchange.target, endpoint), options, (response) => passBack(response, exchange));
     request.on("error", (error) => {
       if (exchange.ended) return;

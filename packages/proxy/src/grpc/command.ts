@@ -6,7 +6,7 @@
  */
 
 import { X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { cluster, watch } from "@etcd-ts/api";
 import { type Command, ExitCode, ExitError, endpointUrl, type FlagValues, type Invocation, textOf } from "@etcd-ts/cli";
@@ -20,6 +20,7 @@ import {
   toBytes,
 } from "@etcd-ts/client";
 import { GrpcServer, type HttpHandler, type PortService, type ServiceTable } from "@etcd-ts/grpc";
+import { setLongInterval } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import { createNodeLogger, nodeDns, notifyReady, selfSignedFiles, serverTls, tlsGuard } from "@etcd-ts/server/internal";
 import { discover, hostAndPort } from "../addresses.js";
@@ -76,7 +77,7 @@ async function startProxy(flags: FlagValues, logger: Logger): Promise<void> {
   await listen(flags, logger, { services, http });
   if (registry.prefix !== "") void keepRegistered(registry);
   const syncMs = flags.durationMs("endpoints-auto-sync-interval");
-  if (syncMs > 0) setInterval(() => void syncEndpoints(client, logger), syncMs);
+  if (syncMs > 0) setLongInterval(() => void syncEndpoints(client, logger), syncMs);
 }
 
 async function clusterTransport(flags: FlagValues, tls: TlsOptions | undefined, logger: Logger): Promise<Transport> {
@@ -107,7 +108,7 @@ async function clusterTransport(flags: FlagValues, tls: TlsOptions | undefined, 
 function clusterTls(flags: FlagValues): TlsOptions | undefined {
   const [cert, key, ca] = ["cert", "key", "cacert"].map((name) => {
     const path = flags.string(name);
-    return path === "" ? undefined : readFileSync(path, "utf8");
+    return path === "" ? undefined : readFileSync(path);
   });
   const insecureSkipVerify = flags.bool("insecure-skip-tls-verify");
   if (cert === undefined && key === undefined && ca === undefined && !insecureSkipVerify) return undefined;
@@ -115,7 +116,10 @@ function clusterTls(flags: FlagValues): TlsOptions | undefined {
   if (cert !== undefined && /^CN=./m.test(new X509Certificate(cert).subject)) {
     throw new ExitError(ExitCode.error, `cert has non empty Common Name (${flags.string("cert")})`);
   }
-  return { cert, key, ca, insecureSkipVerify };
+  // Files are read again at each connection, since they may be rotated. A pipe can be read only once.
+  const [certFile, keyFile] = [flags.string("cert"), flags.string("key")];
+  const areFiles = [certFile, keyFile].every((path) => path !== "" && statSync(path).isFile());
+  return { ...(areFiles ? { certFile, keyFile } : { cert, key }), ca, insecureSkipVerify, requireSubjectAltName: true };
 }
 
 /** Begins at what the cluster has committed: clients may have seen that from another proxy. */

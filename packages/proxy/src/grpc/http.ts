@@ -9,6 +9,7 @@ import { request as requestSecure } from "node:https";
 import { isEtcdError } from "@etcd-ts/api";
 import type { EtcdClient, TlsOptions } from "@etcd-ts/client";
 import type { HttpHandler } from "@etcd-ts/grpc";
+import { clientTlsSource, httpDialer } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import {
   answeringGet,
@@ -89,13 +90,13 @@ async function whyNoWatch(client: EtcdClient): Promise<string> {
 
 function memberMetrics(endpoint: string, tls: TlsOptions | undefined): Promise<HttpAnswer> {
   const url = new URL("/metrics", /^https?:/.test(endpoint) ? endpoint : `http${tls ? "s" : ""}://${endpoint}`);
-  const { cert, key, ca, insecureSkipVerify = false } = tls ?? {};
-  const secure = { cert, key, ca, rejectUnauthorized: !insecureSkipVerify } as Parameters<typeof requestSecure>[1];
-  const options = { timeout: metricsTimeoutMs };
+  const signal = AbortSignal.timeout(metricsTimeoutMs);
   return new Promise((resolve) => {
     const failed = (): void => resolve(plainError(500, "Internal server error"));
     const request =
-      url.protocol === "https:" ? requestSecure(url, { ...secure, ...options }) : requestPlain(url, options);
+      url.protocol === "https:"
+        ? requestSecure(url, { signal, defaultPort: 443, createConnection: httpDialer(clientTlsSource(tls)) })
+        : requestPlain(url, { signal, createConnection: httpDialer() });
     request.once("response", (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -108,7 +109,6 @@ function memberMetrics(endpoint: string, tls: TlsOptions | undefined): Promise<H
         }),
       );
     });
-    request.once("timeout", () => request.destroy(new Error("timed out")));
     request.once("error", failed);
     request.end();
   });

@@ -4,8 +4,8 @@
  * Source: etcd server/etcdmain/gateway.go.
  */
 
-import { lookup } from "node:dns/promises";
 import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag, textOf } from "@etcd-ts/cli";
+import { inForeground, systemResolver } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import { notifyReady } from "@etcd-ts/server/internal";
 import { discover, hostAndPort } from "../addresses.js";
@@ -82,7 +82,7 @@ async function refuseRing(own: { readonly host: string; readonly port: number },
 async function addressesOf(host: string, failure: string): Promise<readonly string[]> {
   if (host === "") return [];
   try {
-    return (await lookup(host, { all: true })).map(({ address }) => address);
+    return await inForeground(systemResolver.addresses(host));
   } catch (error) {
     throw new ExitError(ExitCode.error, `${failure} ${host} (${textOf(error)})`);
   }

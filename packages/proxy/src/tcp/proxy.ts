@@ -1,6 +1,7 @@
 /** Passes connections on to members, byte for byte: it knows nothing of gRPC, nor of certificates. */
 
-import { connect, createServer, type Server, type Socket } from "node:net";
+import { createServer, type Server, type Socket } from "node:net";
+import { bindHost, dial, type LongTimer, listen, setLongInterval } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import { type Remote, Remotes, remoteText } from "./remotes.js";
 
@@ -23,7 +24,7 @@ export class TcpProxy {
   readonly #remotes: Remotes;
   readonly #server: Server;
   readonly #sockets: Set<Socket> = new Set();
-  #timer: NodeJS.Timeout | undefined;
+  #timer: LongTimer | undefined;
 
   constructor(options: ProxyOptions) {
     this.#options = options;
@@ -36,16 +37,13 @@ export class TcpProxy {
   /** Resolves when connections are taken; rejects when the address is not free. */
   async start(): Promise<void> {
     const { host, port, remotes, retryDelayMs, logger } = this.#options;
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once("error", reject);
-      this.#server.listen({ host, port }, resolve);
-    });
-    this.#timer = setInterval(() => void this.#tryAgain(), retryDelayMs);
+    await bindHost(host, (address) => listen(this.#server, { host: address, port }));
+    this.#timer = setLongInterval(() => void this.#tryAgain(), retryDelayMs);
     logger.log("info", "ready to proxy client requests", { endpoints: remotes.map(remoteText) });
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     for (const socket of this.#sockets) socket.destroy();
     await new Promise((resolve) => this.#server.close(resolve));
   }
@@ -82,7 +80,7 @@ export class TcpProxy {
 
   #connect({ host, port }: Remote): Promise<Socket> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ host, port, allowHalfOpen: true, noDelay: true });
+      const socket = dial({ host, port, allowHalfOpen: true, noDelay: true });
       const timer = setTimeout(() => socket.destroy(new Error("connection timed out")), connectTimeoutMs);
       this.#keep(socket);
       socket.once("connect", () => {

@@ -4,6 +4,7 @@
  * Source: etcd pkg/netutil/netutil.go URLStringsEqual.
  */
 
+import { canonicalAddress, joinHostPort } from "@etcd-ts/grpc/internal";
 import { type MemberUrl, parseUrl } from "@etcd-ts/store";
 import type { Env } from "../env.js";
 import { isIpAddress } from "./member-url.js";
@@ -39,12 +40,12 @@ export async function difference(
 }
 
 /**
- * Address and port of a URL, as text; unix sockets and localhost are not looked up. Rejects when the name is unknown.
+ * Address and port of a URL, in canonical form. Rejects when the name is unknown.
  */
 export async function resolvedAddress(dns: Env["dns"], { host, port }: MemberUrl): Promise<string> {
   const address = isIpAddress(host) ? host : (await dns.addresses(host))[0];
   if (address === undefined) throw new Error(`lookup ${host}: no such host`);
-  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
+  return joinHostPort(canonicalAddress(address), port);
 }
 
 /** Whether two lists are the same without looking anything up. */

@@ -1,6 +1,7 @@
 // The global of the same name asks a getter each time.
 import { performance } from "node:perf_hooks";
 import { flushAnswersAfter } from "@etcd-ts/grpc";
+import { setLongTimeout } from "@etcd-ts/grpc/internal";
 import type { Clock, Timer } from "../env.js";
 
 /** What has been put off to the next turn. One `setImmediate` for all of it: each costs as much as many a callback. */
@@ -12,10 +13,7 @@ let isTurnOpen = false;
 export const nodeClock: Clock = {
   now: () => performance.now(),
   wallTime: () => Date.now(),
-  setTimer(delayMs: number, callback: () => void): Timer {
-    const timeout = setTimeout(callback, delayMs);
-    return { cancel: () => clearTimeout(timeout) };
-  },
+  setTimer: (delayMs: number, callback: () => void): Timer => setLongTimeout(callback, delayMs),
   defer(callback: () => void): void {
     if (deferred.push(callback) === 1 && !isTurnOpen) setImmediate(runTurn);
   },

@@ -1,7 +1,6 @@
 /** The discovery service over gRPC. */
 
-import { readFileSync } from "node:fs";
-import { EtcdClient } from "@etcd-ts/client";
+import { EtcdClient, type TlsOptions } from "@etcd-ts/client";
 import type { DiscoveryRow, DiscoveryService } from "../bootstrap/discovery.js";
 import type { DiscoveryConfig } from "../config/member-config.js";
 
@@ -46,12 +45,7 @@ function rowOf({ key, value, createRevision }: KeyValue): DiscoveryRow {
 }
 
 /** Undefined = as the endpoints say. Source: etcd client/v3/config.go newTLSConfig. */
-function tlsOf({ cert, key, caCert, insecureTransport, insecureSkipVerify }: DiscoveryConfig): object | undefined {
+function tlsOf({ cert, key, caCert, insecureTransport, insecureSkipVerify }: DiscoveryConfig): TlsOptions | undefined {
   if (insecureTransport && !insecureSkipVerify && cert === "" && key === "" && caCert === "") return undefined;
-  return {
-    ...(cert !== "" && { cert: readFileSync(cert) }),
-    ...(key !== "" && { key: readFileSync(key) }),
-    ...(caCert !== "" && { ca: readFileSync(caCert) }),
-    insecureSkipVerify,
-  };
+  return { certFile: cert, keyFile: key, caFile: caCert, insecureSkipVerify, requireSubjectAltName: true };
 }

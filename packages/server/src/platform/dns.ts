@@ -1,15 +1,9 @@
-import { lookup, resolveSrv, reverse } from "node:dns/promises";
+import { systemResolver } from "@etcd-ts/grpc/internal";
 import type { Dns } from "../env.js";
 
-/** Hosts are looked up as the system does it, with its hosts file; services only by asking the name servers. */
+/** The hosts file and the name servers of this machine. A lookup does not keep the process alive. */
 export const nodeDns: Dns = {
-  async services(name) {
-    const records = await resolveSrv(name);
-    records.sort((a, b) => a.priority - b.priority || b.weight - a.weight);
-    return records.map((record) => ({ target: record.name, port: record.port }));
-  },
-  async addresses(host) {
-    return (await lookup(host, { all: true })).map(({ address }) => address);
-  },
-  names: (address) => reverse(address),
+  services: (name) => systemResolver.services(name),
+  addresses: (host) => systemResolver.addresses(host),
+  names: (address) => systemResolver.names(address),
 };

@@ -2,6 +2,7 @@
 
 import { createSign, generateKeyPairSync, type KeyObject, randomBytes } from "node:crypto";
 import { isIP } from "node:net";
+import { addressBytes } from "@etcd-ts/grpc/internal";
 import { type CertificateFacts, encodeCertificate, type Sign } from "../tls/certificate.js";
 
 export interface CertificateRequest
@@ -32,7 +33,7 @@ export function issueCertificate(request: CertificateRequest, issuer?: Sign): Is
       ...facts,
       serial,
       dnsNames: hosts.filter((host) => isIP(host) === 0),
-      ipAddresses: hosts.filter((host) => isIP(host) !== 0).map(addressBytes),
+      ipAddresses: hosts.flatMap((host) => addressBytes(host) ?? []),
       publicKey: publicKey.export({ type: "spki", format: "der" }),
     },
     issuer ?? sign,
@@ -50,15 +51,4 @@ export function issueCertificate(request: CertificateRequest, issuer?: Sign): Is
 
 function signer(key: KeyObject): Sign {
   return (bytes) => createSign("sha512").update(bytes).sign(key);
-}
-
-function addressBytes(address: string): Uint8Array {
-  if (isIP(address) === 4) return Uint8Array.from(address.split("."), Number);
-  // In the form that URLs keep, eight groups of hexadecimal digits with at most one gap.
-  const [before = "", after] = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
-  const groups = (text: string): number[] => (text === "" ? [] : text.split(":").map((group) => parseInt(group, 16)));
-  const left = groups(before);
-  const right = after === undefined ? [] : groups(after);
-  const gap = new Array<number>(8 - left.length - right.length).fill(0);
-  return Uint8Array.from([...left, ...gap, ...right].flatMap((group) => [group >> 8, group & 0xff]));
 }

@@ -5,15 +5,11 @@
 
 import { once } from "node:events";
 import http from "node:http";
-import {
-  createServer as createTlsServer,
-  Agent as TlsAgent,
-  type Server as TlsServer,
-  request as tlsRequest,
-} from "node:https";
+import { Agent as TlsAgent, request as tlsRequest } from "node:https";
 import type { Socket } from "node:net";
-import type { ConnectionOptions, TLSSocket, TlsOptions } from "node:tls";
-import { type BoundPort, inTurn, type TlsGuard, writeDirectly } from "@etcd-ts/grpc";
+import type { TlsOptions } from "node:tls";
+import { type BoundPort, inTurn, TlsAcceptor, type TlsGuard, writeDirectly } from "@etcd-ts/grpc";
+import { canonicalAddress, type DialTls, httpDialer, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
 import { connectTo, openStream } from "./peer-stream.js";
@@ -21,7 +17,7 @@ import { bindUrl, isOverTls } from "./ports.js";
 
 /** Certificates of the two roles; asked for at each connection, so that they can be rotated. */
 export interface PeerTls {
-  client(): ConnectionOptions;
+  client(): DialTls;
   /** The same object while nothing has changed. */
   server(): TlsOptions;
   readonly guard: TlsGuard;
@@ -32,7 +28,6 @@ const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 /** What is longer is not copied to be written at once. */
 const joinedBytesMax = 16 * 1024;
-const handshakeTimeoutMs = 10_000;
 /** Far more than the members of a cluster open; one more is closed before anything is spent on it. */
 const connectionsMax = 4096;
 
@@ -60,8 +55,7 @@ const agentOptions = { keepAlive: true, maxFreeSockets: 8 };
 
 interface Agents {
   readonly http: http.Agent;
-  /** Made when it is first needed: see scripts/later-builtins.ts. */
-  https?: TlsAgent;
+  readonly https: TlsAgent;
 }
 
 /** The URL of a unix socket has no place for a path: it ends where what the peer protocol asks for begins. */
@@ -82,16 +76,11 @@ function placeOf(url: string): Place {
   return { url: `${isSecure ? "https" : "http"}://localhost${target}`, isSecure, socketPath };
 }
 
-function request(
-  options: Pick<PostRequest, "url" | "method" | "headers">,
-  tls: PeerTls | undefined,
-  agents: Agents,
-): http.ClientRequest {
+function request(options: Pick<PostRequest, "url" | "method" | "headers">, agents: Agents): http.ClientRequest {
   const common = { method: options.method, headers: options.headers, maxHeaderSize: headerBytesMax };
   const { url, isSecure, ...socket } = placeOf(options.url);
-  if (isSecure) agents.https ??= new TlsAgent(agentOptions);
   const outgoing = isSecure
-    ? tlsRequest(url, { ...common, ...socket, ...tls?.client(), agent: agents.https })
+    ? tlsRequest(url, { ...common, ...socket, agent: agents.https })
     : http.request(url, { ...common, ...socket, agent: agents.http });
   // A connection reset during the answer is an error of the request too, when nobody waits for it any more: the answer
   // itself ends with an error then.
@@ -113,9 +102,9 @@ function limited(
   if (signal?.aborted === true) giveUp();
   signal?.addEventListener("abort", giveUp);
   const late = (): void => void outgoing.destroy(new Error(`no answer in ${timeoutMs} ms`));
-  const timer = timeoutMs > 0 ? setTimeout(late, timeoutMs) : undefined;
+  const timer = timeoutMs > 0 ? setLongTimeout(late, timeoutMs) : undefined;
   return () => {
-    clearTimeout(timer);
+    timer?.cancel();
     signal?.removeEventListener("abort", giveUp);
   };
 }
@@ -187,7 +176,7 @@ function served(incoming: http.IncomingMessage, response: http.ServerResponse): 
     method: incoming.method ?? "",
     target: incoming.url ?? "/",
     headers: flatten(incoming.headers),
-    remoteAddress: incoming.socket.remoteAddress ?? "",
+    remoteAddress: canonicalAddress(incoming.socket.remoteAddress ?? ""),
     body: () => incoming,
     trailers: () => flatten(incoming.trailers),
     showLife: () => response.writeProcessing(),
@@ -202,7 +191,7 @@ function served(incoming: http.IncomingMessage, response: http.ServerResponse): 
       let isLimited = false;
       // From then on each write costs a timer: a connection gets one when its peer first lets bytes wait.
       const limit = (): void => {
-        if (!isLimited) response.setTimeout(silenceMsMax);
+        if (!isLimited) response.setTimeout(Math.min(silenceMsMax, timerDelayMaxMs));
         isLimited = true;
       };
       return {
@@ -232,9 +221,12 @@ export function createNetwork(
   limits: ConnectionLimits = defaultLimits,
   ports: ReadonlyMap<string, BoundPort> = new Map(),
 ): Network {
-  const agents: Agents = { http: new http.Agent(agentOptions) };
+  const agents: Agents = {
+    http: Object.assign(new http.Agent(agentOptions), { createConnection: httpDialer() }),
+    https: Object.assign(new TlsAgent(agentOptions), { createConnection: httpDialer(() => tls?.client() ?? {}) }),
+  };
   return {
-    post: (options) => sendPost(options, tls, agents),
+    post: (options) => sendPost(options, agents),
 
     async openStream(options): Promise<PeerStream> {
       const { url, isSecure, socketPath } = placeOf(options.url);
@@ -253,8 +245,8 @@ export function createNetwork(
   };
 }
 
-async function sendPost(options: PostRequest, tls: PeerTls | undefined, agents: Agents): Promise<PostResponse> {
-  const outgoing = request(options, tls, agents);
+async function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
+  const outgoing = request(options, agents);
   const letGo = limited(outgoing, options);
   // Behind an early answer the connection may break while the body is still being sent.
   outgoing.on("error", () => outgoing.destroy());
@@ -293,7 +285,10 @@ function servePort(
     // A snapshot may take hours: whoever reads a body sees to it that it goes on.
     requestTimeout: 0,
   };
-  const server = tls === undefined ? http.createServer(options, serve) : tlsServer(tls, options, serve);
+  const server = http.createServer(options, serve);
+  const serveSocket = (socket: Socket): void => void server.emit("connection", socket);
+  const acceptor =
+    tls && new TlsAcceptor({ tls: () => tls.server(), guard: tls.guard, protocols: ["http/1.1"] }, serveSocket);
   // Its limits are looked after from the moment a server listens, which this one never does by itself.
   server.emit("listening");
   const sockets = new Set<Socket>();
@@ -304,7 +299,8 @@ function servePort(
     }
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
-    server.emit("connection", socket);
+    if (acceptor === undefined) serveSocket(socket);
+    else acceptor.accept(socket);
   });
   return {
     async close() {
@@ -313,38 +309,4 @@ function servePort(
       server.close();
     },
   };
-}
-
-/** Serves a connection when its handshake is done and the guard lets it in. */
-function tlsServer(tls: PeerTls, limits: http.ServerOptions, serve: Handler): TlsServer {
-  const admitted = new WeakMap<Socket, Promise<boolean>>();
-  let certified = tls.server();
-  const options = { ...limits, ...certified, handshakeTimeout: handshakeTimeoutMs };
-  const server = createTlsServer(options, async (incoming, response) => {
-    if (await admitted.get(incoming.socket)) serve(incoming, response);
-    else incoming.socket.destroy();
-  });
-  // Before each handshake. The callback of the server's name would not do: peers are mostly known by address.
-  server.prependListener("connection", (socket: Socket) => {
-    try {
-      const current = tls.server();
-      // A new context is dear, and ends the sessions that peers may resume.
-      if (current !== certified) server.setSecureContext(current);
-      certified = current;
-    } catch {
-      // Files that are just being replaced: the peer comes again.
-      socket.destroy();
-    }
-  });
-  server.prependListener("secureConnection", (socket: TLSSocket) => {
-    socket.on("error", () => socket.destroy());
-    const isAdmitted = tls.guard.admits(socket);
-    admitted.set(socket, isAdmitted);
-    void isAdmitted.then((isIn) => isIn || socket.destroy());
-  });
-  server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
-    tls.guard.handshakeFailed(error, socket);
-    socket.destroy();
-  });
-  return server;
 }

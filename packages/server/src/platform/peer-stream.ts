@@ -8,8 +8,8 @@
  * Source: RFC 9112, 6 and 7.1.
  */
 
-import { isIP, connect as netConnect, type Socket } from "node:net";
-import { type ConnectionOptions, connect as tlsConnect } from "node:tls";
+import type { Socket } from "node:net";
+import { type DialTls, dial } from "@etcd-ts/grpc/internal";
 import type { PeerStream } from "../env.js";
 import { inOwnTurn } from "./clock.js";
 
@@ -17,7 +17,7 @@ import { inOwnTurn } from "./clock.js";
 export interface StreamPlace {
   readonly url: URL;
   /** Absent without TLS. */
-  readonly tls?: ConnectionOptions | undefined;
+  readonly tls?: DialTls | undefined;
   /** For a unix socket. */
   readonly socketPath?: string | undefined;
 }
@@ -60,10 +60,7 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
       return true;
     },
   };
-  const target = { ...where, onread };
-  // An address has no place in the handshake; the certificate is still held against it.
-  const named = { servername: isIP(host) === 0 ? host : "", host, ...target, ...tls };
-  const socket = tls === undefined ? netConnect(target) : tlsConnect(named);
+  const socket = dial({ ...where, onread }, tls);
   const connection: PeerConnection = { socket, onData() {} };
   return connection;
 }
@@ -82,6 +79,7 @@ export function openStream(
     return `${name}: ${value}\r\n`;
   });
   socket.once(tls === undefined ? "connect" : "secureConnect", () => {
+    if (socket.destroyed) return;
     socket.write(`GET ${url.pathname}${url.search} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
   });
   return new Promise((resolve, reject) => {

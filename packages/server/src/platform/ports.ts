@@ -3,10 +3,10 @@
  * who connects early waits instead of being refused. Source: etcd server/embed/etcd.go StartEtcd.
  */
 
-import { lookup } from "node:dns/promises";
 import { lstat, unlink } from "node:fs/promises";
 import { connect } from "node:net";
-import { BoundPort, type BoundPortOptions, type PortPlace, type PortService } from "@etcd-ts/grpc";
+import { BoundPort, type BoundPortOptions, type PortService } from "@etcd-ts/grpc";
+import { bindHost, canonicalAddress, isUnspecified, joinHostPort } from "@etcd-ts/grpc/internal";
 import type { MemberUrl } from "@etcd-ts/store";
 import type { MemberConfig } from "../config/member-config.js";
 
@@ -37,9 +37,17 @@ type BoundUrls = Pick<
 /** Rejects with the system's error when one of them cannot be bound; then none is. */
 export async function bindPorts(config: BoundUrls): Promise<MemberPorts> {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = config;
+  const all = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls, ...listenPeerUrls].filter(
+    ({ host }) => !isUnspecified(host),
+  );
   const bound: BoundPort[] = [];
   const bind = async (url: MemberUrl, options?: BoundPortOptions): Promise<BoundPort> => {
-    const port = await bindUrl(url, { ...options, reusePort: config.socketReusePort });
+    // A port that is also bound to one IPv6 address cannot be bound to all of them.
+    const ipv4Only =
+      url.host === "0.0.0.0" &&
+      url.port !== "0" &&
+      all.some((other) => other.port === url.port && other.host.includes(":"));
+    const port = await bindUrl(url, { ...options, ipv4Only, reusePort: config.socketReusePort });
     bound.push(port);
     return port;
   };
@@ -69,10 +77,14 @@ export async function bindPorts(config: BoundUrls): Promise<MemberPorts> {
 function byAddress(urls: readonly MemberUrl[]): readonly (readonly MemberUrl[])[] {
   const groups = new Map<string, MemberUrl[]>();
   for (const [i, url] of urls.entries()) {
-    const key = url.port === "0" ? String(i) : addressOf(url, url.port);
+    const key = url.port === "0" ? String(i) : addressOf({ ...url, host: listenHost(url) }, url.port);
     groups.set(key, [...(groups.get(key) ?? []), url]);
   }
   return [...groups.values()];
+}
+
+function listenHost({ host }: MemberUrl): string {
+  return isUnspecified(host) ? "::" : canonicalAddress(host);
 }
 
 function clientPort(urls: readonly MemberUrl[], port: BoundPort, only: PortService["only"]): ClientPort {
@@ -98,8 +110,7 @@ function isSocketPath({ scheme }: MemberUrl): boolean {
 }
 
 function addressOf(url: MemberUrl, port: string): string {
-  if (isSocketPath(url)) return url.host;
-  return url.host.includes(":") ? `[${url.host}]:${port}` : `${url.host}:${port}`;
+  return isSocketPath(url) ? url.host : joinHostPort(url.host, port);
 }
 
 /** Rejects with the system's error. */
@@ -108,10 +119,13 @@ export async function bindUrl(
   options: BoundPortOptions & { readonly reusePort?: boolean } = {},
 ): Promise<BoundPort> {
   if (isSocketPath(url)) return bindSocketPath(url.host, options);
-  // As in Go, where the name that this machine has for itself stands for its IPv4 address if there is one.
-  const host = url.host === "localhost" ? (await lookup(url.host, { verbatim: false })).address : url.host;
-  const place = { host, port: Number(url.port || 0) };
-  return BoundPort.bind(options.reusePort === true ? await shared(place) : place, options);
+  const { host } = url;
+  const port = Number(url.port || 0);
+  if (options.reusePort !== true) return BoundPort.bind({ host, port }, options);
+  // Node.js sets SO_REUSEPORT itself from version 22.12 on only.
+  const { createReuseportFd } = await import("node-unix-socket");
+  const bind = (address: string): number => createReuseportFd(port, address);
+  return BoundPort.bind({ fd: options.ipv4Only === true ? bind(host) : await bindHost(host, bind) }, options);
 }
 
 /** A socket that a member has left behind is no member: it gives way, unless somebody answers there. */
@@ -134,10 +148,4 @@ async function isDeadSocket(path: string): Promise<boolean> {
     });
     socket.on("error", (error: NodeJS.ErrnoException) => resolve(error.code === "ECONNREFUSED"));
   });
-}
-
-/** A socket with SO_REUSEPORT, bound: Node.js sets that itself from version 22.12 on only. */
-async function shared({ host, port }: { readonly host: string; readonly port: number }): Promise<PortPlace> {
-  const { createReuseportFd } = await import("node-unix-socket");
-  return { fd: createReuseportFd(port, host) };
 }

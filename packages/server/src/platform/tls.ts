@@ -4,21 +4,24 @@
  * certificates are taken is for tls/certificate-rules.ts to say.
  */
 
-import { constants, X509Certificate } from "node:crypto";
+import { constants } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { isIP } from "node:net";
-import {
-  type ConnectionOptions,
-  createSecureContext,
-  type PeerCertificate,
-  type SecureContext,
-  type SecureContextOptions,
-  type TLSSocket,
-} from "node:tls";
+import { createSecureContext, type SecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
 import type { TlsGuard, TlsSource } from "@etcd-ts/grpc";
+import {
+  type Certificate,
+  canonicalAddress,
+  commonNameOf,
+  type DialTls,
+  hostnameError,
+  joinHostPort,
+  presentedChain,
+  type TlsAlert,
+  TrustStore,
+} from "@etcd-ts/grpc/internal";
 import type { MemberConfig, TlsFiles, TlsVersion } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import { disallowed, isValidFor, misplaced, revoked, type ShownCertificate } from "../tls/certificate-rules.js";
+import { disallowed, misplaced, revoked, type ShownCertificate } from "../tls/certificate-rules.js";
 import { openSslCiphers } from "../tls/cipher-suites.js";
 import { handshakeFault } from "../tls/handshake-faults.js";
 import { serialText } from "../tls/revocation-list.js";
@@ -73,15 +76,32 @@ function verifiesClients(files: TlsFiles): boolean {
   return files.clientCertAuth || files.trustedCaFile !== "";
 }
 
-/** Needs the guard: it lets every client finish its handshake. */
+/** Needs `tlsGuard`: it lets every client finish its handshake. */
 export function serverTls(files: TlsFiles, config: TlsVersions): TlsSource {
   return fromFiles(files, config, (context) => ({
     ...context,
     requestCert: verifiesClients(files),
     rejectUnauthorized: false,
-    // A resumed session does not show again who signed the client's certificate, which may have been revoked.
-    ...(files.crlFile === "" ? {} : { secureOptions: constants.SSL_OP_NO_TICKET }),
+    // A resumed session does not present its chain again, which may have expired or been revoked since.
+    ...(verifiesClients(files) && { secureOptions: constants.SSL_OP_NO_TICKET }),
   }));
+}
+
+/** The authorities in the CA file, or those of the system. A file that cannot be read just now changes nothing. */
+function trustSource({ trustedCaFile }: TlsFiles): () => TrustStore {
+  const watched = new WatchedFiles(trustedCaFile === "" ? [] : [trustedCaFile]);
+  let contents = watched.read();
+  let trust = new TrustStore(contents[0]);
+  return () => {
+    try {
+      const current = watched.read();
+      if (current !== contents) trust = new TrustStore(current[0]);
+      contents = current;
+      return trust;
+    } catch {
+      return trust;
+    }
+  };
 }
 
 export interface GuardOptions {
@@ -91,130 +111,123 @@ export interface GuardOptions {
   readonly checksAddress: boolean;
 }
 
-/** Turns away those whose certificate is not taken, and logs why. Source: etcd embed/config_logging.go. */
+/** Refuses clients whose certificate is not accepted, and logs why. Source: etcd embed/config_logging.go. */
 export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): TlsGuard {
-  const reject = (socket: TLSSocket, error: string, level: "debug" | "warn"): void => {
+  const trust = trustSource(files);
+  const logRefusal = (socket: TLSSocket, error: string, level: "debug" | "warn"): void => {
     const certificate = shownBy(socket);
     env.logger.log(level, `rejected connection on ${options.endpoint} endpoint`, {
-      "remote-addr": `${socket.remoteAddress ?? ""}:${socket.remotePort ?? ""}`,
+      "remote-addr": joinHostPort(canonicalAddress(socket.remoteAddress ?? ""), socket.remotePort ?? ""),
       "server-name": typeof socket.servername === "string" ? socket.servername : "",
       ...(certificate && { "ip-addresses": certificate.ipAddresses, "dns-names": certificate.dnsNames }),
       error,
     });
   };
   return {
+    refuses(socket) {
+      if (!verifiesClients(files)) return undefined;
+      const refusal = handshakeRefusal(socket, files, trust());
+      // Also for a chain that OpenSSL refused and Go's rules accept: the common name of the client is its user.
+      socket.authorized = refusal === undefined;
+      if (refusal !== undefined) logRefusal(socket, refusal.error, "warn");
+      return refusal?.alert;
+    },
     async admits(socket) {
       if (!verifiesClients(files)) return true;
-      const fault = await refusal(socket, files, env, options).catch(String);
-      if (fault !== undefined) reject(socket, fault, "warn");
-      return fault === undefined;
+      const error = await laterRefusal(socket, files, env, options).catch(String);
+      if (error !== undefined) logRefusal(socket, error, "warn");
+      return error === undefined;
     },
     handshakeFailed(error, socket) {
       const isClosed = (error as NodeJS.ErrnoException).code === "ECONNRESET";
-      reject(socket, handshakeFault(error), isClosed ? "debug" : "warn");
+      logRefusal(socket, handshakeFault(error), isClosed ? "debug" : "warn");
     },
   };
 }
 
-async function refusal(
+const alerts: Readonly<Record<string, TlsAlert>> = {
+  CERT_HAS_EXPIRED: "certificateExpired",
+  CERT_NOT_YET_VALID: "certificateExpired",
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: "unknownAuthority",
+};
+
+/** What Go checks during the handshake, and so reports to the client with an alert. */
+function handshakeRefusal(
+  socket: TLSSocket,
+  files: TlsFiles,
+  trust: TrustStore,
+): { readonly error: string; readonly alert: TlsAlert } | undefined {
+  const certificate = shownBy(socket);
+  if (certificate === undefined) {
+    return { error: "tls: client didn't provide a certificate", alert: "certificateRequired" };
+  }
+  const untrusted = trust.verify(socket, "client");
+  if (untrusted !== undefined) {
+    const alert = alerts[untrusted.code] ?? "badCertificate";
+    return { error: `tls: failed to verify certificate: ${untrusted.message}`, alert };
+  }
+  const error = disallowed(certificate, files);
+  return error === undefined ? undefined : { error, alert: "badCertificate" };
+}
+
+/** What etcd checks after the handshake. */
+async function laterRefusal(
   socket: TLSSocket,
   files: TlsFiles,
   env: TlsEnv,
   options: GuardOptions,
 ): Promise<string | undefined> {
   const certificate = shownBy(socket);
-  if (certificate === undefined) return "tls: client didn't provide a certificate";
-  if (!socket.authorized) return `tls: failed to verify certificate: ${verificationFault(socket)}`;
-  // A resumed session was verified when it began.
-  if (Date.parse(socket.getPeerCertificate().valid_to) < Date.now())
-    return `tls: failed to verify certificate: ${expired}`;
-  const fault = disallowed(certificate, files);
-  if (fault !== undefined) return fault;
+  if (certificate === undefined || !socket.authorized) return "tls: the client's certificate was not verified";
   if (options.checksAddress) {
-    const fault = await misplaced(certificate, unmapped(socket.remoteAddress ?? ""), env.dns);
-    if (fault !== undefined) return fault;
+    const error = await misplaced(certificate, canonicalAddress(socket.remoteAddress ?? ""), env.dns);
+    if (error !== undefined) return error;
   }
   return files.crlFile === "" ? undefined : revoked(certificate, readFileSync(files.crlFile));
 }
 
-const expired = "x509: certificate has expired or is not yet valid";
+/** Each connection's chain is parsed once. */
+const shown = new WeakMap<TLSSocket, ShownCertificate>();
 
-function verificationFault(socket: TLSSocket): string {
-  // Its type says Error, its value is the code.
-  const code = String(socket.authorizationError);
-  if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID") return expired;
-  return `x509: certificate signed by unknown authority (${code})`;
-}
-
-/** The IPv4 address in an IPv6 one, for listeners on `::`. */
-function unmapped(address: string): string {
-  return address.startsWith("::ffff:") && isIP(address.slice(7)) === 4 ? address.slice(7) : address;
-}
-
+/** Undefined when the client presented no certificate that can be parsed. */
 function shownBy(socket: TLSSocket): ShownCertificate | undefined {
-  const leaf = socket.getPeerCertificate(true);
-  // Without a certificate the object is empty, or null once the socket is destroyed.
-  return leaf?.raw === undefined ? undefined : readCertificate(leaf);
-}
-
-function readCertificate(leaf: PeerCertificate): ShownCertificate {
-  const certificate = new X509Certificate(leaf.raw);
-  const names = [...(certificate.subjectAltName ?? "").matchAll(alternativeName)];
-  const { CN: commonName } = leaf.subject as { readonly CN?: string | string[] };
-  return {
-    commonName: Array.isArray(commonName) ? commonName.at(-1) : commonName,
-    dnsNames: names.filter(([, kind]) => kind === "DNS").map(([, , name = ""]) => name),
-    ipAddresses: names.filter(([, kind]) => kind === "IP Address").map(([, , name = ""]) => name),
-    serials: serialsFrom(leaf),
-    hasAddress: (address) => certificate.checkIP(address) !== undefined,
-  };
-}
-
-/** A name with a comma or a quote in it comes quoted; it is good for no host. */
-const alternativeName = /(?:^|, )(DNS|IP Address):("(?:[^"\\]|\\.)*"|[^,]*)/g;
-
-/** The chain, but for the authority at its end: that one comes from our own file. */
-function serialsFrom(leaf: PeerCertificate): readonly string[] {
-  const serials: string[] = [];
-  let shown: PeerCertificate & { readonly issuerCertificate?: PeerCertificate } = leaf;
-  while (!serials.includes(shown.serialNumber)) {
-    serials.push(shown.serialNumber);
-    const issuer = shown.issuerCertificate;
-    if (issuer === undefined || issuer.fingerprint256 === shown.fingerprint256 || isSelfIssued(issuer)) break;
-    shown = issuer;
+  try {
+    const [leaf, ...issuers] = shown.has(socket) ? [] : presentedChain(socket);
+    if (leaf !== undefined) shown.set(socket, describe(leaf, issuers));
+    return shown.get(socket);
+  } catch {
+    return undefined;
   }
-  return serials.map((serial) => serialText(Buffer.from(serial.length % 2 === 0 ? serial : `0${serial}`, "hex")));
 }
 
-function isSelfIssued({ subject, issuer }: PeerCertificate): boolean {
-  return JSON.stringify(subject) === JSON.stringify(issuer);
-}
-
-function clientTls(files: TlsFiles, config: MemberConfig): () => ConnectionOptions {
-  const shown =
-    files.clientCertFile === "" ? files : { ...files, certFile: files.clientCertFile, keyFile: files.clientKeyFile };
-  return fromFiles(shown, config, (options, secureContext) => ({
-    // With the context the options are not looked at, but connections and sessions are kept by them.
-    ...options,
-    secureContext,
-    // The others' certificates were made as this one was: nobody has signed them.
-    ...(files.isSelfSigned ? { rejectUnauthorized: false } : verifyingServers(files)),
-  }));
-}
-
-function verifyingServers(files: TlsFiles): ConnectionOptions {
+function describe(leaf: Certificate, issuers: readonly Certificate[] = []): ShownCertificate {
+  // A root at the end of the chain comes from our own file.
+  const chain = [leaf, ...issuers.filter(({ subject, issuer }) => subject !== issuer)];
   return {
-    ...(files.serverName === "" ? {} : { servername: files.serverName }),
-    checkServerIdentity(host, leaf) {
-      const certificate = readCertificate(leaf);
-      if (!isValidFor(certificate, host)) {
-        const names = [...certificate.dnsNames, ...certificate.ipAddresses].join(", ");
-        return new Error(`x509: certificate is valid for ${names}, not ${host}`);
-      }
-      const fault = disallowed(certificate, files);
-      return fault === undefined ? undefined : new Error(fault);
-    },
+    commonName: commonNameOf(leaf),
+    dnsNames: leaf.dnsNames,
+    ipAddresses: leaf.ipAddresses,
+    serials: chain.map(({ x509: { serialNumber: hex } }) =>
+      serialText(Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, "hex")),
+    ),
+    isValidFor: (host) => hostnameError(leaf, host) === undefined,
   };
+}
+
+function clientTls(files: TlsFiles, config: MemberConfig): () => DialTls {
+  const own =
+    files.clientCertFile === "" ? files : { ...files, certFile: files.clientCertFile, keyFile: files.clientKeyFile };
+  return fromFiles(own, config, ({ ca }, secureContext) => ({
+    secureContext,
+    // With auto TLS the peers' certificates are self-signed too.
+    rejectUnauthorized: !files.isSelfSigned,
+    trust: new TrustStore(ca),
+    expectedHost: files.serverName || undefined,
+    checkCertificate(certificate) {
+      const error = disallowed(describe(certificate), files);
+      return error === undefined ? undefined : new Error(error);
+    },
+  }));
 }
 
 /** Both roles of a member among its peers; undefined when no certificate is configured. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { disallowed, isValidFor, misplaced, revoked, type ShownCertificate } from "./certificate-rules.js";
+import { disallowed, misplaced, revoked, type ShownCertificate } from "./certificate-rules.js";
 import { der, derInteger, derTag } from "./der.js";
 
 function certificate(facts: Partial<ShownCertificate>): ShownCertificate {
@@ -9,18 +9,10 @@ function certificate(facts: Partial<ShownCertificate>): ShownCertificate {
     dnsNames: [],
     ipAddresses,
     serials: [],
-    hasAddress: (address) => ipAddresses.includes(address),
+    isValidFor: (host) => [...ipAddresses, ...(facts.dnsNames ?? [])].includes(host),
     ...facts,
   };
 }
-
-test("host names are matched as Go matches them", () => {
-  const shown = certificate({ dnsNames: ["a.example.com", "*.b.example", "*", "x*.c"], ipAddresses: ["10.0.0.1"] });
-  const good = ["a.example.com", "A.Example.Com.", "z.b.example", "10.0.0.1", "[10.0.0.1]"];
-  const bad = ["example.com", "y.z.b.example", "b.example", "localhost", "xy.c", "10.0.0.2", "", "a..b.example"];
-  for (const host of good) expect([host, isValidFor(shown, host)]).toEqual([host, true]);
-  for (const host of bad) expect([host, isValidFor(shown, host)]).toEqual([host, false]);
-});
 
 test("a common name or one host name of those allowed is enough", () => {
   const shown = certificate({ commonName: "m1", dnsNames: ["m1.example"] });
@@ -79,6 +71,10 @@ test("a certificate is good where it comes from by its addresses, or by the name
   expect(await from(named, { names: async () => ["x.y.example."] })).toBeUndefined();
   expect(await from(named, { names: async () => ["a.example"] })).toBeUndefined();
   expect(await from(named, { addresses: async () => ["10.0.0.3", "10.0.0.1"] })).toBeUndefined();
+  const never = () => new Promise<string[]>(() => {});
+  const shared = { dnsNames: ["dead.example", "a.example"] };
+  const oneHangs = { names: never, addresses: async (host: string) => (host === "a.example" ? ["10.0.0.1"] : never()) };
+  expect(await from(shared, oneHangs)).toBeUndefined();
   const looked: string[] = [];
   const addresses = async (host: string): Promise<string[]> => {
     looked.push(host);

@@ -4,7 +4,6 @@
  * Source: etcd client/pkg/transport/listener.go baseConfig, listener_tls.go (checkCertSAN, checkCRL).
  */
 
-import { isIpAddress } from "../config/member-url.js";
 import type { Dns } from "../env.js";
 import { revokedSerials } from "./revocation-list.js";
 
@@ -16,32 +15,14 @@ export interface ShownCertificate {
   readonly ipAddresses: readonly string[];
   /** Its own serial number, and those of the certificates shown with it: lower-case hex without leading zeros. */
   readonly serials: readonly string[];
-  /** Whether it is good for an IP address. */
-  hasAddress(address: string): boolean;
+  /** Whether it is valid for a host name or an IP address. */
+  isValidFor(host: string): boolean;
 }
 
 export interface CertificateRules {
   /** Empty = any. Not both of these two. */
   readonly allowedCommonNames: readonly string[];
   readonly allowedHostnames: readonly string[];
-}
-
-/**
- * Whether a certificate is good for a host name or an address. The common name does not count; a `*` stands for the
- * first label, whatever the number of the others. Source: Go crypto/x509/verify.go VerifyHostname.
- */
-export function isValidFor(certificate: Pick<ShownCertificate, "dnsNames" | "hasAddress">, host: string): boolean {
-  const name = host.replace(/^\[(.*)\]$/, "$1").replace(/\.$/, "");
-  if (isIpAddress(name)) return certificate.hasAddress(name);
-  const labels = name.toLowerCase().split(".");
-  if (labels.includes("")) return false;
-  return certificate.dnsNames.some((pattern) => {
-    const wanted = pattern.toLowerCase().replace(/\.$/, "").split(".");
-    return (
-      wanted.length === labels.length &&
-      wanted.every((label, i) => label === labels[i] || (label === "*" && i === 0 && labels.length > 1))
-    );
-  });
 }
 
 /** Why a certificate is not one of those allowed; undefined when it is. Asked of clients and of servers. */
@@ -51,7 +32,7 @@ export function disallowed(certificate: ShownCertificate, rules: CertificateRule
   if (!byName && allowedHostnames.length === 0) return undefined;
   const isAllowed = byName
     ? allowedCommonNames.includes(certificate.commonName ?? "")
-    : allowedHostnames.some((host) => isValidFor(certificate, host));
+    : allowedHostnames.some((host) => certificate.isValidFor(host));
   return isAllowed ? undefined : "client certificate authentication failed";
 }
 
@@ -70,7 +51,7 @@ export function revoked(certificate: ShownCertificate, list: Uint8Array): string
 
 /**
  * Why a certificate is not good for the address it comes from; undefined when it is, or when it names neither hosts nor
- * addresses. The name service has its say, both ways.
+ * addresses. All forward and reverse lookups run at once, so that a name which is not answered delays no other.
  */
 export async function misplaced(
   certificate: ShownCertificate,
@@ -79,7 +60,7 @@ export async function misplaced(
 ): Promise<string | undefined> {
   const { dnsNames, ipAddresses } = certificate;
   if (ipAddresses.length > 0) {
-    if (certificate.hasAddress(remoteAddress)) return undefined;
+    if (certificate.isValidFor(remoteAddress)) return undefined;
     if (dnsNames.length === 0) return `x509: certificate is valid for ${ipAddresses.join(", ")}, not ${remoteAddress}`;
   }
   if (dnsNames.length === 0) return undefined;
@@ -88,16 +69,27 @@ export async function misplaced(
     errors.push(error instanceof Error ? error.message : String(error));
     return [];
   };
-  const exact = dnsNames.filter((name) => !name.startsWith("*."));
-  const suffixes = dnsNames.filter((name) => name.startsWith("*.")).map((name) => name.slice(1));
-  for (const found of await dns.names(remoteAddress).catch(failed)) {
-    const name = found.replace(/\.$/, "");
-    if (exact.includes(name) || suffixes.some((suffix) => name.endsWith(suffix))) return undefined;
-  }
-  for (const name of exact) {
-    if ((await dns.addresses(name).catch(failed)).includes(remoteAddress)) return undefined;
-  }
+  const lowerCase = dnsNames.map((name) => name.toLowerCase());
+  const exact = lowerCase.filter((name) => !name.startsWith("*."));
+  const suffixes = lowerCase.filter((name) => name.startsWith("*.")).map((name) => name.slice(1));
+  const isListed = (name: string): boolean => exact.includes(name) || suffixes.some((end) => name.endsWith(end));
+  const matches = [
+    dns
+      .names(remoteAddress)
+      .catch(failed)
+      .then((found) => found.some((name) => isListed(name.toLowerCase().replace(/\.$/, "")))),
+    ...exact.map(async (name) => (await dns.addresses(name).catch(failed)).includes(remoteAddress)),
+  ];
+  if (await anyIsTrue(matches)) return undefined;
   const why = errors.length === 0 ? "" : ` (${errors.at(-1)})`;
   const names = dnsNames.map((name) => JSON.stringify(name)).join(" ");
   return `tls: ${JSON.stringify(remoteAddress)} does not match any of DNSNames [${names}]${why}`;
+}
+
+/** Resolves as soon as one of them is true. None may reject. */
+function anyIsTrue(checks: readonly Promise<boolean>[]): Promise<boolean> {
+  return new Promise((resolve) => {
+    const all = checks.map(async (check) => (await check) && resolve(true));
+    void Promise.all(all).then(() => resolve(false));
+  });
 }

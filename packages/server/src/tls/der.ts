@@ -1,5 +1,5 @@
 /**
- * DER, as far as certificates made here and revocation lists need it: lengths up to 4 bytes, tags of one byte.
+ * Writes DER, as far as the certificates that are issued here need it.
  *
  * Source: ITU-T X.690.
  */
@@ -18,68 +18,6 @@ export const derTag = {
   sequence: 0x30,
   set: 0x31,
 } as const;
-
-export interface DerElement {
-  readonly tag: number;
-  /** A view of the bytes that were read. */
-  readonly content: Uint8Array;
-}
-
-/** The bytes are not DER. */
-export class DerError extends Error {
-  override readonly name = "DerError";
-}
-
-const lengthBytesMax = 4;
-
-/** Reads the elements of a sequence, one after the other. Throws `DerError`. */
-export class DerReader {
-  readonly #bytes: Uint8Array;
-  #at = 0;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
-
-  /** Tag of the next element; undefined at the end. */
-  nextTag(): number | undefined {
-    return this.#bytes[this.#at];
-  }
-
-  /** The next element, which must have this tag. */
-  take(tag: number): DerElement {
-    const found = this.nextTag();
-    if (found !== tag) throw new DerError(`tag ${found ?? "(none)"} where ${tag} was expected`);
-    this.#at++;
-    const length = this.#length();
-    const end = this.#at + length;
-    if (end > this.#bytes.length) throw new DerError("an element reaches beyond the end");
-    const content = this.#bytes.subarray(this.#at, end);
-    this.#at = end;
-    return { tag, content };
-  }
-
-  /** Passes over the next element if it has one of these tags. */
-  skip(...tags: readonly number[]): void {
-    const tag = this.nextTag();
-    if (tag !== undefined && tags.includes(tag)) this.take(tag);
-  }
-
-  #length(): number {
-    const first = this.#bytes[this.#at++];
-    if (first === undefined) throw new DerError("a length is cut off");
-    if (first < 0x80) return first;
-    const count = first & 0x7f;
-    if (count === 0 || count > lengthBytesMax) throw new DerError("a length is indefinite or too long");
-    let length = 0;
-    for (let i = 0; i < count; i++) {
-      const byte = this.#bytes[this.#at++];
-      if (byte === undefined) throw new DerError("a length is cut off");
-      length = length * 256 + byte;
-    }
-    return length;
-  }
-}
 
 /** One element: tag, length, and its parts one after the other. */
 export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {

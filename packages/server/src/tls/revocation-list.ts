@@ -2,30 +2,22 @@
  * Certificate revocation lists, of which only the serial numbers count, as in etcd: issuer and dates are not looked at.
  */
 
-import { DerReader, derTag, withoutLeadingZeros } from "./der.js";
+import { derElements, derValue } from "@etcd-ts/grpc/internal";
+import { derTag, withoutLeadingZeros } from "./der.js";
 
 /**
  * Serial numbers on a list in DER, of version 2 as Go demands, as lower-case hex without leading zeros; undefined for
- * another version. Throws `DerError` when it is no list. Source: RFC 5280 §5.1; etcd
+ * another version. Throws `RangeError` when it is no list. Source: RFC 5280 §5.1; etcd
  * client/pkg/transport/listener_tls.go checkCRL.
  */
 export function revokedSerials(list: Uint8Array): ReadonlySet<string> | undefined {
-  const serials = new Set<string>();
-  const certificateList = new DerReader(new DerReader(list).take(derTag.sequence).content);
-  const body = new DerReader(certificateList.take(derTag.sequence).content);
-  if (body.nextTag() !== derTag.integer || body.take(derTag.integer).content[0] !== 1) return undefined;
-  body.take(derTag.sequence);
-  body.take(derTag.sequence);
-  body.skip(derTag.utcTime, derTag.generalizedTime);
-  body.skip(derTag.utcTime, derTag.generalizedTime);
-  if (body.nextTag() === derTag.sequence) {
-    const revoked = new DerReader(body.take(derTag.sequence).content);
-    while (revoked.nextTag() !== undefined) {
-      const entry = new DerReader(revoked.take(derTag.sequence).content);
-      serials.add(serialText(entry.take(derTag.integer).content));
-    }
-  }
-  return serials;
+  const [version, ...fields] = derElements(derValue(derValue(list, derTag.sequence), derTag.sequence));
+  if (version?.tag !== derTag.integer || version.content[0] !== 1) return undefined;
+  // The sequences are the signature algorithm, the issuer and, unless it is empty, the list.
+  const [, issuer, entries] = fields.filter(({ tag }) => tag === derTag.sequence);
+  if (issuer === undefined) throw new RangeError("a revocation list has no issuer");
+  const revoked = entries === undefined ? [] : derElements(entries.content);
+  return new Set(revoked.map(({ content }) => serialText(derValue(content, derTag.integer))));
 }
 
 /** A serial number's bytes as lower-case hex without leading zeros. */

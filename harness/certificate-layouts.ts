@@ -1,0 +1,246 @@
+/**
+ * Layouts of authorities and certificates as they occur in deployments, with the verdict of Go's crypto/x509 on each.
+ * Every layout has its own names, so the CA files of all of them can be joined into one.
+ */
+
+import { generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
+import { der, derInteger, derName, derObjectId, derTag, derTime } from "@etcd-ts/server/internal";
+
+export interface Layout {
+  readonly name: string;
+  /** PEM: the CA file, the certificate file with the leaf first, and the leaf's key. */
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+  /** How Go's error begins, behind "x509: ", when the leaf is a client's; undefined when it is accepted. */
+  readonly asClient: string | undefined;
+  /** The same when it is the certificate of a server that is dialled as `localhost`. */
+  readonly asServer: string | undefined;
+}
+
+interface Issued {
+  readonly name: string;
+  readonly pem: string;
+  readonly keys: { readonly publicKey: KeyObject; readonly privateKey: KeyObject };
+}
+
+interface Request {
+  readonly issuer?: Issued;
+  readonly name?: string;
+  readonly keys?: Issued["keys"];
+  /** Days from now. */
+  readonly validity?: readonly [number, number];
+  /** Without any it has version 1. */
+  readonly extensions: readonly Uint8Array[];
+  readonly hash?: "sha1" | "sha256";
+}
+
+const sequence = (...parts: readonly Uint8Array[]): Uint8Array => der(derTag.sequence, ...parts);
+const yes = der(derTag.boolean, Uint8Array.of(0xff));
+const extension = (id: string, value: Uint8Array, ...critical: Uint8Array[]): Uint8Array =>
+  sequence(derObjectId(id), ...critical, der(derTag.octetString, value));
+const isCa = (...pathLength: number[]): Uint8Array =>
+  extension("2.5.29.19", sequence(yes, ...pathLength.map((length) => derInteger(Uint8Array.of(length)))), yes);
+const notCa = extension("2.5.29.19", sequence(), yes);
+const usage = (bits: number): Uint8Array => extension("2.5.29.15", der(derTag.bitString, Uint8Array.of(0, bits)), yes);
+const [signing, enciphering, signingCertificates] = [usage(0x80), usage(0x20), usage(0x06)];
+const roleIds = {
+  server: "1.3.6.1.5.5.7.3.1",
+  client: "1.3.6.1.5.5.7.3.2",
+  mail: "1.3.6.1.5.5.7.3.4",
+  any: "2.5.29.37.0",
+};
+const roles = (...names: (keyof typeof roleIds)[]): Uint8Array =>
+  extension("2.5.29.37", sequence(...names.map((name) => derObjectId(roleIds[name]))));
+const dns = (name: string): Uint8Array => der(0x82, Buffer.from(name));
+const uri = (text: string): Uint8Array => der(0x86, Buffer.from(text));
+const ip = (...bytes: number[]): Uint8Array => der(0x87, Uint8Array.from(bytes));
+const names = (...all: Uint8Array[]): Uint8Array => extension("2.5.29.17", sequence(...all));
+const constraints = (tag: number, bases: Uint8Array[]): Uint8Array =>
+  extension("2.5.29.30", sequence(der(tag, ...bases.map((base) => sequence(base)))), yes);
+const permits = (...bases: Uint8Array[]): Uint8Array => constraints(0xa0, bases);
+const excludes = (...bases: Uint8Array[]): Uint8Array => constraints(0xa1, bases);
+const local = names(dns("localhost"), ip(127, 0, 0, 1));
+const past = [-20, -10] as const;
+
+let count = 0;
+
+function issue({
+  issuer,
+  name = `n${++count}`,
+  validity = [-1, 30],
+  extensions,
+  hash = "sha256",
+  ...rest
+}: Request): Issued {
+  const keys = rest.keys ?? generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const signer = issuer?.keys.privateKey ?? keys.privateKey;
+  const isEdwards = signer.asymmetricKeyType === "ed25519";
+  const ecdsa = hash === "sha1" ? "1.2.840.10045.4.1" : "1.2.840.10045.4.3.2";
+  const algorithm =
+    signer.asymmetricKeyType === "rsa"
+      ? sequence(derObjectId("1.2.840.113549.1.1.11"), der(derTag.null))
+      : sequence(derObjectId(isEdwards ? "1.3.101.112" : ecdsa));
+  const body = sequence(
+    ...(extensions.length > 0 ? [der(0xa0, derInteger(Uint8Array.of(2)))] : []),
+    derInteger(randomBytes(8)),
+    algorithm,
+    derName({ commonName: issuer?.name ?? name }),
+    sequence(...validity.map((days) => derTime(Date.now() + days * 86_400_000))),
+    derName({ commonName: name }),
+    keys.publicKey.export({ type: "spki", format: "der" }),
+    ...(extensions.length > 0 ? [der(0xa3, sequence(...extensions))] : []),
+  );
+  const signature = der(derTag.bitString, Uint8Array.of(0), sign(isEdwards ? null : hash, body, signer));
+  const base64 = Buffer.from(sequence(body, algorithm, signature)).toString("base64");
+  const lines = base64.replace(/.{64}(?=.)/g, "$&\n");
+  return { name, keys, pem: `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n` };
+}
+
+const authority = (request: Partial<Request> = {}): Issued =>
+  issue({ extensions: [isCa(), signingCertificates], ...request });
+const leaf = (issuer: Issued, request: Partial<Request> = {}): Issued =>
+  issue({ issuer, extensions: [notCa, signing, roles("server", "client"), local], ...request });
+
+const unknown = "certificate signed by unknown authority";
+const expired = "certificate has expired or is not yet valid";
+const incompatible = "certificate specifies an incompatible key usage";
+const constrained = "a root or intermediate certificate is not authorized to sign for this name";
+
+type Verdict = string | { readonly asClient?: string; readonly asServer?: string };
+
+/** New keys and certificates at each call. */
+export function certificateLayouts(): readonly Layout[] {
+  const layouts: Layout[] = [];
+  const add = (name: string, trusted: Issued[], chain: [Issued, ...Issued[]], verdict: Verdict = {}): void => {
+    const { asClient, asServer } = typeof verdict === "string" ? { asClient: verdict, asServer: verdict } : verdict;
+    const join = (all: Issued[]): string => all.map(({ pem }) => pem).join("");
+    const key = chain[0].keys.privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+    layouts.push({ name, ca: join(trusted), cert: join(chain), key, asClient, asServer });
+  };
+  /** A leaf under a trusted root. */
+  const direct = (name: string, root: Partial<Request>, own: Partial<Request>, verdict?: Verdict): void => {
+    const issuer = authority(root);
+    add(name, [issuer], [leaf(issuer, own)], verdict);
+  };
+  /** A leaf under an intermediate, which is the only certificate in the CA file. */
+  const anchored = (name: string, middle: Partial<Request>, own: Partial<Request>, verdict?: Verdict): void =>
+    direct(`intermediate as anchor: ${name}`, { issuer: authority(), ...middle }, own, verdict);
+  const three = (name: string, trusted: string, presented: string, verdict?: Verdict): void => {
+    const r = authority();
+    const a = authority({ issuer: r });
+    const b = authority({ issuer: a });
+    const pick = (letters: string): Issued[] => [...letters].map((letter) => ({ r, a, b })[letter as "r" | "a" | "b"]);
+    add(name, pick(trusted), [leaf(b), ...pick(presented)], verdict);
+  };
+
+  direct("a root and its leaf", {}, {});
+  add("a leaf of another root", [authority()], [leaf(authority())], unknown);
+  three("the root is trusted, the intermediates are presented", "r", "ba");
+  three("the root is presented too", "r", "bar");
+  three("the intermediates are presented in the wrong order", "r", "ab");
+  three("an intermediate is missing", "r", "b", unknown);
+  three("the whole chain is in the CA file", "rab", "");
+  three("only the issuing intermediate is trusted", "b", "");
+  three("only the issuing intermediate is trusted, and all is presented", "b", "bar");
+  three("only the upper intermediate is trusted", "a", "b");
+  three("only the upper intermediate is trusted, and the lower is missing", "a", "", unknown);
+  three("a presented root is not trusted for that", "", "bar", unknown);
+  {
+    const root = authority();
+    const [trusted, sibling] = [authority({ issuer: root }), authority({ issuer: root })];
+    add("a sibling of the trusted intermediate", [trusted], [leaf(sibling), sibling, root], unknown);
+    const pinned = leaf(root);
+    add("the leaf itself is in the CA file", [pinned], [pinned]);
+    add("a leaf signed by a trusted leaf", [pinned], [leaf(pinned)], unknown);
+    const genuine = leaf(trusted);
+    add("a leaf signed by a presented leaf", [trusted], [leaf(genuine), genuine], unknown);
+    const forger = authority({ name: trusted.name });
+    add("an issuer with the trusted name and another key", [trusted], [leaf(forger), forger], unknown);
+  }
+  {
+    const own = issue({ extensions: [notCa, signing, local] });
+    add("a self-signed leaf in the CA file", [own], [own]);
+    add("a self-signed leaf elsewhere", [authority()], [issue({ extensions: [local] })], unknown);
+  }
+  {
+    const old = authority();
+    const renewed = authority({ name: old.name });
+    add("two roots of one name, signed by the first", [old, renewed], [leaf(old)]);
+    add("two roots of one name, signed by the second", [old, renewed], [leaf(renewed)]);
+    const lapsed = authority({ validity: past });
+    add(
+      "an expired root before its renewal",
+      [lapsed, authority({ name: lapsed.name, keys: lapsed.keys })],
+      [leaf(lapsed)],
+    );
+    const [first, second] = [authority(), authority()];
+    const cross = authority({ issuer: first, name: second.name, keys: second.keys });
+    add("a new root cross-signed by the trusted one", [first], [leaf(second), cross]);
+    const twin = authority();
+    add("a leaf with the subject of its root", [twin], [leaf(twin, { name: twin.name })]);
+  }
+  {
+    const root = authority({ validity: past });
+    const middle = authority({ issuer: root });
+    add("a valid intermediate beside its expired root", [root, middle], [leaf(middle)]);
+    const short = authority({ extensions: [isCa(0)] });
+    const below = authority({ issuer: short });
+    add(
+      "a path longer than the root allows",
+      [short],
+      [leaf(below), below],
+      "too many intermediates for path length constraint",
+    );
+    const top = authority();
+    const lapsed = authority({ issuer: top, validity: past });
+    add("an expired intermediate", [top], [leaf(lapsed), lapsed], expired);
+    const ancient = authority({ issuer: top, extensions: [] });
+    add(
+      "a version 1 intermediate",
+      [top],
+      [leaf(ancient), ancient],
+      "certificate is not authorized to sign other certificates",
+    );
+  }
+  direct("an expired leaf", {}, { validity: past }, expired);
+  direct("a leaf that is not valid yet", {}, { validity: [1, 2] }, expired);
+  direct("an expired root", { validity: past }, {}, expired);
+  direct("a version 1 root", { extensions: [] }, {});
+  direct("a root that may not sign certificates", { extensions: [isCa(), signing] }, {}, unknown);
+  direct("a leaf without usages", {}, { extensions: [local] });
+  direct("a leaf for servers", {}, { extensions: [roles("server"), local] }, { asClient: incompatible });
+  direct("a leaf for clients", {}, { extensions: [roles("client"), local] }, { asServer: incompatible });
+  direct("a leaf for mail", {}, { extensions: [roles("mail"), local] }, incompatible);
+  direct("a leaf for any purpose", {}, { extensions: [roles("any"), local] });
+  direct("a leaf for key encipherment only", {}, { extensions: [enciphering, local] });
+  direct("a leaf with an authority's key usage", {}, { extensions: [isCa(), signingCertificates, local] });
+  const netscapeServer = extension("2.16.840.1.113730.1.1", der(derTag.bitString, Uint8Array.of(6, 0x40)));
+  direct("a leaf with the Netscape type of a server", {}, { extensions: [netscapeServer, local] });
+  const strange = extension("1.2.3.4", der(derTag.null), yes);
+  direct("an unknown critical extension", {}, { extensions: [strange, local] }, "unhandled critical extension");
+  direct("a SHA-1 signature", {}, { hash: "sha1" }, unknown);
+  direct("Ed25519", { keys: generateKeyPairSync("ed25519") }, { keys: generateKeyPairSync("ed25519") });
+  const legacy = "certificate relies on legacy Common Name field";
+  direct("the host only in the common name", {}, { name: "localhost", extensions: [] }, { asServer: legacy });
+  const other = "certificate is valid for other.example, not localhost";
+  direct("another host", {}, { extensions: [names(dns("other.example"))] }, { asServer: other });
+  const nameless = "certificate is not valid for any names, but wanted to match localhost";
+  direct("an address but no name", {}, { extensions: [names(ip(127, 0, 0, 1))] }, { asServer: nameless });
+  direct("a name in upper case", {}, { extensions: [names(dns("LOCALHOST"))] });
+  anchored("RSA", { keys: generateKeyPairSync("rsa", { modulusLength: 2048 }) }, {});
+  anchored("expired", { validity: past }, {}, expired);
+  anchored("with an expired leaf", {}, { validity: past }, expired);
+  anchored("with a SHA-1 signature", {}, { hash: "sha1" }, unknown);
+  anchored("for servers", { extensions: [isCa(), roles("server")] }, {}, { asClient: incompatible });
+  const loopback = ip(127, 0, 0, 0, 255, 0, 0, 0);
+  anchored("names permitted", { extensions: [isCa(), permits(dns("localhost"), loopback)] }, {});
+  anchored("name not permitted", { extensions: [isCa(), permits(dns("host"))] }, {}, constrained);
+  anchored("address excluded", { extensions: [isCa(), excludes(loopback)] }, {}, constrained);
+  const spiffe = (domain: string): Partial<Request> => ({
+    extensions: [names(dns("localhost"), uri(`spiffe://${domain}/etcd`))],
+  });
+  anchored("URI permitted", { extensions: [isCa(), permits(uri("a.example"))] }, spiffe("a.example"));
+  anchored("URI not permitted", { extensions: [isCa(), permits(uri("a.example"))] }, spiffe("b.example"), constrained);
+  return layouts;
+}

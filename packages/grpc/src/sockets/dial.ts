@@ -1,0 +1,87 @@
+/** Opens every outgoing connection, so that all programs resolve names and verify servers alike. */
+import { connect as connectNet, isIP, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
+import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
+import { systemResolver } from "./dns/resolver.js";
+import { type Certificate, parseCertificate } from "./x509/certificate.js";
+import { hostnameError } from "./x509/names.js";
+import { TrustStore } from "./x509/trust.js";
+
+export interface DialTls extends ConnectionOptions {
+  /** The name or address that the server's certificate must be valid for; default: `servername`, or else the host. */
+  readonly expectedHost?: string | undefined;
+  /** A server's certificate without alternative names is matched by its common name, as Node does and Go does not. */
+  readonly acceptsCommonName?: boolean | undefined;
+  /** Made from `ca`; given by callers that dial often, so that the authorities are parsed once. */
+  readonly trust?: TrustStore | undefined;
+  /** Returns why a certificate that is trusted and valid for the host is refused all the same. */
+  readonly checkCertificate?: ((certificate: Certificate) => Error | undefined) | undefined;
+}
+
+/** Node gives up on an address after 250 ms when the host has another, which a distant server cannot meet. */
+const addressAttemptMs = 2000;
+
+/**
+ * Connects to `{ host, port }` or `{ path }`. A server that is not trusted fails the socket with an error before any
+ * application data is sent. While the host is being looked up, the socket does not keep the process alive.
+ */
+export function dial(target: NetConnectOpts, tls?: DialTls): Socket {
+  const options = { lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: addressAttemptMs, ...target };
+  if (tls === undefined) return connectNet(options);
+  const host = tls.expectedHost ?? (tls.servername || ("host" in target && target.host) || "localhost");
+  const socket = connectTls({
+    ...(options as ConnectionOptions),
+    ...tls,
+    // The handshake carries neither an address nor a final dot. Source: RFC 6066 §3.
+    servername: isIP(host) === 0 ? host.replace(/\.$/, "") : "",
+    rejectUnauthorized: false,
+    checkServerIdentity: () => undefined,
+  });
+  if (!(tls.rejectUnauthorized ?? process.env["NODE_TLS_REJECT_UNAUTHORIZED"] !== "0")) return socket;
+  // Node emits the event at the point where it would refuse the server itself.
+  const verify = (): void => {
+    const error = serverError(socket, host, tls);
+    socket.authorized = error === undefined;
+    if (error !== undefined) socket.destroy(error);
+  };
+  return socket.prependOnceListener("secureConnect", verify);
+}
+
+/** The `createConnection` of an HTTP request or agent. `tls` is called for each connection. */
+export function httpDialer(tls?: () => DialTls): (request: HttpTarget) => Socket {
+  return ({ host, port, socketPath }) =>
+    dial(socketPath === undefined ? { host: host ?? "localhost", port: Number(port) } : { path: socketPath }, tls?.());
+}
+
+interface HttpTarget {
+  readonly host?: string | null | undefined;
+  readonly port?: number | string | null | undefined;
+  readonly socketPath?: string | undefined;
+}
+
+/** The `lookup` option of Node's sockets. */
+export const lookup: LookupFunction = (host, { all, family }, callback) => {
+  systemResolver.addresses(host).then(
+    (found) => {
+      const addresses = found.map((address) => ({ address, family: isIP(address) }));
+      const first = addresses.find((address) => address.family === family) ?? addresses[0];
+      // Outside the promise, so that an exception of the socket's is not taken for a rejection.
+      process.nextTick(callback, null, all === true ? addresses : first?.address, first?.family);
+    },
+    (error: unknown) => process.nextTick(callback, error),
+  );
+};
+
+function serverError(socket: TLSSocket, host: string, tls: DialTls): Error | undefined {
+  const untrusted = (tls.trust ?? new TrustStore(tls.ca)).verify(socket, "server");
+  if (untrusted !== undefined) return untrusted;
+  try {
+    const presented = socket.getPeerCertificate();
+    if (tls.checkServerIdentity !== undefined) return tls.checkServerIdentity(host, socket.getPeerCertificate(true));
+    const certificate = parseCertificate(presented.raw);
+    const byCommonName = tls.acceptsCommonName === true && certificate.dnsNames.length === 0 && isIP(host) === 0;
+    const isNamed = byCommonName && certificate.x509.checkHost(host) !== undefined;
+    return (isNamed ? undefined : hostnameError(certificate, host)) ?? tls.checkCertificate?.(certificate);
+  } catch (error) {
+    return error as Error;
+  }
+}

@@ -1,0 +1,100 @@
+/** The names in a certificate: which hosts they match, and which of them an authority may vouch for. */
+import { isIP } from "node:net";
+import { canonicalAddress } from "../ip-address.js";
+import { type Certificate, nameTag, nameText } from "./certificate.js";
+import type { DerElement } from "./der.js";
+import { CertificateError } from "./errors.js";
+
+/**
+ * Why a certificate is not valid for a host name or address; undefined when it is. The common name does not count, and
+ * `*` stands for one whole first label. Source: Go crypto/x509 VerifyHostname.
+ */
+export function hostnameError(
+  { x509, names, dnsNames, ipAddresses }: Certificate,
+  host: string,
+): CertificateError | undefined {
+  const error = (reason: string): CertificateError => new CertificateError("ERR_TLS_CERT_ALTNAME_INVALID", reason);
+  const bare = host.replace(/^\[(.*)\]$/, "$1");
+  if (isIP(bare) !== 0) {
+    if (ipAddresses.includes(canonicalAddress(bare).replace(/%.*/, ""))) return undefined;
+    if (ipAddresses.length > 0) return error(`certificate is valid for ${ipAddresses.join(", ")}, not ${bare}`);
+    return error(`cannot validate certificate for ${bare} because it doesn't contain any IP SANs`);
+  }
+  if (dnsNames.some((pattern) => matchesHost(pattern, host))) return undefined;
+  if (dnsNames.length > 0) return error(`certificate is valid for ${dnsNames.join(", ")}, not ${host}`);
+  if (names.length === 0 && matchesHost(commonNameOf({ x509 }) ?? "", host)) {
+    return error("certificate relies on legacy Common Name field, use SANs instead");
+  }
+  return error(`certificate is not valid for any names, but wanted to match ${host}`);
+}
+
+/** The last common name of the subject, as in Go. */
+export function commonNameOf({ x509 }: Pick<Certificate, "x509">): string | undefined {
+  const name = (x509.toLegacyObject().subject as { readonly CN?: string | string[] } | undefined)?.CN;
+  return Array.isArray(name) ? name.at(-1) : name;
+}
+
+function matchesHost(pattern: string, host: string): boolean {
+  const [wanted, labels] = [labelsOf(pattern), labelsOf(host)];
+  if (labels.includes("") || wanted.length !== labels.length) return false;
+  return wanted.every((label, i) => label === labels[i] || (label === "*" && i === 0 && labels.length > 1));
+}
+
+function labelsOf(name: string): readonly string[] {
+  return name.toLowerCase().replace(/\.$/, "").split(".");
+}
+
+const kinds: Readonly<Record<number, string>> = {
+  [nameTag.dns]: "DNS name",
+  [nameTag.ip]: "IP address",
+  [nameTag.email]: "email address",
+  [nameTag.uri]: "URI",
+};
+
+/** Why the name constraints of `authority` forbid a name of `certificate`. Source: RFC 5280 §4.2.1.10. */
+export function constraintError(authority: Certificate, certificate: Certificate): CertificateError | undefined {
+  const { permittedNames, excludedNames } = authority;
+  if ([...permittedNames, ...excludedNames].some(({ tag }) => kinds[tag] === undefined)) {
+    return new CertificateError("CERT_REJECTED", "unhandled critical extension");
+  }
+  for (const name of certificate.names) {
+    const permitted = permittedNames.filter(({ tag }) => tag === name.tag);
+    const excluded = excludedNames.filter(({ tag }) => tag === name.tag);
+    // A name that cannot be interpreted is within every excluded subtree and within no permitted one.
+    const isExcluded = excluded.some((subtree) => (isWithin(name, subtree) ?? true) || isWildcardFor(name, subtree));
+    if (!isExcluded && (permitted.length === 0 || permitted.some((subtree) => isWithin(name, subtree)))) continue;
+    const verdict = isExcluded ? "is excluded by a constraint" : "is not permitted by any constraint";
+    const detail = `${kinds[name.tag]} ${JSON.stringify(nameText(name))} ${verdict}`;
+    const reason = `a root or intermediate certificate is not authorized to sign for this name: ${detail}`;
+    return new CertificateError("CERT_REJECTED", reason);
+  }
+  return undefined;
+}
+
+/** Undefined when the name is malformed. */
+function isWithin(name: DerElement, subtree: DerElement): boolean | undefined {
+  if (name.tag === nameTag.ip) {
+    const { length } = name.content;
+    const [network, mask] = [subtree.content, subtree.content.subarray(length)];
+    return (
+      mask.length === length && name.content.every((byte, i) => ((byte ^ (network[i] ?? 0)) & (mask[i] ?? 0)) === 0)
+    );
+  }
+  const text = nameText(name).toLowerCase();
+  const domain = nameText(subtree).toLowerCase();
+  if (name.tag === nameTag.email && domain.includes("@")) return text === domain;
+  const host = name.tag === nameTag.dns ? text : hostIn(name.tag, text);
+  if (host === undefined || host.split(".").includes("")) return undefined;
+  return domain === "" || host === domain || host.endsWith(domain.startsWith(".") ? domain : `.${domain}`);
+}
+
+function hostIn(tag: number, text: string): string | undefined {
+  if (tag === nameTag.email) return /@([^@]+)$/.exec(text)?.[1];
+  const host = URL.canParse(text) ? new URL(text).hostname : "";
+  return host.startsWith("[") || isIP(host) !== 0 ? undefined : host;
+}
+
+/** `*.example.com` is valid for an excluded `a.example.com`. */
+function isWildcardFor(name: DerElement, subtree: DerElement): boolean {
+  return name.tag === nameTag.dns && matchesHost(nameText(name), nameText(subtree));
+}

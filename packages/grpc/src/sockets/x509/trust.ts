@@ -1,0 +1,86 @@
+/** Decides whether the certificate that the other end of a TLS connection presented is trusted. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { type DetailedPeerCertificate, rootCertificates, type TLSSocket } from "node:tls";
+import { type Certificate, parseCertificate, parseCertificates } from "./certificate.js";
+import { type ChainOptions, chainError } from "./chain.js";
+import { CertificateError } from "./errors.js";
+
+/** Far more than a real chain has. */
+const chainLengthMax = 16;
+
+/** The leaf, then its issuers as far as they are known; empty without a certificate. Throws when one is malformed. */
+export function presentedChain(socket: TLSSocket): readonly Certificate[] {
+  const chain = new Set<DetailedPeerCertificate>();
+  // Without a certificate the object is empty, or null once the socket is destroyed.
+  let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+  for (; next?.raw !== undefined && !chain.has(next) && chain.size < chainLengthMax; next = next.issuerCertificate) {
+    chain.add(next);
+  }
+  return Array.from(chain, ({ raw }) => parseCertificate(raw));
+}
+
+/** The certificates of a CA file, or those of the system. They are parsed when first needed. */
+export class TrustStore {
+  readonly #pem: string | undefined;
+  #anchors: readonly Certificate[] | undefined;
+
+  /** `ca` is the `ca` option of the TLS context that the connections are made with. */
+  constructor(ca: string | Buffer | readonly (string | Buffer)[] | undefined) {
+    this.#pem = ca === undefined ? undefined : [ca].flat().join("\n");
+  }
+
+  /**
+   * Why the certificate of the other end, which acts as `role`, is not trusted; undefined when it is. What OpenSSL has
+   * verified stands. What it has refused is verified again by Go's rules, which accept more and give the reason.
+   */
+  verify(socket: TLSSocket, role: ChainOptions["role"]): CertificateError | undefined {
+    // Without a CA file OpenSSL trusts Node's built-in authorities, which must not admit clients that the system does not.
+    if (socket.authorized && (this.#pem !== undefined || role === "server")) return undefined;
+    try {
+      const [leaf, ...intermediates] = presentedChain(socket);
+      if (leaf === undefined) return new CertificateError("CERT_REJECTED", "no certificate was presented");
+      this.#anchors ??= this.#pem === undefined ? systemAnchors() : parseCertificates(this.#pem);
+      return chainError(leaf, { anchors: this.#anchors, intermediates, role, nowMs: Date.now() });
+    } catch (error) {
+      return new CertificateError("CERT_REJECTED", `malformed certificate: ${(error as Error).message}`);
+    }
+  }
+}
+
+/** Where Linux distributions and the BSDs keep their bundle; the first that exists counts. */
+const bundleFiles = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/ca-bundle.pem",
+  "/etc/pki/tls/cacert.pem",
+  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+  "/etc/ssl/cert.pem",
+];
+const certificateDirectories = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
+
+let system: readonly Certificate[] | undefined;
+
+/** Read once, as in Go, from the places that SSL_CERT_FILE and SSL_CERT_DIR name, or else from the usual ones. */
+function systemAnchors(): readonly Certificate[] {
+  if (system !== undefined) return system;
+  const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = process.env;
+  const read = (path: string): string[] => ifReadable(() => [readFileSync(path, "latin1")]);
+  const texts = [
+    ...(file ? [file] : bundleFiles).flatMap(read).slice(0, 1),
+    ...(directories ? directories.split(":") : certificateDirectories).flatMap((directory) =>
+      ifReadable(() => readdirSync(directory)).flatMap((name) => read(join(directory, name))),
+    ),
+  ];
+  if (texts.length === 0 && !file && !directories) texts.push(...rootCertificates);
+  system = parseCertificates([...texts, ...(extra ? read(extra) : [])].join("\n"));
+  return system;
+}
+
+function ifReadable(read: () => string[]): string[] {
+  try {
+    return read();
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,65 @@
+/** Each certificate layout gets Go's verdict, reason and alert. Runs on our programs, and on Go's among the foreign tests. */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { clientTlsSource, dial } from "@etcd-ts/grpc/internal";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { certificateLayouts, type Layout } from "../../harness/certificate-layouts.js";
+import { alertFor, goClientVerdict, presentingServer, VerifyingMember } from "../../harness/certificate-matrix.js";
+
+const root = new URL("../..", import.meta.url).pathname;
+const isGo = process.env["CONTRACT_SUBJECT"] === "go";
+const directory = mkdtempSync(join(tmpdir(), "etcd-certificates-"));
+const layouts = certificateLayouts();
+let member: VerifyingMember;
+
+beforeAll(async () => {
+  const command = isGo ? [join(root, "tests/interop/bin/etcd")] : [process.execPath, join(root, "bin/etcd")];
+  member = await VerifyingMember.start(command, layouts, directory);
+});
+
+afterAll(async () => {
+  await member?.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+const beginning = (text: string | undefined, expected: string | undefined) => text?.slice(0, expected?.length);
+
+test.each([
+  ["client", "TLSv1.3"],
+  ["peer", "TLSv1.2"],
+] as const)("clients' certificates on the %s port over %s", async (endpoint, version) => {
+  for (const layout of layouts) {
+    const { reason, alert } = await member.present(layout, endpoint, version);
+    expect
+      .soft([layout.name, beginning(reason, layout.asClient), alert])
+      .toEqual([layout.name, layout.asClient, alertFor(layout.asClient)]);
+  }
+  expect(await member.present(undefined, endpoint, version)).toEqual({
+    reason: "tls: client didn't provide a certificate",
+    alert: version === "TLSv1.3" ? "certificate required" : "handshake failure",
+  });
+});
+
+/** Through the function that all our programs connect with. A refused server must get no byte of a request. */
+async function ourClientVerdict(layout: Layout) {
+  const { server, port } = await presentingServer(layout);
+  const socket = dial({ host: "localhost", port }, clientTlsSource({ ca: layout.ca, requireSubjectAltName: true })());
+  let received = "";
+  let reason: string | undefined;
+  server.on("secureConnection", (accepted) => accepted.on("data", (chunk) => (received += chunk)));
+  socket.on("error", ({ message }) => (reason = message.replace("x509: ", "")));
+  await new Promise((resolve) => socket.end("secret").resume().on("close", resolve));
+  await new Promise((resolve) => server.close(resolve));
+  expect.soft([layout.name, received]).toEqual([layout.name, reason === undefined ? "secret" : ""]);
+  return reason;
+}
+
+test("servers' certificates", async () => {
+  const etcdctl = join(root, "tests/interop/bin/etcdctl");
+  for (const layout of layouts) {
+    const reason = await (isGo ? goClientVerdict(etcdctl, layout, directory) : ourClientVerdict(layout));
+    expect.soft([layout.name, beginning(reason, layout.asServer)]).toEqual([layout.name, layout.asServer]);
+  }
+});
