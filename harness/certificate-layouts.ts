@@ -111,82 +111,93 @@ type Verdict = string | { readonly asClient?: string; readonly asServer?: string
 
 /** New keys and certificates at each call. */
 export function certificateLayouts(): readonly Layout[] {
-  const layouts: Layout[] = [];
-  const add = (name: string, trusted: Issued[], chain: [Issued, ...Issued[]], verdict: Verdict = {}): void => {
-    const { asClient, asServer } = typeof verdict === "string" ? { asClient: verdict, asServer: verdict } : verdict;
-    const join = (all: Issued[]): string => all.map(({ pem }) => pem).join("");
-    const key = chain[0].keys.privateKey.export({ type: "pkcs8", format: "pem" }).toString();
-    layouts.push({ name, ca: join(trusted), cert: join(chain), key, asClient, asServer });
-  };
-  /** A leaf under a trusted root. */
-  const direct = (name: string, root: Partial<Request>, own: Partial<Request>, verdict?: Verdict): void => {
-    const issuer = authority(root);
-    add(name, [issuer], [leaf(issuer, own)], verdict);
-  };
-  /** A leaf under an intermediate, which is the only certificate in the CA file. */
-  const anchored = (name: string, middle: Partial<Request>, own: Partial<Request>, verdict?: Verdict): void =>
-    direct(`intermediate as anchor: ${name}`, { issuer: authority(), ...middle }, own, verdict);
-  const three = (name: string, trusted: string, presented: string, verdict?: Verdict): void => {
-    const r = authority();
-    const a = authority({ issuer: r });
-    const b = authority({ issuer: a });
-    const pick = (letters: string): Issued[] => [...letters].map((letter) => ({ r, a, b })[letter as "r" | "a" | "b"]);
-    add(name, pick(trusted), [leaf(b), ...pick(presented)], verdict);
-  };
+  return [...chainLayouts(), ...rotationLayouts(), ...fieldLayouts()];
+}
 
-  direct("a root and its leaf", {}, {});
-  add("a leaf of another root", [authority()], [leaf(authority())], unknown);
-  three("the root is trusted, the intermediates are presented", "r", "ba");
-  three("the root is presented too", "r", "bar");
-  three("the intermediates are presented in the wrong order", "r", "ab");
-  three("an intermediate is missing", "r", "b", unknown);
-  three("the whole chain is in the CA file", "rab", "");
-  three("only the issuing intermediate is trusted", "b", "");
-  three("only the issuing intermediate is trusted, and all is presented", "b", "bar");
-  three("only the upper intermediate is trusted", "a", "b");
-  three("only the upper intermediate is trusted, and the lower is missing", "a", "", unknown);
-  three("a presented root is not trusted for that", "", "bar", unknown);
+function layout(name: string, trusted: Issued[], chain: [Issued, ...Issued[]], verdict: Verdict = {}): Layout {
+  const { asClient, asServer } = typeof verdict === "string" ? { asClient: verdict, asServer: verdict } : verdict;
+  const join = (all: Issued[]): string => all.map(({ pem }) => pem).join("");
+  const key = chain[0].keys.privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+  return { name, ca: join(trusted), cert: join(chain), key, asClient, asServer };
+}
+
+/** A leaf under a trusted root. */
+function direct(name: string, root: Partial<Request>, own: Partial<Request>, verdict?: Verdict): Layout {
+  const issuer = authority(root);
+  return layout(name, [issuer], [leaf(issuer, own)], verdict);
+}
+
+/** A leaf under an intermediate, which is the only certificate in the CA file. */
+function anchored(name: string, middle: Partial<Request>, own: Partial<Request>, verdict?: Verdict): Layout {
+  return direct(`intermediate as anchor: ${name}`, { issuer: authority(), ...middle }, own, verdict);
+}
+
+/** The root `r` signs `a`, which signs `b`, which signs the leaf. `trusted` and `presented` list their letters. */
+function three(name: string, trusted: string, presented: string, verdict?: Verdict): Layout {
+  const r = authority();
+  const a = authority({ issuer: r });
+  const b = authority({ issuer: a });
+  const pick = (letters: string): Issued[] => [...letters].map((letter) => ({ r, a, b })[letter as "r" | "a" | "b"]);
+  return layout(name, pick(trusted), [leaf(b), ...pick(presented)], verdict);
+}
+
+function* chainLayouts(): Iterable<Layout> {
+  yield direct("a root and its leaf", {}, {});
+  yield layout("a leaf of another root", [authority()], [leaf(authority())], unknown);
+  yield three("the root is trusted, the intermediates are presented", "r", "ba");
+  yield three("the root is presented too", "r", "bar");
+  yield three("the intermediates are presented in the wrong order", "r", "ab");
+  yield three("an intermediate is missing", "r", "b", unknown);
+  yield three("the whole chain is in the CA file", "rab", "");
+  yield three("only the issuing intermediate is trusted", "b", "");
+  yield three("only the issuing intermediate is trusted, and all is presented", "b", "bar");
+  yield three("only the upper intermediate is trusted", "a", "b");
+  yield three("only the upper intermediate is trusted, and the lower is missing", "a", "", unknown);
+  yield three("a presented root is not trusted for that", "", "bar", unknown);
   {
     const root = authority();
     const [trusted, sibling] = [authority({ issuer: root }), authority({ issuer: root })];
-    add("a sibling of the trusted intermediate", [trusted], [leaf(sibling), sibling, root], unknown);
+    yield layout("a sibling of the trusted intermediate", [trusted], [leaf(sibling), sibling, root], unknown);
     const pinned = leaf(root);
-    add("the leaf itself is in the CA file", [pinned], [pinned]);
-    add("a leaf signed by a trusted leaf", [pinned], [leaf(pinned)], unknown);
+    yield layout("the leaf itself is in the CA file", [pinned], [pinned]);
+    yield layout("a leaf signed by a trusted leaf", [pinned], [leaf(pinned)], unknown);
     const genuine = leaf(trusted);
-    add("a leaf signed by a presented leaf", [trusted], [leaf(genuine), genuine], unknown);
+    yield layout("a leaf signed by a presented leaf", [trusted], [leaf(genuine), genuine], unknown);
     const forger = authority({ name: trusted.name });
-    add("an issuer with the trusted name and another key", [trusted], [leaf(forger), forger], unknown);
+    yield layout("an issuer with the trusted name and another key", [trusted], [leaf(forger), forger], unknown);
   }
   {
     const own = issue({ extensions: [notCa, signing, local] });
-    add("a self-signed leaf in the CA file", [own], [own]);
-    add("a self-signed leaf elsewhere", [authority()], [issue({ extensions: [local] })], unknown);
+    yield layout("a self-signed leaf in the CA file", [own], [own]);
+    yield layout("a self-signed leaf elsewhere", [authority()], [issue({ extensions: [local] })], unknown);
   }
+}
+
+function* rotationLayouts(): Iterable<Layout> {
   {
     const old = authority();
     const renewed = authority({ name: old.name });
-    add("two roots of one name, signed by the first", [old, renewed], [leaf(old)]);
-    add("two roots of one name, signed by the second", [old, renewed], [leaf(renewed)]);
+    yield layout("two roots of one name, signed by the first", [old, renewed], [leaf(old)]);
+    yield layout("two roots of one name, signed by the second", [old, renewed], [leaf(renewed)]);
     const lapsed = authority({ validity: past });
-    add(
+    yield layout(
       "an expired root before its renewal",
       [lapsed, authority({ name: lapsed.name, keys: lapsed.keys })],
       [leaf(lapsed)],
     );
     const [first, second] = [authority(), authority()];
     const cross = authority({ issuer: first, name: second.name, keys: second.keys });
-    add("a new root cross-signed by the trusted one", [first], [leaf(second), cross]);
+    yield layout("a new root cross-signed by the trusted one", [first], [leaf(second), cross]);
     const twin = authority();
-    add("a leaf with the subject of its root", [twin], [leaf(twin, { name: twin.name })]);
+    yield layout("a leaf with the subject of its root", [twin], [leaf(twin, { name: twin.name })]);
   }
   {
     const root = authority({ validity: past });
     const middle = authority({ issuer: root });
-    add("a valid intermediate beside its expired root", [root, middle], [leaf(middle)]);
+    yield layout("a valid intermediate beside its expired root", [root, middle], [leaf(middle)]);
     const short = authority({ extensions: [isCa(0)] });
     const below = authority({ issuer: short });
-    add(
+    yield layout(
       "a path longer than the root allows",
       [short],
       [leaf(below), below],
@@ -194,53 +205,60 @@ export function certificateLayouts(): readonly Layout[] {
     );
     const top = authority();
     const lapsed = authority({ issuer: top, validity: past });
-    add("an expired intermediate", [top], [leaf(lapsed), lapsed], expired);
+    yield layout("an expired intermediate", [top], [leaf(lapsed), lapsed], expired);
     const ancient = authority({ issuer: top, extensions: [] });
-    add(
+    yield layout(
       "a version 1 intermediate",
       [top],
       [leaf(ancient), ancient],
       "certificate is not authorized to sign other certificates",
     );
   }
-  direct("an expired leaf", {}, { validity: past }, expired);
-  direct("a leaf that is not valid yet", {}, { validity: [1, 2] }, expired);
-  direct("an expired root", { validity: past }, {}, expired);
-  direct("a version 1 root", { extensions: [] }, {});
-  direct("a root that may not sign certificates", { extensions: [isCa(), signing] }, {}, unknown);
-  direct("a leaf without usages", {}, { extensions: [local] });
-  direct("a leaf for servers", {}, { extensions: [roles("server"), local] }, { asClient: incompatible });
-  direct("a leaf for clients", {}, { extensions: [roles("client"), local] }, { asServer: incompatible });
-  direct("a leaf for mail", {}, { extensions: [roles("mail"), local] }, incompatible);
-  direct("a leaf for any purpose", {}, { extensions: [roles("any"), local] });
-  direct("a leaf for key encipherment only", {}, { extensions: [enciphering, local] });
-  direct("a leaf with an authority's key usage", {}, { extensions: [isCa(), signingCertificates, local] });
+}
+
+function* fieldLayouts(): Iterable<Layout> {
+  yield direct("an expired leaf", {}, { validity: past }, expired);
+  yield direct("a leaf that is not valid yet", {}, { validity: [1, 2] }, expired);
+  yield direct("an expired root", { validity: past }, {}, expired);
+  yield direct("a version 1 root", { extensions: [] }, {});
+  yield direct("a root that may not sign certificates", { extensions: [isCa(), signing] }, {}, unknown);
+  yield direct("a leaf without usages", {}, { extensions: [local] });
+  yield direct("a leaf for servers", {}, { extensions: [roles("server"), local] }, { asClient: incompatible });
+  yield direct("a leaf for clients", {}, { extensions: [roles("client"), local] }, { asServer: incompatible });
+  yield direct("a leaf for mail", {}, { extensions: [roles("mail"), local] }, incompatible);
+  yield direct("a leaf for any purpose", {}, { extensions: [roles("any"), local] });
+  yield direct("a leaf for key encipherment only", {}, { extensions: [enciphering, local] });
+  yield direct("a leaf with an authority's key usage", {}, { extensions: [isCa(), signingCertificates, local] });
   const netscapeServer = extension("2.16.840.1.113730.1.1", der(derTag.bitString, Uint8Array.of(6, 0x40)));
-  direct("a leaf with the Netscape type of a server", {}, { extensions: [netscapeServer, local] });
+  yield direct("a leaf with the Netscape type of a server", {}, { extensions: [netscapeServer, local] });
   const strange = extension("1.2.3.4", der(derTag.null), yes);
-  direct("an unknown critical extension", {}, { extensions: [strange, local] }, "unhandled critical extension");
-  direct("a SHA-1 signature", {}, { hash: "sha1" }, unknown);
-  direct("Ed25519", { keys: generateKeyPairSync("ed25519") }, { keys: generateKeyPairSync("ed25519") });
+  yield direct("an unknown critical extension", {}, { extensions: [strange, local] }, "unhandled critical extension");
+  yield direct("a SHA-1 signature", {}, { hash: "sha1" }, unknown);
+  yield direct("Ed25519", { keys: generateKeyPairSync("ed25519") }, { keys: generateKeyPairSync("ed25519") });
   const legacy = "certificate relies on legacy Common Name field";
-  direct("the host only in the common name", {}, { name: "localhost", extensions: [] }, { asServer: legacy });
+  yield direct("the host only in the common name", {}, { name: "localhost", extensions: [] }, { asServer: legacy });
   const other = "certificate is valid for other.example, not localhost";
-  direct("another host", {}, { extensions: [names(dns("other.example"))] }, { asServer: other });
+  yield direct("another host", {}, { extensions: [names(dns("other.example"))] }, { asServer: other });
   const nameless = "certificate is not valid for any names, but wanted to match localhost";
-  direct("an address but no name", {}, { extensions: [names(ip(127, 0, 0, 1))] }, { asServer: nameless });
-  direct("a name in upper case", {}, { extensions: [names(dns("LOCALHOST"))] });
-  anchored("RSA", { keys: generateKeyPairSync("rsa", { modulusLength: 2048 }) }, {});
-  anchored("expired", { validity: past }, {}, expired);
-  anchored("with an expired leaf", {}, { validity: past }, expired);
-  anchored("with a SHA-1 signature", {}, { hash: "sha1" }, unknown);
-  anchored("for servers", { extensions: [isCa(), roles("server")] }, {}, { asClient: incompatible });
+  yield direct("an address but no name", {}, { extensions: [names(ip(127, 0, 0, 1))] }, { asServer: nameless });
+  yield direct("a name in upper case", {}, { extensions: [names(dns("LOCALHOST"))] });
+  yield anchored("RSA", { keys: generateKeyPairSync("rsa", { modulusLength: 2048 }) }, {});
+  yield anchored("expired", { validity: past }, {}, expired);
+  yield anchored("with an expired leaf", {}, { validity: past }, expired);
+  yield anchored("with a SHA-1 signature", {}, { hash: "sha1" }, unknown);
+  yield anchored("for servers", { extensions: [isCa(), roles("server")] }, {}, { asClient: incompatible });
   const loopback = ip(127, 0, 0, 0, 255, 0, 0, 0);
-  anchored("names permitted", { extensions: [isCa(), permits(dns("localhost"), loopback)] }, {});
-  anchored("name not permitted", { extensions: [isCa(), permits(dns("host"))] }, {}, constrained);
-  anchored("address excluded", { extensions: [isCa(), excludes(loopback)] }, {}, constrained);
+  yield anchored("names permitted", { extensions: [isCa(), permits(dns("localhost"), loopback)] }, {});
+  yield anchored("name not permitted", { extensions: [isCa(), permits(dns("host"))] }, {}, constrained);
+  yield anchored("address excluded", { extensions: [isCa(), excludes(loopback)] }, {}, constrained);
   const spiffe = (domain: string): Partial<Request> => ({
     extensions: [names(dns("localhost"), uri(`spiffe://${domain}/etcd`))],
   });
-  anchored("URI permitted", { extensions: [isCa(), permits(uri("a.example"))] }, spiffe("a.example"));
-  anchored("URI not permitted", { extensions: [isCa(), permits(uri("a.example"))] }, spiffe("b.example"), constrained);
-  return layouts;
+  yield anchored("URI permitted", { extensions: [isCa(), permits(uri("a.example"))] }, spiffe("a.example"));
+  yield anchored(
+    "URI not permitted",
+    { extensions: [isCa(), permits(uri("a.example"))] },
+    spiffe("b.example"),
+    constrained,
+  );
 }
