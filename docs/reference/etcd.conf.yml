@@ -205,6 +205,9 @@ unsafe-rejoin: false
 # Keep all data in memory; nothing is written to disk and all is gone at the end. For a cluster of one member.
 memory: false
 
+# Most client connections; at the limit idle ones are closed for new ones. 0 allows one per 64 KiB of memory. Never more than the open file limit less 150.
+max-client-connections: 0
+
 # Client connections from one IP address; more are closed at once. 0 sets no limit: thousands of clients may share an address.
 max-connections-per-address: 0
 

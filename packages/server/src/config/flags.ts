@@ -316,6 +316,8 @@ export const flags = {
     help: "Let a voter that has lost its data join as --initial-cluster-state=existing. It has forgotten its votes, so committed data can be lost: remove the member and add it again instead." },
   memory: { kind: "bool", default: "false", file: "memory", support: "full", group: "etcd-ts",
     help: "Keep all data in memory; nothing is written to disk and all is gone at the end. For a cluster of one member." },
+  "max-client-connections": { kind: "uint", default: "0", file: "max-client-connections", support: "full", group: "etcd-ts",
+    help: "Most client connections; at the limit idle ones are closed for new ones. 0 allows one per 64 KiB of memory. Never more than the open file limit less 150." },
   "max-connections-per-address": { kind: "uint", default: "0", file: "max-connections-per-address", support: "full", group: "etcd-ts",
     help: "Client connections from one IP address; more are closed at once. 0 sets no limit: thousands of clients may share an address." },
   "audit-log": { kind: "string", default: "", file: "audit-log", support: "full", group: "etcd-ts",

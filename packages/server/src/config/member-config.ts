@@ -65,6 +65,8 @@ export interface MemberConfig {
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
+  /** 0 or absent = as many as the memory allows. */
+  readonly maxClientConnections?: number;
   /** 0 = no limit. */
   readonly maxConnectionsPerAddress: number;
   readonly grpcKeepaliveMinTimeMs: number;

@@ -72,6 +72,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     maxTxnOps: values.get("max-txn-ops"),
     maxRequestBytes: buildMaxRequestBytes(values, notes),
     maxConcurrentStreams: values.get("max-concurrent-streams"),
+    maxClientConnections: values.get("max-client-connections"),
     maxConnectionsPerAddress: values.get("max-connections-per-address"),
     grpcKeepaliveMinTimeMs: values.get("grpc-keepalive-min-time"),
     grpcKeepaliveIntervalMs: values.get("grpc-keepalive-interval"),

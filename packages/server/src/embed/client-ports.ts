@@ -218,7 +218,11 @@ function clientServer(
     limits,
     answers: pressure.answers,
     ...pressure.observers,
-    connectionsMax: connectionsMax({ fileLimit: processFacts.fileDescriptorLimit, memoryBytes: memoryBytes() }),
+    connectionsMax: connectionsMax({
+      fileLimit: processFacts.fileDescriptorLimit,
+      memoryBytes: memoryBytes(),
+      configured: config.maxClientConnections,
+    }),
     connectionsPerAddressMax: config.maxConnectionsPerAddress,
   });
 }

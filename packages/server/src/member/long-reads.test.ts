@@ -24,7 +24,8 @@ function readOf(name: string, slices: number): SlicedRead<string> {
     worked.push(name);
     return --left <= 0 ? name : undefined;
   };
-  return { step, cancel: () => void worked.push(`${name} cancelled`) } as unknown as SlicedRead<string>;
+  const suspend = () => void worked.push(`${name} suspended`);
+  return { step, suspend, cancel: () => void worked.push(`${name} cancelled`) } as unknown as SlicedRead<string>;
 }
 
 function turn(): void {
@@ -76,9 +77,29 @@ test("the many that come in one turn get little work each", () => {
   expect(unitsGiven.reduce((sum, units) => sum + units)).toBeLessThan(100_000);
 });
 
+test("a read whose response budget was used up while it waited holds nothing and no place until there is room", () => {
+  const done: unknown[] = [];
+  let isAvailable = true;
+  const resumes: (() => void)[] = [];
+  const budget = { isAvailable: () => isAvailable, wait: (resume: () => void) => void resumes.push(resume) };
+  const respond = (name: unknown): void => {
+    done.push(name);
+    isAvailable = false;
+  };
+  for (const name of "abcdefghi") reads.run(readOf(name, 3), respond, budget);
+  reads.run(readOf("other client", 3), respond);
+  finish();
+  expect(done).toEqual([..."abcd", "other client"]);
+  expect(worked.filter((line) => line.endsWith("suspended"))).toHaveLength(5);
+  isAvailable = true;
+  for (const resume of resumes.splice(0)) resume();
+  finish();
+  expect(done.slice(5)).toEqual([..."efgh"]);
+});
+
 test("one too many is refused, and holds nothing", () => {
   const done: (string | undefined)[] = [];
-  for (let i = 0; i < 1004; i++) reads.run(readOf("patient", 2), () => {});
+  for (let i = 0; i < 10_004; i++) reads.run(readOf("patient", 2), () => {});
   worked.length = 0;
   reads.run(readOf("last", 2), (result) => done.push(result));
   expect([done, worked]).toEqual([[undefined], ["last", "last cancelled"]]);

@@ -10,12 +10,21 @@ import { runSlices, sliceUnits } from "../scheduler/slices.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 const underWayMax = 4;
-const waitingMax = 1000;
+const waitingMax = 10_000;
+/** Only so many waiting reads keep the results of their first slice; the others start over. */
+const keepingMax = 100;
 /**
  * Units of the first slice while others wait: hundreds of requests may arrive in one turn, and a whole slice for each
  * would hold the loop up for seconds. Enough for a page of keys.
  */
 const contendedUnits = 128;
+
+/** The response budget, as one request sees it. */
+export interface ReadBudget {
+  isAvailable(): boolean;
+  /** Calls `resume` when it is, unless the request has ended or is refused. */
+  wait(resume: () => void): void;
+}
 
 export class LongReads {
   readonly #clock: Clock;
@@ -29,9 +38,14 @@ export class LongReads {
 
   /**
    * Carries a read to its end; `done` gets undefined, at once, when too many wait, and "corrupt" when the read meets a
-   * damaged row. Returns a function that gives it up.
+   * damaged row. With a `budget`, it does not begin while the responses before it have used that up. Returns a function
+   * that gives it up.
    */
-  run<Result>(read: SlicedRead<Result>, done: (result: Result | "corrupt" | undefined) => void): () => void {
+  run<Result>(
+    read: SlicedRead<Result>,
+    done: (result: Result | "corrupt" | undefined) => void,
+    budget?: ReadBudget,
+  ): () => void {
     const first = stepOf(read, this.#waiting.size === 0 ? sliceUnits : contendedUnits);
     if (first !== undefined || this.#waiting.size >= waitingMax) {
       if (first === undefined) read.cancel();
@@ -44,6 +58,12 @@ export class LongReads {
     const begin = (): void => {
       // Given up between its turn's announcement and its beginning.
       if (isOver) return this.#end();
+      if (budget?.isAvailable() === false) {
+        // A slow client must not hold back compaction, nor the reads of other clients.
+        read.suspend();
+        budget.wait(enqueue);
+        return this.#end();
+      }
       hasBegun = true;
       const step = (): Result | "corrupt" | undefined => stepOf(read, sliceUnits);
       stop = runSlices(this.#clock, step, (result) => {
@@ -53,8 +73,12 @@ export class LongReads {
         this.#end();
       });
     };
-    this.#waiting.add(begin);
-    this.#beginNext();
+    const enqueue = (): void => {
+      if (this.#waiting.size >= keepingMax) read.suspend();
+      this.#waiting.add(begin);
+      this.#beginNext();
+    };
+    enqueue();
     return () => {
       if (isOver) return;
       isOver = true;

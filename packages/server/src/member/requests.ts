@@ -308,7 +308,11 @@ export class Requests {
     }
     const asked = requester.caller?.authRevision ?? 0;
     const beganMs = clock.now();
-    const cancel = this.#longReads.run(read.start(), (result) => {
+    const budget = {
+      isAvailable: () => requester.hasRoom,
+      wait: (resume: () => void) => requester.waitForRoom(read.keptBytes, resume),
+    };
+    const finish = (result: Result | Refused | "corrupt" | undefined): void => {
       try {
         this.#longReadEnded(
           requester,
@@ -325,8 +329,8 @@ export class Requests {
       } catch (error) {
         requester.failed(error);
       }
-    });
-    requester.onCancel(cancel);
+    };
+    requester.onCancel(this.#longReads.run(read.start(), finish, budget));
   }
 
   #longReadEnded(requester: RequestContext, read: LongRead<unknown>, beganMs: number, success: boolean): void {

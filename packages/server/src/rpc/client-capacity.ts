@@ -7,10 +7,17 @@ const reservedFiles = 150;
 /** A connection with TLS and a watch takes about half of this. */
 const memoryPerConnectionBytes = 64 * 1024;
 
-/** The most client connections. `fileLimit` is 0 where the system does not report one. */
-export function connectionsMax(limits: { readonly fileLimit: number; readonly memoryBytes: number }): number {
-  const byFiles = limits.fileLimit === 0 ? Number.POSITIVE_INFINITY : limits.fileLimit - reservedFiles;
-  return Math.max(16, Math.floor(Math.min(byFiles, limits.memoryBytes / memoryPerConnectionBytes)));
+export interface ConnectionResources {
+  /** 0 where the system reports none. */
+  readonly fileLimit: number;
+  readonly memoryBytes: number;
+  /** The operator's limit, unless it is 0. It replaces the one by memory, but the process still keeps its own files. */
+  readonly configured?: number | undefined;
+}
+
+export function connectionsMax({ fileLimit, memoryBytes, configured = 0 }: ConnectionResources): number {
+  const byFiles = fileLimit === 0 ? Number.POSITIVE_INFINITY : Math.max(16, fileLimit - reservedFiles);
+  return Math.min(byFiles, configured > 0 ? configured : Math.floor(memoryBytes / memoryPerConnectionBytes));
 }
 
 /** The backlog of one connection at which its streams are reset: well above that at which its reads wait. */
