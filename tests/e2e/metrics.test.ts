@@ -16,6 +16,8 @@ import { until } from "../../harness/cluster/cluster.js";
 import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 
+const damagedRows = "../../../tests/e2e/damaged-rows.test.ts";
+
 /** What rare failures count is driven by the tests of the parts that fail. */
 const drivenByParts: Readonly<Record<string, readonly [file: string, text: string]>> = {
   etcd_network_peer_received_failures_total: ["peers/streams.test.ts", "receivedFailures: 1"],
@@ -26,6 +28,10 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_network_snapshot_receive_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
   etcd_network_snapshot_send_failures: ["peers/snapshot-transfer.test.ts", "successes: 0, failures: 1"],
   etcd_network_snapshot_send_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
+  etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
+  etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
+  etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],
+  etcd_ts_scrub_last_completed_timestamp_seconds: [damagedRows, "etcd_ts_scrub_last_completed_timestamp_seconds [1-9]"],
   etcd_ts_backup_failures_total: ["maintenance/backup-schedule.test.ts", "failures: 1"],
   etcd_ts_audit_lines_dropped_total: ["platform/logger.test.ts", "lines.onDropped = "],
   etcd_ts_client_answer_bytes: ["rpc/client-pressure.test.ts", "metrics.answerBytesHeld"],

@@ -77,7 +77,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
     const scrubber = new Scrubber({
       clock: member.clock,
-      counts: { bytes: 0, lastCompletedSeconds: 0 },
+      counts: member.metrics.scrub,
       intervalMs: config.scrubIntervalMs ?? 0,
       database: () => member.database,
     });

@@ -21,7 +21,7 @@ export interface ScrubberPorts {
   database(): Pick<Database, "scan">;
 }
 
-/** At most 6.4 MB or 12,500 rows a second. */
+/** At most 6.6 MB or 12,500 rows a second. */
 const stepBytesMax = 128 * 1024;
 const stepRowsMax = 250;
 const pauseMs = 20;

@@ -9,6 +9,7 @@ import { type AuthTable, type Mvcc, type WatchHub, WatchSession } from "@etcd-ts
 import type { Clock, Random } from "../env.js";
 import type { AnswerHeaders } from "../member/answer-headers.js";
 import type { FlushQueue } from "../member/flush-queue.js";
+import type { Quarantine } from "../member/quarantine.js";
 import type { Requests } from "../member/requests.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
@@ -42,6 +43,7 @@ export interface WatchedMember {
   readonly watchSends: Pick<WatchSendTimes, "sent">;
   readonly metrics: Pick<MemberMetrics, "streamFailures">;
   readonly requests: Pick<Requests, "refusal">;
+  readonly quarantine: Pick<Quarantine, "isActive" | "onChange">;
   readonly auth: Pick<AuthTable, "permissions" | "revision" | "refuseRange">;
 }
 
@@ -76,19 +78,17 @@ function openWatch(
     },
     currentRevision: () => member.mvcc.currentRevision(),
   });
-  let permissions = member.auth.permissions;
-  let username = context.caller?.username ?? "";
-  /** Whoever lost a permission, or was deleted, while he watches is told no more: etcd would go on. */
-  const reconsider = (): void => {
-    if (permissions === member.auth.permissions) return;
-    permissions = member.auth.permissions;
-    username = context.caller?.username ?? username;
-    const caller = { username, authRevision: username === "" ? 0 : member.auth.revision };
-    session.reconsider((key, rangeEnd) => member.auth.refuseRange(caller, key, rangeEnd));
-  };
+  const reconsider = permissionCheck(member, context, session);
   let blocked = false;
   let paused = false;
+  const close = (): void => {
+    stopListening();
+    hub.closeStream(stream);
+  };
   const pump = (): void => {
+    if (member.quarantine.isActive && !call.ended) context.refuse("corrupt");
+    // A call that the server has ended is not cancelled.
+    if (call.ended) return close();
     reconsider();
     while (!blocked && !call.ended && fitsConnection(call, stream.nextEventBytes)) {
       const response = stream.next(member.headers.watch);
@@ -104,13 +104,14 @@ function openWatch(
       call.resumeReceiving();
     }
   };
+  const stopListening = member.quarantine.onChange(pump);
   stream.onReady(() => member.flushQueue.add(pump));
   call.onDrain(() => {
     blocked = false;
     pump();
   });
   call.onCancel((status) => {
-    hub.closeStream(stream);
+    close();
     countStreamFailure(member.metrics, "watch", status);
   });
   return {
@@ -118,7 +119,7 @@ function openWatch(
       const request = decodeRequest(call, watch.watch.request, bytes);
       if (request === undefined) {
         countStreamFailure(member.metrics, "watch", malformedStream);
-        return hub.closeStream(stream);
+        return close();
       }
       session.handle(request);
       if (!stream.isReplyQueueFull) return;
@@ -127,5 +128,18 @@ function openWatch(
     },
     // A client that will ask no more still gets its events, until it goes away.
     onHalfClose() {},
+  };
+}
+
+/** Returns a check that ends the watches whose user has lost the permission or was deleted; etcd would go on. */
+function permissionCheck(member: WatchedMember, context: Context, session: WatchSession): () => void {
+  let permissions = member.auth.permissions;
+  let username = context.caller?.username ?? "";
+  return () => {
+    if (permissions === member.auth.permissions) return;
+    permissions = member.auth.permissions;
+    username = context.caller?.username ?? username;
+    const caller = { username, authRevision: username === "" ? 0 : member.auth.revision };
+    session.reconsider((key, rangeEnd) => member.auth.refuseRange(caller, key, rangeEnd));
   };
 }

@@ -283,6 +283,14 @@ export const families: readonly Family[] = [
     "Connections refused because there was no place, or too many came from one address.",
     (m) => m.connectionsRefused,
   ),
+  gauge("etcd_ts_quarantined", "1 while this member refuses to serve its data as corrupt.", (m) => m.quarantined),
+  counter("etcd_ts_checksum_failures_total", "Reads of the database that found damage.", (m) => m.checksumFailures),
+  counter("etcd_ts_scrubbed_bytes_total", "Bytes of rows checked in the background.", (m) => m.scrub.bytes),
+  gauge(
+    "etcd_ts_scrub_last_completed_timestamp_seconds",
+    "Unix time when a background check of all rows last passed, 0 without one since the start.",
+    (m) => m.scrub.lastCompletedSeconds,
+  ),
   gauge(
     "etcd_ts_backup_last_success_timestamp_seconds",
     "Unix time of the last backup, 0 without one since the start.",

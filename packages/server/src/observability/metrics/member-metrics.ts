@@ -135,6 +135,11 @@ export class MemberMetrics {
   readonly healthCheck: LabelledNumbers = new LabelledNumbers();
   /** `with(name, status, type)`, status `success` or `error`. */
   readonly healthChecks: LabelledNumbers = new LabelledNumbers();
+  /** 1 while this member's data is known to be wrong. */
+  quarantined = 0;
+  checksumFailures = 0;
+  /** Of the background check of all rows. Unix time in seconds. */
+  readonly scrub = { bytes: 0, lastCompletedSeconds: 0 };
   /** Of the backups that the member takes. Unix time in seconds; what the directory has. */
   readonly backup = { lastSuccessSeconds: 0, revision: 0, bytes: 0, failures: 0 };
   /** The largest, as they were measured last. */

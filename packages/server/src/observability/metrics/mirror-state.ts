@@ -33,6 +33,8 @@ export function mirrorState(member: Member, metrics: MemberMetrics): void {
   metrics.compactedKeys = counts.compactedRows;
   metrics.authRevision = member.auth.revision;
   mirrorAlarms(member, metrics);
+  metrics.quarantined = member.quarantine.isActive ? 1 : 0;
+  metrics.checksumFailures = member.quarantine.checksumFailures;
   // One is always open: that which requests are answered from.
   metrics.dbOpenReadTransactions = member.openReads + 1;
   metrics.dbSizeBytes = backend.sizeBytes();

@@ -1,0 +1,165 @@
+/** A byte of a value changes in the database file: it is never served, copied or backed up, and the others carry on. */
+
+import { spawnSync } from "node:child_process";
+import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, expect, test } from "vitest";
+import { Cluster, type ClusterMember, until } from "../../harness/cluster/cluster.js";
+
+const dataLoss = { code: 15, message: expect.stringContaining("corrupt cluster") };
+const value = "the value that will be damaged";
+
+let cluster: Cluster;
+
+afterEach(() => cluster.close());
+
+async function start(size: number, flags: readonly string[] = []): Promise<void> {
+  cluster = await Cluster.start({ kinds: Array.from({ length: size }, () => "ours"), flags });
+  const { kv } = cluster.members[0]!.client;
+  await kv.put("good", "intact");
+  await kv.put("victim", value);
+  await cluster.caughtUp();
+  // This waits until the rows are in the file.
+  for (const { client } of cluster.members) await client.maintenance.hash();
+}
+
+/** A member reads recent rows from memory; after a restart it reads them from the file. */
+async function restart({ process }: ClusterMember): Promise<void> {
+  await process.stop();
+  await process.boot();
+}
+
+/** Flips a bit in every copy of the value, in place. Returns the file's path. */
+function flipBit({ process }: ClusterMember): string {
+  const member = join(process.dataDirectory, "member");
+  const path = join(member, readFileSync(join(member, "CURRENT"), "utf8").trim(), "data.mdb");
+  const bytes = readFileSync(path);
+  expect(bytes.includes(value)).toBe(true);
+  const fd = openSync(path, "r+");
+  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1)) {
+    writeSync(fd, Uint8Array.of(bytes[at]! ^ 0x20), 0, 1, at);
+  }
+  closeSync(fd);
+  return path;
+}
+
+function etcdutl(...args: string[]): { status: number | null; output: string } {
+  const program = join(import.meta.dirname, "../../bin/etcdutl");
+  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], { encoding: "utf8" });
+  return { status, output: stdout + stderr };
+}
+
+async function drain(stream: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of stream);
+}
+
+async function valueAt({ client }: ClusterMember, key: string): Promise<string> {
+  return Buffer.from((await client.kv.get(key)).kvs[0]!.value).toString();
+}
+
+test("a stopped member does not start, the offline tools refuse it, and the healthy members start", async () => {
+  await start(3);
+  const [first, victim, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  await Promise.all(cluster.members.map(({ process }) => process.stop()));
+  const directory = ["--data-dir", victim.process.dataDirectory];
+  const path = flipBit(victim);
+
+  const finding = `database file ${path} is damaged: the row of revision 3.0 does not match its checksum`;
+  await expect(victim.process.boot()).rejects.toThrow(finding);
+  for (const tool of ["defrag", "convert"]) {
+    expect(etcdutl(tool, ...directory)).toEqual({ status: 1, output: expect.stringContaining(finding) });
+  }
+  await Promise.all([first.process.boot(), third.process.boot()]);
+  expect(await valueAt(first, "victim")).toBe(value);
+});
+
+test("a running leader sends no damaged snapshot: it is quarantined, and a healthy member catches the follower up", async () => {
+  await start(3, ["--snapshot-count", "5", "--snapshot-catchup-entries", "1"]);
+  const [victim, healthy, behind] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  await restart(victim);
+  await cluster.moveLeader(victim);
+  await behind.process.stop();
+  for (let i = 0; i < 30; i++) await healthy.client.kv.put(`filler${i}`, "x");
+  const watch = expect(drain(victim.client.watch("good"))).rejects.toMatchObject(dataLoss);
+  await until("a cut log", 20_000, async () => {
+    await healthy.client.kv.put("filler", "x");
+    const { body = "" } = (await victim.process.get("/metrics")) ?? {};
+    return /^etcd_debugging_snap_save_total_duration_seconds_count ([3-9]|\d\d)/m.test(body) || undefined;
+  });
+  const path = flipBit(victim);
+  await behind.process.boot();
+
+  expect(await valueAt(behind, "victim")).toBe(value);
+  await watch;
+  expect(await cluster.leader()).not.toBe(victim);
+  const { kv, maintenance } = victim.client;
+  for (const refused of [
+    () => kv.get("good", { serializable: true }),
+    () => kv.txn({ compare: [], success: [], failure: [] }),
+    () => kv.put("new", "value"),
+    () => drain(maintenance.snapshot()),
+    () => maintenance.defragment(),
+  ]) {
+    await expect(refused()).rejects.toMatchObject(dataLoss);
+  }
+  expect((await victim.process.get("/readyz"))?.body).toContain("[-]data_corruption failed");
+  expect((await victim.process.get("/livez"))?.status).toBe(200);
+  expect((await victim.process.get("/metrics"))?.body).toContain("\netcd_ts_quarantined 1\n");
+  expect((await maintenance.status()).errors).toEqual([expect.stringContaining(path)]);
+
+  // It raises no alarm and still counts for the quorum.
+  await behind.process.stop();
+  await cluster.leader([healthy]);
+  await healthy.client.kv.put("after", "damage");
+});
+
+test.each<[string, (member: ClusterMember) => Promise<unknown>]>([
+  ["a get", ({ client }) => client.kv.get("victim")],
+  ["a range", ({ client }) => client.kv.get("", { prefix: true })],
+  ["a watch", ({ client }) => drain(client.watch("victim", { startRevision: 1 }))],
+  ["a snapshot", ({ client }) => drain(client.maintenance.snapshot())],
+  ["a defragmentation", ({ client }) => client.maintenance.defragment()],
+])("the only member fails %s that meets the row, raises the alarm and serves the other rows", async (_name, read) => {
+  await start(1);
+  const member = cluster.members[0]!;
+  await restart(member);
+  flipBit(member);
+  await expect(read(member)).rejects.toMatchObject(dataLoss);
+  await until("the alarm", 20_000, async () => (await member.client.maintenance.alarmList()).alarms[0]);
+  expect(await valueAt(member, "good")).toBe("intact");
+  await expect(member.client.kv.get("victim")).rejects.toMatchObject(dataLoss);
+});
+
+test("a compaction that meets the row is given up, and the member lives on", async () => {
+  await start(1);
+  const member = cluster.members[0]!;
+  await restart(member);
+  flipBit(member);
+  await member.client.kv.compact(3);
+  await until("the alarm", 20_000, async () => (await member.client.maintenance.alarmList()).alarms[0]);
+  expect(await valueAt(member, "good")).toBe("intact");
+});
+
+test("the scrubber finds a row that nobody reads", async () => {
+  await start(1, ["--scrub-interval", "50ms"]);
+  const member = cluster.members[0]!;
+  await restart(member);
+  const metric = async (pattern: RegExp) =>
+    pattern.test((await member.process.get("/metrics"))?.body ?? "") || undefined;
+  await until("a pass", 20_000, () => metric(/^etcd_ts_scrub_last_completed_timestamp_seconds [1-9]/m));
+  expect(await metric(/^etcd_ts_scrubbed_bytes_total [1-9]/m)).toBe(true);
+  flipBit(member);
+  await until("the finding", 20_000, () => metric(/^etcd_ts_checksum_failures_total [1-9]/m));
+  expect((await member.process.get("/health?exclude=CORRUPT"))?.body).toContain("DATA CORRUPT");
+});
+
+test("damage that an entry meets stops the member, and is not the entry's result", async () => {
+  await start(3);
+  const [victim, healthy] = cluster.members as [ClusterMember, ClusterMember];
+  await restart(victim);
+  await cluster.moveLeader(healthy);
+  const path = flipBit(victim);
+  await healthy.client.kv.put("victim", "", { ignoreValue: true });
+  expect(await victim.process.ended()).toContain(`database file ${path} is damaged`);
+  expect(await valueAt(healthy, "victim")).toBe(value);
+});
