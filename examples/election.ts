@@ -1,17 +1,20 @@
-/** One of many does the work; another goes on when it is gone. Arguments: endpoint, name. */
+/** One of many does the work; another takes over when it is gone. Arguments: endpoint, name. */
 
-import { once } from "node:events";
+import { setInterval } from "node:timers/promises";
 import { connect } from "@etcd-ts/client";
 
 const [endpoint, name = "host-1"] = process.argv.slice(2);
 await using etcd = connect(endpoint);
-for (;;) {
-  await using term = await etcd.campaign("scheduler", name, { ttl: 3 });
-  console.log(`${name} leads`);
-  await work(term.signal);
-}
 
-/** Must stop when the signal is aborted: somebody else may lead then. */
-async function work(signal: AbortSignal): Promise<void> {
-  if (!signal.aborted) await once(signal, "abort");
-}
+// The signal is aborted when the term ends. The program then campaigns again, also after an outage.
+await etcd.lead(
+  "scheduler",
+  name,
+  async ({ signal, isHeld }) => {
+    console.log(`${name} leads`);
+    for await (const _ of setInterval(1000, undefined, { signal })) {
+      if (isHeld()) console.log(`${name} schedules`);
+    }
+  },
+  { ttl: 3 },
+);

@@ -1,13 +1,15 @@
 /** A report that one program writes at a time, and never over that of a later one. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, op } from "@etcd-ts/client";
+import { connect } from "@etcd-ts/client";
 
 await using etcd = connect(process.argv[2]);
-await using lock = await etcd.lock("report", { ttl: 10, timeoutMs: 30_000 });
+const reports = etcd.keyspace("reports/");
+// The keys under a lock's name are its queue, so locks have a prefix of their own.
+await using lock = await etcd.lock("locks/report", { ttl: 10, timeoutMs: 60_000 });
 const report = await write(lock.signal);
-// However long this process was held up: what is written was still under the lock.
-const isWritten = await etcd.commit({ if: [lock.fence], then: [op.put("report/latest", report)] });
+// However long this process was paused, the report is written only while the lock is held.
+const isWritten = await etcd.commit({ if: [lock.fence], then: [reports.op.put("latest", report)] });
 console.log(isWritten ? `wrote: ${report}` : "lost the lock: somebody else writes the report");
 
 async function write(signal: AbortSignal): Promise<string> {

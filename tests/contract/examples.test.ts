@@ -4,38 +4,56 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import { connect, type Etcd } from "@etcd-ts/client";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { type Server, subject } from "../../harness/client-servers.js";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { subject } from "../../harness/client-servers.js";
+import { Member } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
+import { subjectCommand } from "../../harness/subject-process.js";
+
+interface Program {
+  readonly child: ChildProcess;
+  /** The next line that it prints; undefined at its end. */
+  line(): Promise<string | undefined>;
+  /** Reads up to this line; rejects when the program ends first. */
+  until(expected: string): Promise<void>;
+}
 
 describe(`the examples with ${subject.name}`, () => {
   const running: ChildProcess[] = [];
-  let server: Server;
+  let member: Member;
   let etcd: Etcd;
 
   beforeAll(async () => {
-    server = await subject.start();
-    etcd = connect(server.endpoint);
+    member = await Member.start({ name: "examples", command: subjectCommand("etcd") });
+    etcd = connect(member.endpoint, { timeoutMs: 60_000 });
   });
   afterAll(async () => {
+    for (const child of running) child.kill("SIGKILL");
     etcd?.close();
-    await server?.close();
-  });
-  afterEach(() => {
-    for (const child of running.splice(0)) child.kill("SIGKILL");
+    await member?.close();
   });
 
-  /** Runs a program; `line` is the next that it prints, undefined at its end. */
-  function run(name: string, ...args: string[]): { child: ChildProcess; line: () => Promise<string | undefined> } {
+  function run(name: string, ...args: string[]): Program {
     const program = join(repository, "build/examples", `${name}.js`);
-    const child = spawn(process.execPath, [program, server.endpoint, ...args], {
+    const child = spawn(process.execPath, [program, member.endpoint, ...args], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     running.push(child);
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-    return { child, line: async () => (await lines.next()).value };
+    const line = async (): Promise<string | undefined> => (await lines.next()).value;
+    const until = async (expected: string): Promise<void> => {
+      for (let text = await line(); text !== expected; text = await line()) {
+        if (text === undefined) throw new Error(`${name} ended before it printed "${expected}"`);
+      }
+    };
+    return { child, line, until };
+  }
+
+  async function untilSize(prefix: string, size: number): Promise<void> {
+    for await (const state of etcd.keyspace(prefix).follow()) if (state.size === size) return;
   }
 
   it("are short", () => {
@@ -49,58 +67,108 @@ describe(`the examples with ${subject.name}`, () => {
     }
   });
 
-  it("config-reload shows each change", async () => {
-    const { line } = run("config-reload");
-    expect(await line()).toBe("log level: info");
-    await etcd.keyspace("config/").put("log", '{"level":"debug"}');
-    expect(await line()).toBe("log level: debug");
+  /** Each runs its example twice, the second time on what the first left. What it returns goes on after an outage. */
+  const scenarios: Record<string, () => Promise<() => Promise<void>>> = {
+    async "config-reload shows each change"() {
+      const first = run("config-reload");
+      expect(await first.line()).toBe("log level: info");
+      await etcd.keyspace("config/").put("log", '{"level":"debug"}');
+      await first.until("log level: debug");
+      first.child.kill();
+      const second = run("config-reload");
+      expect(await second.line()).toBe("log level: debug");
+      return async () => {
+        await etcd.keyspace("config/").put("log", '{"level":"warn"}');
+        await second.until("log level: warn");
+      };
+    },
+
+    async "discovery lists the hosts that run"() {
+      const one = run("discovery", "one", "10.0.0.1:80");
+      expect(await one.line()).toBe("api is at 10.0.0.1:80");
+      const two = run("discovery", "two", "10.0.0.2:80");
+      await Promise.all([one, two].map(({ until }) => until("api is at 10.0.0.1:80, 10.0.0.2:80")));
+      return async () => {
+        two.child.kill("SIGKILL");
+        await one.until("api is at 10.0.0.1:80");
+      };
+    },
+
+    async "election hands over when the leader dies"() {
+      const one = run("election", "one");
+      expect(await one.line()).toBe("one leads");
+      const two = run("election", "two");
+      await untilSize("scheduler/", 2);
+      return async () => {
+        const elected = [one.until("one leads").then(() => one), two.until("two leads").then(() => two)];
+        const leader = await Promise.race(elected);
+        leader.child.kill("SIGKILL");
+        await Promise.all(elected);
+      };
+    },
+
+    async "queue has each job done once"() {
+      const workers = [run("queue", "one"), run("queue", "two")];
+      const done: string[] = [];
+      const reading = workers.map(async ({ line }) => {
+        for (let text = await line(); text !== undefined; text = await line()) done.push(text.replace(/^\w+: /, ""));
+      });
+      const submit = async (ids: readonly number[]): Promise<void> => {
+        for (const id of ids) await etcd.keyspace("jobs/").put(String(id), `job ${id}`);
+        await untilSize("jobs/", 0);
+      };
+      await submit([0, 1, 2]);
+      return async () => {
+        await submit([3, 4, 5]);
+        for (const { child } of workers) child.kill();
+        await Promise.all(reading);
+        expect(done.sort()).toEqual(Array.from({ length: 6 }, (_, i) => `job ${i}`));
+      };
+    },
+
+    async "fenced-lock writes under the lock"() {
+      for (let i = 0; i < 2; i++) {
+        const { line } = run("fenced-lock");
+        expect([await line(), await line()]).toEqual(["wrote: all is well", undefined]);
+      }
+      expect((await etcd.keyspace("reports/").get("latest"))?.value).toBe("all is well");
+      const lock = await etcd.lock("locks/report", { ttl: 600 });
+      const waiter = run("fenced-lock");
+      await untilSize("locks/report/", 2);
+      return async () => {
+        await lock.release();
+        expect(await waiter.line()).toBe("wrote: all is well");
+      };
+    },
+
+    async "cache responds from its copy"() {
+      await etcd.keyspace("prices/").put("apple", "3");
+      const start = async () => {
+        const port = String(await freePort());
+        const program = run("cache", port);
+        const price = async (name: string) => (await fetch(`http://127.0.0.1:${port}/${name}`)).text();
+        expect([await program.line(), await price("apple")]).toEqual(["1 prices", "3\n"]);
+        return { ...program, price };
+      };
+      (await start()).child.kill();
+      const { until, price } = await start();
+      return async () => {
+        await etcd.keyspace("prices/").put("pear", "4");
+        await until("2 prices");
+        expect(await price("pear")).toBe("4\n");
+      };
+    },
+  };
+  const afterOutage: (() => Promise<void>)[] = [];
+
+  it.concurrent.each(Object.entries(scenarios))("%s", async (_name, scenario) => {
+    afterOutage.push(await scenario());
   });
 
-  it("discovery lists the hosts that run", async () => {
-    const one = run("discovery", "one", "10.0.0.1:80");
-    expect(await one.line()).toBe("api is at 10.0.0.1:80");
-    const two = run("discovery", "two", "10.0.0.2:80");
-    expect(await two.line()).toBe("api is at 10.0.0.1:80, 10.0.0.2:80");
-    expect(await one.line()).toBe("api is at 10.0.0.1:80, 10.0.0.2:80");
-    two.child.kill("SIGKILL");
-    expect(await one.line()).toBe("api is at 10.0.0.1:80");
-  });
-
-  it("election hands over when the leader dies", async () => {
-    const one = run("election", "one");
-    expect(await one.line()).toBe("one leads");
-    const two = run("election", "two");
-    for await (const leader of etcd.keyspace("scheduler/").follow()) if (leader.size === 2) break;
-    one.child.kill("SIGKILL");
-    expect(await two.line()).toBe("two leads");
-  });
-
-  it("queue has each job done once", async () => {
-    const workers = [run("queue", "one"), run("queue", "two")];
-    const jobs = etcd.keyspace("jobs/");
-    for (let i = 0; i < 6; i++) await jobs.put(String(i), `job ${i}`);
-    const done: string[] = [];
-    const reading = workers.map(async ({ line }) => {
-      for (let text = await line(); text !== undefined; text = await line()) done.push(text.replace(/^\w+: /, ""));
-    });
-    for await (const left of jobs.follow()) if (left.size === 0) break;
-    for (const { child } of workers) child.kill();
-    await Promise.all(reading);
-    expect(done.sort()).toEqual(Array.from({ length: 6 }, (_, i) => `job ${i}`));
-  });
-
-  it("fenced-lock writes under the lock", async () => {
-    const { line } = run("fenced-lock");
-    expect(await line()).toBe("wrote: all is well");
-    expect(await line()).toBeUndefined();
-    expect((await etcd.keyspace("report/").get("latest"))?.value).toBe("all is well");
-  });
-
-  it("cache answers from its copy", async () => {
-    await etcd.keyspace("prices/").put("apple", "3");
-    const port = String(await freePort());
-    const { line } = run("cache", port);
-    expect(await line()).toBe("1 prices");
-    expect(await (await fetch(`http://127.0.0.1:${port}/apple`)).text()).toBe("3\n");
+  it("all go on after an outage that is longer than their leases", async () => {
+    await member.stop({ force: true });
+    await setTimeout(3_100);
+    await member.boot();
+    await Promise.all(afterOutage.map((goOn) => goOn()));
   });
 });

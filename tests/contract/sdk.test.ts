@@ -85,6 +85,70 @@ describe(`connect with ${subject.name}`, () => {
     await expect(colors.watch({ timeoutMs: 50 }).next()).rejects.toMatchObject({ code: 4 });
   });
 
+  it("skips values that cannot be decoded in loops, and reports them", async () => {
+    const invalid: string[] = [];
+    const users = etcd.keyspace("users/", json(asUser), { onInvalid: ({ key }) => invalid.push(key) });
+    const { revision } = await users.put("ada", { age: 36 });
+    await etcd.client.kv.put("users/bad", "{");
+    await users.put("eve", { age: 20 });
+    expect((await first(users.list(), 3)).map(({ key }) => key)).toEqual(["ada", "eve"]);
+    expect(await first(users.watch({ fromRevision: revision }), 2)).toMatchObject([{}, { entry: { key: "eve" } }]);
+    const states = users.follow();
+    expect([...(await states.next()).value.keys()]).toEqual(["ada", "eve"]);
+    await etcd.client.kv.put("users/ada", "[]");
+    expect([...(await states.next()).value.keys()]).toEqual(["eve"]);
+    await states.return();
+    expect(invalid).toEqual(["users/bad", "users/bad", "users/bad", "users/ada"]);
+  });
+
+  it("puts with a TTL, and keeps no lease for a put that did not happen", async () => {
+    const tokens = etcd.keyspace("tokens/");
+    const { lease } = await tokens.put("a", "1", { ttl: 600 });
+    expect(await etcd.client.lease.timeToLive(lease)).toMatchObject({ grantedTtl: 600 });
+    expect(await tokens.put("a", "2", { ttl: 600, ifRevision: 0 })).toBeUndefined();
+    expect((await etcd.client.lease.list()).leases).toEqual([{ id: lease }]);
+    expect(await tokens.update("a", (value) => `${value}1`)).toMatchObject({ value: "11", lease });
+    await etcd.client.lease.revoke(lease);
+    expect(await tokens.get("a")).toBeUndefined();
+  });
+
+  it("updates without losing a concurrent update", async () => {
+    const counts = etcd.keyspace("counts/", json<number>());
+    const entries = await Promise.all(Array.from({ length: 10 }, () => counts.update("a", (count = 0) => count + 1)));
+    expect(entries.map(({ value }) => value).sort((a, b) => a - b)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+    expect(await counts.update("a", () => undefined)).toEqual(entries.find(({ value }) => value === 10));
+  });
+
+  it("shows the history of a key, across deletions and back to the last compaction", async () => {
+    const colors = etcd.keyspace("history/");
+    const historyOf = async (key: string) =>
+      (await first(colors.history(key), 9)).map((change) => (change.type === "put" ? change.entry.value : "deleted"));
+    await colors.put("sky", "blue");
+    await colors.put("sky", "grey");
+    const { revision } = await colors.put("skyline", "other");
+    await colors.delete("sky");
+    await colors.put("sky", "black");
+    expect(await historyOf("sky")).toEqual(["blue", "grey", "deleted", "black"]);
+    await colors.delete("sky");
+    await etcd.client.kv.compact(revision);
+    const { revision: last } = await colors.put("skyline", "last");
+    expect(await historyOf("sky")).toEqual(["grey", "deleted", "black", "deleted"]);
+    expect(await historyOf("never")).toEqual([]);
+    await etcd.client.kv.compact(last);
+    expect([await historyOf("sky"), await historyOf("skyline")]).toEqual([[], ["last"]]);
+  });
+
+  it("commits operations of typed keyspaces together", async () => {
+    const [users, names] = [etcd.keyspace("users/", json(asUser)), etcd.keyspace("names/")];
+    const { revision } = await names.put("old", "ada");
+    const txn = {
+      if: [users.compare.absent("ada"), names.compare.exists("old"), names.compare.revision("old", revision)],
+      then: [users.op.put("ada", { age: 36 }), names.op.delete("old")],
+    };
+    expect([await etcd.commit(txn), await etcd.commit(txn)]).toEqual([true, false]);
+    expect([(await users.get("ada"))?.value, await names.get("old")]).toEqual([{ age: 36 }, undefined]);
+  });
+
   it("copies a range elsewhere, then each change", async () => {
     const [from, to] = [etcd.keyspace("from/"), etcd.keyspace("to/")];
     for (const key of ["a", "b"]) await from.put(key, "1");

@@ -1,7 +1,7 @@
 /** A member inside of a program. */
 
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -81,6 +81,17 @@ describe("a suite with etcd", () => {
   test.each([1, 2])("begins each test with an empty one", async () => {
     const colors = connect(etcd.endpoints).keyspace("colors/");
     expect(await colors.put("sky", "blue", { ifRevision: 0 })).toBeDefined();
+  });
+});
+
+describe("a suite with etcd and flags", () => {
+  const etcd = etcdForTests(hooks, { "max-txn-ops": 1000 });
+
+  test("has the flags and is still in memory", async () => {
+    const keys = etcd.client.keyspace("keys/");
+    const then = Array.from({ length: 1000 }, (_, i) => keys.op.put(String(i), ""));
+    expect(await etcd.client.commit({ then })).toBe(true);
+    expect(existsSync("default.etcd")).toBe(false);
   });
 });
 

@@ -8,6 +8,8 @@
  * really sent: etcd's conversion sends two errors as Unknown, and clients have come to know them so.
  */
 
+import { brand } from "./brand.js";
+
 /** gRPC status codes that etcd uses. Source: grpc/grpc doc/statuscodes.md. */
 const code = {
   canceled: 1,
@@ -241,6 +243,10 @@ const openCodes: ReadonlySet<number> = new Set([code.canceled, code.deadlineExce
  * that are not etcd's own, e.g. of the transport.
  */
 export class EtcdError extends Error {
+  static {
+    brand(EtcdError, "EtcdError");
+  }
+
   override readonly name = "EtcdError";
   readonly code: number;
   readonly reason: Reason | undefined;

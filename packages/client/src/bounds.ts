@@ -14,17 +14,26 @@ export interface Wait {
 export class Bounds {
   readonly #controller: AbortController = new AbortController();
   readonly #releases: (() => void)[] = [];
+  #isTimedOut = false;
 
   constructor(clock: ClientClock, { signal, timeoutMs }: Wait) {
     if (signal !== undefined) this.endWith(signal, () => abortReason(signal));
     if (timeoutMs === undefined) return;
-    const timer = clock.setTimer(timeoutMs, () => this.end(deadlineError()));
+    const timer = clock.setTimer(timeoutMs, () => {
+      this.#isTimedOut = !this.signal.aborted;
+      this.end(deadlineError());
+    });
     this.#releases.push(() => timer.cancel());
   }
 
   /** Aborted when the wait is over before its time. */
   get signal(): AbortSignal {
     return this.#controller.signal;
+  }
+
+  /** Whether `timeoutMs` is what ended the wait. */
+  get isTimedOut(): boolean {
+    return this.#isTimedOut;
   }
 
   end(reason?: unknown): void {

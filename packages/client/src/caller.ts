@@ -1,15 +1,17 @@
 /** Makes the calls of all services: metadata, deadlines, retries, errors. */
 
-import { EtcdError, type Method, type Outcome } from "@etcd-ts/api";
+import { EtcdError, kv, type Method, type Outcome, zeroByte } from "@etcd-ts/api";
 import { createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
-import { GrpcError, type MetadataEntries, StatusCode, unary } from "@etcd-ts/grpc";
+import { GrpcError, type MetadataEntries, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
 import { AsyncQueue } from "./async-queue.js";
 import { bounded, type Wait } from "./bounds.js";
 import { decodeCopy } from "./decode-copy.js";
 import { abortReason, Code, closedError, deadlineError } from "./errors.js";
+import { hedge } from "./hedge.js";
+import { isUnserved, MemberHealth } from "./member-health.js";
 import { mayRetry, retryDelayMs } from "./retry.js";
 import { Tokens } from "./tokens.js";
-import type { CallReceiver, CancelSignal, ClientClock, ConnectionCall, Transport } from "./transport.js";
+import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
 
 /** What every method of the client takes. */
 export interface CallOptions {
@@ -26,7 +28,7 @@ export type Answer<T> = Omit<T, "header"> & { readonly header: ResponseHeader };
 
 /** How a method may be repeated, and for how long it is tried. */
 export interface CallRules {
-  /** Doing it twice does no harm. */
+  /** Doing it twice does no harm: it is retried, and also sent to another member when one does not respond. */
   readonly repeatable: boolean;
   /** This server and no other. */
   readonly endpoint?: string | undefined;
@@ -57,10 +59,21 @@ export interface CallerOptions {
 const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
 /** Tokens that one call is made again for: permissions may change as it is under way, but not for ever. */
 const renewalsMax = 3;
+/** Longer than the default PING interval and timeout together, so that a probe lets the transport find a dead connection. */
+const probeTimeoutMs = 20_000;
+
+/** How a stream is opened. */
+export interface StreamOptions extends CallOptions {
+  readonly requireLeader?: boolean;
+  readonly endpoint?: string | undefined;
+  /** Called with the connection that was chosen. */
+  readonly onConnection?: (connection: Connection) => void;
+}
 
 export class Caller {
   readonly transport: Transport;
   readonly clock: ClientClock;
+  readonly health: MemberHealth;
   readonly #options: CallerOptions;
   readonly #closing: AbortController = new AbortController();
   /** Ends the pauses under way; a listener on `closing` for each would be more than Node takes without a warning. */
@@ -73,6 +86,7 @@ export class Caller {
     this.#options = options;
     this.transport = options.transport;
     this.clock = options.clock;
+    this.health = new MemberHealth(this.transport, this.clock, (connection) => this.#probe(connection));
     this.#tokens = new Tokens({
       token,
       authenticate: authenticate === undefined ? undefined : () => authenticate(this),
@@ -125,14 +139,17 @@ export class Caller {
         const remainingMs = this.#remainingMs(state);
         const picked =
           rules.endpoint === undefined
-            ? this.transport.connect(remainingMs, signal)
+            ? this.health.pick(remainingMs, signal)
             : this.transport.connectTo(rules.endpoint);
         const connection = picked instanceof Promise ? await picked : picked;
         const carried = this.#tokens.metadata;
         const metadata = options.metadata === undefined ? carried : [...carried, ...options.metadata];
         rules.onSend?.(this.clock.now());
         try {
-          const { message } = await unary(connection, method.path, wire, { metadata, timeoutMs: remainingMs, signal });
+          const sending = { metadata, timeoutMs: remainingMs, signal };
+          const { message } = await (rules.endpoint === undefined && this.health.hasChoice
+            ? this.#sendTracked(connection, method.path, wire, rules, sending)
+            : unary(connection, method.path, wire, sending));
           return withHeader(message);
         } catch (thrown) {
           await this.#prepareRetry(failureOf(thrown), state, carried);
@@ -145,11 +162,47 @@ export class Caller {
     }
   }
 
+  /** One attempt among several members: records which of them respond, and hedges what may be repeated. */
+  #sendTracked<Response>(
+    first: Connection,
+    path: string,
+    wire: UnaryRequest<Response>,
+    { repeatable, untimed }: CallRules,
+    options: CallOptions & { readonly metadata: MetadataEntries },
+  ): Promise<{ readonly message: Response }> {
+    const { health, clock } = this;
+    const send = async (connection: Connection, opener: Connection, timeoutMs: number | undefined) => {
+      health.sent(connection);
+      try {
+        const response = await unary(opener, path, wire, { ...options, timeoutMs });
+        health.responded(connection);
+        return response;
+      } catch (error) {
+        if (isServed(error)) health.responded(connection);
+        throw error;
+      }
+    };
+    if (!repeatable || untimed === true) return send(first, first, options.timeoutMs);
+    return hedge(first, { health, clock, timeoutMs: options.timeoutMs, send });
+  }
+
+  /** A linearizable read, which a member cannot serve while it is cut off from the leader. */
+  #probe(connection: Connection): Promise<boolean> {
+    const request = { key: zeroByte, countOnly: true };
+    const wire: UnaryRequest<void> = {
+      sizeBytes: kv.range.request.size(request),
+      write: (target, offset) => void kv.range.request.encode(request, target, offset),
+      decode: () => {},
+    };
+    const options = { metadata: [...this.#tokens.metadata, requireLeaderEntry], timeoutMs: probeTimeoutMs };
+    return unary(connection, kv.range.path, wire, options).then(() => true, isServed);
+  }
+
   /** Opens a stream on the next ready server. Rejects with `EtcdError` when there is none, or no token. */
   async openStream(
     method: { readonly path: string },
     receiver: CallReceiver,
-    options: CallOptions & { readonly requireLeader?: boolean; readonly endpoint?: string | undefined } = {},
+    options: StreamOptions = {},
   ): Promise<ConnectionCall> {
     const { signal, timeoutMs } = options;
     const deadline = timeoutMs === undefined ? undefined : this.clock.now() + timeoutMs;
@@ -157,8 +210,9 @@ export class Caller {
     const remainingMs = this.#remainingMs({ deadline, signal });
     const connection =
       options.endpoint === undefined
-        ? await this.transport.connect(remainingMs, signal)
+        ? await this.health.pick(remainingMs, signal)
         : this.transport.connectTo(options.endpoint);
+    options.onConnection?.(connection);
     const metadata = [
       ...this.#tokens.metadata,
       ...(options.requireLeader === true ? [requireLeaderEntry] : []),
@@ -298,6 +352,10 @@ interface RetryState {
   readonly deadline: number | undefined;
   readonly rules: CallRules;
   readonly signal: CancelSignal | undefined;
+}
+
+function isServed(error: unknown): boolean {
+  return error instanceof GrpcError && !isUnserved(error.code);
 }
 
 function failureOf(thrown: unknown): Failure {

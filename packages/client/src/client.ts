@@ -19,9 +19,10 @@ import { KvClient } from "./kv.js";
 import { LeaseClient } from "./lease.js";
 import { MaintenanceClient } from "./maintenance.js";
 import { Namespace } from "./namespace.js";
+import { checkOptions, is, type Rule } from "./options.js";
 import { attemptsMax } from "./retry.js";
 import { SocketTransport, type TlsOptions } from "./socket-transport.js";
-import { type ClientClock, nodeClock, type Transport } from "./transport.js";
+import { type CancelSignal, type ClientClock, nodeClock, type Transport } from "./transport.js";
 import { WatchClient, type WatchOptions } from "./watch.js";
 import type { Watcher } from "./watcher.js";
 
@@ -74,6 +75,31 @@ const defaultKeepaliveTimeoutMs = 5_000;
 /** Source: etcd client/v3/options.go defaultMaxCallSendMsgSize. */
 const defaultSendMessageBytesMax = 2 * 1024 * 1024;
 
+const credentialsRule: Rule = {
+  expected: "{ username, password } or { token }, with strings",
+  accepts: (value) => {
+    const { username, password, token } = (value ?? {}) as Readonly<Record<string, unknown>>;
+    return typeof token === "string" || (typeof username === "string" && typeof password === "string");
+  },
+};
+
+const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClientOptions, Rule>> = {
+  endpoints: is.array,
+  tls: is.object,
+  credentials: credentialsRule,
+  namespace: is.bytes,
+  timeoutMs: is.number,
+  dialTimeoutMs: is.number,
+  waitForReady: is.boolean,
+  keepaliveTimeMs: is.number,
+  keepaliveTimeoutMs: is.number,
+  sendMessageBytesMax: is.number,
+  receiveMessageBytesMax: is.number,
+  transport: is.object,
+  clock: is.object,
+  attemptsMax: is.number,
+};
+
 /** A client of a cluster, with all services of etcd. `connect` is the short way to most of it. */
 export class EtcdClient {
   readonly kv: KvClient;
@@ -84,8 +110,9 @@ export class EtcdClient {
   readonly #caller: Caller;
   readonly #watches: WatchClient;
 
-  /** Throws TypeError for an endpoint that is none. */
+  /** Throws TypeError for an endpoint that is none, and for an unknown option. */
   constructor(options: EtcdClientOptions | TransportClientOptions) {
+    checkOptions("a client", options, clientRules);
     const clock = ("clock" in options ? options.clock : undefined) ?? nodeClock;
     const { credentials, timeoutMs = defaultTimeoutMs } = options;
     const dialTimeoutMs = ("dialTimeoutMs" in options ? options.dialTimeoutMs : undefined) ?? defaultDialTimeoutMs;
@@ -142,6 +169,13 @@ export class EtcdClient {
 
   get clock(): ClientClock {
     return this.#caller.clock;
+  }
+
+  /** Pauses, keeping the process alive. Resolves early when the signal is aborted or the client is closed. */
+  async sleep(delayMs: number, signal?: CancelSignal): Promise<void> {
+    this.#caller.setBusy(true);
+    await this.#caller.sleep(delayMs, signal);
+    this.#caller.setBusy(false);
   }
 
   /** Ends everything at once. What was granted or locked on the server stays until its lease runs out. */

@@ -1,6 +1,7 @@
 /** What the client throws: `EtcdError` for every failed call, with etcd's code and text. */
 
 import { EtcdError, errorSpecs, reasonOfMessage } from "@etcd-ts/api";
+import { brand } from "./brand.js";
 import type { CancelSignal } from "./transport.js";
 
 /** gRPC status codes that the client itself makes or looks for. Source: grpc/grpc doc/statuscodes.md. */
@@ -14,6 +15,10 @@ export const Code = {
 
 /** The revision asked for is gone. `compactRevision` is the oldest one that can still be watched or read. */
 export class CompactedError extends EtcdError {
+  static {
+    brand(CompactedError, "CompactedError");
+  }
+
   readonly compactRevision: number;
 
   constructor(compactRevision: number) {
@@ -29,6 +34,10 @@ export function isCompactedError(error: unknown): error is CompactedError {
 
 /** No server can be reached, and there is no reason to think that this will pass. The message says why. */
 export class UnreachableError extends EtcdError {
+  static {
+    brand(UnreachableError, "UnreachableError");
+  }
+
   constructor(why: string) {
     super({ code: Code.unavailable, message: `no etcd server can be reached: ${why}`, unprocessed: true });
   }

@@ -13,13 +13,23 @@ export { Mutex } from "./concurrency/mutex.js";
 export { type LeaseHolder, Session } from "./concurrency/session.js";
 export { type Isolation, type StmOptions, stm, type Transaction } from "./concurrency/stm.js";
 export { CompactedError, isCompactedError, UnreachableError } from "./errors.js";
-export { type Codec, json, text } from "./etcd/codec.js";
+export type { Announcement } from "./etcd/announcement.js";
+export { type Codec, InvalidValueError, json, text } from "./etcd/codec.js";
 export { connect, Etcd } from "./etcd/etcd.js";
-export type { Held, HeldLeadership, HoldOptions } from "./etcd/held.js";
-export { type Change, type Entry, Keyspace } from "./etcd/keyspace.js";
+export type { Held, HeldLeadership, HoldOptions, LeadOptions, LockOptions } from "./etcd/held.js";
+export {
+  type Change,
+  type Entry,
+  type ExpiryOptions,
+  Keyspace,
+  type KeyspaceCompares,
+  type KeyspaceOps,
+  type KeyspaceOptions,
+} from "./etcd/keyspace.js";
+export { HistoryChangedError } from "./history-check.js";
 export { KeepAlive, type KeepAliveOptions } from "./keep-alive.js";
 export { type Bytes, type RangeOptions, toBytes, toText } from "./keys.js";
-export { KvClient, type PageOptions, type ReadOptions } from "./kv.js";
+export { KvClient, type PageOptions, type ReadOptions, type TxnOptions } from "./kv.js";
 export { LeaseClient } from "./lease.js";
 export type { Loop } from "./leavable.js";
 export { type EndpointOptions, MaintenanceClient } from "./maintenance.js";

@@ -7,9 +7,10 @@ import { EtcdError, errorSpecs, lease } from "@etcd-ts/api";
 import type { LeaseKeepAliveResponse } from "@etcd-ts/api/etcdserverpb";
 import { AsyncQueue } from "./async-queue.js";
 import type { Caller } from "./caller.js";
-import { decodeCopy } from "./decode-copy.js";
 import { closedError } from "./errors.js";
-import type { CancelSignal, ConnectionCall, Timer } from "./transport.js";
+import { silenceMsMax } from "./member-health.js";
+import { RenewalStreams } from "./renewal-streams.js";
+import type { CancelSignal, Timer } from "./transport.js";
 
 /** How a lease is renewed. */
 export interface KeepAliveOptions {
@@ -35,8 +36,8 @@ export interface KeepAliveObserver {
 const waitingMax = 16;
 /** A look at all leases at least this often while there are any. */
 const tickMs = 500;
-/** Pause before a broken stream is opened again. */
-const reopenMs = 500;
+/** A renewal is overdue after this part of the TTL, which leaves time for three more members. */
+const overdueShare = 1 / 6;
 /** Time for the first answer when the TTL is not known, besides that for connecting. */
 const firstAnswerMs = 1_000;
 /** Leases granted to this client that it does not renew; the ends of the oldest are forgotten. */
@@ -53,12 +54,19 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
   readonly #lost: AbortController = new AbortController();
   readonly #answers: AsyncQueue<LeaseKeepAliveResponse>;
   readonly #onStop: () => void;
+  readonly #checkDeadline: () => boolean;
   #stopped = false;
 
-  constructor(leaseId: bigint, onStop: () => void, observer: KeepAliveObserver = {}) {
+  constructor(
+    leaseId: bigint,
+    onStop: () => void,
+    observer: KeepAliveObserver = {},
+    checkDeadline = (): boolean => true,
+  ) {
     this.leaseId = leaseId;
     this.observer = observer;
     this.#onStop = onStop;
+    this.#checkDeadline = checkDeadline;
     this.#answers = new AsyncQueue({ onReturn: () => this.stop() });
   }
 
@@ -68,6 +76,14 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
    */
   get lost(): AbortSignal {
     return this.#lost.signal;
+  }
+
+  /**
+   * Whether the lease is being renewed and, by this process's clock, has time left. Unlike `lost`, which needs a timer to
+   * fire, this is right immediately after a pause of the process; it aborts `lost` then. False until the lease's time is known.
+   */
+  isAlive(): boolean {
+    return !this.#stopped && this.#checkDeadline();
   }
 
   /** Renews no more; the lease runs out by itself. */
@@ -115,8 +131,10 @@ interface Renewal {
   /** When the next request is due, and when the lease must be thought lost; in the clock's milliseconds. */
   due: number;
   deadline: number;
-  /** When the request was sent that has not been answered. */
-  sentAt: number | undefined;
+  /** False while the deadline is only the time allowed for the first response. */
+  isDeadlineKnown: boolean;
+  /** Milliseconds after which a request without a response is sent to another member. */
+  overdueMs: number;
   /** An answer has come: the deadline is the server's word. */
   renewed: boolean;
 }
@@ -127,16 +145,27 @@ export class KeepAliveStream {
   readonly #renewals: Map<bigint, Renewal> = new Map();
   /** When leases that nobody renews yet end at the earliest. */
   readonly #granted: Map<bigint, number> = new Map();
-  #call: ConnectionCall | undefined;
-  #opening = false;
-  #reopenAt = 0;
+  readonly #streams: RenewalStreams;
   #timer: Timer | undefined;
+  #timerAt = 0;
   /** What the stream last ended with. */
   #why = "";
 
   constructor(caller: Caller, dialTimeoutMs: number) {
     this.#caller = caller;
     this.#dialTimeoutMs = dialTimeoutMs;
+    this.#streams = new RenewalStreams(caller, {
+      onOpen: (isFirst) => {
+        if (isFirst) this.#notify((observer) => observer.onOpen?.());
+        this.#tick();
+      },
+      onResponse: (response, sentAt) => this.#onResponse(response, sentAt),
+      onFailure: (error) => {
+        this.#why = `: ${error instanceof Error ? error.message : String(error)}`;
+        this.#notify((observer) => observer.onFailure?.(error));
+        this.#tickBy(this.#streams.reopenAt);
+      },
+    });
   }
 
   /** A lease was granted that ends at `endsAt` or later: its time is counted from the request, not from the answer. */
@@ -157,7 +186,7 @@ export class KeepAliveStream {
       signal?.removeEventListener("abort", onAbort);
       this.#remove(id, user);
     };
-    const user = new KeepAlive(id, onStop, observer);
+    const user = new KeepAlive(id, onStop, observer, () => this.#checkDeadline(id));
     if (this.#caller.closing.aborted) {
       user.fail(closedError());
       return user;
@@ -169,7 +198,7 @@ export class KeepAliveStream {
     signal?.addEventListener("abort", onAbort);
     const renewal = this.#renewals.get(id) ?? this.#begin(id, ttl);
     renewal.users.add(user);
-    if (this.#call !== undefined) observer?.onOpen?.();
+    if (this.#streams.isOpen) observer?.onOpen?.();
     this.#tick();
     return user;
   }
@@ -184,7 +213,15 @@ export class KeepAliveStream {
     // Over its time it is there only if somebody else has renewed it.
     const endsAt = known > now ? known : ttl === undefined ? undefined : now + ttl * 1000;
     const deadline = endsAt ?? now + this.#dialTimeoutMs + firstAnswerMs;
-    const renewal: Renewal = { id, users: new Set(), due: now, deadline, sentAt: undefined, renewed: false };
+    const renewal: Renewal = {
+      id,
+      users: new Set(),
+      due: now,
+      deadline,
+      isDeadlineKnown: endsAt !== undefined,
+      overdueMs: overdueMsOf(deadline - now),
+      renewed: false,
+    };
     this.#granted.delete(id);
     if (this.#renewals.size === 0) this.#caller.setBusy(true);
     this.#renewals.set(id, renewal);
@@ -205,6 +242,7 @@ export class KeepAliveStream {
         if (ttl < 0) return this.#lose(renewal, new EtcdError(errorSpecs.leaseNotFound));
         // 0 is less than a second.
         renewal.deadline = sentAt + Math.max(1, ttl) * 1000;
+        renewal.isDeadlineKnown = true;
         this.#tick();
       },
       // The deadline set for the first answer holds.
@@ -220,118 +258,77 @@ export class KeepAliveStream {
     this.#caller.setBusy(false);
     this.#timer?.cancel();
     this.#timer = undefined;
-    const call = this.#call;
-    this.#call = undefined;
-    call?.cancel();
+    this.#streams.close();
   }
 
-  /** Sends what is due, gives up what is lost, and comes back when the next is. */
+  /** Gives the lease up when its deadline has passed. Returns whether it is known to have time left. */
+  #checkDeadline(id: bigint): boolean {
+    const renewal = this.#renewals.get(id);
+    if (renewal === undefined) return false;
+    if (renewal.deadline > this.#caller.clock.now()) return renewal.isDeadlineKnown;
+    const cause = new Error(`the lease was not renewed in time${this.#why}`);
+    this.#lose(renewal, new EtcdError(errorSpecs.leaseNotFound, cause));
+    return false;
+  }
+
+  /** Sends what is due, gives up what is lost, and sets the timer for whichever comes next. */
   #tick(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
     const now = this.#caller.clock.now();
     let next = now + tickMs;
+    let isOverdue = false;
     for (const renewal of [...this.#renewals.values()]) {
-      if (renewal.deadline <= now) {
-        const cause = new Error(`the lease was not renewed in time${this.#why}`);
-        this.#lose(renewal, new EtcdError(errorSpecs.leaseNotFound, cause));
+      const { id, users, due, deadline } = renewal;
+      if (deadline <= now) {
+        this.#checkDeadline(id);
         continue;
       }
-      if (renewal.due <= now && renewal.sentAt === undefined && this.#call !== undefined) this.#renew(renewal, now);
-      next = Math.min(next, renewal.deadline, renewal.due > now ? renewal.due : next);
+      if (due <= now && this.#streams.send(id)) for (const { observer } of users) observer.onSend?.();
+      const overdueAt = (this.#streams.silentSince(id) ?? Number.POSITIVE_INFINITY) + renewal.overdueMs;
+      isOverdue ||= overdueAt <= now;
+      next = Math.min(next, deadline, due > now ? due : next, overdueAt > now ? overdueAt : next);
     }
+    this.#timer?.cancel();
+    this.#timer = undefined;
     if (this.#renewals.size === 0) return;
-    if (this.#call === undefined && now >= this.#reopenAt) this.#open();
-    this.#timer = this.#caller.clock.setTimer(Math.max(1, next - now), () => this.#tick());
+    if (isOverdue) this.#streams.failOver();
+    this.#streams.open();
+    this.#tickBy(this.#streams.reopenAt > now ? Math.min(next, this.#streams.reopenAt) : next);
   }
 
-  #renew(renewal: Renewal, now: number): void {
-    renewal.sentAt = now;
-    for (const { observer } of renewal.users) observer.onSend?.();
-    const codec = lease.leaseKeepAlive.request;
-    const request = { id: renewal.id };
-    this.#call?.send(codec.size(request), (target, offset) => void codec.encode(request, target, offset));
-  }
-
-  #open(): void {
-    if (this.#opening) return;
-    this.#opening = true;
-    let current: ConnectionCall | undefined;
-    let over = false;
-    this.#caller
-      .openStream(
-        lease.leaseKeepAlive,
-        {
-          onMessage: (message) => {
-            if (current !== undefined && current === this.#call) this.#onMessage(message);
-          },
-          onEnd: (status) => {
-            over = true;
-            if (current === this.#call) this.#onEnd(new EtcdError(status));
-          },
-        },
-        { requireLeader: true },
-      )
-      .then(
-        (call) => {
-          current = call;
-          if (over) return;
-          this.#opening = false;
-          if (this.#renewals.size === 0) return call.cancel();
-          this.#call = call;
-          this.#tell((observer) => observer.onOpen?.());
-          // Requests on the stream before got no answer.
-          for (const renewal of this.#renewals.values()) {
-            if (renewal.sentAt !== undefined) renewal.due = 0;
-            renewal.sentAt = undefined;
-          }
-          this.#tick();
-        },
-        (error: unknown) => this.#onEnd(error),
-      );
-  }
-
-  /** The stream is not open; `#tick` opens it again. */
-  #onEnd(error: unknown): void {
-    this.#call = undefined;
-    this.#opening = false;
-    this.#why = `: ${error instanceof Error ? error.message : String(error)}`;
+  /** Makes sure that the next tick is no later than `time`. */
+  #tickBy(time: number): void {
+    if (this.#renewals.size === 0 || (this.#timer !== undefined && this.#timerAt <= time)) return;
     const { clock } = this.#caller;
-    this.#reopenAt = clock.now() + reopenMs;
-    this.#tell((observer) => observer.onFailure?.(error));
-    if (!(error instanceof EtcdError) || !this.#caller.curedByToken(error)) return;
-    this.#caller.authenticate().then(
-      () => {
-        this.#reopenAt = clock.now();
-        if (this.#renewals.size > 0) this.#tick();
-      },
-      // When no token is to be had, the leases' own deadlines tell.
-      () => {},
-    );
+    this.#timer?.cancel();
+    this.#timerAt = time;
+    this.#timer = clock.setTimer(Math.max(1, time - clock.now()), () => this.#tick());
   }
 
-  #onMessage(message: Uint8Array): void {
-    const answer = decodeCopy(lease.leaseKeepAlive.response, message);
-    const renewal = this.#renewals.get(answer.id);
+  #onResponse(response: LeaseKeepAliveResponse, sentAt: number): void {
+    const renewal = this.#renewals.get(response.id);
     if (renewal === undefined) return;
-    if (answer.ttl <= 0) return this.#lose(renewal, new EtcdError(errorSpecs.leaseNotFound));
-    // The server counted from some moment after the request was sent.
-    const sentAt = renewal.sentAt ?? this.#caller.clock.now();
-    renewal.sentAt = undefined;
+    if (response.ttl <= 0) return this.#lose(renewal, new EtcdError(errorSpecs.leaseNotFound));
+    const ttlMs = response.ttl * 1000;
     renewal.renewed = true;
+    renewal.isDeadlineKnown = true;
+    renewal.overdueMs = overdueMsOf(ttlMs);
     this.#why = "";
-    renewal.deadline = sentAt + answer.ttl * 1000;
-    renewal.due = this.#caller.clock.now() + (answer.ttl * 1000) / 3;
-    for (const user of [...renewal.users]) user.answered(answer);
-    // A short lease is due before the next look at all of them.
-    if (answer.ttl * 1000 < 3 * tickMs) this.#tick();
+    // The server counted from some moment after the request was sent.
+    renewal.deadline = sentAt + ttlMs;
+    renewal.due = sentAt + ttlMs / 3;
+    for (const user of [...renewal.users]) user.answered(response);
+    this.#tickBy(renewal.due);
   }
 
-  #tell(what: (observer: KeepAliveObserver) => void): void {
+  #notify(what: (observer: KeepAliveObserver) => void): void {
     for (const { users } of this.#renewals.values()) for (const { observer } of users) what(observer);
   }
 
   #lose(renewal: Renewal, error: EtcdError): void {
     for (const user of [...renewal.users]) user.fail(error);
   }
+}
+
+function overdueMsOf(ttlMs: number): number {
+  return Math.min(silenceMsMax, ttlMs * overdueShare);
 }

@@ -1,6 +1,7 @@
 /** Keys, values and ranges as users write them. Source: etcd client/v3/op.go. */
 
 import { emptyBytes, prefixRangeEnd, zeroByte } from "@etcd-ts/api";
+import { check, is } from "./options.js";
 
 /** Text is sent as UTF-8. Bytes must not change until the call has ended: a retry sends them again. */
 export type Bytes = string | Uint8Array;
@@ -8,9 +9,10 @@ export type Bytes = string | Uint8Array;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Text as UTF-8; bytes as they are, a Buffer as a plain view of them. */
+/** Text as UTF-8; bytes as they are, a Buffer as a plain view of them. Throws TypeError for anything else. */
 export function toBytes(bytes: Bytes): Uint8Array {
   if (typeof bytes === "string") return encoder.encode(bytes);
+  check("a key or value", bytes, is.bytes);
   // A Buffer is a Uint8Array whose slice() is no copy: nothing below may meet one.
   const { buffer, byteOffset, length } = bytes;
   return Buffer.isBuffer(bytes) ? new Uint8Array(buffer, byteOffset, length) : bytes;

@@ -18,12 +18,15 @@ import {
   type DeleteOptions,
   deleteRequest,
   type GetOptions,
+  onlyReads,
   type PutOptions,
   putRequest,
   rangeRequest,
+  requestRules,
   type Txn,
   txnRequest,
 } from "./ops.js";
+import { callRules, check, checkOptions, is } from "./options.js";
 
 const repeatable = { repeatable: true };
 /** Whether it happened may be unknown when it fails: it is never sent twice. */
@@ -44,6 +47,15 @@ export interface PageOptions extends Omit<ReadOptions, "sort" | "countOnly"> {
   readonly pageLimit?: number;
 }
 
+/** How a transaction is sent. */
+export interface TxnOptions extends CallOptions {
+  /**
+   * Applying the transaction again, even much later, does no harm. It is then retried and sent to another member like a read.
+   * Default: true only when all its operations read.
+   */
+  readonly idempotent?: boolean | undefined;
+}
+
 /** Pairs in one answer when a range is read in pages. */
 const pageLimit = 1000;
 
@@ -59,7 +71,7 @@ export class KvClient {
    * Reads one key, or with a range option many, in one answer. Rejects with `futureRev` when there has been no such revision as
    * `notBefore`, e.g. in a cluster that was restored from a backup.
    */
-  get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Answer<RangeResponse>> {
+  async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Answer<RangeResponse>> {
     const request = rangeRequest(key, options);
     if (options.notBefore !== undefined) return this.#getNotBefore(options.notBefore, request, options);
     return this.#caller.unary(kv.range, request, repeatable, options);
@@ -148,25 +160,29 @@ export class KvClient {
   }
 
   /** Writes a value. Sent once: see `EtcdError.outcome` when it fails. */
-  put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<Answer<PutResponse>> {
+  async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<Answer<PutResponse>> {
     return this.#caller.unary(kv.put, putRequest(key, value, options), once, options);
   }
 
   /** Deletes one key, or with a range option many. */
-  delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<Answer<DeleteRangeResponse>> {
+  async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<Answer<DeleteRangeResponse>> {
     return this.#caller.unary(kv.deleteRange, deleteRequest(key, options), once, options);
   }
 
   /** Compares, then does one of two lists of operations, at one revision. */
-  txn(txn: Txn, options: CallOptions = {}): Promise<Answer<TxnResponse>> {
-    return this.#caller.unary(kv.txn, txnRequest(txn), once, options);
+  async txn(txn: Txn, options: TxnOptions = {}): Promise<Answer<TxnResponse>> {
+    checkOptions("txn", options, requestRules);
+    const request = txnRequest(txn);
+    return this.#caller.unary(kv.txn, request, (options.idempotent ?? onlyReads(txn)) ? repeatable : once, options);
   }
 
   /** Forgets all revisions below `revision`. `physical`: answers when their space is free again. */
-  compact(
+  async compact(
     revision: number,
     options: CallOptions & { readonly physical?: boolean } = {},
   ): Promise<Answer<CompactionResponse>> {
+    check("the revision", revision, is.integer);
+    checkOptions("compact", options, { ...callRules, physical: is.boolean });
     return this.#caller.unary(kv.compact, { revision, physical: options.physical }, once, options);
   }
 }

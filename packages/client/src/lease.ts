@@ -11,11 +11,13 @@ import type {
 import { type Answer, type Caller, type CallOptions, withHeader } from "./caller.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import { type KeepAlive, type KeepAliveOptions, KeepAliveStream } from "./keep-alive.js";
+import { callRules, check, checkOptions, is, type Rules } from "./options.js";
 import { isHalt } from "./retry.js";
 
 const repeatable = { repeatable: true };
 /** Pause before a lease is asked to be renewed again. */
 const retryMs = 25;
+const grantRules: Rules = { ...callRules, id: is.id };
 
 /** The service Lease. TTLs are seconds. Source: etcd rpc.proto, service Lease. */
 export class LeaseClient {
@@ -29,6 +31,8 @@ export class LeaseClient {
 
   /** Grants a lease of `ttl` seconds; the server may grant more. `id` 0 = the server chooses. */
   async grant(ttl: number, options: CallOptions & { readonly id?: bigint } = {}): Promise<Answer<LeaseGrantResponse>> {
+    check("the TTL", ttl, is.number);
+    checkOptions("grant", options, grantRules);
     let sentAt = 0;
     const onSend = (nowMs: number): void => {
       sentAt = nowMs;
@@ -44,15 +48,17 @@ export class LeaseClient {
   }
 
   /** Ends a lease and deletes its keys. */
-  revoke(id: bigint, options: CallOptions = {}): Promise<Answer<LeaseRevokeResponse>> {
+  async revoke(id: bigint, options: CallOptions = {}): Promise<Answer<LeaseRevokeResponse>> {
+    check("the lease", id, is.id);
     return this.#caller.unary(lease.leaseRevoke, { id }, repeatable, options);
   }
 
   /** Seconds left; `ttl` −1 = there is no such lease. */
-  timeToLive(
+  async timeToLive(
     id: bigint,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<Answer<LeaseTimeToLiveResponse>> {
+    check("the lease", id, is.id);
     return this.#caller.unary(lease.leaseTimeToLive, { id, keys: options.keys }, repeatable, options);
   }
 
@@ -63,6 +69,7 @@ export class LeaseClient {
 
   /** Renews a lease once. Rejects with `leaseNotFound` when it is gone. */
   async keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<Answer<LeaseKeepAliveResponse>> {
+    check("the lease", id, is.id);
     const { signal, timeoutMs = this.#caller.timeoutMs } = options;
     const deadline = timeoutMs === undefined ? undefined : this.#caller.clock.now() + timeoutMs;
     for (;;) {
@@ -81,6 +88,7 @@ export class LeaseClient {
 
   /** Renews a lease for as long as it is wanted; all leases of the client share one stream. */
   keepAlive(id: bigint, options: KeepAliveOptions = {}): KeepAlive {
+    check("the lease", id, is.id);
     return this.#keepAlives.start(id, options);
   }
 

@@ -75,7 +75,7 @@ export class Namespace {
 
   /** The same servers, of which callers see the keys of the namespace only. */
   within(transport: Transport): Transport {
-    const inside = (connection: Connection): Connection => ({
+    const wrap = (connection: Connection): Connection => ({
       open: (path, options, receiver) => {
         const rewrite = this.#translations.get(path);
         if (rewrite === undefined) return connection.open(path, options, receiver);
@@ -85,6 +85,13 @@ export class Namespace {
         );
       },
     });
+    // Callers recognise a member by its connection, so each has one wrapper.
+    const wrappers = new WeakMap<Connection, Connection>();
+    const inside = (connection: Connection): Connection => {
+      const wrapper = wrappers.get(connection) ?? wrap(connection);
+      wrappers.set(connection, wrapper);
+      return wrapper;
+    };
     return {
       get endpoints() {
         return transport.endpoints;

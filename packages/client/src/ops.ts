@@ -19,6 +19,7 @@ import {
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
+import { callRules, check, checkOptions, is, oneOf, type Rule, type Rules } from "./options.js";
 
 /** What pairs are sorted by. */
 export type SortTarget = keyof typeof RangeRequest_SortTarget;
@@ -74,7 +75,58 @@ export interface Txn {
   readonly failure?: readonly Op[] | undefined;
 }
 
+const sortTargets = Object.keys(RangeRequest_SortTarget);
+const sortOrders = Object.keys(RangeRequest_SortOrder);
+const sortRule: Rule = {
+  expected: `{ by: ${sortTargets.join(" | ")}, order: ${sortOrders.join(" | ")} }`,
+  accepts: (value) => {
+    const { by = "", order = "" } = (value ?? {}) as { by?: string; order?: string };
+    return sortTargets.includes(by) && sortOrders.includes(order);
+  },
+};
+
+/** The options of all reads, writes and watches together: programs use one object for several, such as a read and its watch. */
+export const requestRules: Rules = {
+  ...callRules,
+  prefix: is.boolean,
+  fromKey: is.boolean,
+  rangeEnd: is.bytes,
+  limit: is.integer,
+  revision: is.integer,
+  sort: sortRule,
+  serializable: is.boolean,
+  keysOnly: is.boolean,
+  countOnly: is.boolean,
+  minModRevision: is.integer,
+  maxModRevision: is.integer,
+  minCreateRevision: is.integer,
+  maxCreateRevision: is.integer,
+  notBefore: is.integer,
+  pageLimit: is.positive,
+  lease: is.id,
+  prevKv: is.boolean,
+  ignoreValue: is.boolean,
+  ignoreLease: is.boolean,
+  idempotent: is.boolean,
+  startRevision: is.integer,
+  progressNotify: is.boolean,
+  filter: oneOf("noPut", "noDelete"),
+  requireLeader: is.boolean,
+  onInterrupted: is.function,
+};
+
+/** A list of objects that have this field. It catches the promise of a call given in place of an operation. */
+function listWith(field: string, expected: string): Rule {
+  const hasField = (item: unknown): boolean => typeof item === "object" && item !== null && field in item;
+  return { expected, accepts: (value) => Array.isArray(value) && value.every(hasField) };
+}
+
+export const compareList: Rule = listWith("key", "an array of conditions made by compare");
+export const opList: Rule = listWith("request", "an array of operations made by op");
+const txnRules: Rules = { compare: compareList, success: opList, failure: opList };
+
 export function rangeRequest(key: Bytes, options: GetOptions = {}): RangeRequestInit {
+  checkOptions("get", options, requestRules);
   const { sort } = options;
   // Keys come in ascending order anyway, and a server can do without a sort.
   const sorted = sort !== undefined && !(sort.by === "KEY" && sort.order === "ASCEND");
@@ -95,6 +147,7 @@ export function rangeRequest(key: Bytes, options: GetOptions = {}): RangeRequest
 }
 
 export function putRequest(key: Bytes, value: Bytes, options: PutOptions = {}): PutRequestInit {
+  checkOptions("put", options, requestRules);
   return {
     key: toBytes(key),
     value: toBytes(value),
@@ -106,11 +159,19 @@ export function putRequest(key: Bytes, value: Bytes, options: PutOptions = {}): 
 }
 
 export function deleteRequest(key: Bytes, options: DeleteOptions = {}): DeleteRangeRequestInit {
+  checkOptions("delete", options, requestRules);
   return { ...wireRange(key, options), prevKv: options.prevKv };
 }
 
-export function txnRequest({ compare, success, failure }: Txn): TxnRequestInit {
-  return { compare, success, failure };
+export function txnRequest(txn: Txn): TxnRequestInit {
+  checkOptions("a transaction", txn, txnRules);
+  return { compare: txn.compare, success: txn.success, failure: txn.failure };
+}
+
+/** Whether a transaction has operations, and all of them read. */
+export function onlyReads({ success = [], failure = [] }: Txn): boolean {
+  const reads = ({ request }: Op): boolean => request?.kind === "requestRange";
+  return success.length + failure.length > 0 && success.every(reads) && failure.every(reads);
 }
 
 /** Operations of transactions. */
@@ -158,22 +219,31 @@ export const compare: {
   }),
   version: (key, operator, value, range) => ({
     ...base(key, operator, "VERSION", range),
-    targetUnion: { kind: "version", value },
+    targetUnion: { kind: "version", value: checked(value, is.integer) },
   }),
   createRevision: (key, operator, value, range) => ({
     ...base(key, operator, "CREATE", range),
-    targetUnion: { kind: "createRevision", value },
+    targetUnion: { kind: "createRevision", value: checked(value, is.integer) },
   }),
   modRevision: (key, operator, value, range) => ({
     ...base(key, operator, "MOD", range),
-    targetUnion: { kind: "modRevision", value },
+    targetUnion: { kind: "modRevision", value: checked(value, is.integer) },
   }),
   lease: (key, operator, value, range) => ({
     ...base(key, operator, "LEASE", range),
-    targetUnion: { kind: "lease", value },
+    targetUnion: { kind: "lease", value: checked(value, is.id) },
   }),
 };
 
+const operators = oneOf(...Object.keys(results));
+
+function checked<T>(value: T, rule: Rule): T {
+  check("the value of a condition", value, rule);
+  return value;
+}
+
 function base(key: Bytes, operator: CompareOperator, target: keyof typeof Compare_CompareTarget, range?: RangeOptions) {
+  check("the operator of a condition", operator, operators);
+  checkOptions("a condition", range ?? {}, requestRules);
   return { ...wireRange(key, range), result: results[operator], target: Compare_CompareTarget[target] };
 }

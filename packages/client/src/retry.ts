@@ -9,8 +9,8 @@
  * Source: etcd client/v3/retry.go, retry_interceptor.go.
  */
 
-import { type EtcdError, errorSpecs, type Reason } from "@etcd-ts/api";
-import { Code } from "./errors.js";
+import { EtcdError, errorSpecs, type Reason } from "@etcd-ts/api";
+import { Code, UnreachableError } from "./errors.js";
 
 /** Attempts for one call. Source: etcd client/v3/options.go defaultUnaryMaxRetries. */
 export const attemptsMax = 100;
@@ -56,4 +56,15 @@ export function retryDelayMs(attempt: number, endpointCount: number, random: num
 /** True when a stream that carries watches or keepalives should not be opened again. Source: etcd isHaltErr. */
 export function isHalt({ code }: { readonly code: number }): boolean {
   return code !== Code.unavailable && code !== Code.internal;
+}
+
+/**
+ * True for errors that an outage, an election or an overloaded member causes, and that pass with them. Some Go servers report
+ * their own deadline with the code UNKNOWN.
+ */
+export function isTransient(error: unknown): error is EtcdError {
+  if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
+  const { code, reason, message } = error;
+  if (reason === "requestTooManyRequests" || message === "context deadline exceeded") return true;
+  return code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled;
 }

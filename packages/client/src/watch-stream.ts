@@ -5,6 +5,9 @@
  * earlier one are recognised. A refused registration comes back without an id; servers answer registrations in the
  * order they were asked for, which tells whose it is.
  *
+ * A watch that has seen anything resumes on a new stream only after a read has shown that the cluster's history is still the
+ * same. A stream whose member stops responding moves to another member.
+ *
  * Source: etcd client/v3/watch.go; server/etcdserver/api/v3rpc/watch.go.
  */
 
@@ -18,9 +21,11 @@ import {
 import type { MetadataEntries, Status } from "@etcd-ts/grpc";
 import type { Caller } from "./caller.js";
 import { decodeCopy } from "./decode-copy.js";
-import { CompactedError, closedError, errorOfText, UnreachableError } from "./errors.js";
-import { isHalt } from "./retry.js";
-import type { ConnectionCall, Timer } from "./transport.js";
+import { Code, CompactedError, closedError, errorOfText, UnreachableError } from "./errors.js";
+import { HistoryChangedError } from "./history-check.js";
+import { silenceMsMax } from "./member-health.js";
+import { isHalt, isTransient } from "./retry.js";
+import type { Connection, ConnectionCall, Timer } from "./transport.js";
 import type { Watcher, WatcherHost } from "./watcher.js";
 
 /** Pause before a broken stream is opened again: doubled each time, up to the maximum, until a watch is registered. */
@@ -31,6 +36,10 @@ const backoffMaxMs = 1_000;
  * been compacted meanwhile, and not ended as if it had missed something.
  */
 const progressMs = 5_000;
+/** How often the member's health is looked at, when there are others to move to. */
+const healthCheckMs = 500;
+/** Reads in flight while the histories of resuming watches are verified. */
+const verificationsMax = 64;
 
 export interface WatchStreamOptions {
   readonly requireLeader: boolean;
@@ -45,11 +54,16 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   readonly #byId: Map<bigint, Watcher> = new Map();
   /** Ids of registrations that the server has not answered, in the order sent. */
   #unanswered: bigint[] = [];
+  /** Watches that may not be registered on this stream until their history is verified. */
+  readonly #unverified: Set<Watcher> = new Set();
   #nextId = 1n;
   #call: ConnectionCall | undefined;
   #opening = false;
   #failures = 0;
   #progressTimer: Timer | undefined;
+  #healthTimer: Timer | undefined;
+  /** When the first request since the last response was sent. */
+  #silentSince: number | undefined;
   /** The user has asked how far the watches are. */
   #progressWanted = false;
 
@@ -71,6 +85,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   remove(watcher: Watcher): void {
     this.#unregister(watcher);
     this.#watchers.delete(watcher);
+    this.#unverified.delete(watcher);
     if (this.#watchers.size > 0) return;
     const call = this.#call;
     this.#forgetCall();
@@ -82,7 +97,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   }
 
   resume(watcher: Watcher): void {
-    if (this.#call !== undefined) this.#register(watcher);
+    if (this.#call !== undefined && !this.#unverified.has(watcher)) this.#register(watcher);
   }
 
   /** Asks the server to tell all watches of the stream how far they are, once none of them is behind. */
@@ -103,7 +118,11 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     if (this.#opening) return;
     this.#opening = true;
     let current: ConnectionCall | undefined;
+    let connection: Connection | undefined;
     let over = false;
+    const onConnection = (chosen: Connection): void => {
+      connection = chosen;
+    };
     const { requireLeader, metadata } = this.#options;
     this.#caller
       .openStream(
@@ -118,7 +137,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
             else if (current === undefined) this.#failed(new EtcdError(status));
           },
         },
-        { requireLeader, metadata },
+        { requireLeader, metadata, onConnection },
       )
       .then(
         (call) => {
@@ -128,10 +147,49 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
           if (this.#watchers.size === 0) return call.cancel();
           this.#call = call;
           this.#askProgressLater();
-          for (const watcher of this.#watchers.keys()) if (!watcher.parked) this.#register(watcher);
+          if (connection !== undefined) this.#checkHealthLater(connection);
+          for (const watcher of [...this.#watchers.keys()]) {
+            if (watcher.history.isEmpty) this.#register(watcher);
+            else this.#unverified.add(watcher);
+          }
+          void this.#resumeVerified(call);
         },
         (error: unknown) => this.#failed(error),
       );
+  }
+
+  /** Registers the watches that wait for verification, in order. Never rejects. */
+  async #resumeVerified(call: ConnectionCall): Promise<void> {
+    const waiting = [...this.#unverified];
+    for (let start = 0; start < waiting.length; start += verificationsMax) {
+      const batch = waiting.slice(start, start + verificationsMax);
+      const results = await Promise.allSettled(
+        batch.map(({ history, key }) => history.verify(this.#caller, key, this.#options.metadata)),
+      );
+      for (const [i, watcher] of batch.entries()) {
+        if (this.#call !== call) return;
+        const result = results[i];
+        const error: unknown = result?.status === "rejected" ? result.reason : undefined;
+        if (isTransient(error)) return this.#restart(unavailable(`the watch cannot resume yet: ${error.message}`));
+        if (!this.#unverified.delete(watcher)) continue;
+        // When the read is refused, the server's response to the registration decides.
+        if (error instanceof HistoryChangedError) watcher.end(error);
+        else if (!watcher.parked) this.#register(watcher);
+      }
+    }
+  }
+
+  #checkHealthLater(connection: Connection): void {
+    const { clock, health } = this.#caller;
+    this.#healthTimer = clock.setTimer(health.hasChoice ? healthCheckMs : progressMs, () => {
+      // A working member may leave a progress request without a response, so only the probe decides.
+      if (this.#silentSince !== undefined && clock.now() - this.#silentSince >= silenceMsMax) {
+        this.#silentSince = undefined;
+        health.suspect(connection);
+      }
+      if (health.shouldLeave(connection)) this.#restart(unavailable("the member does not respond"));
+      else this.#checkHealthLater(connection);
+    });
   }
 
   #askProgressLater(): void {
@@ -159,11 +217,13 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
 
   #send(request: WatchRequestInit): void {
     const codec = watch.watch.request;
+    if (this.#call !== undefined) this.#silentSince ??= this.#caller.clock.now();
     this.#call?.send(codec.size(request), (target, offset) => void codec.encode(request, target, offset));
   }
 
   #onMessage(bytes: Uint8Array, mayKeep: boolean | undefined): void {
     const response = decodeCopy(watch.watch.response, bytes, mayKeep);
+    this.#silentSince = undefined;
     if (response.created) this.#onCreated(response);
     else if (response.canceled) this.#onCanceled(this.#byId.get(response.watchId), response);
     else if (response.watchId === -1n) this.#onProgress(response.header ?? createResponseHeader());
@@ -223,6 +283,9 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   #forgetCall(): void {
     this.#call = undefined;
     this.#progressTimer?.cancel();
+    this.#healthTimer?.cancel();
+    this.#silentSince = undefined;
+    this.#unverified.clear();
     this.#byId.clear();
     this.#unanswered = [];
     for (const watcher of this.#watchers.keys()) this.#watchers.set(watcher, undefined);
@@ -251,4 +314,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
         (cause: unknown) => this.#failed(cause),
       );
   }
+}
+
+function unavailable(message: string): EtcdError {
+  return new EtcdError({ code: Code.unavailable, message });
 }

@@ -5,6 +5,8 @@ import type { MetadataEntries } from "@etcd-ts/grpc";
 import type { Caller } from "./caller.js";
 import { abortReason, closedError } from "./errors.js";
 import { type Bytes, type RangeOptions, wireRange } from "./keys.js";
+import { requestRules } from "./ops.js";
+import { checkOptions } from "./options.js";
 import type { CancelSignal } from "./transport.js";
 import { WatchStream } from "./watch-stream.js";
 import { Watcher } from "./watcher.js";
@@ -23,6 +25,8 @@ export interface WatchOptions extends RangeOptions {
    * watch on a cut-off member would otherwise be silent.
    */
   readonly requireLeader?: boolean | undefined;
+  /** Called when the stream breaks or cannot be opened. The watch resumes by itself. */
+  readonly onInterrupted?: ((error: unknown) => void) | undefined;
   /** Ends the watch: the loop throws the signal's `reason`. Leaving the loop ends it too. */
   readonly signal?: CancelSignal | undefined;
   /** Further metadata; watches with different metadata are on different streams. */
@@ -40,9 +44,11 @@ export class WatchClient {
 
   /**
    * Watches a key, or with a range option many. Iterating throws `CompactedError` when revisions that are still wanted
-   * are gone, and the server's error when it refuses; anything else is overcome.
+   * are gone, `HistoryChangedError` when the cluster was restored or replaced, and the server's error when it refuses. After
+   * anything else the watch resumes.
    */
   watch(key: Bytes, options: WatchOptions = {}): Watcher {
+    checkOptions("watch", options, requestRules);
     const { startRevision, prevKv, progressNotify, filter, signal } = options;
     const filters =
       filter === undefined
@@ -59,7 +65,9 @@ export class WatchClient {
         stream.remove(removed);
         this.#forgetEmpty();
       },
+      requestProgress: () => stream.requestProgress(),
       setBusy: this.#setBusy,
+      onInterrupted: (error) => options.onInterrupted?.(error),
     });
     if (this.#caller.closing.aborted) watcher.end(closedError());
     else if (signal?.aborted === true) onAbort();

@@ -3,14 +3,16 @@
  * a repetition, until it is left, ends with an error, or the client is closed.
  */
 
+import { zeroByte } from "@etcd-ts/api";
 import {
   createResponseHeader,
   type ResponseHeader,
   type WatchCreateRequestInit,
   type WatchResponse as WireWatchResponse,
 } from "@etcd-ts/api/etcdserverpb";
-import type { Event } from "@etcd-ts/api/mvccpb";
+import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
 import { AsyncQueue, type Taker, Takers } from "./async-queue.js";
+import { SeenHistory } from "./history-check.js";
 import type { Loop } from "./leavable.js";
 
 /** Events of one or more whole revisions, or none: all events up to `header.revision` have been delivered. */
@@ -36,6 +38,8 @@ export interface WatcherHost {
   resume(watcher: Watcher): void;
   /** Somebody waits for the watch, or nobody does any more: called for every event. The same function for all watchers. */
   readonly setBusy: (isBusy: boolean) => void;
+  /** Asks the server how far the watches of the stream are. */
+  requestProgress?(): void;
   /** What becomes of the registration, told to who wants to show it; it may be made many times. */
   onRegister?(request: WatchCreateRequestInit): void;
   onRegistered?(header: ResponseHeader): void;
@@ -47,6 +51,8 @@ export interface WatcherHost {
 export class Watcher implements AsyncIterableIterator<WatchResponse> {
   /** Resolves when the server has registered the watch for the first time: what happens from then on is seen. */
   readonly created: Promise<ResponseHeader>;
+  /** For the stream: what must still be true of the cluster when the watch resumes. */
+  readonly history: SeenHistory = new SeenHistory();
   readonly #request: WatchCreateRequestInit;
   readonly #host: WatcherHost;
   readonly #queue: AsyncQueue<WatchResponse>;
@@ -91,6 +97,11 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return this.#header;
   }
 
+  /** For the stream: the first key of the watched range. */
+  get key(): Uint8Array {
+    return this.#request.key?.length ? this.#request.key : zeroByte;
+  }
+
   get ended(): boolean {
     return this.#ended;
   }
@@ -119,6 +130,11 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return new WatchedEvents(this.#queue);
   }
 
+  /** As `EtcdClient.requestProgress`, for the watches on the stream of this one. */
+  requestProgress(): void {
+    this.#host.requestProgress?.();
+  }
+
   /** Answers that wait for the consumer. */
   get waiting(): number {
     return this.#queue.size;
@@ -134,6 +150,9 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
 
   /** Called by the stream: the server has registered the watch as of `header.revision`. */
   registered(header: ResponseHeader): void {
+    const error = this.history.otherCluster(header);
+    if (error !== undefined) return this.end(error);
+    this.history.sawHeader(header);
     // Events after this revision are delivered, whether or not the stream lives to deliver the first.
     if (this.#nextRevision === 0) this.#nextRevision = header.revision + 1;
     this.#header = header;
@@ -154,6 +173,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
   progressed(header: ResponseHeader): void {
     if (this.#ended || this.#parked) return;
     this.#header = header;
+    this.history.sawHeader(header);
     this.#nextRevision = Math.max(this.#nextRevision, this.#quietSince + 1);
     this.#quietSince = header.revision;
   }
@@ -182,7 +202,10 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
       all = this.#fragments.concat(events);
       this.#fragments = [];
     }
-    const last = all.at(-1)?.kv?.modRevision ?? header.revision;
+    const lastEvent = all.at(-1);
+    this.history.sawHeader(header);
+    if (lastEvent?.kv !== undefined && lastEvent.type === Event_EventType.PUT) this.history.sawPut(lastEvent.kv);
+    const last = lastEvent?.kv?.modRevision ?? header.revision;
     this.#nextRevision = Math.max(this.#nextRevision, last + 1);
     this.#queue.push({ header, events: all });
     if (this.#queue.size > 0 && this.#waitingBytes > waitingBytesMax) {

@@ -7,11 +7,15 @@ import { equalBytes } from "@etcd-ts/api";
 import type { RangeResponse, ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
 import type { Answer, CallOptions } from "../caller.js";
+import { isCompactedError } from "../errors.js";
+import { HistoryChangedError } from "../history-check.js";
 import { type Bytes, toBytes } from "../keys.js";
 import { type Loop, leavable } from "../leavable.js";
 import { compare, op } from "../ops.js";
+import { callRules, checkOptions } from "../options.js";
 import { ConcurrencyError } from "./errors.js";
-import { leaveQueue, queued, queueKey, queuePrefix, readPairs, waitDeletes } from "./queue-key.js";
+import { Ownership } from "./ownership.js";
+import { type JoinedPlace, type Place, Queue } from "./queue.js";
 import type { LeaseHolder } from "./session.js";
 
 /** A leadership that was won: what a fence compares. */
@@ -27,32 +31,38 @@ export interface LeaderState {
   readonly kv: KeyValue;
 }
 
-interface Candidacy {
-  readonly header: ResponseHeader;
-  readonly leadership: Leadership;
-  /** The value it had before; undefined: the session was no candidate. */
-  readonly value: Uint8Array | undefined;
-}
-
 /** A candidate among others, by the name of the election. */
 export class Election {
   readonly #session: LeaseHolder;
   readonly #prefix: Uint8Array;
-  #leadership: Leadership | undefined;
+  readonly #queue: Queue;
+  /** The session's key, while it waits or leads. */
+  #candidacy: Place | undefined;
+  #ownership: Ownership | undefined;
   #header: ResponseHeader | undefined;
-  /** A candidacy that is being given up: it must be gone before another begins. */
-  #leaving: Promise<void> = Promise.resolve();
 
   /** `leadership`: takes up one that was won under the session's lease, by another process perhaps. */
   constructor(session: LeaseHolder, name: Bytes, leadership?: Leadership) {
     this.#session = session;
-    this.#prefix = queuePrefix(name);
-    this.#leadership = leadership;
+    this.#queue = new Queue(session, name);
+    this.#prefix = this.#queue.prefix;
+    this.#candidacy = leadership;
+    if (leadership !== undefined) this.#ownership = new Ownership(this.#queue, leadership, undefined, undefined);
   }
 
   /** What was won by `campaign` and not resigned. */
   get leadership(): Leadership | undefined {
-    return this.#leadership;
+    return this.#ownership?.place;
+  }
+
+  /** For the current term: aborted when the session is lost or the key is deleted; not by `resign`. Aborted when there is none. */
+  get signal(): AbortSignal {
+    return this.#ownership?.signal ?? AbortSignal.abort(new ConcurrencyError("electionNotLeader"));
+  }
+
+  /** Whether this candidate leads, as far as this process can know. Checks the clock. The key is watched from the first call on. */
+  isHeld(): boolean {
+    return this.#ownership?.isHeld() ?? false;
   }
 
   /** Header of the last answer that changed something. */
@@ -62,52 +72,56 @@ export class Election {
 
   /**
    * Waits until elected; `timeoutMs` bounds the whole wait. When it is given up, so is the candidacy, unless the session was a
-   * candidate before. Rejects with the reason `sessionExpired` once the session is lost.
+   * candidate before. Rejects with the reason `sessionExpired` once the session or its key is lost, and with `foreignKey` when a
+   * key without a lease is ahead in the queue.
    */
-  campaign(value: Bytes, options: CallOptions = {}): Promise<void> {
+  async campaign(value: Bytes, options: CallOptions = {}): Promise<void> {
+    checkOptions("campaign", options, callRules);
     const { metadata } = options;
-    return queued(this.#session, options, async (bounds) => {
-      const place = await bounds.race(this.#stand(value, metadata), (late) => this.#withdraw(late, metadata));
-      const rest = { signal: bounds.signal, metadata };
-      try {
-        if (place.value !== undefined && !equalBytes(place.value, toBytes(value))) await this.proclaim(value, rest);
-        await waitDeletes(this.#session.client, this.#prefix, place.leadership.revision - 1, rest);
-        this.#header = place.header;
-      } catch (error) {
-        // Not waited for: a server may be what the wait ended on.
-        this.#leaving = this.#withdraw(place, metadata);
-        throw error;
-      }
-    });
+    const bytes = toBytes(value);
+    const onJoined = async (place: JoinedPlace, signal: AbortSignal): Promise<void> => {
+      this.#candidacy = place;
+      if (place.previous !== undefined && !equalBytes(place.previous, bytes))
+        await this.proclaim(bytes, { signal, metadata });
+    };
+    const onLeft = (): void => {
+      this.#candidacy = undefined;
+    };
+    const { place, header } = await this.#queue.acquire(
+      { value: bytes, mayWait: true, metadata, onJoined, onLeft },
+      options,
+    );
+    this.#header = place.header;
+    const { key, revision } = place;
+    if (this.#ownership?.place.revision === revision) return;
+    this.#ownership?.lose(new ConcurrencyError("ownershipLost"));
+    this.#ownership = new Ownership(this.#queue, { key, revision }, header, metadata);
   }
 
   /** Changes the value while leading. Rejects with the reason `electionNotLeader` when leadership was lost. */
   async proclaim(value: Bytes, options: CallOptions = {}): Promise<void> {
-    const leadership = this.#leadership;
-    if (leadership === undefined) throw new ConcurrencyError("electionNotLeader");
-    const { client, leaseId } = this.#session;
-    const { header, succeeded } = await client.kv.txn(
-      {
-        compare: [compare.createRevision(leadership.key, "=", leadership.revision)],
-        success: [op.put(leadership.key, value, { lease: leaseId })],
-      },
-      options,
-    );
-    if (!succeeded) {
-      this.#leadership = undefined;
+    const place = this.#candidacy;
+    const header = place === undefined ? undefined : await proclaim(this.#session, place, value, options);
+    if (header === undefined) {
+      this.#ownership?.lose(new ConcurrencyError("ownershipLost"));
+      this.#ownership = undefined;
+      this.#candidacy = undefined;
       throw new ConcurrencyError("electionNotLeader");
     }
     this.#header = header;
   }
 
-  /** Gives leadership up; nothing happens when it was lost before. */
+  /** Gives leadership up; nothing happens when it was lost before. When it fails, it may be called again. */
   async resign(options: CallOptions = {}): Promise<void> {
-    const leadership = this.#leadership;
-    this.#leadership = undefined;
+    const leadership = this.#candidacy;
+    this.#ownership?.release();
+    this.#ownership = undefined;
     if (leadership === undefined) return;
     const { key, revision } = leadership;
     const own = { compare: [compare.createRevision(key, "=", revision)], success: [op.delete(key)] };
     const { header } = await this.#session.client.kv.txn(own, options);
+    if (this.#candidacy === leadership) this.#candidacy = undefined;
+    this.#queue.forget();
     this.#header = header;
   }
 
@@ -119,7 +133,7 @@ export class Election {
     return { header, kv };
   }
 
-  /** The leader's pair now, and each time it changes; nothing while there is none. Every leader is seen. */
+  /** The leader's pair now, and each time it changes; nothing while there is none. After a compaction or a restore it reads again. */
   observe(options: CallOptions = {}): Loop<LeaderState> {
     return leavable(this.#session.client.clock, { signal: options.signal }, (signal) =>
       this.#leaders({ ...options, signal }),
@@ -129,10 +143,14 @@ export class Election {
   async *#leaders(options: CallOptions): AsyncGenerator<LeaderState, void, undefined> {
     for (;;) {
       const { header, kvs } = await this.#first(options);
-      const leader = kvs[0] ?? (await this.#firstPut(header.revision + 1, options));
-      const start = kvs[0] === undefined ? leader.modRevision : header.revision;
-      yield { header: { ...header, revision: start }, kv: leader };
-      yield* this.#changes(leader.key, start + 1, options);
+      try {
+        const leader = kvs[0] ?? (await this.#firstPut(header.revision + 1, options));
+        const start = kvs[0] === undefined ? leader.modRevision : header.revision;
+        yield { header: { ...header, revision: start }, kv: leader };
+        yield* this.#changes(leader.key, start + 1, options);
+      } catch (error) {
+        if (!isCompactedError(error) && !(error instanceof HistoryChangedError)) throw error;
+      }
     }
   }
 
@@ -163,29 +181,19 @@ export class Election {
       }
     }
   }
+}
 
-  /** Runs to its end also when the caller gives up, so that what became of it is known. */
-  async #stand(value: Bytes, metadata: CallOptions["metadata"]): Promise<Candidacy> {
-    await this.#leaving;
-    const { client, leaseId } = this.#session;
-    const key = queueKey(this.#prefix, leaseId);
-    const answer = await client.kv.txn(
-      {
-        compare: [compare.createRevision(key, "=", 0)],
-        success: [op.put(key, value, { lease: leaseId })],
-        failure: [op.get(key)],
-      },
-      { metadata },
-    );
-    const own = readPairs(answer, 0)[0];
-    const leadership = { key, revision: own?.createRevision ?? answer.header.revision };
-    this.#leadership = leadership;
-    return { header: answer.header, leadership, value: own?.value };
-  }
-
-  async #withdraw({ leadership, value }: Candidacy, metadata: CallOptions["metadata"]): Promise<void> {
-    if (value !== undefined) return;
-    this.#leadership = undefined;
-    await leaveQueue(this.#session, leadership, metadata);
-  }
+/** Changes the value of a place. Undefined when its key is gone. */
+export async function proclaim(
+  { client, leaseId }: LeaseHolder,
+  { key, revision }: Place,
+  value: Bytes,
+  options: CallOptions,
+): Promise<ResponseHeader | undefined> {
+  const txn = {
+    compare: [compare.createRevision(key, "=", revision)],
+    success: [op.put(key, value, { lease: leaseId })],
+  };
+  const { header, succeeded } = await client.kv.txn(txn, options);
+  return succeeded ? header : undefined;
 }

@@ -8,35 +8,25 @@
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { CallOptions } from "../caller.js";
 import type { Bytes } from "../keys.js";
-import { type Compare, compare, op } from "../ops.js";
+import { type Compare, compare } from "../ops.js";
+import { callRules, checkOptions } from "../options.js";
 import { ConcurrencyError } from "./errors.js";
-import { leaveQueue, queued, queueKey, queuePrefix, readPairs, waitDeletes } from "./queue-key.js";
+import { Ownership } from "./ownership.js";
+import { type AcquireOptions, Queue } from "./queue.js";
 import type { LeaseHolder } from "./session.js";
-
-interface Place {
-  readonly header: ResponseHeader;
-  /** Create revision of this session's key. */
-  readonly revision: number;
-  readonly isFirst: boolean;
-  /** The session had no key in the queue before. */
-  readonly isNew: boolean;
-}
 
 /** A session's way to a lock, by its name. */
 export class Mutex {
   /** The key that stands for this session in the queue. */
   readonly key: Uint8Array;
-  readonly #session: LeaseHolder;
-  readonly #prefix: Uint8Array;
+  readonly #queue: Queue;
   #revision: number | undefined;
-  /** A place that is being given up: it must be gone before another is taken. */
-  #leaving: Promise<void> = Promise.resolve();
+  #ownership: Ownership | undefined;
 
   /** Sessions that use the same name exclude each other. */
   constructor(session: LeaseHolder, name: Bytes) {
-    this.#session = session;
-    this.#prefix = queuePrefix(name);
-    this.key = queueKey(this.#prefix, session.leaseId);
+    this.#queue = new Queue(session, name);
+    this.key = this.#queue.key;
   }
 
   /** Create revision of the key while the lock is held or waited for: grows with every owner, a fencing token. */
@@ -44,79 +34,60 @@ export class Mutex {
     return this.#revision;
   }
 
+  /** For the current hold: aborted when the session is lost or the key is deleted; not by `unlock`. Aborted when there is none. */
+  get signal(): AbortSignal {
+    return this.#ownership?.signal ?? AbortSignal.abort(new ConcurrencyError("lockReleased"));
+  }
+
+  /** Whether the lock is held, as far as this process can know. Checks the clock. The key is watched from the first call on. */
+  isHeld(): boolean {
+    return this.#ownership?.isHeld() ?? false;
+  }
+
   /**
-   * Waits until the lock is held; answers with the header of the answer that showed it. `timeoutMs` bounds the whole wait.
+   * Waits until the lock is held; resolves with the header of the response that showed it. `timeoutMs` bounds the whole wait.
    * When it is given up, the place in the queue is given up too, unless the session held or waited for the lock before. A
-   * session that holds the lock may lock it again. Rejects with the reason `sessionExpired` once the session is lost.
+   * session that holds the lock may lock it again. Rejects with the reason `sessionExpired` once the session or its key is
+   * lost, and with `foreignKey` when a key without a lease is ahead in the queue.
    */
   lock(options: CallOptions = {}): Promise<ResponseHeader> {
-    const { client } = this.#session;
-    const { metadata } = options;
-    return queued(this.#session, options, async (bounds) => {
-      const place = await bounds.race(this.#takePlace(metadata), (late) => this.#leave(late, metadata));
-      if (place.isFirst) return place.header;
-      try {
-        const { signal } = bounds;
-        await waitDeletes(client, this.#prefix, place.revision - 1, { signal, metadata });
-        // The lease may have ended while others held the lock.
-        const own = await client.kv.get(this.key, { signal, metadata });
-        if (own.kvs.length === 0) throw new ConcurrencyError("sessionExpired");
-        return own.header;
-      } catch (error) {
-        // Not waited for: a server may be what the wait ended on.
-        this.#leaving = this.#leave(place, metadata);
-        throw error;
-      }
-    });
+    return this.#acquire(options, { mayWait: true });
   }
 
   /** Takes the lock when it is free. Rejects with the reason `locked` when it is not. */
   tryLock(options: CallOptions = {}): Promise<ResponseHeader> {
-    const { metadata } = options;
-    return queued(this.#session, options, async (bounds) => {
-      const place = await bounds.race(this.#takePlace(metadata), (late) => this.#leave(late, metadata));
-      if (place.isFirst) return place.header;
-      await this.#leave(place, metadata);
-      throw new ConcurrencyError("locked");
-    });
+    return this.#acquire(options, { mayWait: false });
   }
 
   /** Rejects with the reason `lockReleased` when the lock is not held. */
   async unlock(options: CallOptions = {}): Promise<void> {
     if (this.#revision === undefined) throw new ConcurrencyError("lockReleased");
-    await this.#session.client.kv.delete(this.key, options);
+    this.#ownership?.release();
+    this.#ownership = undefined;
+    await this.#queue.session.client.kv.delete(this.key, options);
+    this.#queue.forget();
     this.#revision = undefined;
   }
 
-  /** A condition for transactions that must only happen while the lock is held. */
+  /** A condition for transactions that must only happen while the lock is held. It is false while the lock is waited for. */
   isOwner(): Compare {
-    return compare.createRevision(this.key, "=", this.#revision ?? -1);
+    return compare.createRevision(this.key, "=", this.#ownership?.place.revision ?? -1);
   }
 
-  /** Runs to its end also when the caller gives up, so that what became of it is known. */
-  async #takePlace(metadata: CallOptions["metadata"]): Promise<Place> {
-    await this.#leaving;
-    const { client, leaseId } = this.#session;
-    const first = op.get(this.#prefix, { prefix: true, sort: { by: "CREATE", order: "ASCEND" }, limit: 1 });
-    const answer = await client.kv.txn(
-      {
-        compare: [compare.createRevision(this.key, "=", 0)],
-        success: [op.put(this.key, "", { lease: leaseId }), first],
-        failure: [op.get(this.key), first],
-      },
-      { metadata },
-    );
-    const { header, succeeded } = answer;
-    const revision = succeeded ? header.revision : (readPairs(answer, 0)[0]?.createRevision ?? header.revision);
-    this.#revision = revision;
-    const owner = readPairs(answer, 1)[0];
-    const isFirst = owner === undefined || owner.createRevision === revision;
-    return { header, revision, isFirst, isNew: succeeded };
-  }
-
-  async #leave({ isNew, revision }: Place, metadata: CallOptions["metadata"]): Promise<void> {
-    if (!isNew) return;
-    this.#revision = undefined;
-    await leaveQueue(this.#session, { key: this.key, revision }, metadata);
+  async #acquire(options: CallOptions, { mayWait }: Pick<AcquireOptions, "mayWait">): Promise<ResponseHeader> {
+    checkOptions("lock", options, callRules);
+    const { metadata } = options;
+    const onJoined = ({ revision }: { readonly revision: number }): void => {
+      this.#revision = revision;
+    };
+    const onLeft = (): void => {
+      this.#revision = undefined;
+    };
+    const { place, header } = await this.#queue.acquire({ value: "", mayWait, metadata, onJoined, onLeft }, options);
+    if (this.#ownership?.place.revision !== place.revision) {
+      this.#ownership?.lose(new ConcurrencyError("ownershipLost"));
+      this.#ownership = new Ownership(this.#queue, place, header, metadata);
+    }
+    return header;
   }
 }

@@ -1,9 +1,11 @@
 /** A lease that is renewed while its owner lives. Source: etcd client/v3/concurrency/session.go. */
 
 import type { MetadataEntries } from "@etcd-ts/grpc";
+import { bounded } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import type { KeepAlive } from "../keep-alive.js";
+import { callRules, checkOptions, is } from "../options.js";
 
 /** What a lock or a candidacy needs: a client and the lease that its key hangs on. */
 export interface LeaseHolder {
@@ -11,6 +13,12 @@ export interface LeaseHolder {
   readonly leaseId: bigint;
   /** Aborted when the lease is known to have ended. Absent where nobody renews it. */
   readonly lost?: AbortSignal;
+  /** Whether the lease has time left by the clock. Absent where nobody renews it. */
+  readonly isAlive?: () => boolean;
+  /** The lease is for one place in one queue, and is revoked when that is given up. */
+  readonly isSingleUse?: boolean;
+  /** Waits behind a key without a lease, as Go's client does, instead of rejecting with the reason `foreignKey`. */
+  readonly waitsForUnleasedKeys?: boolean;
   /** What a place in a queue is given up with, when the caller's own metadata may no longer do. */
   readonly leavingMetadata?: MetadataEntries;
 }
@@ -34,11 +42,24 @@ export class Session implements LeaseHolder {
     client: EtcdClient,
     options: CallOptions & { readonly ttl?: number; readonly leaseId?: bigint } = {},
   ): Promise<Session> {
-    if (options.leaseId !== undefined) {
-      return new Session(client, options.leaseId, client.lease.keepAlive(options.leaseId));
+    checkOptions("Session.create", options, { ...callRules, ttl: is.number, leaseId: is.id });
+    const { ttl = defaultSessionTtl, leaseId, ...call } = options;
+    if (leaseId !== undefined) return new Session(client, leaseId, client.lease.keepAlive(leaseId));
+    const { id } = await client.lease.grant(ttl, call);
+    const keepAlive = client.lease.keepAlive(id);
+    try {
+      // The grant took longer than the TTL: only a renewal shows that the lease is still there.
+      if (!keepAlive.isAlive()) await bounded(client.clock, call, (bounds) => bounds.race(keepAlive.next()));
+    } catch (error) {
+      keepAlive.stop();
+      throw error;
     }
-    const { id } = await client.lease.grant(options.ttl ?? defaultSessionTtl, options);
-    return new Session(client, id, client.lease.keepAlive(id));
+    return new Session(client, id, keepAlive);
+  }
+
+  /** Whether the lease is being renewed and has time left. Checks the clock, so it is right after a pause of the process too. */
+  isAlive(): boolean {
+    return this.#keepAlive.isAlive();
   }
 
   /**

@@ -12,7 +12,7 @@ import type { EtcdClient } from "../client.js";
 import { type Bytes, toBytes, toText } from "../keys.js";
 import { type Compare, compare, type Op, op, type PutOptions } from "../ops.js";
 import { ConcurrencyError } from "./errors.js";
-import { readPairs } from "./queue-key.js";
+import { readPairs } from "./queue.js";
 
 /**
  * - `serializableSnapshot`: all reads are of one revision, and nothing read or written was changed since (default);
@@ -99,7 +99,7 @@ interface Write {
 
 class Run implements Transaction {
   readonly #client: EtcdClient;
-  readonly #options: StmOptions;
+  readonly #options: CallOptions;
   readonly #isolation: Isolation;
   /** Both by the key as latin1. */
   readonly #reads: Map<string, Read>;
@@ -110,7 +110,7 @@ class Run implements Transaction {
 
   constructor(client: EtcdClient, options: StmOptions, prefetched: Prefetched) {
     this.#client = client;
-    this.#options = options;
+    this.#options = { signal: options.signal, timeoutMs: options.timeoutMs, metadata: options.metadata };
     this.#isolation = options.isolation ?? "serializableSnapshot";
     this.#reads = new Map();
     this.#prefetched = prefetched;

@@ -1,34 +1,48 @@
-/** A key that is there for as long as this process is: under a lease, and put again when the lease was lost. */
+/** A key that exists for as long as this process runs: it is under a lease, and is put again whenever it is gone. */
 
-import { type Bounds, bounded, type Wait } from "../bounds.js";
+import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import { bounded } from "../bounds.js";
 import type { EtcdClient } from "../client.js";
+import { waitForDeletion } from "../concurrency/deletion.js";
 import { Session } from "../concurrency/session.js";
-import { type HoldOptions, ttlOf } from "./held.js";
+import { compare, op } from "../ops.js";
+import { check, checkOptions, is } from "../options.js";
+import { backOff, persistently } from "../persist.js";
+import { isTransient } from "../retry.js";
+import { endSession, type HoldOptions, holdRules, isLeaseLost, ttlOf } from "./held.js";
 
-/** Pause before the key is put again: doubled each time up to the maximum. */
-const backoffMs = 100;
-const backoffMaxMs = 5_000;
+/** An announced key. Releasing it deletes the key. */
+export interface Announcement extends AsyncDisposable {
+  release(): Promise<void>;
+}
 
-/** Resolves when the key is there. Disposing of what it answers deletes the key. */
+/** Resolves when the key exists. */
 export async function announce(
   client: EtcdClient,
   key: string,
   value: string,
   options: HoldOptions,
-): Promise<AsyncDisposable> {
-  const announcement = new Announcement(client, key, value, ttlOf(options));
-  await announcement.start(options);
-  return announcement;
+): Promise<Announcement> {
+  check("the key", key, is.bytes);
+  check("the value", value, is.bytes);
+  checkOptions("announce", options, holdRules);
+  const announcer = new Announcer(client, key, value, ttlOf(options));
+  await announcer.start(options);
+  return announcer;
 }
 
-class Announcement implements AsyncDisposable {
+interface Written {
+  readonly session: Session;
+  readonly header: ResponseHeader;
+}
+
+class Announcer implements Announcement {
   readonly #client: EtcdClient;
   readonly #key: string;
   readonly #value: string;
   readonly #ttl: number;
   readonly #over: AbortController = new AbortController();
-  #session: Session | undefined;
-  #renewal: Promise<void> = Promise.resolve();
+  #running: Promise<void> = Promise.resolve();
 
   constructor(client: EtcdClient, key: string, value: string, ttl: number) {
     this.#client = client;
@@ -37,58 +51,78 @@ class Announcement implements AsyncDisposable {
     this.#ttl = ttl;
   }
 
-  start(wait: Wait): Promise<void> {
-    return bounded(this.#client.clock, wait, (bounds) => this.#put(bounds));
+  async start(options: HoldOptions): Promise<void> {
+    const mayPass = (error: unknown): boolean => isTransient(error) || isLeaseLost(error);
+    const written = await bounded(this.#client.clock, options, ({ signal }) =>
+      persistently(this.#client, signal, () => this.#put(signal), mayPass),
+    );
+    this.#running = this.#maintain(written);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  release(): Promise<void> {
     this.#over.abort();
-    await this.#renewal;
-    // A server that cannot be told deletes the key when its lease has run out.
-    await this.#session?.close({ timeoutMs: this.#ttl * 1000 }).catch(() => {});
+    return this.#running;
   }
 
-  async #put({ signal }: Pick<Bounds, "signal">): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  /** Puts the key under a new lease. */
+  async #put(signal: AbortSignal): Promise<Written> {
     const session = await Session.create(this.#client, { ttl: this.#ttl, signal });
     try {
-      await this.#client.kv.put(this.#key, this.#value, { lease: session.leaseId, signal });
+      const put = op.put(this.#key, this.#value, { lease: session.leaseId });
+      const { header } = await this.#client.kv.txn({ success: [put] }, { signal, idempotent: true });
+      return { session, header };
     } catch (error) {
-      session.close().catch(() => {});
+      void endSession(session, this.#ttl);
       throw error;
     }
-    this.#session = session;
-    session.lost.addEventListener("abort", () => {
-      this.#renewal = this.#putAgain();
+  }
+
+  /** Runs until the announcement is released or the client is closed. Never rejects. */
+  async #maintain(first: Written): Promise<void> {
+    const { signal } = this.#over;
+    let current = first;
+    try {
+      for (;;) {
+        await this.#restoreWhileLeased(current);
+        current.session.orphan();
+        await backOff(this.#client, 0, signal);
+        // Any obstacle may pass; until then the key is absent, which is what others should see.
+        const anyError = (): boolean => true;
+        current = await persistently(this.#client, signal, () => this.#put(signal), anyError);
+      }
+    } catch {
+      await endSession(current.session, this.#ttl);
+    }
+  }
+
+  /** Puts the key again after each deletion. Returns when the lease is lost. A value that somebody else wrote is left alone. */
+  #restoreWhileLeased({ session, header: written }: Written): Promise<void> {
+    const client = this.#client;
+    const txn = {
+      compare: [compare.createRevision(this.#key, "=", 0)],
+      success: [op.put(this.#key, this.#value, { lease: session.leaseId })],
+    };
+    return bounded(client.clock, { signal: this.#over.signal }, async (bounds) => {
+      const { signal } = bounds;
+      bounds.endWith(session.lost, () => session.lost.reason);
+      let header: ResponseHeader | undefined = written;
+      for (let failures = 0; !signal.aborted; ) {
+        try {
+          if (header !== undefined) await waitForDeletion(client, [this.#key], header, { signal });
+          header = undefined;
+          header = (await client.kv.txn(txn, { signal, idempotent: true })).header;
+          failures = 0;
+        } catch (error) {
+          if (isLeaseLost(error)) return;
+          // A user who may write the key but not watch it ends up here, and polls.
+          header = undefined;
+          await backOff(client, failures++, signal).catch(() => bounds.end());
+        }
+      }
     });
   }
-
-  /** Returns when the key is there again, or no longer wanted. */
-  async #putAgain(): Promise<void> {
-    const { clock, closing } = this.#client;
-    const wait = { signal: AbortSignal.any([this.#over.signal, closing]) };
-    clock.setBusy?.(true);
-    for (let failures = 0; !wait.signal.aborted; failures++) {
-      try {
-        await this.#put(wait);
-        break;
-      } catch {
-        // Whatever stands in the way may pass; until then the key is not there, which is what others should see.
-        const delayMs = Math.min(backoffMaxMs, backoffMs * 2 ** failures) * (0.5 + clock.random() / 2);
-        await pause(delayMs, this.#client, wait.signal);
-      }
-    }
-    clock.setBusy?.(false);
-  }
-}
-
-function pause(delayMs: number, { clock }: EtcdClient, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.setTimer(delayMs, done);
-    signal.addEventListener("abort", done);
-    function done(): void {
-      timer.cancel();
-      signal.removeEventListener("abort", done);
-      resolve();
-    }
-  });
 }

@@ -10,14 +10,27 @@
 
 import type { Wait } from "../bounds.js";
 import { EtcdClient, type EtcdClientOptions } from "../client.js";
+import { foreignKeyError } from "../concurrency/errors.js";
+import { queuePrefix } from "../concurrency/queue.js";
 import { toText } from "../keys.js";
 import { type Loop, leavable } from "../leavable.js";
-import type { Compare, Op } from "../ops.js";
-import { announce } from "./announcement.js";
+import { type Compare, compareList, type Op, opList } from "../ops.js";
+import { callRules, check, checkOptions, is, waitRules } from "../options.js";
+import { type Announcement, announce } from "./announcement.js";
 import { type Codec, text } from "./codec.js";
 import { followPrefix } from "./follow.js";
-import { type Held, type HeldLeadership, type HoldOptions, holdLeadership, holdLock, tryHoldLock } from "./held.js";
-import { Keyspace } from "./keyspace.js";
+import {
+  type Held,
+  type HeldLeadership,
+  type HoldOptions,
+  holdLeadership,
+  holdLock,
+  type LeadOptions,
+  type LockOptions,
+  lead,
+  tryHoldLock,
+} from "./held.js";
+import { Keyspace, type KeyspaceOptions } from "./keyspace.js";
 
 const defaultEndpoint = "localhost:2379";
 
@@ -29,6 +42,7 @@ export function connect(
   endpoints: string | readonly string[] = defaultEndpoint,
   options: Omit<EtcdClientOptions, "endpoints"> = {},
 ): Etcd {
+  check("the options of connect", options, is.object);
   return new Etcd(new EtcdClient({ ...options, endpoints: typeof endpoints === "string" ? [endpoints] : endpoints }));
 }
 
@@ -42,18 +56,25 @@ export class Etcd implements AsyncDisposable {
 
   /** The keys that start with `prefix`, named without it. Values are text unless a codec says otherwise. */
   keyspace(prefix: string): Keyspace<string>;
-  keyspace<T>(prefix: string, codec: Codec<T>): Keyspace<T>;
-  keyspace(prefix: string, codec: Codec<unknown> = text as Codec<unknown>): Keyspace<unknown> {
-    return new Keyspace(this.client, prefix, codec);
+  keyspace<T>(prefix: string, codec: Codec<T>, options?: KeyspaceOptions): Keyspace<T>;
+  keyspace(
+    prefix: string,
+    codec: Codec<unknown> = text as Codec<unknown>,
+    options: KeyspaceOptions = {},
+  ): Keyspace<unknown> {
+    return new Keyspace(this.client, prefix, codec, options);
   }
 
-  /** Waits for a lock; who asked first has it first. `etcdctl lock NAME` is the same lock. */
-  lock(name: string, options: HoldOptions = {}): Promise<Held> {
+  /**
+   * Waits for a lock, through outages too; it is granted in the order of the requests. The keys under `NAME/` are its queue, so
+   * store no data there. `etcdctl lock NAME` is the same lock.
+   */
+  lock(name: string, options: LockOptions = {}): Promise<Held> {
     return holdLock(this.client, name, options);
   }
 
   /** Takes a lock if it is free; answers undefined if not. */
-  tryLock(name: string, options: HoldOptions = {}): Promise<Held | undefined> {
+  tryLock(name: string, options: LockOptions = {}): Promise<Held | undefined> {
     return tryHoldLock(this.client, name, options);
   }
 
@@ -62,13 +83,30 @@ export class Etcd implements AsyncDisposable {
     return holdLeadership(this.client, name, value, options);
   }
 
+  /**
+   * Campaigns until `signal` is aborted or the connection is closed, and calls `work` at the start of each term. The term lasts
+   * until it is lost or released, also when `work` returns earlier; `term.signal` is aborted at its end, and the next campaign
+   * waits for `work` to settle. Rejects with the signal's reason, or with an error of `work` that neither an outage nor the end
+   * of the term explains.
+   */
+  lead(
+    name: string,
+    value: string,
+    work: (term: HeldLeadership) => unknown,
+    options: LeadOptions = {},
+  ): Promise<never> {
+    return lead(this.client, name, value, work, options);
+  }
+
   /** The leader's value now, and each time it changes; undefined while nobody leads. */
   leader(name: string, wait: Wait = {}): Loop<string | undefined> {
+    check("the name", name, is.string);
+    checkOptions("leader", wait, waitRules);
     return leavable(this.client.clock, wait, (signal) => leaders(this.client, name, signal));
   }
 
-  /** Keeps a key there until it is disposed of; puts it again when its lease was lost, e.g. by a long outage. */
-  announce(key: string, value: string, options: HoldOptions = {}): Promise<AsyncDisposable> {
+  /** Keeps a key in place until it is released; puts it again when it was deleted or its lease was lost. */
+  announce(key: string, value: string, options: HoldOptions = {}): Promise<Announcement> {
     return announce(this.client, key, value, options);
   }
 
@@ -77,6 +115,8 @@ export class Etcd implements AsyncDisposable {
     txn: { readonly if?: readonly Compare[]; readonly then?: readonly Op[]; readonly else?: readonly Op[] },
     wait: Wait = {},
   ): Promise<boolean> {
+    checkOptions("a transaction", txn, { if: compareList, then: opList, else: opList });
+    checkOptions("commit", wait, callRules);
     const { succeeded } = await this.client.kv.txn({ compare: txn.if, success: txn.then, failure: txn.else }, wait);
     return succeeded;
   }
@@ -100,8 +140,9 @@ async function* leaders(
 ): AsyncGenerator<string | undefined, void, undefined> {
   let last: string | undefined;
   let isFirst = true;
-  for await (const candidates of followPrefix(client, `${name}/`, (kv) => kv, signal)) {
+  for await (const candidates of followPrefix(client, `${name}/`, (value) => ({ value }), signal)) {
     const [oldest] = [...candidates.values()].sort((a, b) => a.createRevision - b.createRevision);
+    if (oldest?.lease === 0n) throw foreignKeyError(queuePrefix(name), oldest.key);
     const value = oldest === undefined ? undefined : toText(oldest.value);
     if (value === last && !isFirst) continue;
     isFirst = false;

@@ -1,22 +1,32 @@
 /** Locks and leaderships, each under a lease of its own that ends with it. */
 
-import { bounded, type Wait } from "../bounds.js";
+import { isEtcdError } from "@etcd-ts/api";
+import { Bounds, bounded, type Wait } from "../bounds.js";
 import type { EtcdClient } from "../client.js";
-import { Election } from "../concurrency/election.js";
+import { proclaim } from "../concurrency/election.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
-import { Mutex } from "../concurrency/mutex.js";
+import { Ownership } from "../concurrency/ownership.js";
+import { Queue, queuePrefix, timeoutError } from "../concurrency/queue.js";
 import { Session } from "../concurrency/session.js";
 import { type Compare, compare } from "../ops.js";
+import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
+import { aborted, backOff, persistently, throwIfOver } from "../persist.js";
+import { isTransient } from "../retry.js";
 
-/** Something held under a lease, until it is released or the lease is lost. */
+/** Something held under a lease, until it is released or lost. */
 export interface Held extends AsyncDisposable {
   /** Grows with every holder: a fencing token for systems other than etcd. */
   readonly revision: number;
-  /** Aborted when the lease may have ended, before others can have what it protected. Not aborted by `release`. */
+  /**
+   * Aborted when the lease may have ended or the key was deleted; not by `release`. A paused process runs no timers, so the
+   * signal can be late after a pause: see `isHeld` and `fence`.
+   */
   readonly signal: AbortSignal;
   /** A condition for transactions that must only happen while this is held. */
   readonly fence: Compare;
-  /** Lets others have it. When the server cannot be told, they have it once the lease has run out. */
+  /** Whether it is still held, as far as this process can know. Checks the clock, so it is right after a pause too. */
+  isHeld(): boolean;
+  /** Lets others have it. When the server cannot be reached, they have it once the lease has run out. */
   release(): Promise<void>;
 }
 
@@ -30,83 +40,165 @@ export interface HoldOptions extends Wait {
   readonly ttl?: number | undefined;
 }
 
+export interface LockOptions extends HoldOptions {
+  /** Who takes the lock, such as a host name. It is the value of the lock's key, and the timeouts of waiters name it. */
+  readonly holder?: string | undefined;
+}
+
+export type LeadOptions = Omit<HoldOptions, "timeoutMs">;
+
+export const holdRules: Rules = { ...waitRules, ttl: is.number };
+const lockRules: Rules = { ...holdRules, holder: is.string };
 const defaultTtl = 10;
 
 export function ttlOf({ ttl }: Pick<HoldOptions, "ttl">): number {
-  return ttl ?? defaultTtl;
+  return Math.ceil(ttl ?? defaultTtl);
 }
 
-export function holdLock(client: EtcdClient, name: string, options: HoldOptions): Promise<Held> {
-  return underLease(client, options, async (session, wait) => {
-    const mutex = new Mutex(session, name);
-    await mutex.lock(wait);
-    return held(session, mutex, ttlOf(options));
-  });
+export async function holdLock(client: EtcdClient, name: string, options: LockOptions): Promise<Held> {
+  checkOptions("lock", options, lockRules);
+  return (await hold(client, { name, value: options.holder ?? "", mayWait: true }, options)).held;
 }
 
 /** Undefined when somebody else has it. */
-export async function tryHoldLock(client: EtcdClient, name: string, options: HoldOptions): Promise<Held | undefined> {
+export async function tryHoldLock(client: EtcdClient, name: string, options: LockOptions): Promise<Held | undefined> {
+  checkOptions("tryLock", options, lockRules);
   try {
-    return await underLease(client, options, async (session, wait) => {
-      const mutex = new Mutex(session, name);
-      await mutex.tryLock(wait);
-      return held(session, mutex, ttlOf(options));
-    });
+    return (await hold(client, { name, value: options.holder ?? "", mayWait: false }, options)).held;
   } catch (error) {
     if (error instanceof ConcurrencyError && error.reason === "locked") return undefined;
     throw error;
   }
 }
 
-export function holdLeadership(
+export async function holdLeadership(
   client: EtcdClient,
   name: string,
   value: string,
   options: HoldOptions,
 ): Promise<HeldLeadership> {
-  return underLease(client, options, async (session, wait) => {
-    const election = new Election(session, name);
-    await election.campaign(value, wait);
-    const proclaim = (next: string, more: Wait = {}): Promise<void> => election.proclaim(next, more);
-    return { ...held(session, election.leadership ?? {}, ttlOf(options)), proclaim };
-  });
+  checkOptions("campaign", options, holdRules);
+  const { held, queue, ownership } = await hold(client, { name, value, mayWait: true }, options);
+  return {
+    ...held,
+    async proclaim(next, wait = {}) {
+      checkOptions("proclaim", wait, callRules);
+      if ((await proclaim(queue.session, ownership.place, next, wait)) !== undefined) return;
+      ownership.lose(new ConcurrencyError("ownershipLost"));
+      throw new ConcurrencyError("electionNotLeader");
+    },
+  };
 }
 
-/** All of the wait is bounded, the lease's grant too; a lease that comes to hold nothing is ended. */
-function underLease<T>(
+/** See `Etcd.lead`. */
+export async function lead(
   client: EtcdClient,
-  options: HoldOptions,
-  acquire: (session: Session, wait: Wait) => Promise<T>,
-): Promise<T> {
-  return bounded(client.clock, options, async ({ signal }) => {
-    const session = await Session.create(client, { ttl: ttlOf(options), signal });
-    try {
-      return await acquire(session, { signal });
-    } catch (error) {
-      // Not waited for: a server may be what the wait ended on. The lease runs out by itself.
-      session.close().catch(() => {});
-      throw error;
+  name: string,
+  value: string,
+  work: (term: HeldLeadership) => unknown,
+  options: LeadOptions,
+): Promise<never> {
+  check("the callback of lead", work, is.function);
+  checkOptions("lead", options, { signal: is.signal, ttl: is.number });
+  return bounded(client.clock, { signal: options.signal }, async ({ signal }) => {
+    for (;;) {
+      const term = await holdLeadership(client, name, value, { ttl: options.ttl, signal });
+      const ending = new Bounds(client.clock, { signal });
+      ending.endWith(term.signal, () => term.signal.reason);
+      const release = (): Promise<void> => {
+        ending.end(new ConcurrencyError("electionNotLeader"));
+        return term.release();
+      };
+      try {
+        await work({ ...term, signal: ending.signal, release, [Symbol.asyncDispose]: release });
+        await aborted(ending.signal);
+      } catch (error) {
+        // Work that is interrupted by the end of the term or by an outage is expected to throw.
+        if (term.isHeld() && !ending.signal.aborted && !isTransient(error)) throw error;
+      } finally {
+        await release();
+        ending.close();
+      }
+      await backOff(client, 0, signal);
     }
   });
 }
 
-interface Place {
-  readonly key?: Uint8Array;
-  readonly revision?: number | undefined;
+interface Request {
+  readonly name: string;
+  readonly value: string;
+  readonly mayWait: boolean;
 }
 
-function held(session: Session, { key, revision }: Place, ttl: number): Held {
-  if (key === undefined || revision === undefined) throw new ConcurrencyError("sessionExpired");
+interface Holding {
+  readonly held: Held;
+  readonly queue: Queue;
+  readonly ownership: Ownership;
+}
+
+/** A waiter that loses its lease or its key, such as in a long outage, joins the end of the queue under a new lease. */
+function hold(client: EtcdClient, request: Request, options: HoldOptions): Promise<Holding> {
+  const { name, value, mayWait } = request;
+  check("the name", name, is.bytes);
+  check("the value", value, is.bytes);
+  const ttl = ttlOf(options);
+  return bounded(client.clock, options, async (bounds) => {
+    const { signal } = bounds;
+    let queue: Queue | undefined;
+    const attempt = async (): Promise<Holding> => {
+      throwIfOver(client, signal);
+      const session = await Session.create(client, { ttl, signal });
+      const { leaseId, lost } = session;
+      queue = new Queue({ client, leaseId, lost, isAlive: () => session.isAlive(), isSingleUse: true }, name);
+      try {
+        const { place, header } = await queue.acquire({ value, mayWait }, { signal });
+        const ownership = new Ownership(queue, place, header, undefined);
+        return { held: heldOf(session, ownership, ttl), queue, ownership };
+      } catch (error) {
+        const closed = endSession(session, ttl);
+        // After other errors it is not waited for: an unresponsive server may be their cause.
+        if (error instanceof ConcurrencyError && !isLeaseLost(error)) await bounds.race(closed).catch(() => {});
+        throw error;
+      }
+    };
+    try {
+      return await persistently(
+        client,
+        signal,
+        attempt,
+        (error) => mayWait && (isTransient(error) || isLeaseLost(error)),
+      );
+    } catch (error) {
+      throw bounds.isTimedOut ? await timeoutError(client, queuePrefix(name), queue) : error;
+    }
+  });
+}
+
+export function isLeaseLost(error: unknown): boolean {
+  if (error instanceof ConcurrencyError) return error.reason === "sessionExpired";
+  return isEtcdError(error) && error.reason === "leaseNotFound";
+}
+
+/** Never rejects: when the server cannot be reached, the lease runs out by itself. */
+export function endSession(session: Session, ttl: number): Promise<void> {
+  return session.close({ timeoutMs: Math.max(1, ttl) * 1000 }).catch(() => {});
+}
+
+function heldOf(session: Session, ownership: Ownership, ttl: number): Held {
+  const { place, signal } = ownership;
+  signal.addEventListener("abort", () => session.orphan());
   let released: Promise<void> | undefined;
   const release = (): Promise<void> => {
-    // A server that cannot be told ends the lease by itself: there is nothing better that the holder could do.
-    released ??= session.close({ timeoutMs: ttl * 1000 }).catch(() => {});
+    ownership.release();
+    released ??= endSession(session, ttl);
     return released;
   };
   return {
-    revision,
-    signal: session.lost,
-    fence: compare.createRevision(key, "=", revision),
+    revision: place.revision,
+    signal,
+    // After a restore, another holder can have the same revision, but never the same key.
+    fence: compare.createRevision(place.key, "=", place.revision),
+    isHeld: () => ownership.isHeld(),
     release,
     [Symbol.asyncDispose]: release,
   };

@@ -49,10 +49,10 @@ async function campaign(
   try {
     const election = new Election(session, name);
     await election.campaign(proposal, { signal: interruption });
-    const { leadership } = election;
+    const { leadership, signal: lost } = election;
     if (leadership !== undefined) printGet(await client.kv.get(leadership.key), printer);
-    await aborted(AbortSignal.any([interruption, session.lost]));
-    if (session.lost.aborted) throw new ExitError(ExitCode.error, "elect: session expired");
+    await aborted(AbortSignal.any([interruption, lost]));
+    if (lost.aborted) throw new ExitError(ExitCode.error, "elect: session expired");
     await election.resign();
   } finally {
     await session.close();

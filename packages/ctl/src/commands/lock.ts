@@ -39,7 +39,10 @@ async function hold(
 ): Promise<void> {
   const mutex = new Mutex(session, name);
   const header = await mutex.lock({ signal: interruption });
+  const lost = mutex.signal;
   if (command.length > 0) {
+    // The command is left running, as by Go's etcdctl: it may have deleted ETCD_LOCK_KEY itself to unlock early.
+    lost.addEventListener("abort", () => io.error(`Warning: the lock ${JSON.stringify(name)} is no longer held\n`));
     const failure = await io.execute(command, {
       ETCD_LOCK_KEY: Buffer.from(mutex.key).toString(),
       ETCD_LOCK_REV: String(header.revision),
@@ -51,8 +54,8 @@ async function hold(
   const own = await client.kv.get(mutex.key);
   if (own.kvs.length === 0) throw new ExitError(ExitCode.error, "lock lost on init");
   printGet(own, printer);
-  await aborted(AbortSignal.any([interruption, session.lost]));
-  if (session.lost.aborted) throw new ExitError(ExitCode.error, "session expired");
+  await aborted(AbortSignal.any([interruption, lost]));
+  if (lost.aborted) throw new ExitError(ExitCode.error, "session expired");
   await mutex.unlock();
 }
 

@@ -19,11 +19,11 @@ export interface TestHooks {
   readonly beforeEach: Hook;
 }
 
-/** A member in memory for the tests of a file or suite, empty before each of them. It is there once tests run. */
-export function etcdForTests(
-  hooks: TestHooks,
-  options: EmbedOptions = { memory: true },
-): Pick<EmbeddedEtcd, "client" | "endpoints"> {
+/**
+ * A member for the tests of a file or suite, empty before each of them. It is there once tests run. It keeps its data in memory
+ * unless the options name a data directory or set `memory: false`.
+ */
+export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick<EmbeddedEtcd, "client" | "endpoints"> {
   let etcd: EmbeddedEtcd | undefined;
   const started = (): EmbeddedEtcd => {
     if (etcd === undefined) throw new Error("etcd is there in tests and hooks only, not while they are being declared");
@@ -33,7 +33,10 @@ export function etcdForTests(
   const afterAll = hooks.afterAll ?? hooks.after;
   if (beforeAll === undefined || afterAll === undefined) throw new TypeError("give the test runner's module");
   beforeAll(async () => {
-    etcd = await startEtcd(options);
+    etcd = await startEtcd({
+      ...options,
+      memory: options.memory ?? (options.dataDir ?? options["data-dir"]) === undefined,
+    });
   });
   hooks.beforeEach(() => started().reset());
   afterAll(async () => {

@@ -38,6 +38,8 @@ export const commonNameHeader = "caller-common-name";
  */
 export const memberHeader = "caller-is-member";
 const leavingMetadata: MetadataEntries = [[memberHeader, ""]];
+/** As in etcd, callers of these services can block a queue with a key that has no lease. */
+const asService = { leavingMetadata, waitsForUnleasedKeys: true };
 
 /** What a caller's work goes on with: given up when the call ends, under the caller's name. */
 export interface CallerContext {
@@ -76,7 +78,7 @@ function statusOfError(error: unknown): Status {
 
 /** The caller's lease, or one of its own. */
 export async function leaseHolder(client: EtcdClient, leaseId: bigint, context: CallerContext): Promise<LeaseHolder> {
-  if (leaseId !== 0n) return { client, leaseId, leavingMetadata };
+  if (leaseId !== 0n) return { client, leaseId, ...asService };
   const { id } = await client.lease.grant(sessionTtl, context);
-  return { client, leaseId: id, leavingMetadata };
+  return { client, leaseId: id, ...asService };
 }

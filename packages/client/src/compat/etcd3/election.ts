@@ -4,9 +4,13 @@
  */
 
 import { EventEmitter, once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { foreignKeyError } from "../../concurrency/errors.js";
 import { isCompactedError } from "../../errors.js";
+import { HistoryChangedError } from "../../history-check.js";
+import { isTransient } from "../../retry.js";
 import { emitError } from "./emit.js";
-import { NotCampaigningError } from "./errors.js";
+import { ClientClosedError, EtcdLeaseInvalidError, NotCampaigningError } from "./errors.js";
 import type { IKeyValue } from "./gen/rpc.js";
 import { toBuffer } from "./keys.js";
 import type { Lease } from "./lease.js";
@@ -14,6 +18,8 @@ import type { Namespace } from "./namespace.js";
 import type { Watcher } from "./watch.js";
 
 const defaultTtl = 60;
+/** Pause before a read that failed in an outage is repeated. */
+const retryMs = 200;
 
 interface CampaignEvents {
   elected: () => void;
@@ -106,8 +112,11 @@ export class ElectionObserver extends EventEmitter {
 
   async #follow(): Promise<void> {
     while (!this.#isCancelled) {
-      const { leader, revision } = await oldest(this.#namespace);
+      const read = oldest(this.#namespace);
+      const state = await (this.#isKnown ? read.catch(unlessOutage) : read);
       if (this.#isCancelled) return;
+      if (state === undefined) continue;
+      const { leader, revision } = state;
       this.#setLeader(leader?.value);
       const watch = this.#namespace.watch().startRevision(revision + 1);
       const watcher = (leader === undefined ? watch.prefix("").only("put") : watch.key(leader.key)).watcher();
@@ -136,9 +145,10 @@ export class Campaign extends EventEmitter {
   /** Revision at which the candidate's key was created. */
   readonly #registered: Promise<string>;
   #value: Buffer;
-  #watcher: Watcher | undefined;
+  #watchers: readonly Watcher[] = [];
   #isElected = false;
   #isOver = false;
+  #failure: unknown;
 
   constructor(namespace: Namespace, value: string | Buffer, ttl: number) {
     super();
@@ -156,6 +166,7 @@ export class Campaign extends EventEmitter {
 
   /** Resolves when this candidate leads; rejects when the campaign fails. */
   async wait(): Promise<this> {
+    if (this.#failure !== undefined) throw this.#failure;
     if (!this.#isElected) await once(this, "elected");
     return this;
   }
@@ -188,7 +199,7 @@ export class Campaign extends EventEmitter {
   async resign(): Promise<void> {
     if (this.#isOver) return;
     this.#isOver = true;
-    await this.#watcher?.cancel();
+    await this.#cancelWatches();
     await this.#lease.revoke();
   }
 
@@ -198,30 +209,64 @@ export class Campaign extends EventEmitter {
     return header.revision;
   }
 
+  /** Follows the candidate's place until the campaign is over: it leads while its own key exists and is the oldest. */
   async #run(): Promise<void> {
-    const created = BigInt(await this.#registered);
+    const created = await this.#registered;
+    const key = await this.#lease.grant();
     while (!this.#isOver) {
-      // Whoever was there before this candidate leads, or will, before it.
-      const before = this.#namespace.getAll().maxCreateRevision(String(created - 1n));
-      const { kvs, header } = await before.sort("Create", "Descend").limit(1).exec();
+      const position = await this.#position(key, created).catch(unlessOutage);
       if (this.#isOver) return;
-      const [previous] = kvs;
-      if (previous === undefined) {
+      if (position === undefined) continue;
+      const { exists, previous, revision } = position;
+      if (!exists || (this.#isElected && previous !== undefined)) return this.#lose(new EtcdLeaseInvalidError(key));
+      if (previous?.lease === "0") {
+        const { prefix } = this.#namespace;
+        throw foreignKeyError(prefix, Buffer.concat([prefix, previous.key]));
+      }
+      this.#watchers = (previous === undefined ? [key] : [previous.key, key]).map((watched) =>
+        this.#namespace
+          .watch()
+          .key(watched)
+          .only("delete")
+          .startRevision(revision + 1)
+          .watcher(),
+      );
+      const changed = Promise.race(this.#watchers.map((watcher) => firstOf(watcher, "delete")));
+      // Undocumented; the tests of programs wait for it.
+      if (previous !== undefined) this.emit("_isWaiting");
+      else if (!this.#isElected) {
         this.#isElected = true;
         this.emit("elected");
-        return;
       }
-      const watch = this.#namespace.watch().key(previous.key).only("delete");
-      this.#watcher = watch.startRevision(Number(header.revision) + 1).watcher();
-      // Undocumented; the tests of programs wait for it.
-      this.emit("_isWaiting");
-      await firstOf(this.#watcher, "delete");
+      await changed.finally(() => this.#cancelWatches());
     }
+  }
+
+  /** Whether the candidate's key exists, and the candidate just ahead of it. */
+  async #position(key: string, created: string) {
+    const before = this.#namespace.getAll().maxCreateRevision(String(BigInt(created) - 1n));
+    const { kvs, header } = await before.sort("Create", "Descend").limit(1).exec();
+    // A key that exists now with this create revision existed at the first read too.
+    const [own] = (await this.#namespace.get(key).exec()).kvs;
+    return { exists: own?.create_revision === created, previous: kvs[0], revision: Number(header.revision) };
+  }
+
+  async #cancelWatches(): Promise<void> {
+    await Promise.all(this.#watchers.map((watcher) => watcher.cancel()));
+  }
+
+  /** An `error` event without a listener would end the process; a leader without one finds out by `wait` or `proclaim`. */
+  #lose(error: Error): void {
+    if (this.#isElected && this.listenerCount("error") === 0) this.#failure = error;
+    else this.#fail(error);
   }
 
   #fail(error: unknown): void {
     if (this.#isOver) return;
     this.resign().catch(() => {});
+    // A leader whose client was closed has given up its term itself.
+    if (this.#isElected && error instanceof ClientClosedError) return;
+    this.#failure = error;
     emitError(this, error);
   }
 }
@@ -234,12 +279,20 @@ async function oldest(
   return { leader: kvs[0], revision: Number(header.revision) };
 }
 
-/** Waits for the first such event, or for the end of the watch. What was compacted unseen is read again by the caller. */
+/** Pauses and resolves with undefined for an error that an outage causes; throws any other. */
+async function unlessOutage(error: unknown): Promise<undefined> {
+  if (!(error instanceof Error) || error instanceof ClientClosedError || !isTransient(error.cause)) throw error;
+  return sleep(retryMs, undefined);
+}
+
+/** Waits for the first such event, or for the end of the watch. After a compaction or a restore the caller reads again. */
 async function firstOf(watcher: Watcher, event: "put" | "delete"): Promise<void> {
   const over = new Promise<void>((resolve, reject) => {
     watcher.on(event, () => resolve());
     watcher.on("end", resolve);
-    watcher.on("error", (error) => (isCompactedError(error.cause) ? resolve() : reject(error)));
+    watcher.on("error", (error) =>
+      isCompactedError(error.cause) || error.cause instanceof HistoryChangedError ? resolve() : reject(error),
+    );
   });
   try {
     await over;

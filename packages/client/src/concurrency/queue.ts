@@ -1,0 +1,245 @@
+/**
+ * Queues of keys, which locks and elections are made of. Each contender puts a key `<name>/<lease>`, and the oldest key holds
+ * the lock. A contender is told that it holds only by a single read that shows its own key and no older one.
+ *
+ * Source of the key layout: etcd client/v3/concurrency/key.go, mutex.go.
+ */
+
+import { concatBytes, isEtcdError, latin1FromBytes } from "@etcd-ts/api";
+import type { RangeResponse, ResponseHeader, TxnResponse } from "@etcd-ts/api/etcdserverpb";
+import type { KeyValue } from "@etcd-ts/api/mvccpb";
+import { type Bounds, bounded } from "../bounds.js";
+import type { CallOptions } from "../caller.js";
+import type { EtcdClient } from "../client.js";
+import { deadlineError } from "../errors.js";
+import { type Bytes, toBytes, toText } from "../keys.js";
+import { compare, op } from "../ops.js";
+import { persistently } from "../persist.js";
+import { isTransient } from "../retry.js";
+import { waitForDeletion } from "./deletion.js";
+import { ConcurrencyError, foreignKeyError } from "./errors.js";
+import type { LeaseHolder } from "./session.js";
+
+/** Time for the read that names the holder after a wait has timed out. */
+const holderReadMs = 250;
+/** Characters of a holder's value that a message shows. */
+const holderLengthMax = 100;
+const oldestOnly = { prefix: true, sort: { by: "CREATE", order: "ASCEND" }, limit: 1 } as const;
+const newestOnly = { prefix: true, sort: { by: "CREATE", order: "DESCEND" }, limit: 1 } as const;
+
+/** A contender's key in a queue. */
+export interface Place {
+  readonly key: Uint8Array;
+  /** Create revision of the key. */
+  readonly revision: number;
+}
+
+export interface JoinedPlace extends Place {
+  /** Of the transaction that put or found the key. */
+  readonly header: ResponseHeader;
+  /** The value of the key, when it was there already. */
+  readonly previous: Uint8Array | undefined;
+  /** The session was not in the queue before. */
+  readonly isNew: boolean;
+  /** The oldest key of the queue then. */
+  readonly first: KeyValue | undefined;
+}
+
+export interface AcquireOptions extends Pick<CallOptions, "metadata"> {
+  readonly value: Bytes;
+  /** False: rejects with the reason `locked` instead of waiting, and does not wait through outages either. */
+  readonly mayWait: boolean;
+  /** Called with the place before the wait begins. */
+  readonly onJoined?: (place: JoinedPlace, signal: AbortSignal) => Promise<void> | void;
+  /** Called when the place is given up. */
+  readonly onLeft?: () => void;
+}
+
+/** The keys that each session is known to have in queues. They tell a retried put's key from one that was there before. */
+const joinedKeys: WeakMap<LeaseHolder, Set<string>> = new WeakMap();
+
+/** One session's view of a queue. */
+export class Queue {
+  readonly session: LeaseHolder;
+  /** `<name>/`. */
+  readonly prefix: Uint8Array;
+  /** The session's key: its lease in lower-case hexadecimal, without leading zeros. */
+  readonly key: Uint8Array;
+  /** Who held when the session last joined. */
+  lastHolder: KeyValue | undefined;
+  /** A place that is being given up: it must be gone before another is taken. */
+  #leaving: Promise<void> = Promise.resolve();
+
+  constructor(session: LeaseHolder, name: Bytes) {
+    this.session = session;
+    this.prefix = queuePrefix(name);
+    this.key = concatBytes([this.prefix, toBytes(BigInt.asUintN(64, session.leaseId).toString(16))]);
+  }
+
+  /**
+   * Joins the queue and waits to be first; `header` is of the read that showed it. Rejects with the reason `sessionExpired`
+   * when the session's lease or key is gone. A wait that fails gives the place up, unless the session had it before.
+   */
+  acquire(
+    options: AcquireOptions,
+    { signal, timeoutMs }: CallOptions,
+  ): Promise<{ readonly place: JoinedPlace; readonly header: ResponseHeader }> {
+    const { client, lost, isAlive } = this.session;
+    return bounded(client.clock, { signal, timeoutMs }, async (bounds) => {
+      if (lost !== undefined) bounds.endWith(lost, () => new ConcurrencyError("sessionExpired"));
+      // It runs to its end also when the caller gives up, so that the key it puts can be deleted.
+      const joining = this.#join(options, bounds.signal, this.#leaving);
+      try {
+        const place = await bounds.race(joining);
+        await options.onJoined?.(place, bounds.signal);
+        const header = await this.#waitToBeFirst(place, options, bounds);
+        // The response may have waited in a socket while this process was paused. A passed deadline aborts `lost`.
+        isAlive?.call(this.session);
+        if (lost?.aborted === true) throw new ConcurrencyError("sessionExpired");
+        return { place, header };
+      } catch (error) {
+        this.#leaving = joining.then(
+          (place) => (place.isNew ? this.#leave(place, options) : undefined),
+          (cause: unknown) => (this.#mayHaveJoined(cause) ? this.#leave(undefined, options) : undefined),
+        );
+        // Otherwise it is not waited for: an unresponsive server may be why the wait ended.
+        if (error instanceof ConcurrencyError && !bounds.signal.aborted)
+          await bounds.race(this.#leaving).catch(() => {});
+        throw bounds.isTimedOut ? await timeoutError(client, this.prefix, this) : error;
+      }
+    });
+  }
+
+  /** With one read: whether the place still exists, and the key just ahead of it. */
+  async position(
+    { key, revision }: Place,
+    options: CallOptions,
+  ): Promise<{ readonly header: ResponseHeader; readonly exists: boolean; readonly ahead: KeyValue | undefined }> {
+    const reads = [op.get(key), op.get(this.prefix, { ...newestOnly, maxCreateRevision: revision - 1 })];
+    const response = await this.session.client.kv.txn({ success: reads }, options);
+    const exists = readPairs(response, 0)[0]?.createRevision === revision;
+    return { header: response.header, exists, ahead: readPairs(response, 1)[0] };
+  }
+
+  /** The session's key is being deleted. */
+  forget(): void {
+    joinedKeys.get(this.session)?.delete(latin1FromBytes(this.key));
+  }
+
+  get #isJoined(): boolean {
+    return joinedKeys.get(this.session)?.has(latin1FromBytes(this.key)) === true;
+  }
+
+  /** Without a session that ends, such as in the server's lock service, failures are left to the caller. */
+  get #waitsThroughOutages(): boolean {
+    return this.session.lost !== undefined;
+  }
+
+  #mayHaveJoined(error: unknown): boolean {
+    return this.#waitsThroughOutages && !this.#isJoined && !(isEtcdError(error) && error.outcome === "notDone");
+  }
+
+  async #join(options: AcquireOptions, signal: AbortSignal, leaving: Promise<void>): Promise<JoinedPlace> {
+    await leaving;
+    const { session, key } = this;
+    const first = op.get(this.prefix, oldestOnly);
+    const txn = {
+      compare: [compare.createRevision(key, "=", 0)],
+      success: [op.put(key, options.value, { lease: session.leaseId }), first],
+      failure: [op.get(key), first],
+    };
+    // A hedged copy that arrives late could put the key again after an unlock, unless the lease ends with the unlock.
+    const sending = { metadata: options.metadata, idempotent: session.isSingleUse };
+    let isRetried = false;
+    const mayPass = (error: unknown): boolean => {
+      isRetried = true;
+      return options.mayWait && this.#waitsThroughOutages && isTransient(error);
+    };
+    const response = await persistently(session.client, signal, () => session.client.kv.txn(txn, sending), mayPass);
+    const { header, succeeded } = response;
+    const own = readPairs(response, 0)[0];
+    const isNew = succeeded || (isRetried && !this.#isJoined);
+    joinedKeys.set(session, (joinedKeys.get(session) ?? new Set<string>()).add(latin1FromBytes(key)));
+    const revision = own?.createRevision ?? header.revision;
+    return { key, revision, header, previous: own?.value, isNew, first: readPairs(response, 1)[0] };
+  }
+
+  async #waitToBeFirst(place: JoinedPlace, options: AcquireOptions, { signal }: Bounds): Promise<ResponseHeader> {
+    const { first } = place;
+    if (first === undefined || first.createRevision === place.revision) return place.header;
+    this.#refuseUnleased(first);
+    this.lastHolder = first;
+    if (!options.mayWait) throw new ConcurrencyError("locked");
+    const { client } = this.session;
+    const call = { signal, metadata: options.metadata };
+    const read = (): ReturnType<Queue["position"]> => this.position(place, call);
+    const requireLeader = this.#waitsThroughOutages;
+    for (;;) {
+      const { header, exists, ahead } = await (this.#waitsThroughOutages ? persistently(client, signal, read) : read());
+      if (!exists) throw new ConcurrencyError("sessionExpired");
+      if (ahead === undefined) return header;
+      this.#refuseUnleased(ahead);
+      await waitForDeletion(client, [ahead.key, place.key], header, { ...call, requireLeader });
+    }
+  }
+
+  #refuseUnleased({ key, lease }: KeyValue): void {
+    if (lease === 0n && this.session.waitsForUnleasedKeys !== true) throw foreignKeyError(this.prefix, key);
+  }
+
+  /** Deletes the session's key, if it is still the one of `place`. Never rejects. */
+  async #leave(place: Place | undefined, { metadata, onLeft }: AcquireOptions): Promise<void> {
+    const { session, key } = this;
+    onLeft?.();
+    this.forget();
+    if (session.isSingleUse === true) return;
+    const conditions = place === undefined ? [] : [compare.createRevision(key, "=", place.revision)];
+    const remove = (): Promise<unknown> =>
+      session.client.kv.txn(
+        { compare: conditions, success: [op.delete(key)] },
+        { metadata: session.leavingMetadata ?? metadata, idempotent: place !== undefined },
+      );
+    try {
+      // A key that is left under a lease that is being renewed would block the queue.
+      await persistently(
+        session.client,
+        undefined,
+        remove,
+        (error) => isTransient(error) && session.isAlive?.() === true,
+      );
+    } catch {
+      // The lease will delete the key; what ended the wait is the error to report.
+    }
+  }
+}
+
+/** `<name>/`: what the keys of a queue begin with. */
+export function queuePrefix(name: Bytes): Uint8Array {
+  return concatBytes([toBytes(name), toBytes("/")]);
+}
+
+/** The error of a wait that timed out, naming the lock and its holder. `queue` is the waiter's last attempt, if any. */
+export async function timeoutError(client: EtcdClient, prefix: Uint8Array, queue: Queue | undefined): Promise<Error> {
+  const waited = `waiting for ${JSON.stringify(toText(prefix).slice(0, -1))}`;
+  const isOther = (pair: KeyValue | undefined): pair is KeyValue =>
+    pair !== undefined && pair.lease !== queue?.session.leaseId;
+  try {
+    const [holder] = (await client.kv.get(prefix, { ...oldestOnly, timeoutMs: holderReadMs })).kvs;
+    return deadlineError(isOther(holder) ? `${waited}, which is held by ${describeHolder(holder)}` : waited);
+  } catch (error) {
+    const holder = queue?.lastHolder;
+    if (holder !== undefined) return deadlineError(`${waited}, which was last seen held by ${describeHolder(holder)}`);
+    return deadlineError(error instanceof Error ? `${waited} (${error.message})` : waited);
+  }
+}
+
+function describeHolder({ key, value }: KeyValue): string {
+  const named = `key ${JSON.stringify(toText(key))}`;
+  return value.length === 0 ? named : `${JSON.stringify(toText(value).slice(0, holderLengthMax))} (${named})`;
+}
+
+/** Pairs that the nth operation of a transaction read. */
+export function readPairs({ responses }: Pick<TxnResponse, "responses">, index: number): readonly KeyValue[] {
+  const response = responses[index]?.response;
+  return response?.kind === "responseRange" ? (response.value as RangeResponse).kvs : [];
+}

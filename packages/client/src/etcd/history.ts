@@ -1,0 +1,71 @@
+/** The past changes of one key, replayed by a watch. */
+
+import { isEtcdError } from "@etcd-ts/api";
+import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
+import type { EtcdClient } from "../client.js";
+import { isCompactedError } from "../errors.js";
+import type { Timer } from "../transport.js";
+
+/** How often the server is asked whether the replay is complete. */
+const progressMs = 50;
+/** Gives replays a stream of their own: a progress response goes to every watch on its stream. */
+const metadata = [["etcd-ts-watch", "history"]] as const;
+
+/**
+ * The events of a key, oldest first, up to the revision at which this begins. After a compaction the first is the put of the
+ * value that the key had then. Throws `CompactedError` only when a compaction overtakes a replay that has yielded events.
+ */
+export async function* keyHistory(
+  client: EtcdClient,
+  key: string,
+  signal: AbortSignal,
+): AsyncGenerator<Event, void, undefined> {
+  for (let compacted = 0, hasYielded = false; ; ) {
+    try {
+      const { header, kvs } = await client.kv.get(key, { keysOnly: true, signal });
+      const [oldest] = compacted === 0 ? [] : (await client.kv.get(key, { revision: compacted, signal })).kvs;
+      if (oldest !== undefined) {
+        hasYielded = true;
+        yield { type: Event_EventType.PUT, kv: oldest, prevKv: undefined };
+      }
+      for await (const event of replay(client, key, compacted + 1, kvs[0]?.modRevision ?? header.revision, signal)) {
+        hasYielded = true;
+        yield event;
+      }
+      return;
+    } catch (error) {
+      if (hasYielded || !isEtcdError(error) || error.reason !== "compacted") throw error;
+      // A read's error does not say where the history begins; the next watch does.
+      compacted = isCompactedError(error) ? error.compactRevision : 0;
+    }
+  }
+}
+
+/** The events of the revisions `first` to `last`, both included. */
+async function* replay(
+  client: EtcdClient,
+  key: string,
+  first: number,
+  last: number,
+  signal: AbortSignal,
+): AsyncGenerator<Event, void, undefined> {
+  if (first > last) return;
+  const watcher = client.watch(key, { startRevision: first, prevKv: true, signal, metadata });
+  let timer: Timer | undefined;
+  const askLater = (): void => {
+    timer = client.clock.setTimer(progressMs, () => {
+      if (watcher.ended) return;
+      if (watcher.waiting === 0) watcher.requestProgress();
+      askLater();
+    });
+  };
+  askLater();
+  try {
+    for await (const { header, events } of watcher) {
+      yield* events.filter(({ kv }) => kv !== undefined && kv.modRevision <= last);
+      if ((events.at(-1)?.kv?.modRevision ?? header.revision) >= last) return;
+    }
+  } finally {
+    timer?.cancel();
+  }
+}

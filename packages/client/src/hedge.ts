@@ -1,0 +1,82 @@
+/**
+ * Hedged requests: a repeatable request that a member leaves without a response is also sent to another member, and the
+ * first response wins. A member that is busy but still responds to other requests is given half of the deadline, so that
+ * hedging does not multiply the load on a slow cluster.
+ */
+
+import { type MemberHealth, silenceMsMax } from "./member-health.js";
+import type { ClientClock, Connection, ConnectionCall, Timer } from "./transport.js";
+
+/** What a busy member is given when the call has no deadline, or a distant one. */
+const busyMsMax = 5_000;
+
+export interface HedgedRequest<T> {
+  readonly health: MemberHealth;
+  readonly clock: ClientClock;
+  /** Milliseconds left for the call; undefined = no deadline. */
+  readonly timeoutMs: number | undefined;
+  /** Sends the request to `connection`, opening the call through `opener`. */
+  send(connection: Connection, opener: Connection, timeoutMs: number | undefined): Promise<T>;
+}
+
+/** Resolves with the first response. Rejects with the first error once the other members have had time to do better. */
+export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<T> {
+  const { health, clock, timeoutMs } = request;
+  const startedAt = clock.now();
+  const delayMs = Math.min(silenceMsMax, (timeoutMs ?? Number.POSITIVE_INFINITY) / 4);
+  const busyMs = Math.min(busyMsMax, (timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+  return new Promise((resolve, reject) => {
+    const used: Connection[] = [];
+    const calls: ConnectionCall[] = [];
+    let pending = 0;
+    let failure: { readonly error: unknown } | undefined;
+    let timer: Timer | undefined;
+
+    function finish(): void {
+      timer?.cancel();
+      for (const call of calls) if (!call.ended) call.cancel();
+    }
+
+    function sendTo(connection: Connection): void {
+      used.push(connection);
+      pending++;
+      const opener: Connection = {
+        open(path, options, receiver) {
+          const call = connection.open(path, options, receiver);
+          calls.push(call);
+          return call;
+        },
+      };
+      const leftMs = timeoutMs === undefined ? undefined : Math.max(1, startedAt + timeoutMs - clock.now());
+      request.send(connection, opener, leftMs).then(
+        (response) => {
+          resolve(response);
+          finish();
+        },
+        (error: unknown) => {
+          failure ??= { error };
+          if (--pending > 0) return;
+          reject(failure.error);
+          finish();
+        },
+      );
+    }
+
+    function onTimer(): void {
+      if (failure !== undefined) {
+        reject(failure.error);
+        return finish();
+      }
+      timer = clock.setTimer(delayMs, onTimer);
+      const last = used.at(-1) ?? first;
+      // Timers may fire a little early.
+      if (health.isSilent(last, delayMs * 0.9)) health.suspect(last);
+      else if (clock.now() - startedAt < busyMs) return;
+      const other = health.pickOther(used);
+      if (other !== undefined) sendTo(other);
+    }
+
+    sendTo(first);
+    timer = clock.setTimer(delayMs, onTimer);
+  });
+}
