@@ -11,10 +11,21 @@ const mayBeMissing = { throwIfNoEntry: false };
 
 /** Starts a program from its bundle, or from the modules when they were compiled after the bundle was made. */
 function start(name, { bundle, modules }) {
-  if (isFresh(bundle)) run(join(__dirname, bundle));
+  if (isFresh(bundle)) runBundle(name, join(__dirname, bundle));
   else if (changed(modules) !== undefined) void import(join(__dirname, modules));
   else {
     process.stderr.write(`${name}: not built yet, run \`npm run build\` first\n`);
+    process.exit(1);
+  }
+}
+
+/** A native module that is missing on this platform is the user's to know, without a stack (scripts/native-parts.ts). */
+function runBundle(name, file) {
+  try {
+    run(file);
+  } catch (error) {
+    if (error?.code !== "ETCD_NATIVE_MODULE") throw error;
+    process.stderr.write(`${name}: ${error.message}\n`);
     process.exit(1);
   }
 }

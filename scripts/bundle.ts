@@ -80,13 +80,15 @@ for (const { directory, programs, libraries } of bundles) {
   rmSync(directory, { recursive: true, force: true });
   renameSync(unfinished, directory);
 }
-await makeCodeCaches({
-  etcd: resolve("packages/server/bundle/etcd.cjs"),
-  etcdctl: resolve("packages/ctl/bundle/etcdctl.cjs"),
-}).catch((error: unknown) => {
-  // Programs start without, too: a machine that builds need not be one that may run them.
-  process.stderr.write(`no code caches: ${String(error)}\n`);
-});
+// An install from git does without: it would run a cluster on the user's machine.
+if (!process.argv.includes("--no-code-cache"))
+  await makeCodeCaches({
+    etcd: resolve("packages/server/bundle/etcd.cjs"),
+    etcdctl: resolve("packages/ctl/bundle/etcdctl.cjs"),
+  }).catch((error: unknown) => {
+    // Programs start without, too: a machine that builds need not be one that may run them.
+    process.stderr.write(`no code caches: ${String(error)}\n`);
+  });
 
 /** What `require` puts around a module is there already: a launcher would have to copy all of the text to add it. */
 function wrapped(code: string): string {

@@ -6,15 +6,28 @@
 
 import type { Plugin } from "rolldown";
 
-/** Requires at run time, from where the bundle lies. */
-const load = `const load = require("node:module").createRequire(__filename);`;
+/**
+ * `load` requires at run time, from where the bundle lies. `needed` names the library whose binary does not load; the
+ * launcher prints an error with that code without a stack.
+ */
+const load = `
+  const load = require("node:module").createRequire(__filename);
+  function needed(name, find) {
+    try {
+      return find();
+    } catch (cause) {
+      const where = process.platform + "-" + process.arch;
+      const message = "the native module of " + name + " cannot be loaded on " + where + ": " + cause.message.split("\\n")[0];
+      throw Object.assign(new Error(message, { cause }), { code: "ETCD_NATIVE_MODULE" });
+    }
+  }`;
 
 const replaced: Readonly<Record<string, string>> = {
   // lmdb's. A build for this very version of Node is faster than the general one.
   "node-gyp-build-optional-packages": `
     ${load}
     const { dirname } = require("node:path");
-    module.exports = () => {
+    module.exports = () => needed("lmdb", () => {
       const { platform, arch, versions } = process;
       for (const name of ["abi" + versions.modules, "napi"]) {
         try {
@@ -23,7 +36,7 @@ const replaced: Readonly<Record<string, string>> = {
       }
       const lmdb = load.resolve("lmdb");
       return require("node:module").createRequire(lmdb)("node-gyp-build-optional-packages")(dirname(dirname(lmdb)));
-    };`,
+    });`,
   // Used by fs-native-extensions.
   "require-addon": `
     ${load}
@@ -31,31 +44,15 @@ const replaced: Readonly<Record<string, string>> = {
       try {
         return load("fs-native-extensions/prebuilds/" + process.platform + "-" + process.arch + "/fs-native-extensions.node");
       } catch {
-        return load("fs-native-extensions/binding");
+        return needed("fs-native-extensions", () => load("fs-native-extensions/binding"));
       }
     };`,
-  // Loaded with the first block that is large enough.
-  "@node-rs/crc32": `
-    ${load}
-    let library;
-    function find() {
-      try {
-        return load("@node-rs/crc32-" + process.platform + "-" + process.arch + "-gnu");
-      } catch {
-        return load("@node-rs/crc32");
-      }
-    }
-    exports.crc32c = (bytes, crc) => (library ??= find()).crc32c(bytes, crc);`,
-  // Loaded with the first password.
-  "@node-rs/bcrypt": `
-    ${load}
-    exports.hash = (...given) => load("@node-rs/bcrypt").hash(...given);
-    exports.verify = (...given) => load("@node-rs/bcrypt").verify(...given);`,
   // Loaded by who starts under systemd, or shares a port.
   "node-unix-socket": `
     ${load}
-    exports.createReuseportFd = (...given) => load("node-unix-socket").createReuseportFd(...given);
-    Object.defineProperty(exports, "DgramSocket", { get: () => load("node-unix-socket").DgramSocket });`,
+    const library = () => needed("node-unix-socket", () => load("node-unix-socket"));
+    exports.createReuseportFd = (...given) => library().createReuseportFd(...given);
+    Object.defineProperty(exports, "DgramSocket", { get: () => library().DgramSocket });`,
   // lmdb's default encoding, which no table here has.
   msgpackr: "exports.Encoder = undefined;",
   // pino's own outputs: it is always given one of ours.

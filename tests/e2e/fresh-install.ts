@@ -7,19 +7,20 @@
  *   npm run build && node build/tests/e2e/fresh-install.js
  */
 
-import { match, strictEqual } from "node:assert";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { strictEqual } from "node:assert";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Member } from "../../harness/member.js";
 import { install, pack, run } from "../../harness/packed.js";
 import { repository } from "../../harness/repository.js";
+import { checkGitInstalls, checkTarball, lintTarballs } from "./install-package.js";
 
 interface Lockfile {
   readonly packages: Readonly<Record<string, { readonly version: string }>>;
 }
 
-const published = ["api", "backup", "client", "ctl", "grpc", "raft", "server", "store"];
+const published = ["api", "backup", "bbolt", "cli", "client", "ctl", "grpc", "raft", "server", "store"];
 
 const embedding = `
   import { startEtcd } from "@etcd-ts/server";
@@ -59,22 +60,6 @@ function installLibrary(parent: string, name: string, tarball: string): string {
   const project = install(parent, name, tarball);
   run(project, process.execPath, "--input-type=module", "--eval", `await import("@etcd-ts/${name}")`);
   return project;
-}
-
-/** What `npx etcd-ts` does: a member, etcdctl and etcdutl in one package. */
-async function checkProgram(parent: string): Promise<void> {
-  run(repository, process.execPath, "build/scripts/program-package.js");
-  run(repository, "npm", "pack", "--silent", `--pack-destination=${parent}`, "./build/etcd-ts");
-  const tarball = readdirSync(parent).find((file) => file.endsWith(".tgz")) ?? "";
-  const project = install(parent, "etcd-ts", join(parent, tarball));
-  const program = join(project, "node_modules/.bin/etcd-ts");
-  const member = await Member.start({ name: "npx", command: [program], directory: project });
-  try {
-    strictEqual(run(project, program, "ctl", `--endpoints=${member.endpoint}`, "put", "color", "green"), "OK\n");
-    match(run(project, program, "utl", "version"), /^etcdutl version: /);
-  } finally {
-    await member.close();
-  }
 }
 
 /** Of every package that was installed, for whoever looks for the one that broke. */
@@ -118,15 +103,20 @@ function checkTypes(project: string): void {
 
 const parent = mkdtempSync(join(tmpdir(), "etcd-fresh-install-"));
 try {
-  const projects = new Map(
-    [...pack(parent, published)].map(([name, file]) => [name, installLibrary(parent, name, file)]),
-  );
+  const tarballs = pack(parent, published);
+  const projects = new Map([...tarballs].map(([name, file]) => [name, installLibrary(parent, name, file)]));
   console.log(`with ${releases(projects.get("server") ?? "").join(", ")}`);
   strictEqual(runScript(projects.get("server") ?? "", embedding), "green\n");
   await checkPrograms(projects);
   checkTypes(projects.get("client") ?? "");
-  await checkProgram(parent);
-  console.log(`${published.length + 4} passed, 0 failed`);
+  const tarball = await checkTarball(parent);
+  await lintTarballs(
+    parent,
+    [tarball, ...tarballs.values()],
+    [tarball, tarballs.get("client") ?? "", tarballs.get("server") ?? ""],
+  );
+  const fromGit = await checkGitInstalls(parent);
+  console.log(`${published.length + 5 + fromGit} passed, 0 failed`);
 } finally {
   rmSync(parent, { recursive: true, force: true });
 }

@@ -16,6 +16,7 @@ export {
 export { crc32c } from "./crc32c.js";
 export { DecodeError, type DecodeErrorCode, isDecodeError } from "./decode-error.js";
 export { decodeForLog, type LoggableRequest } from "./decode-for-log.js";
+export { fromJson, isEmptyRange, isFromKey, type KeyRange, keyRange, rangeContains } from "./deprecated.js";
 export type { EnumDescriptor, FieldDescriptor, FieldKind, MessageDescriptor } from "./descriptor.js";
 export {
   type ErrorSpec,
@@ -39,6 +40,7 @@ export {
   sizeInternalRequest,
 } from "./internal-raft-request.js";
 export { type JsonCodec, type JsonStyle, toJson } from "./json.js";
+export { type JsonMember, type JsonValue, jsonDepthMax, parseJson } from "./json-parser.js";
 export { JsonReader } from "./json-reader.js";
 export { isJsonError, JsonError } from "./json-scanner.js";
 export { JsonStream, jsonStepBytes } from "./json-stream.js";
@@ -71,7 +73,7 @@ export {
   watch,
 } from "./services.js";
 export { decodeUtf8, encodeUtf8, sizeUtf8, writeUtf8 } from "./utf8.js";
-export { emptyBytes, nestingDepthMax } from "./wire-reader.js";
+export { emptyBytes, nestingDepthMax, wasCanonical } from "./wire-reader.js";
 export {
   sizeBigInt,
   sizeLengthPrefixed,

@@ -14,6 +14,7 @@ export {
   sizeTxnResponse,
 } from "./answers/kv-answers.js";
 export { type Applied, readApplied } from "./apply/applied.js";
+export { noAuth, type RequestAuthPort } from "./apply/deprecated.js";
 export { faultOfRequest } from "./apply/entry-check.js";
 export type {
   AlarmOutcome,

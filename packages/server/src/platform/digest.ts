@@ -1,7 +1,10 @@
 import { createHash } from "node:crypto";
 import { crc32c } from "@etcd-ts/api";
-import { crc32c as nativeCrc32c } from "@node-rs/crc32";
+import type { crc32c as nativeCrc32c } from "@node-rs/crc32";
 import type { Digest } from "../env.js";
+import { optionalNative } from "./optional-native.js";
+
+const native = optionalNative<{ readonly crc32c: typeof nativeCrc32c }>("@node-rs/crc32");
 
 /** Below this the call into native code costs more than it saves. */
 const nativeCrcBytesMin = 200;
@@ -15,5 +18,6 @@ export const nodeDigest: Digest = {
     return { update: (bytes) => void hash.update(bytes), finish: () => new Uint8Array(hash.digest()) };
   },
   crc32c: (crc: number, bytes: Uint8Array, start = 0, end = bytes.length) =>
-    end - start < nativeCrcBytesMin ? crc32c(crc, bytes, start, end) : nativeCrc32c(bytes.subarray(start, end), crc),
+    (end - start < nativeCrcBytesMin ? undefined : native()?.crc32c(bytes.subarray(start, end), crc)) ??
+    crc32c(crc, bytes, start, end),
 };

@@ -1,0 +1,36 @@
+/**
+ * Writes the library of the package `etcd-ts` to `packages/NAME/lib`: the compiled modules and their declarations, with
+ * imports of `@etcd-ts/*` made relative, so that one package holds them all. `lib` lies beside `dist`, which keeps
+ * paths that a module builds from its own location valid.
+ *
+ *   node build/scripts/library.js
+ */
+
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, relative, sep } from "node:path";
+import { manifestOf, partsOf } from "../harness/manifests.js";
+import { repository } from "../harness/repository.js";
+
+const ownImport = /\b(from |import ?\(?)"@etcd-ts\/(\w+)([^"]*)"/g;
+
+/** The path of the file that `@etcd-ts/NAME` + `subpath` stands for, as `importer` has to write it. */
+function relativeImport(importer: string, name: string, subpath: string): string {
+  const target = manifestOf(name).exports?.[`.${subpath}`]?.default;
+  if (target === undefined) throw new Error(`${importer} imports @etcd-ts/${name}${subpath}, which is not exported`);
+  const path = join(repository, "packages", name, target.replace(/^\.\/dist\//, "lib/"));
+  return `./${relative(dirname(importer), path).replaceAll(sep, "/")}`.replace(/^\.\/\.\./, "..");
+}
+
+for (const name of ["server", ...partsOf("server")]) {
+  const directory = join(repository, "packages", name);
+  rmSync(join(directory, "lib"), { recursive: true, force: true });
+  for (const file of readdirSync(join(directory, "dist"), { recursive: true, encoding: "utf8" })) {
+    if (!/\.(js|d\.ts)$/.test(file) || file.split(sep).includes("testing")) continue;
+    const target = join(directory, "lib", file);
+    const text = readFileSync(join(directory, "dist", file), "utf8")
+      .replace(/^\/\/# sourceMappingURL=.*$/m, "")
+      .replace(ownImport, (_, keyword, part, subpath) => `${keyword}"${relativeImport(target, part, subpath)}"`);
+    mkdirSync(dirname(target), { recursive: true });
+    writeFileSync(target, text);
+  }
+}
