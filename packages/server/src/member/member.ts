@@ -18,6 +18,7 @@ import {
   type Membership,
   type Mvcc,
   type Outcome,
+  type SlicedRead,
   WatchHub,
 } from "@etcd-ts/store";
 import { Authentication } from "../auth/authentication.js";
@@ -39,6 +40,7 @@ import { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
 import { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Refusal } from "../refusal.js";
 import { TurnShare } from "../scheduler/iteration-budget.js";
+import { runSlices, sliceUnits } from "../scheduler/slices.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
@@ -144,6 +146,40 @@ export class Member {
     this.#leaseLoop = this.#makeLeaseLoop();
     this.#installer = this.#makeInstaller();
     this.#autoCompactor = this.#makeAutoCompactor();
+  }
+
+  // What earlier releases offered.
+
+  /** @deprecated Use `headers.parts`. */
+  get headerParts(): AnswerHeaders["parts"] {
+    return this.headers.parts;
+  }
+
+  /** @deprecated Use `quotaBytes`. */
+  get quota(): MemberParts["quota"] {
+    return this.#parts.quota;
+  }
+
+  /** @deprecated It has no effect: a member flushes the responses of every `GrpcServer` in its process. */
+  setAnswerFlush(_flush: () => void): void {}
+
+  /** @deprecated Use `auth.refuseRange`. This judges every call as that of a client without credentials. */
+  authorizeRange(_call: unknown, _key: Uint8Array, _rangeEnd: Uint8Array): Reason | undefined {
+    return this.auth.refuseStranger({ username: "", authRevision: 0 });
+  }
+
+  /** @deprecated Use `requests.inSlices`. */
+  runSliced<Result>(read: SlicedRead<Result>, done: (result: Result) => void): () => void {
+    const giveUp = runSlices(this.clock, () => read.step(sliceUnits), done);
+    return () => {
+      giveUp();
+      read.cancel();
+    };
+  }
+
+  /** @deprecated The member raises the alarm itself when its quota is exceeded. */
+  raiseNoSpace(done: () => void): void {
+    this.#ownRequests.raiseNoSpace(done);
   }
 
   // Lifecycle.
@@ -298,7 +334,16 @@ export class Member {
   }
 
   /** Asks the leader to promote a learner. */
-  forwardPromotion(promotion: Promotion, done: (result: Promoted) => void): void {
+  forwardPromotion(promotion: Promotion, done: (result: Promoted) => void): void;
+  /** @deprecated Give a `Promotion`. */
+  forwardPromotion(id: bigint, done: (refusal: Refusal | undefined) => void): void;
+  forwardPromotion(promotion: Promotion | bigint, respond: (result: never) => void): void {
+    if (typeof promotion === "bigint") {
+      const refused = respond as (refusal: Refusal | undefined) => void;
+      const asked = { id: promotion, token: undefined };
+      return this.forwardPromotion(asked, (result) => refused("refusal" in result ? result.refusal : undefined));
+    }
+    const done = respond as (result: Promoted) => void;
     const { transport } = this.#parts;
     if (transport === undefined) done({ refusal: "noLeader" });
     else transport.promote(promotion, done);
