@@ -7,6 +7,7 @@
 import { createEcmaScriptPlugin, type Plugin } from "@bufbuild/protoplugin";
 import { emitDescriptors } from "./emit-descriptors.js";
 import { emitEtcd3 } from "./emit-etcd3.js";
+import { emitFileDescriptors } from "./emit-file-descriptors.js";
 import { emitModule } from "./emit-module.js";
 import { emitServices } from "./emit-services.js";
 import { buildModel } from "./model.js";
@@ -20,6 +21,7 @@ export const plugin: Plugin = createEcmaScriptPlugin({
     for (const module of model.modules) schema.generateFile(`${module.name}.ts`).print(emitModule(module, index));
     schema.generateFile("services.ts").print(emitServices(model));
     schema.generateFile("descriptors.ts").print(emitDescriptors(model));
+    schema.generateFile("proto-files.ts").print(emitFileDescriptors(schema.files));
     schema.generateFile("etcd3.ts").print(emitEtcd3(model));
   },
 });

@@ -15,6 +15,7 @@ import {
   readConsoleFile,
   withAccess,
 } from "@etcd-ts/server/internal";
+import { createClientLimits } from "../client-limits.js";
 import { forwarding } from "./forward.js";
 import { memberRequests } from "./member-request.js";
 
@@ -58,7 +59,7 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
       );
       const hosts = hostRule({ whitelist: [], listenUrls: [listenUrl], advertisedUrls: [] });
       const http = guarding(withAccess(routes, { cors: [], hosts, refusesCommonName: () => false }), logger);
-      const server = new GrpcServer({ services: new Map(), http });
+      const server = new GrpcServer({ ...createClientLimits(logger).serverOptions, services: new Map(), http });
       await server.listen({ host: listenUrl.host, port: Number(listenUrl.port), only: "http" });
       logger.log("info", "the console is ready", { url: `http://${address}/console/` });
       // Until a signal ends the process.

@@ -22,11 +22,21 @@ import {
 import { GrpcServer, type HttpHandler, type PortService, type ServiceTable } from "@etcd-ts/grpc";
 import { setLongInterval } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
-import { createNodeLogger, nodeDns, notifyReady, selfSignedFiles, serverTls, tlsGuard } from "@etcd-ts/server/internal";
+import {
+  createNodeLogger,
+  nodeDns,
+  notifyReady,
+  reflectionServices,
+  selfSignedFiles,
+  serverTls,
+  tlsGuard,
+} from "@etcd-ts/server/internal";
 import { discover, hostAndPort } from "../addresses.js";
+import { type ClientLimits, createClientLimits } from "../client-limits.js";
 import { forwardingServices } from "./forward.js";
 import { createProxyHttp } from "./http.js";
 import { keepRegistered, memberListHandler } from "./members.js";
+import { RangePacer } from "./range-pacer.js";
 import { RevisionOrder } from "./revision-order.js";
 import { faultOf, listenTls, proxyFlags, tlsVersions, withoutEffect } from "./settings.js";
 import { SharedWatches } from "./shared-watches.js";
@@ -68,13 +78,15 @@ async function startProxy(flags: FlagValues, logger: Logger): Promise<void> {
     ...{ client, logger, advertised: flags.string("advertise-client-url") },
     ...{ prefix: flags.string("resolver-prefix"), ttl: flags.number("resolver-ttl") },
   };
+  const clients = createClientLimits(logger);
   const services: ServiceTable = new Map([
-    ...forwardingServices({ transport, order }),
+    ...forwardingServices({ transport, order, pacer: new RangePacer(clients.pressure) }),
+    ...reflectionServices,
     [watch.watch.path, watchHandler(watches)],
     ...(registry.advertised === "" ? [] : [[cluster.memberList.path, memberListHandler(registry)] as const]),
   ]);
-  const http = createProxyHttp({ client, tls, watches, logger });
-  await listen(flags, logger, { services, http });
+  const http = createProxyHttp({ client, tls, watches, logger, pressure: clients.metrics });
+  await listen(flags, logger, { services, http, clients });
   if (registry.prefix !== "") void keepRegistered(registry);
   const syncMs = flags.durationMs("endpoints-auto-sync-interval");
   if (syncMs > 0) setLongInterval(() => void syncEndpoints(client, logger), syncMs);
@@ -151,12 +163,16 @@ async function syncEndpoints(client: EtcdClient, logger: Logger): Promise<void> 
 async function listen(
   flags: FlagValues,
   logger: Logger,
-  { services, http }: { readonly services: ServiceTable; readonly http: HttpHandler },
+  {
+    services,
+    http,
+    clients,
+  }: { readonly services: ServiceTable; readonly http: HttpHandler; readonly clients: ClientLimits },
 ): Promise<void> {
   const address = flags.string("listen-addr");
   const place = hostAndPort(address);
   if (place === undefined) throw new ExitError(ExitCode.error, `listen tcp: address ${address}: not host:port`);
-  const onError = (error: unknown): void => logger.log("error", "failed to serve", { error });
+  const { serverOptions, pressure } = clients;
   const secure = await listenService(flags, place.host, logger);
   const limits = {
     streamsMax: flags.number("max-concurrent-streams"),
@@ -168,12 +184,15 @@ async function listen(
       minClientIntervalMs: flags.durationMs("grpc-keepalive-min-time"),
     },
   };
-  await new GrpcServer({ services, http, limits, onError }).listen({ ...place, ...secure });
+  await new GrpcServer({ ...serverOptions, services, http, limits, answers: pressure.answers }).listen({
+    ...place,
+    ...secure,
+  });
   const metrics = flags.string("metrics-addr");
   if (metrics !== "") {
     const { protocol, hostname: host, port } = new URL(metrics);
     const target = { host, port: Number(port || 0), ...(protocol === "https:" ? secure : {}) };
-    await new GrpcServer({ services: new Map(), http, onError }).listen(target);
+    await new GrpcServer({ ...serverOptions, services: new Map(), http }).listen(target);
     logger.log("info", "gRPC proxy server metrics URL serving", { address: metrics });
   }
   logger.log("info", "started gRPC proxy", { address });

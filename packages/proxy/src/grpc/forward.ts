@@ -3,7 +3,7 @@
  * made again; any other failure is the caller's to judge, as if he had asked the member himself.
  */
 
-import { type AnyMethod, allMethods, isDecodeError, isEtcdError } from "@etcd-ts/api";
+import { type AnyMethod, allMethods, errorSpecs, isDecodeError, isEtcdError, kv } from "@etcd-ts/api";
 import type { CallReceiver, ConnectionCall, Transport } from "@etcd-ts/client";
 import {
   type MetadataEntries,
@@ -15,12 +15,15 @@ import {
   type StreamReceiver,
 } from "@etcd-ts/grpc";
 import { internalError, malformed } from "@etcd-ts/server/internal";
+import type { RangePacer } from "./range-pacer.js";
 import { type RevisionOrder, staleText } from "./revision-order.js";
 
 export interface ForwardOptions {
   readonly transport: Transport;
   /** Undefined: answers may be older than those before. */
   readonly order: RevisionOrder | undefined;
+  /** Without it every response is passed on at once. */
+  readonly pacer?: RangePacer;
 }
 
 /** Who calls, and what for. All else is between the caller and this process. */
@@ -72,6 +75,10 @@ class Upstream {
     call.onCancel(() => this.#controller.abort());
   }
 
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
   /** Rejects when no member can be reached in the caller's time. */
   async open(receiver: CallReceiver): Promise<ConnectionCall> {
     const { signal } = this.#controller;
@@ -89,9 +96,29 @@ async function forwardRequest(
   path: string,
   call: ServerCall,
   request: Uint8Array,
-  { transport, order }: ForwardOptions,
+  options: ForwardOptions,
 ): Promise<void> {
-  const upstream = new Upstream(call, transport);
+  const forwarded = { path, call, request, upstream: new Upstream(call, options.transport) };
+  const pacer = path === kv.range.path ? options.pacer : undefined;
+  await relay(forwarded, options, (sizeBytes) => pacer?.fits(call, sizeBytes) !== false);
+  if (call.ended || pacer === undefined) return;
+  if (await pacer.inLine(call, forwarded.upstream.signal, () => relay(forwarded, options, () => true))) return;
+  call.end({ code: StatusCode.resourceExhausted, message: errorSpecs.requestTooManyRequests.message });
+}
+
+interface Forwarded {
+  readonly path: string;
+  readonly call: ServerCall;
+  readonly request: Uint8Array;
+  readonly upstream: Upstream;
+}
+
+/** Ends the call with a member's response, unless that does not fit. */
+async function relay(
+  { path, call, request, upstream }: Forwarded,
+  { transport, order }: ForwardOptions,
+  fits: (sizeBytes: number) => boolean,
+): Promise<void> {
   const attemptsMax = transport.endpoints.length + 1;
   const before = order?.revision ?? 0;
   let staleCount = 0;
@@ -99,6 +126,7 @@ async function forwardRequest(
     const { message, status } = await askOnce(upstream, request);
     if (status.unprocessed && attempt < attemptsMax) continue;
     if (status.code !== StatusCode.ok || message === undefined) return call.end(status);
+    if (!fits(message.length)) return;
     if (order === undefined || order.accepts(path, request, message, before)) {
       return call.respond(message.length, (target, offset) => target.set(message, offset));
     }

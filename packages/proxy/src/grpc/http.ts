@@ -13,9 +13,12 @@ import { clientTlsSource, httpDialer } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import {
   answeringGet,
+  compressed,
   createRouter,
   guarding,
   type HttpAnswer,
+  nodeGzip,
+  type PressureMetrics,
   plainError,
   registerProcessMetrics,
 } from "@etcd-ts/server/internal";
@@ -27,14 +30,15 @@ export interface ProxyHttpOptions {
   readonly tls: TlsOptions | undefined;
   readonly watches: SharedWatches;
   readonly logger: Logger;
+  readonly pressure: PressureMetrics;
 }
 
 const readTimeoutMs = 1_000;
 const watchTimeoutMs = 3_000;
 const metricsTimeoutMs = 10_000;
 
-export function createProxyHttp({ client, tls, watches, logger }: ProxyHttpOptions): HttpHandler {
-  const registry = proxyMetrics(watches);
+export function createProxyHttp({ client, tls, watches, logger, pressure }: ProxyHttpOptions): HttpHandler {
+  const registry = proxyMetrics(watches, pressure);
   const health = (check: () => Promise<string>) =>
     answeringGet(async () => {
       const reason = await check();
@@ -43,16 +47,18 @@ export function createProxyHttp({ client, tls, watches, logger }: ProxyHttpOptio
       if (reason !== "") return plainError(503, body);
       return { status: 200, headers: { "content-type": "text/plain; charset=utf-8" }, body };
     });
+  const metrics = (collect: () => Promise<HttpAnswer>) =>
+    answeringGet(async ({ headers }) => compressed(await collect(), headers, nodeGzip));
   const read = (): Promise<string> => whyNoRead(client);
   return guarding(
     createRouter(
       new Map([
         ["/health", health(read)],
         ["/proxy/health", health(async () => (await read()) || (await whyNoWatch(client)))],
-        ["/metrics", answeringGet(() => memberMetrics(client.endpoints[0] ?? "", tls))],
+        ["/metrics", metrics(() => memberMetrics(client.endpoints[0] ?? "", tls))],
         [
           "/proxy/metrics",
-          answeringGet(async () => {
+          metrics(async () => {
             const known = await registry;
             return { status: 200, headers: { "content-type": known.contentType }, body: await known.metrics() };
           }),
@@ -114,7 +120,7 @@ function memberMetrics(endpoint: string, tls: TlsOptions | undefined): Promise<H
   });
 }
 
-async function proxyMetrics(watches: SharedWatches): Promise<Registry> {
+async function proxyMetrics(watches: SharedWatches, pressure: PressureMetrics): Promise<Registry> {
   const registry = new Registry();
   await registerProcessMetrics(registry);
   const registers = [registry];
@@ -133,6 +139,16 @@ async function proxyMetrics(watches: SharedWatches): Promise<Registry> {
     collect() {
       this.reset();
       this.inc(watches.sharedEvents);
+    },
+  });
+  new Counter({
+    name: "etcd_ts_client_limits_reached_total",
+    help: "Times that a client was slowed down, refused or disconnected, by the limit that it reached.",
+    labelNames: ["limit"],
+    registers,
+    collect() {
+      this.reset();
+      for (const { labels, value } of pressure.clientLimitsReached.cells()) this.labels(...labels).inc(value);
     },
   });
   return registry;

@@ -66,7 +66,9 @@ class ProxiedStream implements StreamReceiver {
   }
 
   /** False: the events cannot be sent now, and will be asked for again. */
-  mayReceive(subscription: Subscription): boolean {
+  mayReceive(subscription: Subscription, events: readonly Event[]): boolean {
+    const sizeBytes = events.reduce((sum, { kv, prevKv }) => sum + sizeOf(kv) + sizeOf(prevKv), 0);
+    if (sizeBytes > 0 && this.#call.canSend?.(sizeBytes) === false) this.#isBlocked = true;
     if (!this.#isBlocked) return true;
     this.#watches.remove(subscription);
     this.#parked.add(subscription);
@@ -175,7 +177,7 @@ class Subscription implements Subscriber {
   }
 
   received(header: ResponseHeader, events: readonly Event[]): void {
-    if (!this.#stream.mayReceive(this)) return;
+    if (!this.#stream.mayReceive(this, events)) return;
     this.header = header;
     if (events.length === 0) {
       if (this.range.progressNotify) this.#stream.send({ header, watchId: this.id });
@@ -201,6 +203,10 @@ class Subscription implements Subscriber {
       cancelReason: compactRevision === 0 ? reasonText(error) : "",
     });
   }
+}
+
+function sizeOf(record: Event["kv"]): number {
+  return record === undefined ? 0 : record.key.length + record.value.length;
 }
 
 /** As Go's servers write it: clients look for gRPC's words. */

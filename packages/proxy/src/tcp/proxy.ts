@@ -1,14 +1,14 @@
 /** Passes connections on to members, byte for byte: it knows nothing of gRPC, nor of certificates. */
 
 import { createServer, type Server, type Socket } from "node:net";
+import { enableKeepAlive } from "@etcd-ts/grpc";
 import { bindHost, dial, type LongTimer, listen, setLongInterval } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
+import { createClientLimits } from "../client-limits.js";
 import { type Remote, Remotes, remoteText } from "./remotes.js";
 
 /** A member that does not answer within this is taken for unreachable. */
 const connectTimeoutMs = 5_000;
-/** More are closed at once: each takes two of the process's open files. */
-const connectionsMax = 10_000;
 
 export interface ProxyOptions {
   readonly host: string;
@@ -31,7 +31,10 @@ export class TcpProxy {
     this.#remotes = new Remotes(options.remotes, Math.random);
     // A side that has nothing more to send may still have much to receive.
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => void this.#serve(client));
-    this.#server.maxConnections = connectionsMax;
+    const { connectionsMax, pressure } = createClientLimits(options.logger);
+    // Each client takes two connections.
+    this.#server.maxConnections = Math.floor(connectionsMax / 2);
+    this.#server.on("drop", (client) => pressure.refused(client?.remoteAddress ?? "", "server"));
   }
 
   /** Resolves when connections are taken; rejects when the address is not free. */
@@ -94,6 +97,7 @@ export class TcpProxy {
   }
 
   #keep(socket: Socket): void {
+    enableKeepAlive(socket);
     this.#sockets.add(socket);
     // What has gone wrong ends the connection, on both sides.
     socket.on("error", () => socket.destroy());

@@ -10,6 +10,7 @@ import { createConsole, lastHourHandler } from "../http/console.js";
 import { createGateway } from "../http/gateway.js";
 import { hostRule } from "../http/hosts.js";
 import { oneAtATime } from "../http/one-at-a-time.js";
+import { withWebSockets } from "../http/websocket.js";
 import type { Member } from "../member/member.js";
 import { memberProbe } from "../member/probe.js";
 import { MetricsRegistry } from "../observability/metrics/registry.js";
@@ -19,6 +20,7 @@ import { readSteps } from "../observability/telemetry/slow-requests.js";
 import { Tracing } from "../observability/telemetry/tracing.js";
 import { nodeBase64Writer } from "../platform/base64.js";
 import { readConsoleFile } from "../platform/console-files.js";
+import { nodeGzip } from "../platform/gzip.js";
 import { memoryBytes } from "../platform/host.js";
 import type { LineWriter } from "../platform/line-writer.js";
 import type { ClientPort, MemberPorts } from "../platform/ports.js";
@@ -26,9 +28,11 @@ import { processFacts } from "../platform/process-facts.js";
 import { registerProcessMetrics } from "../platform/process-metrics.js";
 import { SpanExporter } from "../platform/span-exporter.js";
 import { tlsGuard } from "../platform/tls.js";
+import { webSocketAcceptor } from "../platform/websocket.js";
 import { connectionBacklogBytesMax, connectionsMax } from "../rpc/client-capacity.js";
 import { ClientPressure } from "../rpc/client-pressure.js";
 import { HealthService } from "../rpc/health.js";
+import { reflectionServices } from "../rpc/reflection.js";
 import { memberServices } from "../rpc/services.js";
 
 /** Scrapers and probes need few. */
@@ -77,7 +81,13 @@ export class ClientPorts {
       },
       registerProcess: registerProcessMetrics,
     });
-    const parts = { probe: memberProbe(member), counts: member.metrics, metrics: registry, logger: env.logger };
+    const parts = {
+      probe: memberProbe(member),
+      counts: member.metrics,
+      metrics: registry,
+      gzip: nodeGzip,
+      logger: env.logger,
+    };
     // The gateway would take who makes its connections for the user.
     const refusesCommonName = (): boolean =>
       config.clientTls.clientCertAuth && config.enableGrpcGateway && member.auth.isEnabled;
@@ -189,7 +199,11 @@ function clientServer(
     },
     process: processFacts,
     gateway: config.enableGrpcGateway
-      ? createGateway({ services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer })
+      ? withWebSockets(
+          createGateway({ services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer }),
+          webSocketAcceptor(2 * requestBytesMax),
+          env.logger,
+        )
       : undefined,
     // Without the gateway there is nothing that the page could ask.
     console:
@@ -213,7 +227,7 @@ function clientServer(
     },
   };
   return new GrpcServer({
-    services,
+    services: new Map([...services, ...reflectionServices]),
     http,
     limits,
     answers: pressure.answers,

@@ -10,6 +10,7 @@ export interface HttpQuestion {
   /** Without the query, as sent. */
   readonly path: string;
   readonly query: URLSearchParams;
+  readonly headers: HttpHeaders;
 }
 
 export interface HttpAnswer {
@@ -23,7 +24,8 @@ export interface HttpAnswer {
 export function answering(answer: (question: HttpQuestion) => HttpAnswer | Promise<HttpAnswer>): MemberHandler {
   return (exchange) => {
     const respond = ({ status, headers, body }: HttpAnswer) => exchange.respond(status, headers, body);
-    const question = { method: exchange.method, path: pathOf(exchange), query: queryOf(exchange) };
+    const { method, headers } = exchange;
+    const question = { method, headers, path: pathOf(exchange), query: queryOf(exchange) };
     Promise.resolve(question)
       .then(answer)
       .then(respond)

@@ -6,6 +6,7 @@ import type { Logger } from "../env.js";
 import { serverVersion } from "../version.js";
 import { type AccessOptions, withAccess } from "./access.js";
 import { answering, answeringGet, type HttpAnswer, plainError } from "./answer.js";
+import { compressed, type Gzip } from "./compression.js";
 import { guarding, type MemberHandler } from "./guarded-exchange.js";
 import { type HealthCounts, type HealthProbe, healthRoutes } from "./health.js";
 import { createRouter } from "./router.js";
@@ -58,6 +59,8 @@ export interface HandlerParts {
   readonly probe: MemberProbe;
   readonly counts: HealthCounts;
   readonly metrics: MetricsSource;
+  /** Without it metrics are never compressed. */
+  readonly gzip?: Gzip | undefined;
   readonly logger: Logger;
 }
 
@@ -92,16 +95,17 @@ function metricsRoutes({
   probe,
   counts,
   metrics,
+  gzip,
   logger,
 }: HandlerParts): readonly (readonly [string, MemberHandler])[] {
   return [
     ...healthRoutes({ probe, counts, logger }),
     [
       "/metrics",
-      answering(async () => {
+      answering(async ({ headers }) => {
         const body = await metrics.exposition();
         if (body === undefined) return plainError(503, "too many scrapes at once");
-        return { status: 200, headers: { "content-type": metrics.contentType }, body };
+        return compressed({ status: 200, headers: { "content-type": metrics.contentType }, body }, headers, gzip);
       }),
     ],
   ];

@@ -8,7 +8,7 @@ import http from "node:http";
 import { Agent as TlsAgent, request as tlsRequest } from "node:https";
 import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
-import { type BoundPort, inTurn, TlsAcceptor, type TlsGuard, writeDirectly } from "@etcd-ts/grpc";
+import { type BoundPort, enableKeepAlive, inTurn, TlsAcceptor, type TlsGuard } from "@etcd-ts/grpc";
 import { canonicalAddress, type DialTls, httpDialer, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
@@ -35,13 +35,17 @@ const connectionsMax = 4096;
 export interface ConnectionLimits {
   /** Until the headers are there: of the first request from the connection's beginning on, of others from their first byte. */
   readonly headersTimeoutMs: number;
-  /** Between two. Longer than from one probe of a peer to the next. */
+  /** Between two requests. The default is that of etcd's peer server, whose clients keep idle connections. */
   readonly keepAliveTimeoutMs: number;
   /** How often the first of them is looked after. */
   readonly checkIntervalMs: number;
 }
 
-const defaultLimits: ConnectionLimits = { headersTimeoutMs: 10_000, keepAliveTimeoutMs: 20_000, checkIntervalMs: 5000 };
+const defaultLimits: ConnectionLimits = {
+  headersTimeoutMs: 10_000,
+  keepAliveTimeoutMs: 300_000,
+  checkIntervalMs: 5000,
+};
 
 function flatten(headers: http.IncomingHttpHeaders): Record<string, string> {
   const flat: Record<string, string> = {};
@@ -149,15 +153,13 @@ function drained(outgoing: http.ClientRequest): Promise<void> {
   });
 }
 
-/** Where pieces are put together: the system copies what it takes of one, and `writeChunk` the rest. */
-const chunk = Buffer.allocUnsafeSlow(joinedBytesMax + 16);
-
 /**
  * Writes a piece of a body in HTTP/1.1's chunked encoding; false when the socket wants no more for now. Node writes length,
  * bytes and end apart, a turn later, which takes longer than all else that a heartbeat costs.
  */
 function writeChunk(socket: Socket, bytes: Uint8Array): boolean {
   const length = bytes.length.toString(16);
+  const chunk = Buffer.allocUnsafe(length.length + bytes.length + 4);
   let end = 0;
   for (; end < length.length; end++) chunk[end] = length.charCodeAt(end);
   chunk[end++] = carriageReturn;
@@ -166,9 +168,7 @@ function writeChunk(socket: Socket, bytes: Uint8Array): boolean {
   end += bytes.length;
   chunk[end++] = carriageReturn;
   chunk[end++] = lineFeed;
-  // A socket's timeout is put off only by what goes through its stream.
-  const written = socket.timeout ? 0 : writeDirectly(socket, chunk, end);
-  return written === end || socket.write(Buffer.from(chunk.subarray(written, end)));
+  return socket.write(chunk);
 }
 
 function served(incoming: http.IncomingMessage, response: http.ServerResponse): ServedRequest {
@@ -188,6 +188,7 @@ function served(incoming: http.IncomingMessage, response: http.ServerResponse): 
       response.writeHead(status, headers);
       response.flushHeaders();
       const { socket } = response;
+      const isChunked = incoming.httpVersion === "1.1" && incoming.method !== "HEAD";
       let isLimited = false;
       // From then on each write costs a timer: a connection gets one when its peer first lets bytes wait.
       const limit = (): void => {
@@ -197,7 +198,7 @@ function served(incoming: http.IncomingMessage, response: http.ServerResponse): 
       return {
         write(bytes) {
           // An empty piece would end the body.
-          const isJoined = response.chunkedEncoding && bytes.length > 0 && bytes.length <= joinedBytesMax;
+          const isJoined = isChunked && bytes.length > 0 && bytes.length <= joinedBytesMax;
           const isTaken = isJoined && socket !== null ? writeChunk(socket, bytes) : response.write(bytes);
           if ((socket?.writableLength ?? 0) > 0) limit();
           return isTaken;
@@ -297,6 +298,7 @@ function servePort(
       socket.destroy();
       return;
     }
+    enableKeepAlive(socket);
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
     if (acceptor === undefined) serveSocket(socket);

@@ -46,6 +46,9 @@ export class HealthService {
         if (service !== "") return call.end({ code: StatusCode.notFound, message: "unknown service" });
         respond({ status: this.#status(service) });
       }),
+      unary(health.list, (_context, _request, respond) => {
+        respond({ statuses: [{ key: "", value: { status: this.#status("") } }] });
+      }),
       [
         health.watch.path,
         {

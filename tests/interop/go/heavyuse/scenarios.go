@@ -9,6 +9,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"google.golang.org/grpc"
@@ -69,7 +70,9 @@ func missDeadlines(work load) error {
 		ctx, cancel := context.WithTimeout(work.ctx, time.Duration(200+i%2000)*time.Microsecond)
 		defer cancel()
 		_, err := work.client.Put(ctx, "late", "x")
-		if errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
+		// Nobody waits for the abandoned puts, so they may overload the disk. Go's server then times out, and ours refuses.
+		overloaded := errors.Is(err, rpctypes.ErrTimeout) || errors.Is(err, rpctypes.ErrTooManyRequests)
+		if overloaded || errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
 			return nil
 		}
 		return err

@@ -1,0 +1,81 @@
+/** WebSockets by the library `ws`, which is loaded when the first client asks for one. */
+
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import type { WebSocket, WebSocketServer } from "ws";
+import type { AcceptWebSocket, WebSocketListener, WebSocketPort } from "../http/websocket.js";
+
+/** A client that sends a message above `messageBytesMax` is closed with status 1009. */
+export function webSocketAcceptor(messageBytesMax: number): AcceptWebSocket {
+  let loading: Promise<WebSocketServer> | undefined;
+  return async (connection, open) => {
+    const socket = connection.socket as Socket;
+    loading ??= createServer(messageBytesMax);
+    try {
+      (await loading).handleUpgrade(connection.request as IncomingMessage, socket, Buffer.alloc(0), (webSocket) => {
+        socket.resume();
+        connect(webSocket, socket, open(portOf(webSocket, socket)));
+      });
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
+  };
+}
+
+async function createServer(maxPayload: number): Promise<WebSocketServer> {
+  const { WebSocketServer } = await import("ws");
+  return new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    maxPayload,
+    // Pongs are sent in `connect`, with backpressure.
+    autoPong: false,
+    handleProtocols: (offered) => offered.has("Bearer") && "Bearer",
+  });
+}
+
+function portOf(webSocket: WebSocket, socket: Socket): WebSocketPort {
+  return {
+    send(bytes, { isFinal }) {
+      webSocket.send(bytes, { binary: false, fin: isFinal });
+      return !socket.writableNeedDrain;
+    },
+    pause: () => webSocket.pause(),
+    resume: () => webSocket.resume(),
+    close() {
+      const close = (): void => {
+        webSocket.resume();
+        webSocket.close(1000);
+      };
+      // The library gives a closing handshake 30 s, which a large last message may need by itself.
+      if (socket.writableNeedDrain) socket.once("drain", close);
+      else close();
+    },
+    destroy: () => webSocket.terminate(),
+  };
+}
+
+function connect(webSocket: WebSocket, socket: Socket, listener: WebSocketListener): void {
+  /** Of the pings that come while the client does not read, only the last gets a pong. Source: RFC 6455 §5.5.3. */
+  let unansweredPing: Buffer | undefined;
+  const pong = (): void => {
+    if (unansweredPing === undefined || socket.writableNeedDrain) return;
+    webSocket.pong(unansweredPing);
+    unansweredPing = undefined;
+  };
+  webSocket.on("ping", (payload) => {
+    unansweredPing = payload;
+    pong();
+  });
+  webSocket.on("message", (data: Buffer) =>
+    listener.onMessage(new Uint8Array(data.buffer, data.byteOffset, data.length)),
+  );
+  socket.on("drain", () => {
+    pong();
+    listener.onDrain();
+  });
+  // After an error the library closes the connection with the status that names it.
+  webSocket.on("error", () => listener.onClose());
+  webSocket.on("close", () => listener.onClose());
+}
