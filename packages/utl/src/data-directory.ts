@@ -14,7 +14,6 @@ import {
   importImage,
   LiveDatabase,
   type OfflineEnv,
-  removeStrays,
   saveImage,
   withStoppedMember,
 } from "@etcd-ts/server/internal";
@@ -55,7 +54,7 @@ export class DataDirectory {
     const { disk } = this.#env;
     if (!(await disk.exists(`${this.#member}/CURRENT`))) return this.#rebuildGo(change);
     await this.#locked(async (directory) => {
-      const live = new LiveDatabase(await this.#env.openDatabase(directory));
+      const live = new LiveDatabase(await this.#env.openDatabase(directory, { mustExist: true }));
       try {
         await change(live);
         const defragmentation = new Defragmentation(this.#env, this.#member);
@@ -83,7 +82,6 @@ export class DataDirectory {
     const { disk } = this.#env;
     const lock = await this.#lock();
     try {
-      await removeStrays(disk, this.#member);
       const directory = await currentDatabase(disk, this.#member);
       if (directory === undefined) throw new Error(`${this.#member} has no database`);
       await use(directory);

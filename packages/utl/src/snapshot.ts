@@ -88,7 +88,13 @@ the last. --for-go writes a directory that Go etcd starts from.`,
         name: "save",
         usage: "<filename> --data-dir {data dir}",
         short: "Stores what a member has that does not run; a running one is asked with etcdctl",
-        flags: directoryFlags,
+        flags: [
+          ...directoryFlags,
+          flag(
+            "without-wal",
+            "Save the database as it is, when the WAL is lost or damaged; the latest writes may be missing",
+          ),
+        ],
         run: (invocation) => save(env, invocation),
       },
       {
@@ -107,6 +113,7 @@ async function save(env: OfflineEnv, { args, flags, io }: Invocation): Promise<v
   const member = {
     config: directoriesOf(flags.string("data-dir"), flags.string("wal-dir")),
     scratchDirectory: `${file}.tmp`,
+    ignoresLog: flags.bool("without-wal"),
   };
   await withStoppedMember(env, member, (image) => saveImage(env, image, file, { hasChecksum: true }));
   io.out(`Snapshot saved at ${file}\n`);

@@ -10,6 +10,7 @@ import { type MemoryStorage, noLimit, RawNode } from "@etcd-ts/raft";
 import type { MvccOptions, WatchHubOptions } from "@etcd-ts/store";
 import type { MemberConfig } from "../config/member-config.js";
 import { applyUnitsPerTurn } from "../consensus/applier.js";
+import { LogLostError } from "../consensus/log-lost-error.js";
 import { noPacing, type PacingLimits, pacingLimits } from "../consensus/pacing.js";
 import type { DiskLock, Env } from "../env.js";
 import { Member } from "../member/member.js";
@@ -17,13 +18,16 @@ import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
 import { syncedWrites } from "../observability/metrics/measured.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Database } from "../storage/backend/database.js";
+import { withOwner } from "../storage/backend/owner.js";
+import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
-import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
-import { claimDirectory, liveDatabase, openCurrentDatabase } from "./open-database.js";
-import { type ConnectDiscovery, type Identity, type OpenedLog, openLog } from "./open-log.js";
+import { recordLogEnd, recordLoss } from "./lost-records.js";
+import { claimDirectory, liveDatabase } from "./open-database.js";
+import type { ConnectDiscovery, Identity, OpenedLog } from "./open-log.js";
 import { openLogin } from "./open-login.js";
-import { electionTicksOf, refuseNewerData, restoreState } from "./restore-state.js";
+import { openStorage } from "./open-storage.js";
+import { electionTicksOf } from "./restore-state.js";
 
 export interface OpenedMember {
   readonly member: Member;
@@ -71,7 +75,18 @@ export async function openMember(env: Env, config: MemberConfig, options: Bootst
   const memberDirectory = `${config.dataDir}/member`;
   const lock = await claimDirectory(env, config.dataDir, memberDirectory);
   try {
-    return { ...(await openUnderLock(env, config, memberDirectory, options)), lock };
+    const { wal, ...opened } = await openUnderLock(env, config, memberDirectory, options);
+    let isReleased = false;
+    const release = async (): Promise<void> => {
+      const end = wal.endAtClose;
+      // A member that is alone has promised nothing that its database does not hold.
+      if (!isReleased && end !== undefined && opened.member.membership.members().length > 1) {
+        await recordLogEnd(env, memberDirectory, { ...end, metadata: wal.metadata });
+      }
+      isReleased = true;
+      await lock.release();
+    };
+    return { ...opened, lock: { release } };
   } catch (error) {
     await lock.release();
     throw error;
@@ -83,28 +98,35 @@ async function openUnderLock(
   config: MemberConfig,
   memberDirectory: string,
   options: BootstrapOptions,
-): Promise<Omit<OpenedMember, "lock">> {
+): Promise<Omit<OpenedMember, "lock"> & Pick<OpenedLog, "wal">> {
   const { segmentSizeBytes, watch } = options.limits ?? {};
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   env.disk.onSynced = syncedWrites(options.metrics);
-  await finishSwitch(env, memberDirectory, walDirectory);
   const makeLive = (database: Database): ReturnType<typeof liveDatabase> =>
     liveDatabase(env, config, database, options);
   const login = await openLogin(env, config);
-  const live = makeLive(await openCurrentDatabase(env, memberDirectory, walDirectory));
-  const state = restoreState(env, config, {
-    backend: live.backend,
-    assigned: login.assigned,
-    recordRing: options.limits?.recordRing,
-  });
-  refuseNewerData(live.backend, state.membership);
-  const log = await openLog(
+  const { live, state, log } = await openStorage(
     env,
-    walDirectory,
     config,
-    { backend: live.backend, membership: state.membership },
-    { connectDiscovery: options.connectDiscovery, ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }) },
+    { memberDirectory, walDirectory },
+    {
+      makeLive,
+      assigned: login.assigned,
+      recordRing: options.limits?.recordRing,
+      log: {
+        connectDiscovery: options.connectDiscovery,
+        ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }),
+      },
+    },
   );
+  const ownedEnv = withOwner(env, log.wal.metadata);
+  const failed = (error: Error): void => {
+    const isVoter = state.membership.member(log.memberId)?.isLearner === false;
+    if (!(error instanceof LogLostError && isVoter)) return options.failed(error);
+    void recordLoss(env, memberDirectory, error.message).then(() =>
+      options.failed(new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, replaceOrForce))),
+    );
+  };
   const member = new Member({
     ...env,
     ...state,
@@ -115,15 +137,15 @@ async function openUnderLock(
     settings: settingsOf(config, options.limits),
     raft: makeRaft(env, config, log, options.limits),
     watch: watch ?? {},
-    received: new ReceivedSnapshots(env, memberDirectory),
-    defragmentation: new Defragmentation(env, memberDirectory),
+    received: new ReceivedSnapshots(ownedEnv, memberDirectory),
+    defragmentation: new Defragmentation(ownedEnv, memberDirectory),
     metrics: options.metrics,
     transport: options.makeTransport?.(log),
     flushAnswers: options.flushAnswers ?? (() => {}),
-    failed: (error) => options.failed(error),
+    failed,
   });
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
-  return { member, peers, log: log.log };
+  return { member, peers, log: log.log, wal: log.wal };
 }
 
 function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): MemberSettings {

@@ -13,11 +13,12 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Disk } from "../env.js";
 import { v2Membership } from "../peers/v2-membership.js";
-import { currentDatabase, removeCurrent } from "../storage/backend/directory.js";
+import { removeCurrent } from "../storage/backend/directory.js";
 import type { ImageFacts } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
 import { findLatestMark } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
+import { liveDirectory } from "./find-database.js";
 import { type OfflineEnv, withStoppedMember } from "./stopped-member.js";
 
 /** Go's member names what it does not know in a data directory in its log: so the name has to say it all. */
@@ -36,7 +37,11 @@ const formerName = "db.imported";
 export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
   const snap = `${dataDir}/member/snap`;
   if (await disk.exists(`${snap}/db/.`)) return;
-  if (await disk.exists(`${snap}/db`)) await disk.rename(`${snap}/db`, `${snap}/${formerName}`);
+  if (await disk.exists(`${snap}/db`)) {
+    let former = `${snap}/${formerName}`;
+    for (let n = 2; await disk.exists(former); n++) former = `${snap}/${formerName}-${n}`;
+    await disk.rename(`${snap}/db`, former);
+  }
   await disk.makeDirectory(`${snap}/db`);
   const file = await disk.open(`${dataDir}/${noteName}`, "write");
   await file.write(0, [encodeUtf8(note)]);
@@ -47,7 +52,7 @@ export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
 export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promise<void> {
   const { disk } = env;
   const member = `${config.dataDir}/member`;
-  if ((await currentDatabase(disk, member)) === undefined) {
+  if ((await liveDirectory(disk, member)) === undefined) {
     throw new BootstrapError(`${config.dataDir} is no data directory of etcd-ts: Go etcd may start from it as it is`);
   }
   const snap = `${member}/snap`;

@@ -2,7 +2,7 @@ import type { Entry, HardState } from "@etcd-ts/raft";
 import { expect, test } from "vitest";
 import { testEnv, withDirectory } from "../storage/wal/testing/directory.js";
 import { Wal } from "../storage/wal/wal.js";
-import { atMatchingSnapshotRecord } from "./matching-snapshot-record.js";
+import { findMatchingRecord } from "./matching-snapshot-record.js";
 
 const env = testEnv();
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -27,9 +27,10 @@ async function makeLog(directory: string, next: number): Promise<void> {
 }
 
 async function open(directory: string, appliedIndex: number): Promise<readonly number[]> {
-  const { mark, opened } = await atMatchingSnapshotRecord(env, directory, appliedIndex, (at, read) =>
-    Wal.open(env, directory, at, { read }),
-  );
+  const applied = { index: appliedIndex, term: 0 };
+  const facts = { description: "the database", applied, owner: undefined, knowsMember: () => true };
+  const { mark, read, check } = await findMatchingRecord(env, directory, facts);
+  const opened = await Wal.open(env, directory, mark, { read, check });
   await opened.wal.close();
   return [mark.index, opened.entries[0]?.index ?? 0, opened.entries.at(-1)?.index ?? 0];
 }
@@ -63,3 +64,28 @@ test.each([
     await expect(open(`${root}/wal`, 5)).rejects.toThrow("do not belong together");
   }),
 );
+
+test("a snapshot that counted is not passed over because a later record matches its entry", () =>
+  withDirectory(async (root) => {
+    const wal = await Wal.create(env, `${root}/wal`, new Uint8Array([8, 1]));
+    await wal.save(state(5), entries(1, 12));
+    await wal.saveReceivedSnapshot({ index: 9, term: 2, confState });
+    await wal.save({ ...state(9), term: 2 }, []);
+    await wal.save({ ...state(10), term: 2 }, [{ index: 10, term: 2, type: 0, data: undefined }]);
+    await wal.saveSnapshot({ index: 10, term: 2, confState });
+    await wal.close();
+    await expect(open(`${root}/wal`, 5)).rejects.toThrow("the log begins after index 10");
+  }));
+
+test("the log of a restored member is not replayed onto an empty database", () =>
+  withDirectory(async (root) => {
+    const wal = await Wal.create(env, `${root}/wal`, new Uint8Array([8, 1]));
+    await wal.save(state(1), [{ index: 1, term: 1, type: 1, data: new Uint8Array([24, 1]) }]);
+    await wal.saveSnapshot({ index: 1, term: 1, confState });
+    await wal.save(state(3), entries(2, 3));
+    await wal.close();
+    expect(await open(`${root}/wal`, 1)).toEqual([1, 2, 3]);
+    await expect(open(`${root}/wal`, 0)).rejects.toThrow(
+      "the database has applied index 0, the log begins after index 1",
+    );
+  }));

@@ -1,50 +1,153 @@
-/** Where a member's log is to be opened so that it fits the database. */
+/**
+ * Proves that a write-ahead log continues a database, and finds the snapshot record at which to open it. Entries that
+ * are replayed onto any other state give wrong data without an error.
+ */
 
+import { compareBytes, emptyBytes } from "@etcd-ts/api";
+import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
+import { decodeConfChange } from "@etcd-ts/api/raftpb";
+import { ConfChangeType, type Entry, EntryType } from "@etcd-ts/raft";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { Digest, Disk } from "../env.js";
+import { replaceOrKeepDatabase, withAdvice } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
-import { findLatestMark, listSegments, readLog, type SegmentsRead, segmentsFrom } from "../storage/wal/log-reader.js";
+import {
+  findLatestMark,
+  type LogContents,
+  listSegments,
+  readLog,
+  type SegmentsRead,
+  segmentsFrom,
+} from "../storage/wal/log-reader.js";
 import type { SnapshotMark } from "../storage/wal/messages.js";
+import { describeMetadata } from "../storage/wal/metadata.js";
+import { RecordType } from "../storage/wal/record.js";
 
-/**
- * Opens or reads a log at its last mark that the database has reached.
- *
- * A later mark may follow: of a snapshot that was received, but did not count when the member ended, as the commit index that
- * covers it was not on disk. The member then went on from the entries before, and the log has the very entry that the mark
- * names. Where it has none, or one of another term, the snapshot did count, the database is too old for this log, and a
- * `BootstrapError` says so: what the log holds before the mark may never have been committed.
- */
-export async function atMatchingSnapshotRecord<T>(
-  { disk, digest }: { readonly disk: Disk; readonly digest: Digest },
-  directory: string,
-  appliedIndex: number,
-  open: (mark: SnapshotMark, read: SegmentsRead) => Promise<T>,
-): Promise<{ readonly mark: SnapshotMark; readonly opened: T }> {
-  const read: SegmentsRead = new Map();
-  const last = await findLatestMark(disk, digest, directory, read);
-  if (last.index <= appliedIndex) return { mark: last, opened: await open(last, read) };
-  const mark = await earlierMark({ disk, digest }, directory, appliedIndex, last, read);
-  if (mark === undefined) {
-    const versus = `the database has applied index ${appliedIndex}, the log begins after index ${last.index}`;
-    throw new BootstrapError(`database and write-ahead log do not belong together: ${versus}`);
-  }
-  return { mark, opened: await open(mark, read) };
+type LogEnv = { readonly disk: Disk; readonly digest: Digest };
+
+/** What a database says about itself. */
+export interface DatabaseFacts {
+  /** For messages: "database file PATH". */
+  readonly description: string;
+  /** The last entry applied; 0 when there is none, and a term of 0 when it is not stored. */
+  readonly applied: { readonly index: number; readonly term: number };
+  /** The metadata of its log; undefined in a database of Go etcd or of an earlier release. */
+  readonly owner: Uint8Array | undefined;
+  /** Whether the id is that of a member, or of a removed one. */
+  knowsMember(id: bigint): boolean;
 }
 
-async function earlierMark(
-  { disk, digest }: { readonly disk: Disk; readonly digest: Digest },
+export interface MatchingRecord {
+  readonly mark: SnapshotMark;
+  /** The segments that were read to find it. */
+  readonly read: SegmentsRead;
+  /** To be called with the log as read from `mark`, before anything is changed. Throws `BootstrapError`. */
+  check(log: LogContents): void;
+}
+
+/** The last snapshot record that the database has reached. Rejects with `BootstrapError` or `WalError`. */
+export async function findMatchingRecord(
+  env: LogEnv,
   directory: string,
-  appliedIndex: number,
-  last: SnapshotMark,
-  read: SegmentsRead,
+  database: DatabaseFacts,
+): Promise<MatchingRecord> {
+  const read: SegmentsRead = new Map();
+  const last = await findLatestMark(env.disk, env.digest, directory, read);
+  const mismatch = (reason: string): Error => {
+    const finding = `${database.description} and write-ahead log ${directory} do not belong together: ${reason}`;
+    return new BootstrapError(withAdvice(finding));
+  };
+  const { index } = database.applied;
+  // A first start that was cut short may have replaced its log before it could name the new one in the database.
+  const hasBegun =
+    index > 0 ||
+    [...read.values()].some(({ records }) => records.some(({ record }) => record.type === RecordType.state));
+  const otherOwner = !hasBegun ? undefined : describeOtherOwner(database.owner, read);
+  if (otherOwner !== undefined) throw mismatch(otherOwner);
+  const mark = last.index <= index ? last : await earlierRecord(env, directory, { index, last, read });
+  if (mark === undefined) {
+    throw mismatch(`the database has applied index ${index}, the log begins after index ${last.index}`);
+  }
+  const check = (log: LogContents): void => {
+    if (log.lastIndex < index) {
+      const ends = `${directory}/${log.end.segment.name} ends at index ${log.lastIndex}`;
+      const finding = `the write-ahead log has lost records: ${ends}, and ${database.description} has applied index ${index}`;
+      throw new BootstrapError(withAdvice(finding, replaceOrKeepDatabase));
+    }
+    const reason = database.owner === undefined ? describeOtherHistory(database, mark, log) : undefined;
+    if (reason !== undefined) throw mismatch(reason);
+  };
+  return { mark, read, check };
+}
+
+function describeOtherOwner(owner: Uint8Array | undefined, read: SegmentsRead): string | undefined {
+  for (const { records } of read.values()) {
+    const metadata = records.find(({ record }) => record.type === RecordType.metadata)?.record.data;
+    if (owner === undefined || metadata === undefined || compareBytes(owner, metadata) === 0) continue;
+    const [ofDatabase, ofLog] = [describeMetadata(owner), describeMetadata(metadata)];
+    return ofDatabase === ofLog
+      ? `both name ${ofLog}, but that member was created or restored more than once, and each file is from another time`
+      : `the database belongs to ${ofDatabase}, the log to ${ofLog}`;
+  }
+  return undefined;
+}
+
+/**
+ * A record before the last one, for a database that is older than the last one. That is safe only if the entries between
+ * them lead to the state of every later record:
+ *
+ * - The log must have the very entry that each later record names. Where it has none, or one of another term, a snapshot
+ *   of the leader replaced the state, and the entries before it may never have been committed.
+ * - A restored member's log begins with the entries that add its members, in term 1, and a record that stands for them
+ *   and for all restored data, which no entry has.
+ *
+ * This happens without damage too: a received snapshot does not count if the member ends before the commit index that
+ * covers it is on disk, and the member then goes on from its entries.
+ */
+async function earlierRecord(
+  { disk, digest }: LogEnv,
+  directory: string,
+  { index, last, read }: { readonly index: number; readonly last: SnapshotMark; readonly read: SegmentsRead },
 ): Promise<SnapshotMark | undefined> {
   try {
-    const mark = await findLatestMark(disk, digest, directory, read, appliedIndex);
+    const mark = await findLatestMark(disk, digest, directory, read, index);
     const segments = segmentsFrom(directory, await listSegments(disk, directory), mark.index);
-    const { entries } = await readLog(disk, digest, directory, segments, mark, read);
-    return entries[last.index - mark.index - 1]?.term === last.term ? mark : undefined;
+    const { entries, laterMarks } = await readLog(disk, digest, directory, segments, mark, read);
+    const isReachedByEntries = (later: SnapshotMark): boolean => {
+      const entry = entries[later.index - mark.index - 1];
+      const isRestored = entry?.term === 1 && entry.type === EntryType.confChange;
+      return entry?.term === later.term && !isRestored;
+    };
+    return [last, ...laterMarks.filter((later) => later.index < last.index)].every(isReachedByEntries)
+      ? mark
+      : undefined;
   } catch (error) {
     if (error instanceof WalError) return undefined;
     throw error;
   }
+}
+
+/** What can be told without an owner. */
+function describeOtherHistory(database: DatabaseFacts, mark: SnapshotMark, log: LogContents): string | undefined {
+  const { index, term } = database.applied;
+  const applied = log.entries.slice(0, index - mark.index);
+  const logTerm = applied.at(-1)?.term;
+  if (term !== 0 && logTerm !== undefined && logTerm !== term) {
+    return `entry ${index} has term ${term} in the database and term ${logTerm} in the log`;
+  }
+  const { nodeId } = decodeMetadata(log.metadata);
+  if (database.knowsMember(nodeId)) return undefined;
+  const { voters = [], learners = [] } = mark.confState ?? {};
+  const wasAdded = [...voters, ...learners].includes(nodeId) || applied.some((entry) => addsMember(entry, nodeId));
+  return wasAdded
+    ? `the log belongs to ${describeMetadata(log.metadata)}, which the database does not know`
+    : undefined;
+}
+
+function addsMember({ type, data = emptyBytes }: Entry, id: bigint): boolean {
+  if (type !== EntryType.confChange) return false;
+  const change = decodeConfChange(data);
+  return (
+    change.nodeId === id && (change.type === ConfChangeType.addNode || change.type === ConfChangeType.addLearnerNode)
+  );
 }

@@ -1,4 +1,4 @@
-/** The data directory, locked, and the live database in it: opened, made, or imported from a Go member. */
+/** The lock of a data directory, and the write buffer in front of its database. */
 
 import { limits } from "@etcd-ts/api";
 import { BootstrapError } from "../config/bootstrap-error.js";
@@ -9,9 +9,7 @@ import { measuredDatabase } from "../observability/metrics/measured.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Database } from "../storage/backend/database.js";
-import { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "../storage/backend/directory.js";
 import { LiveDatabase } from "../storage/backend/live-database.js";
-import { importGoDatabase } from "../storage/snapshot/import-go-database.js";
 
 const ownerOnly = 0o700;
 
@@ -61,19 +59,4 @@ export async function claimDirectory(
   const lock = await disk.lock(`${memberDirectory}/LOCK`);
   if (lock === undefined) throw new BootstrapError(`data directory ${dataDir} is in use by another process`);
   return lock;
-}
-
-export async function openCurrentDatabase(env: Env, memberDirectory: string, walDirectory: string): Promise<Database> {
-  const { disk, logger } = env;
-  for (const name of await removeStrays(disk, memberDirectory)) {
-    logger.log("info", "removed what an interrupted start or switch of databases left behind", { name });
-  }
-  const current = await currentDatabase(disk, memberDirectory);
-  if (current !== undefined) return env.openDatabase(current);
-  const directory = await nextDatabase(disk, memberDirectory);
-  await disk.makeDirectory(directory);
-  const database = await env.openDatabase(directory);
-  await importGoDatabase(env, { memberDirectory, walDirectory, database });
-  await switchDatabase(disk, memberDirectory, directory);
-  return database;
 }

@@ -4,25 +4,26 @@
  * Source: etcd server/etcdserver/bootstrap.go.
  */
 
-import { encodeUtf8, messageBytes } from "@etcd-ts/api";
-import { decodeMetadata, encodeMetadata, sizeMetadata } from "@etcd-ts/api/etcdserverpb";
+import { encodeUtf8 } from "@etcd-ts/api";
+import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { emptyHardState, type HardState, isEmptyHardState, MemoryStorage, type Peer } from "@etcd-ts/raft";
-import {
-  type Backend,
-  type Member as ClusterMember,
-  type Membership,
-  readApplied,
-  stringifyMember,
-} from "@etcd-ts/store";
+import { type Member as ClusterMember, type Membership, stringifyMember } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { checkedInitialCluster, localCluster, type NewCluster, newCluster } from "../config/initial-cluster.js";
 import type { DiscoveryConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import { Wal, type WalOptions } from "../storage/wal/wal.js";
+import { replaceOrKeepDatabase, withAdvice } from "../storage/recovery-advice.js";
+import type { LogContents } from "../storage/wal/log-reader.js";
+import type { SnapshotMark } from "../storage/wal/messages.js";
+import { newLogMetadata } from "../storage/wal/metadata.js";
+import { type OpenedWal, Wal, type WalOptions } from "../storage/wal/wal.js";
+import { checkConfiguredMember } from "./configured-member.js";
 import { type DiscoveryService, discoverMembers } from "./discovery.js";
+import type { MemberDirectories } from "./find-database.js";
 import { forceNewCluster } from "./force-new-cluster.js";
 import { checkForgotNothing, checkLearners, checkNotBootstrapped, joinCluster } from "./join.js";
-import { atMatchingSnapshotRecord } from "./matching-snapshot-record.js";
+import { clearLossEvidence, readLossEvidence } from "./lost-records.js";
+import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
 
 export interface Identity {
   readonly memberId: bigint;
@@ -46,32 +47,78 @@ export interface LogOptions extends WalOptions {
 
 /** What the database says, which the log has to fit. */
 export interface RestoredState {
-  readonly backend: Backend & { readonly durableIndex: number };
+  readonly facts: DatabaseFacts;
   readonly membership: Membership;
 }
 
 export async function openLog(
   env: Env,
-  directory: string,
+  directories: MemberDirectories,
   config: MemberConfig,
   state: RestoredState,
   options: LogOptions,
 ): Promise<OpenedLog> {
-  if (await Wal.exists(env.disk, directory)) return reopenLog(env, directory, config, state, options);
-  return createLog(env, directory, config, { ...options, isEmpty: readApplied(state.backend).index === 0 });
+  const { memberDirectory, walDirectory } = directories;
+  if (await Wal.exists(env.disk, walDirectory)) return reopenLog(env, directories, config, state, options);
+  if (state.facts.applied.index > 0) {
+    const finding = `${walDirectory} has no write-ahead log, but ${state.facts.description} has data`;
+    throw new BootstrapError(withAdvice(finding, `check --wal-dir; ${replaceOrKeepDatabase}`));
+  }
+  const begun = await identify(env, config, options.connectDiscovery);
+  env.logger.log("info", "starting local member", {
+    "local-member-id": begun.memberId.toString(16),
+    "cluster-id": begun.clusterId.toString(16),
+  });
+  await clearLossEvidence(env.disk, memberDirectory);
+  return beginLog(env, walDirectory, begun, options);
+}
+
+/** Opens the log if it continues the database and has lost nothing. */
+async function openChecked(
+  env: Env,
+  directories: MemberDirectories,
+  config: MemberConfig,
+  { facts, membership }: RestoredState,
+  options: LogOptions,
+): Promise<{ readonly mark: SnapshotMark; readonly opened: OpenedWal }> {
+  const { mark, read, check } = await findMatchingRecord(env, directories.walDirectory, facts);
+  const acceptsLoss = config.forceNewCluster || config.unsafeRejoin;
+  const evidence = acceptsLoss ? undefined : await readLossEvidence(env.disk, directories);
+  const checkAll = (contents: LogContents): void => {
+    check(contents);
+    evidence?.check(contents);
+    const memberId = decodeMetadata(contents.metadata).nodeId;
+    checkConfiguredMember(config, membership, { directory: directories.walDirectory, memberId });
+  };
+  if (acceptsLoss) await clearLossEvidence(env.disk, directories.memberDirectory);
+  return { mark, opened: await Wal.open(env, directories.walDirectory, mark, { ...options, read, check: checkAll }) };
 }
 
 async function reopenLog(
   env: Env,
-  directory: string,
+  directories: MemberDirectories,
   config: MemberConfig,
   state: RestoredState,
   options: LogOptions,
 ): Promise<OpenedLog> {
-  const consistent = readApplied(state.backend);
-  const { mark, opened } = await atMatchingSnapshotRecord(env, directory, consistent.index, (at, read) =>
-    Wal.open(env, directory, at, { ...options, read, durableIndex: state.backend.durableIndex }),
-  );
+  const { mark, opened } = await openChecked(env, directories, config, state, options);
+  try {
+    return await resumeLog(env, directories.walDirectory, config, { ...state, mark, opened }, options);
+  } catch (error) {
+    await Promise.allSettled([opened.wal.close()]);
+    throw error;
+  }
+}
+
+async function resumeLog(
+  env: Env,
+  directory: string,
+  config: MemberConfig,
+  state: RestoredState & { readonly mark: SnapshotMark; readonly opened: OpenedWal },
+  options: LogOptions,
+): Promise<OpenedLog> {
+  const { mark, opened } = state;
+  const consistent = state.facts.applied;
   const { nodeId, clusterId } = decodeMetadata(opened.metadata);
   if (isEmptyHardState(opened.hardState) && consistent.index === 0) {
     return beginAgain(env, directory, config, { wal: opened.wal, memberId: nodeId, clusterId }, options);
@@ -129,27 +176,11 @@ async function beginAgain(
   return beginLog(env, directory, begun, options);
 }
 
-async function createLog(
-  env: Env,
-  directory: string,
-  config: MemberConfig,
-  options: LogOptions & { readonly isEmpty: boolean },
-): Promise<OpenedLog> {
-  if (!options.isEmpty) throw new BootstrapError(`${directory} has no write-ahead log, but the database has data`);
-  const begun = await identify(env, config, options.connectDiscovery);
-  env.logger.log("info", "starting local member", {
-    "local-member-id": begun.memberId.toString(16),
-    "cluster-id": begun.clusterId.toString(16),
-  });
-  return beginLog(env, directory, begun, options);
-}
-
 /** Who a member is whose log begins now. */
 type Beginning = Pick<OpenedLog, "memberId" | "clusterId" | "bootstrapPeers" | "members">;
 
 async function beginLog(env: Env, directory: string, begun: Beginning, options: WalOptions): Promise<OpenedLog> {
-  const identity = { nodeId: begun.memberId, clusterId: begun.clusterId };
-  const metadata = messageBytes({ size: sizeMetadata, encode: encodeMetadata }, identity);
+  const metadata = newLogMetadata(env.random, { nodeId: begun.memberId, clusterId: begun.clusterId });
   const wal = await Wal.create(env, directory, metadata, options);
   const log = new MemoryStorage();
   log.setHardState(emptyHardState satisfies HardState);

@@ -7,20 +7,21 @@
 import { emptyBytes, limits } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { type ConfChange, type Entry, EntryType } from "@etcd-ts/raft";
-import { confStateOf, type Membership, readApplied, storeConfState } from "@etcd-ts/store";
+import { confStateOf, type Membership, storeConfState } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { MemberState } from "../member/member-parts.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
-import type { Database } from "../storage/backend/database.js";
-import { currentDatabase } from "../storage/backend/directory.js";
+import { explainWalError, replaceOrKeepDatabase, withAdvice } from "../storage/recovery-advice.js";
 import { DatabaseImage } from "../storage/snapshot/database-image.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
-import { importGoDatabase } from "../storage/snapshot/import-go-database.js";
+import { checkUnused, hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { listSegments, readLog, segmentsFrom } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
-import { atMatchingSnapshotRecord } from "./matching-snapshot-record.js";
+import { databaseFacts } from "./database-facts.js";
+import { describeFile, type FoundDatabase, liveDirectory } from "./find-database.js";
+import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
 import { claimDirectory } from "./open-database.js";
 import { followClusterVersion, refuseNewerData, restoreState } from "./restore-state.js";
 
@@ -30,37 +31,80 @@ export interface StoppedMember {
   readonly config: MemberConfig;
   /** Made for the time of the use when the directory is Go's, and removed. */
   readonly scratchDirectory: string;
+  /** Takes the database as it is, without the entries that only the log has: for a log that is lost or damaged. */
+  readonly ignoresLog?: boolean;
 }
 
 /** What is done with the data: an image of the database, and the members as of its last entry. */
 export type UseOfData<Result> = (image: DatabaseImage, membership: Membership) => Promise<Result>;
 
-/** Calls `use` with an image of the data. Rejects with `BootstrapError`, `WalError`, `ImageFormatError` or `DiskError`. */
+/**
+ * Calls `use` with an image of the data. Rejects with `BootstrapError`, `WalError`, `DatabaseFileError`,
+ * `ImageFormatError` or `DiskError`.
+ */
 export async function withStoppedMember<Result>(
   env: OfflineEnv,
-  { config, scratchDirectory }: StoppedMember,
+  { config, scratchDirectory, ignoresLog = false }: StoppedMember,
   use: UseOfData<Result>,
 ): Promise<Result> {
   const { disk } = env;
   const memberDirectory = `${config.dataDir}/member`;
-  const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
-  if (!(await Wal.exists(disk, walDirectory))) throw new BootstrapError(`${walDirectory} has no write-ahead log`);
-  if ((await currentDatabase(disk, memberDirectory)) === undefined) {
-    await disk.remove(scratchDirectory);
-    await disk.makeDirectory(scratchDirectory);
-    try {
-      const database = await env.openDatabase(scratchDirectory);
-      await importGoDatabase(env, { memberDirectory, walDirectory, database });
-      return await withDatabase(env, config, { database, walDirectory }, use);
-    } finally {
-      await disk.remove(scratchDirectory);
-    }
+  const walDirectory = ignoresLog ? undefined : (config.walDir ?? `${memberDirectory}/wal`);
+  if (walDirectory !== undefined && !(await Wal.exists(disk, walDirectory))) {
+    const finding = `${walDirectory} has no write-ahead log`;
+    throw new BootstrapError(withAdvice(finding, `check --data-dir and --wal-dir; ${replaceOrKeepDatabase}`));
   }
+  const directories = { memberDirectory, walDirectory };
+  try {
+    const isOurs = (await liveDirectory(disk, memberDirectory)) !== undefined;
+    return await (isOurs
+      ? withOurDatabase(env, config, directories, use)
+      : withGoDatabase(env, config, { ...directories, scratchDirectory }, use));
+  } catch (error) {
+    throw explainWalError(error);
+  }
+}
+
+interface Directories {
+  readonly memberDirectory: string;
+  /** Undefined when the log is ignored. */
+  readonly walDirectory: string | undefined;
+}
+
+async function withGoDatabase<Result>(
+  env: OfflineEnv,
+  config: MemberConfig,
+  { memberDirectory, walDirectory, scratchDirectory }: Directories & { readonly scratchDirectory: string },
+  use: UseOfData<Result>,
+): Promise<Result> {
+  const { disk } = env;
+  if (walDirectory === undefined) {
+    if (!(await hasGoDatabase(disk, memberDirectory))) throw new BootstrapError(`${memberDirectory} has no database`);
+    await checkUnused(env, config.walDir ?? `${memberDirectory}/wal`);
+  }
+  await disk.remove(scratchDirectory);
+  await disk.makeDirectory(scratchDirectory);
+  try {
+    const database = await env.openDatabase(scratchDirectory);
+    const description = await importGoDatabase(env, { memberDirectory, walDirectory, database });
+    return await withDatabase(env, config, { database, description, walDirectory }, use);
+  } finally {
+    await disk.remove(scratchDirectory);
+  }
+}
+
+async function withOurDatabase<Result>(
+  env: OfflineEnv,
+  config: MemberConfig,
+  { memberDirectory, walDirectory }: Directories,
+  use: UseOfData<Result>,
+): Promise<Result> {
   const lock = await claimDirectory(env, config.dataDir, memberDirectory);
   try {
-    await finishSwitch(env, memberDirectory, walDirectory);
-    const database = await env.openDatabase((await currentDatabase(disk, memberDirectory)) ?? memberDirectory);
-    return await withDatabase(env, config, { database, walDirectory }, use);
+    if (walDirectory !== undefined) await finishSwitch(env, memberDirectory, walDirectory);
+    const directory = (await liveDirectory(env.disk, memberDirectory)) ?? memberDirectory;
+    const database = await env.openDatabase(directory, { mustExist: true });
+    return await withDatabase(env, config, { database, description: describeFile(directory), walDirectory }, use);
   } finally {
     await lock.release();
   }
@@ -69,9 +113,10 @@ export async function withStoppedMember<Result>(
 async function withDatabase<Result>(
   env: OfflineEnv,
   config: MemberConfig,
-  { database, walDirectory }: { readonly database: Database; readonly walDirectory: string },
+  found: Pick<FoundDatabase, "database" | "description"> & Pick<Directories, "walDirectory">,
   use: UseOfData<Result>,
 ): Promise<Result> {
+  const { database, walDirectory } = found;
   const backend = new BufferedBackend({
     clock: env.clock,
     digest: env.digest,
@@ -84,7 +129,8 @@ async function withDatabase<Result>(
   try {
     const state = restoreState(env, config, { backend, assigned: undefined });
     refuseNewerData(backend, state.membership);
-    await applyLog(env, walDirectory, backend, state);
+    const facts = databaseFacts(found, backend, state.membership);
+    if (walDirectory !== undefined) await applyLog(env, walDirectory, backend, state, facts);
     followClusterVersion(backend, state);
     await backend.flush();
     const pinned = await backend.pinDurable(state.machine.applied.index);
@@ -105,13 +151,14 @@ async function applyLog(
   directory: string,
   backend: BufferedBackend,
   state: MemberState,
+  facts: DatabaseFacts,
 ): Promise<void> {
-  const applied = readApplied(backend);
-  const { opened } = await atMatchingSnapshotRecord({ disk, digest }, directory, applied.index, async (mark) => {
-    const segments = segmentsFrom(directory, await listSegments(disk, directory), mark.index);
-    return readLog(disk, digest, directory, segments, mark);
-  });
-  const { entries, hardState } = opened;
+  const { applied } = facts;
+  const { mark, read, check } = await findMatchingRecord({ disk, digest }, directory, facts);
+  const segments = segmentsFrom(directory, await listSegments(disk, directory), mark.index);
+  const log = await readLog(disk, digest, directory, segments, mark, read);
+  check(log);
+  const { entries, hardState } = log;
   for (const entry of entries.filter(({ index }) => index > applied.index)) {
     // What the only voter has written is committed, whether it came to say so or not.
     const voters = state.membership.members().filter(({ isLearner }) => !isLearner);

@@ -40,6 +40,7 @@ import type { Clock, Logger } from "../env.js";
 import { inLoopBytesMax } from "../storage/wal/wal.js";
 import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
 import { DiskStall } from "./disk-stall.js";
+import { LogLostError } from "./log-lost-error.js";
 import { Pacing, type PacingLimits, quietAnswer } from "./pacing.js";
 import { WritePlace } from "./write-place.js";
 
@@ -203,7 +204,7 @@ export class RaftLoop {
     const { committed } = this.#raft;
     const refusal = this.#raft.step(message);
     if (message.type === MessageType.appResp && this.#raft.committed > committed) this.#pacing.committed(message.from);
-    if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new Error(refusal.message));
+    if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new LogLostError(refusal.message));
     this.#pokeIfNeeded();
   }
 

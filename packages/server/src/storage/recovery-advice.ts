@@ -1,13 +1,40 @@
 /** What an operator can do about a data directory that a member refuses: the last sentence of each such error. */
 
+import { WalError } from "./wal/errors.js";
+
 const guide = "docs/operations/troubleshooting.md";
+const replace = 'if the other members have a quorum, replace this member ("etcdctl member replace")';
+const restore = 'restore a backup ("etcdutl snapshot restore")';
 
 /** The way out when this member's data cannot be used. */
-export const replaceOrRestore: string =
-  'if the other members have a quorum, replace this member ("etcdctl member replace"); ' +
-  `otherwise restore a backup ("etcdutl snapshot restore"); see ${guide}`;
+export const replaceOrRestore: string = `${replace}; otherwise ${restore}; see ${guide}`;
+
+/** The same when the log is lost and the database may be intact. */
+export const replaceOrKeepDatabase: string =
+  `${replace}; otherwise ${restore}, or a snapshot of this database ("etcdutl snapshot save --without-wal"); ` +
+  `see ${guide}`;
+
+/** The same when the data is consistent, but the member has forgotten what it told the others. */
+export const replaceOrForce: string =
+  `${replace}; otherwise ${restore}, or accept the loss of committed writes with --force-new-cluster or ` +
+  `--unsafe-rejoin; see ${guide}`;
+
+/** The way out when CURRENT does not name any of the databases `names` in the directory `member`. */
+export function pointCurrent(member: string, names: readonly string[]): string {
+  if (names.length === 0) return replaceOrRestore;
+  const name = names.length === 1 ? names[0] : "the name of the live one";
+  return `write ${name} into ${member}/CURRENT and start the member, which checks it against the log; see ${guide}`;
+}
 
 /** One line: what was found, then what to do about it. */
 export function withAdvice(finding: string, advice: string = replaceOrRestore): string {
   return `${finding}. No data was deleted. To recover: ${advice}`;
+}
+
+/** Adds the advice to the error of a damaged log; returns any other error as it is. */
+export function explainWalError(error: unknown): unknown {
+  if (error instanceof WalError && error.code !== "locked" && error.code !== "exists") {
+    error.message = withAdvice(error.message, replaceOrKeepDatabase);
+  }
+  return error;
 }

@@ -1,16 +1,21 @@
 /**
  * Where the live database lies: `member/CURRENT` names one of the directories `member/lmdb-<n>`. A whole new database
- * is built beside the live one and switched to by renaming CURRENT; what CURRENT does not name is a leftover.
+ * is built beside the live one and switched to by renaming CURRENT; what becomes of those that CURRENT does not
+ * name, bootstrap/other-databases.ts decides.
  */
 
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
 import type { Disk } from "../../env.js";
+import { pointCurrent, withAdvice } from "../recovery-advice.js";
 
 const currentName = "CURRENT";
 const receivedName = "RECEIVED";
 /** Where a received image is kept until its database is built. */
 const receivedImageName = "received.db";
 const prefix = "lmdb-";
+/** An empty file `lmdb-<n>.building` says that `lmdb-<n>` is a first database that CURRENT has never named. */
+const buildingSuffix = ".building";
+const keptSuffix = ".kept";
 
 /** A database that was received whole and becomes the live one once the log says so. */
 export interface ReceivedDatabase {
@@ -33,7 +38,11 @@ export async function currentDatabase(disk: Disk, member: string): Promise<strin
   const bytes = await disk.readFile(`${member}/${currentName}`);
   if (bytes === undefined) return undefined;
   const [name = "", format = "1"] = latin1FromBytes(bytes).trim().split(" ");
-  if (!isDatabaseName(name)) throw new Error(`${member}/${currentName} names no database`);
+  if (!isDatabaseName(name)) {
+    const names = await listDatabases(disk, member);
+    const finding = `${member}/${currentName} names no database; ${describeDatabases(names)}`;
+    throw new Error(withAdvice(finding, pointCurrent(member, names)));
+  }
   if (Number(format) !== dataFormat) {
     const versus = `its format is ${format}, this build knows ${dataFormat}`;
     throw new Error(`${member} was written by a newer build of etcd-ts (${versus}): start that one, or one after it`);
@@ -41,9 +50,56 @@ export async function currentDatabase(disk: Disk, member: string): Promise<strin
   return `${member}/${name}`;
 }
 
+/** The names of the databases in `member`, without a first one that was never completed. */
+export async function listDatabases(disk: Disk, member: string): Promise<readonly string[]> {
+  const names = await disk.list(member);
+  const hasCurrent = names.includes(currentName);
+  return names.filter((name) => isDatabaseName(name) && (hasCurrent || !names.includes(name + buildingSuffix)));
+}
+
+/** For messages. */
+export function describeDatabases(names: readonly string[]): string {
+  return `the directory holds ${names.length === 0 ? "no database" : names.join(" and ")}`;
+}
+
+/** Makes the directory of the first database, marked so that a start after a crash knows that it is worthless. */
+export async function beginFirstDatabase(disk: Disk, member: string): Promise<string> {
+  const directory = await nextDatabase(disk, member);
+  await (await disk.open(directory + buildingSuffix, "write")).close();
+  await disk.syncDirectory(member);
+  await disk.makeDirectory(directory);
+  return directory;
+}
+
+/** Makes the first database the live one. */
+export async function finishFirstDatabase(disk: Disk, member: string, directory: string): Promise<void> {
+  await switchDatabase(disk, member, directory);
+  await disk.remove(directory + buildingSuffix);
+}
+
+/** Removes first databases that were begun, unless one has become the live one. */
+export async function removeUnfinished(disk: Disk, member: string): Promise<void> {
+  const names = await disk.list(member);
+  if (names.includes(currentName)) return;
+  for (const marker of names.filter(isBuildingMarker)) {
+    await disk.remove(`${member}/${marker.slice(0, -buildingSuffix.length)}`);
+    // The marker must outlast the database.
+    await disk.syncDirectory(member);
+    await disk.remove(`${member}/${marker}`);
+  }
+}
+
+/** Renames a database so that no release takes it for a leftover; returns its new path. */
+export async function setAside(disk: Disk, directory: string): Promise<string> {
+  let path = directory + keptSuffix;
+  for (let n = 2; await disk.exists(path); n++) path = `${directory}${keptSuffix}-${n}`;
+  await disk.rename(directory, path);
+  return path;
+}
+
 /** A directory for the next database, which does not exist yet. */
 export async function nextDatabase(disk: Disk, member: string): Promise<string> {
-  const numbers = (await disk.list(member)).filter(isDatabaseName).map((name) => Number(name.slice(prefix.length)));
+  const numbers = (await disk.list(member)).map((name) => Number(/^lmdb-(\d+)/.exec(name)?.[1] ?? 0));
   return `${member}/${prefix}${Math.max(0, ...numbers) + 1}`;
 }
 
@@ -53,10 +109,14 @@ export async function switchDatabase(disk: Disk, member: string, directory: stri
   await replaceFile(disk, member, currentName, `${directory.slice(member.length + 1)}\n`);
 }
 
-/** Removes the live database, and all others. */
+/** Removes the live database, once its replacement is durable. */
 export async function removeCurrent(disk: Disk, member: string): Promise<void> {
+  const current = await currentDatabase(disk, member);
   await disk.remove(`${member}/${currentName}`);
-  await removeStrays(disk, member);
+  await disk.syncDirectory(member);
+  if (current !== undefined) await disk.remove(current);
+  await removeLeftovers(disk, member);
+  await disk.syncDirectory(member);
 }
 
 export function receivedImagePath(member: string): string {
@@ -85,7 +145,7 @@ export async function forgetReceived(disk: Disk, member: string): Promise<void> 
 }
 
 /** Replaces a small file as a whole, durably. */
-async function replaceFile(disk: Disk, directory: string, name: string, content: string): Promise<void> {
+export async function replaceFile(disk: Disk, directory: string, name: string, content: string): Promise<void> {
   const building = `${directory}/${name}.tmp`;
   await disk.remove(building);
   const file = await disk.open(building, "write");
@@ -97,17 +157,27 @@ async function replaceFile(disk: Disk, directory: string, name: string, content:
 }
 
 /**
- * Removes databases that are not the live one; returns their names. Called before the live one is opened: it also makes
- * CURRENT durable, which a process that was killed may have renamed only.
+ * Removes all databases but the live one, unseen, and returns their names: for tools whose databases are disposable. A
+ * member checks them first.
  */
 export async function removeStrays(disk: Disk, member: string): Promise<readonly string[]> {
   const current = await currentDatabase(disk, member);
-  const strays = (await disk.list(member)).filter(
-    (name) => (isDatabaseName(name) && `${member}/${name}` !== current) || leftovers.has(name),
-  );
+  const strays = (await disk.list(member)).filter((name) => isDatabaseName(name) && `${member}/${name}` !== current);
   for (const name of strays) await disk.remove(`${member}/${name}`);
+  await removeLeftovers(disk, member);
   await disk.syncDirectory(member);
   return strays;
+}
+
+/** Removes the small files of interrupted switches. The live database is known, and all others were dealt with. */
+export async function removeLeftovers(disk: Disk, member: string): Promise<void> {
+  const names = (await disk.list(member)).filter((name) => leftovers.has(name) || isBuildingMarker(name));
+  for (const name of names) await disk.remove(`${member}/${name}`);
+  if (names.length > 0) await disk.syncDirectory(member);
+}
+
+function isBuildingMarker(name: string): boolean {
+  return name.endsWith(buildingSuffix) && isDatabaseName(name.slice(0, -buildingSuffix.length));
 }
 
 const leftovers: ReadonlySet<string> = new Set([

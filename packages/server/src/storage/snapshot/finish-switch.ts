@@ -17,6 +17,8 @@ export async function finishSwitch(
   const { disk, digest, logger } = env;
   const received = await receivedDatabase(disk, memberDirectory);
   if (received === undefined || !(await Wal.exists(disk, walDirectory))) return;
+  // RECEIVED is out of date if its database is gone.
+  if (!(await disk.exists(received.directory))) return;
   const mark = await findLatestMark(disk, digest, walDirectory);
   if (mark.index !== received.index) return;
   await switchDatabase(disk, memberDirectory, received.directory);

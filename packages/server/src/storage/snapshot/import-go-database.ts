@@ -8,32 +8,37 @@
  * Source: etcd server/etcdserver/api/snap/db.go, server/storage/backend.go RecoverSnapshotBackend.
  */
 
-import { ImageFile } from "@etcd-ts/bbolt";
+import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import { BootstrapError } from "../../config/bootstrap-error.js";
-import type { Env } from "../../env.js";
+import type { Disk, Env } from "../../env.js";
 import type { Database } from "../backend/database.js";
+import { withAdvice } from "../recovery-advice.js";
 import { findLatestMark, listSegments } from "../wal/log-reader.js";
 import { Wal } from "../wal/wal.js";
 import { importImage } from "./import-image.js";
 
 export interface GoDirectory {
   readonly memberDirectory: string;
-  readonly walDirectory: string;
+  /** Undefined when the log is to be ignored. */
+  readonly walDirectory: string | undefined;
   /** Empty; gets the rows. */
   readonly database: Database;
 }
 
 /**
- * Does nothing where Go etcd has left no database. Rejects with `ImageFormatError`, `BootstrapError` or `DiskError`.
+ * Does nothing where Go etcd has left no database. Returns what the database was made of, for messages. Rejects with
+ * `ImageFormatError`, `BootstrapError` or `DiskError`.
  */
-export async function importGoDatabase(env: Omit<Env, "network">, directory: GoDirectory): Promise<void> {
+export async function importGoDatabase(env: Omit<Env, "network">, directory: GoDirectory): Promise<string> {
   const { memberDirectory, walDirectory, database } = directory;
   const { disk, logger } = env;
   const snap = `${memberDirectory}/snap`;
-  if (!(await disk.exists(`${snap}/db`))) return;
+  if (!(await hasGoDatabase(disk, memberDirectory))) {
+    return `the missing database of ${memberDirectory} (CURRENT and lmdb-*, or snap/db)`;
+  }
   let path = `${snap}/db`;
   let markedIndex = 0;
-  if (await Wal.exists(disk, walDirectory)) {
+  if (walDirectory !== undefined && (await Wal.exists(disk, walDirectory))) {
     await checkUnused(env, walDirectory);
     markedIndex = (await findLatestMark(disk, env.digest, walDirectory)).index;
     const received = `${snap}/${markedIndex.toString(16).padStart(16, "0")}.snap.db`;
@@ -42,9 +47,17 @@ export async function importGoDatabase(env: Omit<Env, "network">, directory: GoD
   logger.log("info", "importing a database of Go etcd", { path });
   const index = await importFile(env, path, database);
   if (index < markedIndex) {
-    throw new BootstrapError(`${path} stands at index ${index}, the write-ahead log begins after index ${markedIndex}`);
+    const finding = `${path} stands at index ${index}, the write-ahead log begins after index ${markedIndex}`;
+    throw new BootstrapError(withAdvice(finding));
   }
   logger.log("info", "imported a database of Go etcd; member/snap is not used any more", { path, index });
+  return `database file ${path}`;
+}
+
+/** Once a member of ours has served, a directory stands in the place of the file. */
+export async function hasGoDatabase(disk: Disk, memberDirectory: string): Promise<boolean> {
+  const path = `${memberDirectory}/snap/db`;
+  return (await disk.exists(path)) && !(await disk.exists(`${path}/.`));
 }
 
 /** Go etcd locks the segments that it writes to. Rejects with `BootstrapError` when it runs. */
@@ -62,7 +75,11 @@ async function importFile(env: Omit<Env, "network">, path: string, database: Dat
   try {
     const image = new ImageFile(file, await file.size());
     const { index } = await importImage({ clock: env.clock, digest: env.digest, image, database });
+    database.refresh();
     return index;
+  } catch (error) {
+    if (!(error instanceof ImageFormatError)) throw error;
+    throw new ImageFormatError(withAdvice(`database file ${path} is damaged: ${error.message}`), { cause: error });
   } finally {
     await file.close();
   }

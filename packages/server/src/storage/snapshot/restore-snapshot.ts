@@ -7,7 +7,6 @@
  */
 
 import { bytesFromLatin1, emptyBytes, encodeUtf8, messageBytes } from "@etcd-ts/api";
-import { encodeMetadata, sizeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
 import { eachRow, findRestorePoint } from "@etcd-ts/backup";
 import { ImageFile } from "@etcd-ts/bbolt";
@@ -27,7 +26,9 @@ import { writeUint64 } from "../../uint64.js";
 import { BatchWriter } from "../backend/batch.js";
 import { type Database, tableNames } from "../backend/database.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
+import { writeOwner } from "../backend/owner.js";
 import { readMain } from "../backend/revision-key.js";
+import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
 import { importImage, importRows } from "./import-image.js";
 
@@ -75,8 +76,9 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     const directory = await nextDatabase(disk, member);
     await disk.makeDirectory(directory);
     try {
-      await fillDatabase(env, directory, source, cluster, options);
-      await createLog(env, options.walDir ?? `${member}/wal`, cluster);
+      const metadata = newLogMetadata(env.random, { nodeId: cluster.self.id, clusterId: cluster.clusterId });
+      await fillDatabase(env, directory, source, { ...cluster, metadata }, options);
+      await createLog(env, options.walDir ?? `${member}/wal`, { ...cluster, metadata });
       await switchDatabase(disk, member, directory);
     } catch (error) {
       await disk.remove(member);
@@ -87,6 +89,9 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     await source.close();
   }
 }
+
+/** With the metadata of the restored member's log. */
+type RestoredCluster = NewCluster & { readonly metadata: Uint8Array };
 
 /** What is restored. */
 interface Source {
@@ -118,12 +123,13 @@ async function fillDatabase(
   env: RestoreEnv,
   directory: string,
   source: Source,
-  cluster: NewCluster,
+  cluster: RestoredCluster,
   options: RestoreOptions,
 ): Promise<void> {
   const database = await env.openDatabase(directory);
   try {
     await source.fill(database);
+    await writeOwner(database, cluster.metadata);
     await rewrite(database, cluster, options);
   } finally {
     await database.close();
@@ -182,9 +188,7 @@ function latestRevision(database: Database): number {
   return latest;
 }
 
-async function createLog(env: RestoreEnv, directory: string, cluster: NewCluster): Promise<void> {
-  const { members, self, clusterId } = cluster;
-  const metadata = messageBytes({ size: sizeMetadata, encode: encodeMetadata }, { nodeId: self.id, clusterId });
+async function createLog(env: RestoreEnv, directory: string, { members, metadata }: RestoredCluster): Promise<void> {
   const wal = await Wal.create(env, directory, metadata);
   try {
     const entries = members.map((member, i): Entry => addingEntry(member, i + 1));

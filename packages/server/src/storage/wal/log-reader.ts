@@ -19,6 +19,8 @@ export interface LogContents {
   readonly hardState: HardState;
   /** Entries above the start; their data are views of the buffers the log was read into. */
   readonly entries: readonly Entry[];
+  /** Snapshot records above the start. */
+  readonly laterMarks: readonly SnapshotMark[];
   /** Index of the last entry or snapshot mark. */
   readonly lastIndex: number;
   readonly end: LogEnd;
@@ -97,9 +99,9 @@ export async function readLog(
   if (!replay.startFound) {
     throw new WalError("snapshotNotFound", `no mark at index ${start.index}`, path, end.offset);
   }
-  const { metadata, hardState, entries, lastIndex } = replay;
+  const { metadata, hardState, entries, laterMarks, lastIndex } = replay;
   if (metadata === undefined) throw new WalError("corrupt", "no metadata", path, 0);
-  return { metadata, hardState, entries, lastIndex, end };
+  return { metadata, hardState, entries, laterMarks, lastIndex, end };
 }
 
 /** Whether a segment begins with the running checksum of those before; 0 when there are none. */

@@ -20,6 +20,7 @@ export interface ReplayStart {
 export class Replay {
   readonly #start: ReplayStart;
   readonly #entries: Entry[] = [];
+  readonly #laterMarks: SnapshotMark[] = [];
   #metadata: Uint8Array | undefined;
   #hardState: HardState = emptyHardState;
   #lastIndex: number;
@@ -47,6 +48,11 @@ export class Replay {
   /** Entries with an index above the start's. */
   get entries(): readonly Entry[] {
     return this.#entries;
+  }
+
+  /** Snapshot records with an index above the start's. */
+  get laterMarks(): readonly SnapshotMark[] {
+    return this.#laterMarks;
   }
 
   /** Index of the last entry or snapshot mark. */
@@ -132,6 +138,7 @@ export class Replay {
 
   #acceptMark(mark: SnapshotMark | undefined): string | undefined {
     if (mark === undefined) return "malformed snapshot mark";
+    if (mark.index > this.#start.index) this.#laterMarks.push(mark);
     if (mark.index === this.#start.index) {
       this.#startFound = true;
       if (mark.term !== this.#start.term) this.#startTermDiffers = true;

@@ -48,6 +48,14 @@ export interface OpenOptions extends WalOptions {
   readonly durableIndex?: number;
   /** What `findLatestMark` has read while the directory was locked, as it still is. */
   readonly read?: SegmentsRead;
+  /** Sees the log before anything on disk is changed, and throws to refuse it. */
+  readonly check?: (contents: LogContents) => void;
+}
+
+/** A place in a log: a segment's sequence number, and a byte of that segment. */
+export interface LogPosition {
+  readonly sequence: number;
+  readonly offset: number;
 }
 
 export interface OpenedWal {
@@ -98,6 +106,7 @@ export class Wal {
   #nextFlush: Promise<void> | undefined;
   #failure: Error | undefined;
   #closed = false;
+  #endAtClose: LogPosition | undefined;
 
   private constructor(options: {
     readonly env: WalEnv;
@@ -184,6 +193,7 @@ export class Wal {
     try {
       for (const segment of segments) locks.push(await lockSegment(disk, directory, segment));
       const contents = await readLog(disk, digest, directory, segments, start, options.read);
+      options.check?.(contents);
       const { end, lastIndex } = contents;
       const path = joinPath(directory, end.segment.name);
       if (lastIndex < (options.durableIndex ?? 0)) {
@@ -215,6 +225,15 @@ export class Wal {
       for (const lock of locks) await lock.release();
       throw error;
     }
+  }
+
+  get metadata(): Uint8Array {
+    return this.#metadata;
+  }
+
+  /** Where the records ended that others may rely on, once the log was closed without a failure. */
+  get endAtClose(): LogPosition | undefined {
+    return this.#endAtClose;
   }
 
   /** Index of the last entry or snapshot mark saved. */
@@ -331,12 +350,15 @@ export class Wal {
   /** Writes what waits, and closes. */
   async close(): Promise<void> {
     if (this.#closed) return;
+    const end = { sequence: this.#segment.name.sequence, offset: this.#segment.offset };
     try {
       if (this.#failure === undefined && this.#stateWaits) {
         this.#begin();
         this.#frameState();
       }
-      if (this.#failure === undefined) await this.#flushFramed();
+      if (this.#failure !== undefined) return;
+      await this.#flushFramed();
+      this.#endAtClose = end;
     } finally {
       this.#closed = true;
       await this.#spares.close();

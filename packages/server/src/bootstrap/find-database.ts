@@ -1,0 +1,91 @@
+/**
+ * Finds the database of a data directory, or builds its first one. A database that should be there is never replaced by
+ * an empty one, and nothing is deleted here but a first database that was never completed.
+ */
+
+import { BootstrapError } from "../config/bootstrap-error.js";
+import type { Disk, Env } from "../env.js";
+import type { Database } from "../storage/backend/database.js";
+import {
+  beginFirstDatabase,
+  currentDatabase,
+  describeDatabases,
+  finishFirstDatabase,
+  listDatabases,
+  removeUnfinished,
+} from "../storage/backend/directory.js";
+import { pointCurrent, withAdvice } from "../storage/recovery-advice.js";
+import { hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
+import { Wal } from "../storage/wal/wal.js";
+
+type DatabaseEnv = Omit<Env, "network">;
+
+export interface MemberDirectories {
+  readonly memberDirectory: string;
+  readonly walDirectory: string;
+}
+
+export interface FoundDatabase {
+  readonly database: Database;
+  readonly directory: string;
+  /** For messages: the file that its rows come from. */
+  readonly description: string;
+  /** The database matches the log: one that was built just now becomes the live one. */
+  accept(): Promise<void>;
+  /** The database is closed and will not be used: one that was built just now is removed. */
+  abandon(): Promise<void>;
+}
+
+/** Rejects with `BootstrapError`, `DatabaseFileError` or `DiskError`. */
+export async function findDatabase(env: DatabaseEnv, directories: MemberDirectories): Promise<FoundDatabase> {
+  const { disk } = env;
+  const { memberDirectory } = directories;
+  const directory = await liveDirectory(disk, memberDirectory);
+  if (directory === undefined) return buildFirstDatabase(env, directories);
+  // A process that was killed may have renamed CURRENT without a sync.
+  await disk.syncDirectory(memberDirectory);
+  const database = await env.openDatabase(directory, { mustExist: true });
+  const nothing = async (): Promise<void> => {};
+  return { database, directory, description: describeFile(directory), accept: nothing, abandon: nothing };
+}
+
+export function describeFile(directory: string): string {
+  return `database file ${directory}/data.mdb`;
+}
+
+/**
+ * The directory that CURRENT names; undefined when the data directory is new or Go etcd's. Rejects with `BootstrapError`
+ * when CURRENT is lost or wrong and another database is there, which may be the live one or an incomplete copy.
+ */
+export async function liveDirectory(disk: Disk, member: string): Promise<string | undefined> {
+  const current = await currentDatabase(disk, member);
+  const names = await listDatabases(disk, member);
+  if (names.length === 0 || names.some((name) => `${member}/${name}` === current)) return current;
+  if (current === undefined && (await hasGoDatabase(disk, member))) return undefined;
+  const state = current === undefined ? "is missing" : `names ${current}, which does not exist`;
+  const finding = `${member}/CURRENT ${state}; ${describeDatabases(names)}`;
+  throw new BootstrapError(withAdvice(finding, pointCurrent(member, names)));
+}
+
+/** Empty, or imported from Go etcd's. Whether an empty one may take the place of a lost one, the log decides. */
+async function buildFirstDatabase(env: DatabaseEnv, directories: MemberDirectories): Promise<FoundDatabase> {
+  const { disk } = env;
+  const { memberDirectory, walDirectory } = directories;
+  if ((await disk.exists(`${memberDirectory}/snap/db/.`)) && !(await Wal.exists(disk, walDirectory))) {
+    const lost = `its database (CURRENT, lmdb-*) and its write-ahead log (${walDirectory}) are missing`;
+    throw new BootstrapError(withAdvice(`a member has run in ${memberDirectory}, but ${lost}`));
+  }
+  await removeUnfinished(disk, memberDirectory);
+  const directory = await beginFirstDatabase(disk, memberDirectory);
+  const abandon = (): Promise<void> => removeUnfinished(disk, memberDirectory);
+  const database = await env.openDatabase(directory);
+  try {
+    const description = await importGoDatabase(env, { ...directories, database });
+    const accept = (): Promise<void> => finishFirstDatabase(disk, memberDirectory, directory);
+    return { database, directory, description, accept, abandon };
+  } catch (error) {
+    await database.close();
+    await abandon();
+    throw error;
+  }
+}

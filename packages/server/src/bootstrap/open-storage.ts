@@ -1,0 +1,72 @@
+/**
+ * Opens the database and the write-ahead log of a member. Until both were checked against each other, no data is changed
+ * or deleted; a start that is refused leaves the directory to the operator as it was.
+ */
+
+import { compareBytes } from "@etcd-ts/api";
+import type { MemberConfig } from "../config/member-config.js";
+import type { Env } from "../env.js";
+import type { Live, MemberState } from "../member/member-parts.js";
+import type { Database } from "../storage/backend/database.js";
+import { writeOwner } from "../storage/backend/owner.js";
+import { explainWalError } from "../storage/recovery-advice.js";
+import { finishSwitch } from "../storage/snapshot/finish-switch.js";
+import { databaseFacts } from "./database-facts.js";
+import { findDatabase, type MemberDirectories } from "./find-database.js";
+import { type LogOptions, type OpenedLog, openLog } from "./open-log.js";
+import { retireOtherDatabases } from "./other-databases.js";
+import { type RestoreParts, refuseNewerData, restoreState } from "./restore-state.js";
+
+export interface StorageOptions extends Omit<RestoreParts, "backend"> {
+  readonly log: LogOptions;
+  makeLive(database: Database): Live;
+}
+
+export interface OpenedStorage {
+  readonly live: Live;
+  readonly state: MemberState;
+  readonly log: OpenedLog;
+}
+
+/** The caller holds the directory's lock. Nothing stays open when this rejects. */
+export function openStorage(
+  env: Env,
+  config: MemberConfig,
+  directories: MemberDirectories,
+  options: StorageOptions,
+): Promise<OpenedStorage> {
+  return open(env, config, directories, options).catch((error: unknown) => {
+    throw explainWalError(error);
+  });
+}
+
+async function open(
+  env: Env,
+  config: MemberConfig,
+  directories: MemberDirectories,
+  options: StorageOptions,
+): Promise<OpenedStorage> {
+  const { memberDirectory, walDirectory } = directories;
+  await finishSwitch(env, memberDirectory, walDirectory);
+  const found = await findDatabase(env, directories);
+  const live = options.makeLive(found.database);
+  let log: OpenedLog | undefined;
+  try {
+    const state = restoreState(env, config, { ...options, backend: live.backend });
+    const { membership } = state;
+    refuseNewerData(live.backend, membership);
+    const facts = databaseFacts(found, live.backend, membership);
+    log = await openLog(env, directories, config, { facts, membership }, options.log);
+    const { metadata, lastIndex } = log.wal;
+    const { owner } = facts;
+    if (owner === undefined || compareBytes(owner, metadata) !== 0) await writeOwner(live.database, metadata);
+    await found.accept();
+    const hadOwner = owner !== undefined;
+    await retireOtherDatabases(env, { memberDirectory, directory: found.directory, hadOwner, metadata, lastIndex });
+    return { live, state, log };
+  } catch (error) {
+    // The first error is the one to report.
+    await Promise.allSettled([log?.wal.close(), live.backend.close().then(found.abandon)]);
+    throw error;
+  }
+}

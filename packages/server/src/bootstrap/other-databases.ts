@@ -1,0 +1,85 @@
+/**
+ * What becomes of the databases that CURRENT does not name. An interrupted defragmentation, import or snapshot transfer
+ * leaves one behind, but so does an older copy of the directory that is laid over a newer one. They are looked at only
+ * after the live database was found to match the log.
+ */
+
+import { bytesFromLatin1, compareBytes } from "@etcd-ts/api";
+import { DiskError, type Env } from "../env.js";
+import { tableNames } from "../storage/backend/database.js";
+import {
+  listDatabases,
+  receivedDatabase,
+  receivedImagePath,
+  removeLeftovers,
+  setAside,
+} from "../storage/backend/directory.js";
+import { readOwner } from "../storage/backend/owner.js";
+import { readUint64 } from "../uint64.js";
+
+export interface LiveState {
+  readonly memberDirectory: string;
+  /** Of the live database. */
+  readonly directory: string;
+  /** Whether the live database had an owner before this start: then so has every copy that was made of it. */
+  readonly hadOwner: boolean;
+  /** Of the log. */
+  readonly metadata: Uint8Array;
+  readonly lastIndex: number;
+}
+
+/** Removes each other database that holds nothing beyond the live one and the log; sets the rest aside. */
+export async function retireOtherDatabases(env: Omit<Env, "network">, live: LiveState): Promise<void> {
+  const { disk, logger } = env;
+  const { memberDirectory } = live;
+  for (const name of await listDatabases(disk, memberDirectory)) {
+    const path = `${memberDirectory}/${name}`;
+    if (path === live.directory) continue;
+    const reason = await reasonToKeep(env, path, live);
+    if (reason === undefined) {
+      await disk.remove(path);
+      logger.log("info", "removed an obsolete database", { path });
+    } else {
+      const message = "kept a database that is not the live one; remove it if it is not needed";
+      logger.log("warn", message, { path: await setAside(disk, path), reason });
+    }
+  }
+  await removeLeftovers(disk, memberDirectory);
+}
+
+async function reasonToKeep(env: Omit<Env, "network">, path: string, live: LiveState): Promise<string | undefined> {
+  const { disk } = env;
+  // A snapshot that the log has not recorded: the leader sends it again.
+  if ((await receivedDatabase(disk, live.memberDirectory))?.directory === path) return undefined;
+  const found = await inspect(env, path);
+  if (found instanceof DiskError) return found.message;
+  if (found instanceof Error) return (await disk.exists(`${path}/data.mdb`)) ? findingOf(found) : undefined;
+  // The applied index is among the last rows that a copy gets.
+  if (found.index === 0) return undefined;
+  const isOurs = found.owner === undefined ? !live.hadOwner : compareBytes(found.owner, live.metadata) === 0;
+  if (!isOurs) return "it does not belong to this write-ahead log";
+  if (found.index <= live.lastIndex || (await disk.exists(receivedImagePath(live.memberDirectory)))) return undefined;
+  return `it has applied index ${found.index}, and the write-ahead log ends at index ${live.lastIndex}`;
+}
+
+async function inspect(
+  env: Pick<Env, "openDatabase">,
+  path: string,
+): Promise<{ readonly index: number; readonly owner: Uint8Array | undefined } | Error> {
+  try {
+    const database = await env.openDatabase(path, { mustExist: true });
+    try {
+      const stored = database.get(tableNames.indexOf("meta"), bytesFromLatin1("consistent_index"));
+      return { index: stored === undefined ? 0 : readUint64(stored, 0), owner: readOwner(database) };
+    } finally {
+      await database.close();
+    }
+  } catch (error) {
+    return error instanceof Error ? error : new Error(String(error));
+  }
+}
+
+/** Without the advice, which is about a live database. */
+function findingOf(error: Error): string {
+  return "finding" in error ? String(error.finding) : error.message;
+}
