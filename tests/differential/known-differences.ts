@@ -3,6 +3,7 @@
  * the program shows none, so that this table cannot outlive its reasons. See docs/reference/differences.md.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import type { Outcome } from "./endpoint.js";
 import { call, type Operation, type Program } from "./operation.js";
 
@@ -37,4 +38,30 @@ export const knownDifferences: readonly KnownDifference[] = [
       operations: [...enabled, call(`${auth}UserAdd`, { name: "u", password: "x".repeat(73) })],
     },
   },
+  {
+    name: "a keys-only range returns each key's lease",
+    reason: "etcd 3.6 returns it, and clients rely on that",
+    explains: (operation, ours, peer) =>
+      // Damage to a request can set the field too.
+      (operation.kind === "raw" || hasKeysOnly(operation)) &&
+      isDeepStrictEqual(withoutLeases(ours), withoutLeases(peer)),
+    example: {
+      operations: [
+        call("/etcdserverpb.Lease/LeaseGrant", { ID: 1, TTL: 600 }),
+        call("/etcdserverpb.KV/Put", { key: "a", lease: 1 }),
+        call("/etcdserverpb.KV/Range", { key: "a", keys_only: true }),
+      ],
+    },
+  },
 ];
+
+function hasKeysOnly(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return ("keys_only" in value && value.keys_only === true) || Object.values(value).some(hasKeysOnly);
+}
+
+/** A copy in which the keys of ranges have no lease unless they have a value. */
+function withoutLeases(outcome: Outcome): unknown {
+  const strip = (kv: { readonly value?: unknown }): object => (kv.value ? kv : { ...kv, lease: undefined });
+  return JSON.parse(JSON.stringify(outcome, (key, value) => (key === "kvs" ? value.map(strip) : value)));
+}

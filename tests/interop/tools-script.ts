@@ -32,7 +32,7 @@ const help: Part = {
     ...groups,
   ]
     .map((text) => line(text))
-    .concat(line("help help", { output: "usage" }), line("snapshot restore x", { output: "usage" }))
+    .concat(line("help help", { output: "usage" }), line("snapshot nonsense x", { output: "usage" }))
     .concat(commands.map((text) => line(`${text} --help`, { output: "usage" }))),
 };
 

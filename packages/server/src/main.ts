@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { getPriority } from "node:os";
+import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { versionText } from "./config/help.js";
 import { configFilePath, loadConfig } from "./config/load-config.js";
 import type { MemberConfig } from "./config/member-config.js";
@@ -14,6 +15,7 @@ import { serverVersion } from "./version.js";
 
 /** A function of its own, since what is bundled for `require` cannot wait at its top level. */
 async function main(): Promise<void> {
+  ignoreUnusedSignals();
   const start = { argv: process.argv.slice(2), environment: process.env };
   // The member is loaded once there is one to run, and the file's parser, a sixth of all, only for a file.
   const parser = configFilePath(start) === "" ? undefined : await import("./config/config-file.js");
@@ -27,7 +29,7 @@ async function main(): Promise<void> {
     },
     readFile: (path, notes) => {
       if (parser === undefined) throw new Error(`${path} is not the file that was named`);
-      return parser.readConfigFile(readFileSync(path, "utf8"), notes);
+      return parser.readConfigFile(readFileSync(path), notes);
     },
     version: versionText({
       version: serverVersion,

@@ -22,7 +22,7 @@ import { hashKvCommand } from "./hashkv.js";
 import { migrateCommand } from "./migrate.js";
 import { snapshotCommand } from "./snapshot.js";
 
-const env = createNodeEnv();
+const env = createNodeEnv({ log: { format: "console", outputs: ["stderr"], rotation: undefined } });
 
 const versionCommand: Command<Invocation> = {
   name: "version",

@@ -6,6 +6,7 @@ import type { Command } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
 import { groups } from "./groups.js";
+import { offlineSnapshotCommands } from "./snapshot-offline.js";
 
 const examples = `  # The member on this machine, into a file
   etcdctl snapshot save backup.db
@@ -22,6 +23,7 @@ export const snapshotCommand: Command = {
   examples,
   group: groups.maintenance,
   commands: [
+    ...offlineSnapshotCommands,
     {
       name: "save",
       usage: "<filename>",

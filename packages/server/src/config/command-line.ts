@@ -1,7 +1,6 @@
 /** Reads a command line as Go's flag package does. Source: Go flag.FlagSet.Parse. */
 
-import { FlagValues } from "./flag-values.js";
-import { flagTable, isFlagName } from "./flags.js";
+import { FlagValues, kindOf } from "./flag-values.js";
 
 export type CommandLine =
   | { readonly kind: "values"; readonly values: FlagValues }
@@ -25,11 +24,11 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     if (argument === "--") break;
     const [, name = "", assigned] = /^--?([^=]*)(?:=(.*))?$/s.exec(argument) ?? [];
     if (name === "" || name.startsWith("-")) return { kind: "usage", error: `bad flag syntax: ${argument}` };
-    if (!isFlagName(name)) {
+    const kind = kindOf(name);
+    if (kind === undefined) {
       if (name === "help" || name === "h") return { kind: "help" };
       return { kind: "usage", error: `flag provided but not defined: -${name}` };
     }
-    const { kind } = flagTable[name];
     const isSwitch = kind === "bool" || kind === "ignored";
     const text = assigned ?? (isSwitch ? "true" : argv[next++]);
     if (text === undefined) return { kind: "usage", error: `flag needs an argument: -${name}` };

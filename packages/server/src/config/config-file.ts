@@ -1,43 +1,47 @@
 /**
  * Reads the configuration file: YAML 1.1 or JSON, keys as in the flag table, without regard to case. Unknown keys are
- * ignored as etcd ignores them, but reported; a value of the wrong type is refused; null keeps the default.
- * Durations are whole nanoseconds, except those that are milliseconds or text on the command line too.
+ * ignored as etcd ignores them, but reported; a value that does not fit its flag is refused; null keeps the default.
  * Source: etcd server/embed/config.go configFromFile.
  */
 
-import { LineCounter, parseDocument } from "yaml";
-import { z } from "zod";
+import { formatDuration, parseDuration } from "@etcd-ts/cli/go-values";
+import { isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
+import { cleanConfigText, decodeConfigText } from "./config-text.js";
 import type { Note } from "./environment.js";
-import { FlagValues } from "./flag-values.js";
-import { type FlagName, type FlagSpec, flagNames, flagTable } from "./flags.js";
+import { flagText, isBareNumber } from "./file-values.js";
+import { FlagValues, kindOf } from "./flag-values.js";
+import { type FlagSpec, flagNames, flagTable, isFlagName } from "./flags.js";
+import { legacyFlags } from "./legacy-flags.js";
 import { accepted, type Parsed, refused } from "./parsed.js";
 
-/** Leaves of the file by lower-case dotted path. Sequences are leaves. */
+/** Leaves of the file by lower-case dotted path. Sequences are leaves; scalars are text, as they were written. */
 type Leaves = Map<string, unknown>;
 
-export function readConfigFile(text: string, notes: Note[]): Parsed<FlagValues> {
-  const root = parseRoot(text);
+/** The flag that each path sets. */
+const flagOfPath: ReadonlyMap<string, string> = new Map([
+  ...flagNames.filter((flag) => flagTable[flag].file !== "").map((flag) => [flagTable[flag].file, flag] as const),
+  ...Array.from(legacyFlags.keys(), (name) => [name, name] as const),
+]);
+
+export function readConfigFile(content: string | Uint8Array, notes: Note[]): Parsed<FlagValues> {
+  const root = parseRoot(cleanConfigText(typeof content === "string" ? content : decodeConfigText(content)));
   if (root.kind === "refused") return root;
   const leaves: Leaves = new Map();
   collectLeaves(root.value, "", leaves);
   const values = new FlagValues();
-  for (const flag of flagNames) {
-    const path = flagTable[flag].file;
-    const leaf = leaves.get(path);
-    leaves.delete(path);
-    if (path === "" || leaf === undefined || leaf === null) continue;
-    const error = setFromFile(values, flag, leaf);
-    if (error !== undefined) return refused(`${path}: ${error}`);
-  }
+  const unknown: string[] = [];
   for (const [path, leaf] of leaves) {
-    const error = misplaced(path, leaf);
-    if (error !== undefined) return refused(error);
-    if (leaf === null) leaves.delete(path);
+    const flag = flagOfPath.get(path);
+    if (flag === undefined) {
+      const error = misplaced(path, leaf);
+      if (error !== undefined) return refused(error);
+      if (leaf !== null) unknown.push(path);
+    } else if (leaf !== null) {
+      const error = setFromFile(values, flag, leaf, notes);
+      if (error !== undefined) return refused(`${path}: ${error}`);
+    }
   }
-  if (leaves.size > 0) {
-    const keys = [...leaves.keys()];
-    notes.push({ level: "warn", message: "unrecognized keys in the configuration file", fields: { keys } });
-  }
+  if (unknown.length > 0) notes.push(unknownKeysNote(unknown));
   return accepted(values);
 }
 
@@ -46,82 +50,90 @@ const clientCommonNames = "client-transport-security.allowed-cn";
 
 /** What is wrong with a path that is no flag's: it lies above or below one that is, or must not be passed over. */
 function misplaced(path: string, leaf: unknown): string | undefined {
-  if (path === clientCommonNames && Array.isArray(leaf) && leaf.length > 0) return `${path} is not supported yet`;
-  for (const { file } of Object.values(flagTable)) {
-    if (file === "") continue;
+  const isSet = (Array.isArray(leaf) || typeof leaf === "string") && leaf.length > 0;
+  if (path === clientCommonNames && isSet) return `${path} is not supported yet`;
+  for (const file of flagOfPath.keys()) {
     if (path.startsWith(`${file}.`)) return `${file}: must not be a mapping`;
     if (file.startsWith(`${path}.`) && leaf !== null) return `${path}: must be a mapping`;
   }
   return undefined;
 }
 
+/** A key such as `data_dir` stays without effect, as in etcd: obeying it could move a member away from its data. */
+function unknownKeysNote(keys: readonly string[]): Note {
+  const letters = (key: string): string => key.replace(/^etcd_|[^a-z\d]/g, "");
+  const known = new Map(
+    Array.from(flagOfPath).flatMap(([path, flag]) => [flag, path].map((key) => [letters(key), path] as const)),
+  );
+  const meant = keys.filter((key) => known.has(letters(key))).map((key) => [key, known.get(letters(key))] as const);
+  const fields = { keys, ...(meant.length > 0 && { "did-you-mean": Object.fromEntries(meant) }) };
+  return { level: "warn", message: "unrecognized keys in the configuration file", fields };
+}
+
 function parseRoot(text: string): Parsed<object> {
+  if (text.includes("\0")) return refused("the configuration file has zero bytes in it; save it as UTF-8 text");
   const lineCounter = new LineCounter();
   // Its own way to show errors copies the line for each of them, of which a damaged file may have as many as characters.
-  const document = parseDocument(text, { version: "1.1", uniqueKeys: false, prettyErrors: false, lineCounter });
-  const [error] = document.errors;
+  const documents = parseAllDocuments(text, { version: "1.1", uniqueKeys: false, prettyErrors: false, lineCounter });
+  const [error] = documents.flatMap(({ errors }) => errors);
   if (error !== undefined) {
     const { line, col } = lineCounter.linePos(error.pos[0]);
     return refused(`error converting YAML to JSON: ${error.message} at line ${line}, column ${col}`);
   }
+  const [document, second] = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);
+  if (second !== undefined) return refused('the configuration file has more than one document; remove the "---" line');
+  if (document === undefined) return accepted({});
   let root: unknown;
   try {
-    root = document.toJS();
+    // The flag says what a scalar is, not YAML: a member may be named `no` or `007`.
+    visit(document, {
+      Scalar(key, node) {
+        if (key !== "key" && node.value !== null) node.value = node.source;
+      },
+    });
+    root = JSON.parse(JSON.stringify(document.toJS()));
   } catch (error) {
     return refused(`error converting YAML to JSON: ${error instanceof Error ? error.message : String(error)}`);
   }
-  if (root === null || root === undefined) return accepted({});
-  if (typeof root !== "object" || Array.isArray(root)) return refused("the configuration file must hold a mapping");
-  return accepted(root);
+  if (root === null) return accepted({});
+  if (typeof root === "object" && !Array.isArray(root)) return accepted(root);
+  return refused('the configuration file must hold a mapping, with lines such as "name: value"');
 }
 
 function collectLeaves(node: object, prefix: string, leaves: Leaves): void {
   for (const [key, value] of Object.entries(node)) {
-    const path = `${prefix}${key.toLowerCase()}`;
+    const path = `${prefix}${key.trim().toLowerCase()}`;
     if (typeof value === "object" && value !== null && !Array.isArray(value)) collectLeaves(value, `${path}.`, leaves);
     else leaves.set(path, value);
   }
 }
 
-const wholeNumber = z.int();
-const text = z.string();
-const switchValue = z.boolean();
-const sequence = z.array(z.string());
-
 /** Sets one flag; returns what is wrong with the leaf, if anything. */
-function setFromFile(values: FlagValues, flag: FlagName, leaf: unknown): string | undefined {
-  const spec = flagTable[flag];
-  if (spec.fileSequence === true) {
-    const items = sequence.safeParse(leaf);
-    if (!items.success) return firstIssue(items.error);
-    values.setList(flag, items.data);
+function setFromFile(values: FlagValues, flag: string, leaf: unknown, notes: Note[]): string | undefined {
+  const kind = kindOf(flag) ?? "string";
+  const text = flagText(kind, leaf);
+  if (text.kind === "refused") return text.error;
+  if (text.value === "" && kind === "choice") return undefined;
+  if (isFlagName(flag) && flagTable[flag].fileSequence === true && Array.isArray(leaf)) {
+    // Its items may have commas in them.
+    values.setList(flag, leaf);
     return undefined;
   }
-  if (spec.kind === "duration") {
-    const nanoseconds = wholeNumber.safeParse(leaf);
-    if (!nanoseconds.success) return `${firstIssue(nanoseconds.error)} (a whole number of nanoseconds)`;
-    values.setDuration(flag, nanoseconds.data / 1e6);
-    return undefined;
+  if (kind === "duration" && isBareNumber(leaf)) {
+    const spec = isFlagName(flag) ? flagTable[flag] : undefined;
+    const advice = missingUnit(String(leaf), parseDuration(text.value) ?? 0, spec);
+    // etcd starts with such a value. Our own settings are refused: a tiny retention would delete backups.
+    if (advice !== undefined && spec?.group === "etcd-ts") return advice;
+    if (advice !== undefined) notes.push({ level: "warn", message: `${flag}: ${advice}`, fields: { flag } });
   }
-  const scalar = scalarSchema(spec).safeParse(leaf);
-  if (!scalar.success) return firstIssue(scalar.error);
-  if (scalar.data === "" && spec.kind === "choice") return undefined;
-  return values.setText(flag, String(scalar.data));
+  const error = values.setText(flag, text.value);
+  return error === "parse error" ? `${JSON.stringify(text.value)} is not a whole number in digits alone` : error;
 }
 
-function scalarSchema(spec: FlagSpec): z.ZodType<boolean | number | string> {
-  switch (spec.kind) {
-    case "bool":
-      return switchValue;
-    case "int":
-    case "uint":
-    case "uint32":
-      return wholeNumber;
-    default:
-      return text;
-  }
-}
-
-function firstIssue(error: z.ZodError): string {
-  return error.issues[0]?.message ?? "invalid value";
+/** What to say of a number of nanoseconds that is far too small for its setting; undefined when it is plausible. */
+function missingUnit(number: string, ms: number, spec: FlagSpec | undefined): string | undefined {
+  const defaultMs = parseDuration(spec?.default ?? "") ?? 0;
+  if (ms <= 0 || ms >= Math.min(1000, Math.max(1, defaultMs / 1000))) return undefined;
+  const unit = defaultMs === 0 ? "s" : (/[a-z]+$/.exec(spec?.default ?? "")?.[0] ?? "s");
+  return `${number} without a unit means nanoseconds (${formatDuration(ms)}); write a unit, as in ${number}${unit}`;
 }

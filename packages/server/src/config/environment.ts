@@ -2,7 +2,8 @@
 
 import type { LogFields, LogLevel } from "../env.js";
 import type { FlagValues } from "./flag-values.js";
-import { environmentName, flagNames } from "./flags.js";
+import { environmentName, type FlagName, flagNames } from "./flags.js";
+import { legacyFlags } from "./legacy-flags.js";
 import { shownValue } from "./shown-values.js";
 
 /** Something to be logged as soon as there is a log. */
@@ -23,8 +24,8 @@ const otherVariables = ["ETCD_CLIENT_DEBUG", "ETCD_UNSUPPORTED_ARCH", "ETCD_VERI
  */
 export function applyEnvironment(values: FlagValues, environment: Environment, notes: Note[]): string | undefined {
   const known = new Set(otherVariables);
-  for (const flag of flagNames) {
-    const variable = environmentName(flag);
+  for (const flag of [...flagNames, ...legacyFlags.keys()]) {
+    const variable = environmentName(flag as FlagName);
     known.add(variable);
     const text = environment[variable] ?? "";
     if (text === "") continue;
@@ -34,10 +35,15 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
       notes.push({ level: "warn", message: "cannot set special environment variable", fields });
       continue;
     }
-    if (values.isSet(flag)) {
+    if (values.textOf(flag) !== undefined) {
       return `conflicting environment variable ${variable} is shadowed by corresponding command-line flag (either unset environment variable or disable flag)`;
     }
     const error = values.setText(flag, text);
+    if (error !== undefined && legacyFlags.has(flag)) {
+      // A name such as ETCD_DEBUG may belong to a script around the member.
+      known.delete(variable);
+      continue;
+    }
     if (error !== undefined) return `invalid value ${JSON.stringify(text)} for ${variable}: ${error}`;
     const fields = { "variable-name": variable, "variable-value": shownValue(flag, text) };
     notes.push({ level: "info", message: "recognized and used environment variable", fields });

@@ -4,7 +4,8 @@ import { assert } from "@etcd-ts/api";
 import { parseBool, parseDuration, parseInteger } from "@etcd-ts/cli/go-values";
 import { type MemberUrl, parseUrl } from "@etcd-ts/store";
 import { type FeatureGates, parseFeatureGates } from "./feature-gates.js";
-import { type FlagKind, type FlagName, type FlagSpec, flagNames, type flags, flagTable } from "./flags.js";
+import { type FlagKind, type FlagName, type FlagSpec, flagNames, type flags, flagTable, isFlagName } from "./flags.js";
+import { legacyFlags, legacyKind } from "./legacy-flags.js";
 import { parseUrlList } from "./member-url.js";
 import { accepted, type Parsed, refused } from "./parsed.js";
 
@@ -34,7 +35,10 @@ const integerRanges = {
 };
 
 /** Reads a flag's text. The error is what Go's flag package prints after the colon. */
-export function parseFlagText(spec: FlagSpec, text: string): Parsed<ValueOfKind[FlagKind]> {
+export function parseFlagText(
+  spec: Pick<FlagSpec, "choices" | "kind" | "namesWrongChoice">,
+  text: string,
+): Parsed<ValueOfKind[FlagKind]> {
   switch (spec.kind) {
     case "string":
     case "ignored":
@@ -63,10 +67,29 @@ export function parseFlagText(spec: FlagSpec, text: string): Parsed<ValueOfKind[
   }
 }
 
+/** The kind of a flag of today or of an earlier etcd; undefined for any other name. */
+export function kindOf(name: string): FlagKind | undefined {
+  const legacy = legacyFlags.get(name);
+  return isFlagName(name) ? flagTable[name].kind : legacy && legacyKind(legacy);
+}
+
+/** Times that etcd takes as bare numbers, with their unit in milliseconds. A duration such as `1s` is accepted too. */
+const unitsMs: Readonly<Partial<Record<FlagName, number>>> = {
+  "heartbeat-interval": 1,
+  "election-timeout": 1,
+  "auth-token-ttl": 1000,
+};
+
+function inFlagUnits(name: FlagName, text: string): string {
+  const count = (parseDuration(text) ?? Number.NaN) / (unitsMs[name] ?? Number.NaN);
+  return Number.isInteger(count) && /[a-z]$/.test(text) ? String(count) : text;
+}
+
 /** One value for every flag: the default, until it is set from somewhere. */
 export class FlagValues {
   readonly #values = new Map<FlagName, ValueOfKind[FlagKind]>();
   readonly #set = new Set<FlagName>();
+  readonly #texts = new Map<string, string>();
 
   get<Name extends FlagName>(name: Name): FlagValue<Name> {
     // The setters keep what the flag's kind says, which the map's type cannot express.
@@ -78,10 +101,22 @@ export class FlagValues {
     return this.#set.has(name);
   }
 
-  /** Reads and keeps a flag's text; returns what is wrong with it, if anything. An empty URL list keeps the default. */
-  setText(name: FlagName, text: string): string | undefined {
-    const result = parseFlagText(flagTable[name], text);
+  /** The text that a flag, or a legacy flag, was set to. */
+  textOf(name: string): string | undefined {
+    return this.#texts.get(name);
+  }
+
+  /**
+   * Reads and keeps the text of a flag that `kindOf` knows; returns what is wrong with it, if anything. An empty URL list
+   * keeps the default. Legacy flags have their effect once `applyLegacyFlags` is called.
+   */
+  setText(name: string, text: string): string | undefined {
+    const result = isFlagName(name)
+      ? parseFlagText(flagTable[name], inFlagUnits(name, text))
+      : parseFlagText({ kind: kindOf(name) ?? "string" }, text);
     if (result.kind === "refused") return result.error;
+    this.#texts.set(name, text);
+    if (!isFlagName(name)) return undefined;
     this.#set.add(name);
     if (text !== "" || flagTable[name].kind !== "urls") this.#values.set(name, result.value);
     return undefined;

@@ -17,8 +17,7 @@ export function usageText(): string {
 
   etcd --config-file PATH
     Start a member from a configuration file. All other flags and ETCD_* variables are then ignored.
-    Durations in the file are whole nanoseconds (600000000000 for 10m); --heartbeat-interval and
-    --election-timeout are milliseconds there too.
+    Durations in the file are written as on the command line (10m); a bare number means nanoseconds.
 `;
 }
 

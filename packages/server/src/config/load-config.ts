@@ -6,6 +6,7 @@ import { applyEnvironment, type Environment, type Note } from "./environment.js"
 import type { FlagValues } from "./flag-values.js";
 import { environmentName } from "./flags.js";
 import { helpText, usageText } from "./help.js";
+import { applyLegacyFlags } from "./legacy-flags.js";
 import type { HostFacts, MemberConfig } from "./member-config.js";
 import type { Parsed } from "./parsed.js";
 import { shownSettings } from "./shown-values.js";
@@ -102,6 +103,8 @@ function finish(
   input: LoadInput,
   notes: Note[],
 ): LoadResult {
+  const error = applyLegacyFlags(values, notes);
+  if (error !== undefined) return { kind: "refused", error, notes };
   const config = buildConfig(values, { host: input.host, fromFile }, notes);
   if (config.kind === "refused") return { kind: "refused", error: config.error, notes };
   return { kind: "run", config: config.value, settings: shownSettings(values), notes };

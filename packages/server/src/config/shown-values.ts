@@ -19,7 +19,9 @@ export function shownValue(name: string, text: string): string {
 /** The values of all flags that have an effect, by name: lists with commas, durations as Go writes them. */
 export function shownSettings(values: FlagValues): Readonly<Record<string, string | number | boolean>> {
   const names = flagNames.filter((name) => flagTable[name].support !== "inert" && flagTable[name].group !== "General");
-  return Object.fromEntries(names.map((name) => [name, shownSetting(name, values.get(name))]));
+  const settings = names.map((name) => [name, shownSetting(name, values.get(name))] as const);
+  // Tools look for this key in etcd's log. As there, the default is enforced.
+  return { ...Object.fromEntries(settings), "v2-deprecation": flagTable["v2-deprecation"].default };
 }
 
 /** Milliseconds by etcd's names, in which the unit is missing. */

@@ -47,6 +47,7 @@ export function startFields(config: MemberConfig): Readonly<Record<string, unkno
     "discovery-endpoints": discovery?.endpoints ?? [],
     "downgrade-check-interval": formatDuration(config.downgradeCheckMs),
     "max-learners": config.maxLearners,
+    "v2-deprecation": "write-only",
   };
 }
 

@@ -28,6 +28,7 @@ test("each output gets every line, as JSON or for people", () => {
   const [first = "", second = ""] = outputs.map((path) => readFileSync(path, "utf8"));
   expect(first).toBe(second);
   expect(JSON.parse(first)).toMatchObject({ level: "info", msg: "hello", id: "7", "remote-addr": "x" });
+  expect(Object.keys(JSON.parse(first)).slice(0, 4)).toEqual(["level", "ts", "caller", "msg"]);
   const console = createNodeLogger({
     level: "info",
     format: "console",
@@ -40,8 +41,8 @@ test("each output gets every line, as JSON or for people", () => {
     .split("\n")
     .slice(1);
   expect(lines).toEqual([
-    expect.stringMatching(/^2\S+Z\twarn\tcareful\t\{"a":1\}$/),
-    expect.stringMatching(/^\S+\terror\talone$/),
+    expect.stringMatching(/^2\S+Z\twarn\tplatform\/logger\.test\.ts:\d+\tcareful\t\{"a":1\}$/),
+    expect.stringMatching(/^\S+\terror\t\S+\talone$/),
     "",
   ]);
 });

@@ -21,7 +21,7 @@ const alikeMax = 100;
 const descriptors: Readonly<Record<string, number>> = { stdout: 1, stderr: 2 };
 
 /**
- * Lines with etcd's field names, so that what reads etcd's log reads ours: level, ts, msg, then the fields. Throws when
+ * Lines with etcd's field names, so that what reads etcd's log reads ours: level, ts, caller, msg, then the fields. Throws when
  * a file of the log cannot be opened.
  *
  * Source: etcd client/pkg/logutil/zap.go; go.uber.org/zap/zapcore/sampler.go.
@@ -45,15 +45,22 @@ export function createNodeLogger({ level, format, outputs, rotation }: LoggerOpt
     stream,
   );
   const sampler = new LogSampler();
-  return {
-    log(level: LogLevel, message: string, fields: LogFields = {}): void {
-      if (!lines.isLevelEnabled(level) || !sampler.takes(`${level} ${message}`)) return;
-      const line: Record<string, unknown> = { msg: message };
-      for (const [name, value] of Object.entries(fields)) line[name] = plain(value);
-      current = level;
-      lines[level satisfies Level](line);
-    },
+  const log = (level: LogLevel, message: string, fields: LogFields = {}): void => {
+    if (!lines.isLevelEnabled(level) || !sampler.takes(`${level} ${message}`)) return;
+    const line: Record<string, unknown> = { caller: callerOf(log), msg: message };
+    for (const [name, value] of Object.entries(fields)) line[name] = plain(value);
+    current = level;
+    lines[level satisfies Level](line);
   };
+  return { log };
+}
+
+/** `directory/file:line` of the code that has called `callee`. */
+function callerOf(callee: Logger["log"]): string {
+  const trace: { stack?: unknown } = {};
+  Error.captureStackTrace(trace, callee);
+  const [, place = "unknown:0"] = /([^/\\\s(]+[/\\][^/\\\s]+:\d+):\d+\)?$/m.exec(String(trace.stack)) ?? [];
+  return place;
 }
 
 /** Keeps a crowd of failing or slow requests from costing more by their lines than by themselves. */
@@ -77,11 +84,11 @@ function openOutput(output: LogOutput, rotation: LogRotation | undefined): Outpu
   return output === "journal" ? new JournalOutput() : new LineFile(output, rotation);
 }
 
-/** As zap's console encoder: time, level and message between tabs, then the fields as JSON. */
+/** As zap's console encoder: time, level, caller and message between tabs, then the fields as JSON. */
 function consoleLine(json: string): string {
-  const { level, ts, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
+  const { level, ts, caller, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
   const rest = Object.keys(fields).length === 0 ? "" : `\t${JSON.stringify(fields)}`;
-  return `${String(ts)}\t${String(level)}\t${String(msg)}${rest}\n`;
+  return `${String(ts)}\t${String(level)}\t${String(caller)}\t${String(msg)}${rest}\n`;
 }
 
 /** RFC 3339 with microseconds, as etcd prints it. */

@@ -9,15 +9,7 @@
 import { compareBytes, emptyBytes, isSingleKey, latin1FromBytes, latin1Range, writeNumber } from "@etcd-ts/api";
 import { Budget, runToEnd, sortTask, type Task } from "../budget.js";
 import type { Pieces } from "../records/pieces.js";
-import {
-  decodeRecord,
-  encodeChunk,
-  recordChunkTag,
-  recordOfChunk,
-  sizeChunk,
-  sizeRecord,
-  writeRecord,
-} from "../records/record.js";
+import { decodeRecord, recordChunkTag, recordOfChunk, sizeChunk, sizeRecord, writeRecord } from "../records/record.js";
 import { ByteArena } from "./byte-arena.js";
 import type { KeyIndex, Located } from "./key-index.js";
 import type { RecordStore } from "./record-store.js";
@@ -241,7 +233,7 @@ function* readInKeyOrder(read: Read): Task<RangeResult> {
   let kvCount = 0;
   let lastSlot = -1;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
-    if (request.keysOnly) appendKeyOnly(arena, index.keyOf(slot), index.located);
+    if (request.keysOnly) appendKeyOnly(read, index.keyOf(slot), index.located);
     else budget.spendOnBytes(records.append(index.located, arena, recordChunkTag));
     lastSlot = slot;
     return ++kvCount < limit;
@@ -297,7 +289,7 @@ function* readSelected(read: Read): Task<RangeResult> {
   const more = request.limit > 0 && sorted.length > request.limit;
   if (more) sorted.length = request.limit;
   for (const entry of sorted) {
-    if (request.keysOnly) appendStripped(arena, entry);
+    if (request.keysOnly) appendKeyOnly(read, entry.key, entry);
     else if (entry.chunk === undefined) budget.spendOnBytes(records.append(entry, arena, recordChunkTag));
     else {
       arena.append(entry.chunk, 0, entry.chunk.length);
@@ -343,22 +335,14 @@ function ascendingComparison(target: number, budget: Budget): (left: Selected, r
   }
 }
 
-/** A KeyValue from the index alone: no value and no lease. */
-function appendKeyOnly(arena: ByteArena, key: string, at: Located): void {
-  const meta = { createRevision: at.created, modRevision: at.main, version: at.version, lease: 0n };
+/** A KeyValue without its value. The lease is not in the index, so the record is read. */
+function appendKeyOnly({ arena, records, budget }: Read, key: string, at: Located): void {
+  const record = records.record(at);
+  budget.spendOnBytes(record.length);
+  const meta = decodeRecord(record);
   const length = sizeRecord(key, 0, meta);
   const offset = arena.reserve(sizeChunk(length));
   const target = arena.target;
   target[offset] = recordChunkTag;
   writeRecord(key, emptyBytes, meta, target, writeNumber(target, offset + 1, length));
-}
-
-/** keys_only of a selected key; ordering by value has read the record, and then etcd keeps its lease. */
-function appendStripped(arena: ByteArena, entry: Selected): void {
-  if (entry.chunk === undefined) {
-    appendKeyOnly(arena, entry.key, entry);
-    return;
-  }
-  const stripped = encodeChunk(entry.key, emptyBytes, decodeRecord(recordOfChunk(entry.chunk)));
-  arena.append(stripped, 0, stripped.length);
 }

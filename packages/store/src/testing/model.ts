@@ -196,7 +196,7 @@ export class Model {
     if (more) rows = rows.slice(0, range.limit);
     const shown = rows.map((row) => {
       if (!range.keysOnly) return row;
-      return { ...row, value: "", lease: range.target === 4 ? row.lease : 0n };
+      return { ...row, value: "" };
     });
     return answer(current, live.length, more, shown);
   }

@@ -18,8 +18,14 @@ A member is configured by flags, by variables or by a file, with etcd's names, d
   wins over the default as a variable does; both together are refused.
 - With \`--config-file\` (or \`ETCD_CONFIG_FILE\`) all other flags and variables are ignored. The file is YAML or JSON; keys are
   the flags' names, except where the tables say otherwise. [etcd.conf.yml](etcd.conf.yml) shows all of them.
-- Durations are \`300ms\`, \`1h30m\` and so on; in the file they are whole nanoseconds. \`heartbeat-interval\` and
-  \`election-timeout\` are milliseconds everywhere.
+- Durations are \`300ms\`, \`1h30m\` and so on. In the file a bare number means nanoseconds, as in etcd. One that is far too
+  small for its setting is logged as a warning, or refused if the setting is etcd-ts's own. Bare numbers are milliseconds for
+  \`heartbeat-interval\` and \`election-timeout\`, and seconds for \`auth-token-ttl\`.
+- The file may be UTF-8 or UTF-16, with any line ends. Lists in it are sequences or comma-separated text. Unknown keys are
+  ignored with a warning.
+- The \`--experimental-*\` flags, variables and keys of etcd 3.4 to 3.6 set today's flag or feature gate, with a warning that
+  names it. If both are set, today's wins. \`--enable-v2\`, \`--proxy=off\`, \`--proxy-*\`, \`--debug\` and
+  \`--log-package-levels\` are accepted and have no effect.
 - A flag that cannot be read ends the program with code 2, a value that is refused with code 1.
 
 **no effect** marks flags that are accepted because leaving them out endangers nothing; **not yet** those that are refused
@@ -67,7 +73,7 @@ export function sampleFile(): string {
   const flat = names.filter((name) => !flagTable[name].file.includes("."));
   const nested = names.filter((name) => flagTable[name].file.includes("."));
   return `# Configuration of a member: start it with \`etcd --config-file etcd.conf.yml\`. All values are the defaults.
-# Other flags and ETCD_* variables are ignored then. Durations are whole nanoseconds.
+# Other flags and ETCD_* variables are ignored then. Durations take a unit, as in 30s.
 
 ${flat.map((name) => entry(name, { key: flagTable[name].file, indent: "" })).join("\n")}
 ${blocks(nested).join("\n")}`;
