@@ -1,5 +1,5 @@
 # Configuration of a member: start it with `etcd --config-file etcd.conf.yml`. All values are the defaults.
-# Other flags and ETCD_* variables are ignored then. Durations are whole nanoseconds.
+# Other flags and ETCD_* variables are ignored then. Durations take a unit, as in 30s.
 
 # Name of this member, for people and for --initial-cluster.
 name: "default"
