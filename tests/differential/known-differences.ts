@@ -48,8 +48,8 @@ export const knownDifferences: readonly KnownDifference[] = [
     example: {
       operations: [
         call("/etcdserverpb.Lease/LeaseGrant", { ID: 1, TTL: 600 }),
-        call("/etcdserverpb.KV/Put", { key: "a", lease: 1 }),
-        call("/etcdserverpb.KV/Range", { key: "a", keys_only: true }),
+        call("/etcdserverpb.KV/Put", { key: Buffer.from("a"), lease: 1 }),
+        call("/etcdserverpb.KV/Range", { key: Buffer.from("a"), keys_only: true }),
       ],
     },
   },
