@@ -1,7 +1,9 @@
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { MemberMetrics } from "../observability/metrics/member-metrics.js";
-import { ClientPressure } from "./client-pressure.js";
+import { ClientPressure, limitMessages } from "./client-pressure.js";
+import { Context, type ContextMember } from "./context.js";
 import { FakeCall, LogLines } from "./testing/fake-call.js";
 
 test("what is done to clients is counted each time and logged once a minute", () => {
@@ -31,6 +33,20 @@ test("a limit of the transport is counted under its name, and logged with the cl
   const counted = [...metrics.clientLimitsReached.cells()].filter(({ value }) => value > 0);
   expect(counted).toEqual([{ labels: ["pings"], value: 2 }]);
   expect(logger.lines).toMatchObject([{ fields: { limit: "pings", "remote-ip": "10.0.0.3" } }]);
+});
+
+test("a request that a full queue refuses is counted", () => {
+  const metrics = new MemberMetrics({ extensive: false });
+  const room = new ClientPressure({ clock: { now: () => 0 } as Clock, logger: new LogLines() }, metrics, 1 << 30);
+  for (const refusal of ["requestTooManyRequests", "noLeader"] as const) {
+    new Context(new FakeCall(), { room } as unknown as ContextMember).refuse(refusal);
+  }
+  expect(metrics.clientLimitsReached.with("request-queue").value).toBe(1);
+});
+
+test("the reference lists every limit that is counted", () => {
+  const page = readFileSync("docs/reference/limits.md", "utf8");
+  expect(Object.keys(limitMessages).filter((limit) => !page.includes(`| \`${limit}\` |`))).toEqual([]);
 });
 
 test("answers that a client leaves unread are told at a scrape", () => {

@@ -18,7 +18,13 @@ import type { ResponseBudget } from "./context.js";
 
 const quietMs = 60_000;
 
-type ClientLimit = LimitName | "connections" | "connections-per-address" | "idle-connections" | "response-budget";
+type ClientLimit =
+  | LimitName
+  | "connections"
+  | "connections-per-address"
+  | "idle-connections"
+  | "request-queue"
+  | "response-budget";
 
 /** What is logged, by the label of the metric. */
 export const limitMessages: Readonly<Record<ClientLimit, string>> = {
@@ -31,6 +37,7 @@ export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "ineffective-frames": "closed a connection: its client sends too many HTTP/2 frames without effect",
   "partial-messages": "refused a request: its connection has too many bytes of incomplete messages",
   pings: "closed a connection: its client pings more often than --grpc-keepalive-min-time allows, or without a call",
+  "request-queue": "refused a request: too many of its kind are waiting",
   "request-timeout": "ended a request: the client did not finish sending it in time",
   "response-budget": "refused a read: clients do not read the responses they have requested",
   "stream-errors": "closed a connection: its client breaks the HTTP/2 protocol on too many streams",
@@ -90,6 +97,10 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
         refuse();
       },
     });
+  }
+
+  reportOverload(call: ServerCall): void {
+    this.#reached("request-queue", { "remote-addr": call.peer.address, method: call.path });
   }
 
   /** For a scrape. */

@@ -24,6 +24,8 @@ export interface ResponseBudget {
     keptBytes: number,
     then: { readonly goOn: () => void; readonly refuse: () => void },
   ): void;
+  /** The call is refused because a queue of the member is full. */
+  reportOverload?(call: ServerCall): void;
 }
 
 export class Context implements RequestContext {
@@ -81,11 +83,12 @@ export class Context implements RequestContext {
         this.failed(error);
       }
     };
-    const refuse = (): void => this.refuse("requestTooManyRequests");
+    const refuse = (): void => this.call.end(statusOf("requestTooManyRequests"));
     this.#member.room?.waitForRoom(this.call, keptBytes, { goOn: guarded, refuse });
   }
 
   refuse(refusal: Refusal): void {
+    if (refusal === "requestTooManyRequests") this.#member.room?.reportOverload?.(this.call);
     this.call.end(statusOf(refusal));
   }
 
