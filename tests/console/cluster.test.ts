@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { freePort } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
-import { Desk } from "./desk.js";
+import { Desk, memberRow } from "./desk.js";
 
 let desk: Desk;
 
@@ -20,33 +20,33 @@ async function ask<Answer>(path: string, request: object = {}): Promise<Answer> 
   return (await (await fetch(url, { method: "POST", body: JSON.stringify(request) })).json()) as Answer;
 }
 
-test("is the cluster well? an alarm is told of and disarmed; the last hour is drawn", async () => {
+test("is the cluster healthy? an alarm is told of and disarmed; the last hour is drawn", async () => {
   desk = await Desk.start();
   const page = await desk.open("#/cluster");
-  await page.getByRole("heading", { name: "The cluster is well" }).waitFor();
+  await page.getByRole("heading", { name: "The cluster is healthy" }).waitFor();
 
   const { header } = await ask<{ header: { member_id: string } }>("maintenance/status");
   await ask("maintenance/alarm", { action: "ACTIVATE", memberID: header.member_id, alarm: "NOSPACE" });
-  await page.getByText("The quota of console is used up").waitFor();
+  await page.getByText("console has exceeded its quota").waitFor();
   await page.getByRole("button", { name: "Disarm the alarm" }).click();
   await page.getByText("The cluster accepts writes again.").waitFor();
   await page.getByRole("dialog").getByRole("button", { name: "Disarm the alarm" }).click();
-  await page.getByRole("heading", { name: "The cluster is well" }).waitFor();
+  await page.getByRole("heading", { name: "The cluster is healthy" }).waitFor();
   await desk.other.keyspace("").put("takes", "writes");
 
   const disk = page.getByRole("figure").filter({ hasText: "Disk latency" });
   await disk.locator("path").first().waitFor({ state: "attached" });
 });
 
-test("is the cluster well? a leader that dies is missed, and another one found", async () => {
+test("is the cluster healthy? a leader that dies is missed, and another one found", async () => {
   desk = await Desk.startThree();
   const [leader, follower] = desk.members;
   const page = await desk.open("#/cluster", { member: follower });
-  await page.getByRole("row", { name: leader.name }).getByText("Leader", { exact: true }).waitFor();
+  await memberRow(page, leader.name).getByText("Leader", { exact: true }).waitFor();
   await leader.stop({ force: true });
-  await page.getByText(`${leader.name} is not connected to this member.`).waitFor();
+  await page.getByText(`${leader.name} is unreachable.`).waitFor();
   await page.getByRole("cell", { name: "Leader", exact: true }).waitFor();
-  expect(await page.getByRole("row", { name: leader.name }).textContent()).toContain("Not connected");
+  expect(await memberRow(page, leader.name).textContent()).toContain("Unreachable");
 });
 
 test("a member of Go etcd is looked after as well, through `etcd console`", async () => {
@@ -66,8 +66,8 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
   await desk.other.keyspace("").put("/app/level", "warn");
   await page.getByText("1 change so far").waitFor();
 
-  await page.getByRole("link", { name: "Cluster" }).click();
-  await page.getByRole("heading", { name: "The cluster is well" }).waitFor();
+  await page.getByRole("link", { name: "Cluster", exact: true }).click();
+  await page.getByRole("heading", { name: "The cluster is healthy" }).waitFor();
   await page.getByText("This member keeps no metrics history").waitFor();
   await page.getByRole("button", { name: "Usage by prefix" }).click();
   await page.getByRole("row", { name: "/app/" }).waitFor();
@@ -79,7 +79,7 @@ test("three members of Go etcd: who is behind, the lead moved, and a member that
   const [, follower] = desk.members;
   const page = await desk.open("#/cluster");
   await page.getByRole("columnheader", { name: "Entries behind" }).waitFor();
-  const row = page.getByRole("row", { name: follower?.name ?? "" });
+  const row = memberRow(page, follower?.name ?? "");
   await row.getByRole("button", { name: "Make leader" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Make leader" }).click();
   await row.getByText("Leader", { exact: true }).waitFor();
@@ -123,7 +123,7 @@ test("put it right, on a phone: the lead moved, a member removed, another one ad
   desk = await Desk.startThree(["--strict-reconfig-check=false"]);
   const [leader, follower] = desk.members;
   const page = await desk.open("#/cluster", { viewport: { width: 360, height: 740 } });
-  const row = page.getByRole("row", { name: follower?.name ?? "" });
+  const row = memberRow(page, follower?.name ?? "");
   await row.getByRole("button", { name: "Make leader" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Make leader" }).click();
   await row.getByText("Leader", { exact: true }).waitFor();

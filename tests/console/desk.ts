@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { connect, type Etcd } from "@etcd-ts/client";
-import type { Browser, BrowserContextOptions, Page } from "playwright-core";
+import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
 import { startChromium } from "../../harness/chromium.js";
 import { ourServer } from "../../harness/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
@@ -113,6 +113,10 @@ async function startThree(
 ): Promise<readonly [Member, ...Member[]]> {
   const trio = await Trio.start({ name: "console", command, flags });
   return [trio.leader, ...trio.followers];
+}
+
+export function memberRow(page: Page, name: string): Locator {
+  return page.getByRole("row").filter({ has: page.getByRole("rowheader", { name }) });
 }
 
 /** The text of the file that the page hands out after `action`. */

@@ -2,7 +2,7 @@
 
 import type { Route } from "playwright-core";
 import { afterEach, expect, test } from "vitest";
-import { Desk } from "./desk.js";
+import { Desk, memberRow } from "./desk.js";
 
 let desk: Desk;
 
@@ -49,7 +49,7 @@ test("the leader dies: what somebody writes at another member is written once, a
   orders.turn();
   const write = page.getByRole("button", { name: "Write", exact: true });
   const written = page.locator(".value-text", { hasText: "debug" });
-  const unanswered = page.getByText("Outcome unknown");
+  const unanswered = page.getByText(/Outcome unknown|Not done/);
   do {
     await write.click();
     await written.or(unanswered).first().waitFor();
@@ -95,7 +95,7 @@ test("a member dies: its page says so and where to go on, and has missed nothing
   await page.getByText("1 change so far").waitFor();
 
   await member.stop({ force: true });
-  const notice = page.getByText("The member does not answer.");
+  const notice = page.getByText("The member is not responding");
   await notice.waitFor();
   const elsewhere = page.getByRole("link", { name: other?.name ?? "", exact: true });
   expect(await elsewhere.getAttribute("href")).toBe(`http://${other?.endpoint}/console/#/live//app/`);
@@ -113,7 +113,7 @@ test("on a follower, too, it shows who is behind", async () => {
   const page = await desk.open("#/cluster", { member });
   await page.getByRole("columnheader", { name: "Entries behind" }).waitFor();
   const columns = await page.getByRole("columnheader").allTextContents();
-  const row = page.getByRole("row", { name: leader.name });
+  const row = memberRow(page, leader.name);
   const cell = row.locator("th, td").nth(columns.indexOf("Entries behind"));
   expect(await cell.textContent()).toBe("0");
 });

@@ -105,7 +105,7 @@ test("keys go into a file and come back after a look at what would change", asyn
 
   await put({ "/a/1": "eins" });
   await desk.other.keyspace("/a/").delete("2");
-  await page.getByRole("link", { name: "etcd" }).click();
+  await page.getByRole("link", { name: "etcd", exact: true }).click();
   await button(page, "Import").click();
   const file = { name: "keys.json", mimeType: "application/json", buffer: Buffer.from(text) };
   await page.getByLabel("File of keys").setInputFiles(file);

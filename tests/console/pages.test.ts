@@ -33,7 +33,7 @@ const pages: readonly (readonly [address: string, isDrawn: (page: Page) => Promi
   ["#/new//app/", (page) => page.getByLabel("Value", { exact: true }).waitFor()],
   ["#/live/", (page) => page.getByText("No changes so far").waitFor()],
   ["#/leases", (page) => page.getByText("/services/web").waitFor()],
-  ["#/cluster", (page) => page.getByRole("heading", { name: "The cluster is well" }).waitFor()],
+  ["#/cluster", (page) => page.getByRole("heading", { name: "The cluster is healthy" }).waitFor()],
   ["#/access", (page) => page.getByRole("button", { name: "Add a user" }).waitFor()],
 ];
 

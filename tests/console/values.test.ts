@@ -145,6 +145,22 @@ test("for random keys and values, export and import change nothing, leases inclu
   expect(await lease.timeToLive(found[1]?.lease ?? 0n)).toMatchObject({ grantedTtl: 700 });
 });
 
+test("a folder is restored to an earlier revision after a preview", async () => {
+  const { kv } = desk.other.client;
+  await kv.put("undo/changed", "old\r\n");
+  const { header } = await kv.put("undo/deleted", object);
+  await kv.delete("undo/deleted");
+  for (const key of ["undo/changed", "undo/created", "undone"]) await kv.put(key, "new");
+  await go(`#/folder/undo/?at=${header?.revision}`);
+  await click("Restore to this revision…");
+  await page.getByText("1 to create, 1 to change, 1 to delete.").waitFor();
+  await click("Restore 3 keys");
+  await page.getByText("3 keys restored.").waitFor();
+  await click("Close");
+  const found = await Promise.all(["undo/changed", "undo/deleted", "undo/created", "undone"].map(stored));
+  expect(found.map((entry) => entry?.value)).toEqual([Buffer.from("old\r\n"), object, undefined, Buffer.from("new")]);
+});
+
 test("fields keep what is typed", async () => {
   await go("#/new/ttl");
   await page.getByLabel("Expires after").check();

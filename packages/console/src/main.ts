@@ -36,12 +36,8 @@ const end = api.position.subscribe(() => {
   end();
 });
 
-async function start(root: HTMLElement): Promise<void> {
-  // Who has to sign in first is not shown pages that fail.
-  await session.look();
-  render(h(ConsoleContext.Provider, { value: console, children: h(App, {}) }), root);
-  await session.run(new AbortController().signal);
-}
-
 const root = document.getElementById("console");
-if (root !== null) void start(root);
+if (root !== null) {
+  render(h(ConsoleContext.Provider, { value: console, children: h(App, {}) }), root);
+  void session.run(new AbortController().signal);
+}

@@ -4,11 +4,13 @@
  */
 
 import { both } from "./words/both.js";
+import { healthWords } from "./words/health.js";
 import { transferWords } from "./words/transfer.js";
 
 export type Language = "en" | "zh";
 
 const table = {
+  ...healthWords,
   ...transferWords,
 
   // The frame.
@@ -21,10 +23,6 @@ const table = {
   colours: both("Theme", "外观"),
   themes: both({ system: "System", light: "Light", dark: "Dark" }, { system: "跟随系统", light: "浅色", dark: "深色" }),
   language: both("Language", "语言"),
-  unreachable: both(
-    "The member does not answer. It is asked again every few seconds; check that its process runs and that this machine reaches it.",
-    "该成员没有响应，页面会每隔几秒重试。请检查其进程是否在运行、本机能否连到它。",
-  ),
   goOnElsewhere: both("Continue on another member:", "可以转到其他成员继续："),
   unreachableAdvice: both(
     "The member is unavailable or has no leader. The Cluster page shows what to do.",
@@ -313,69 +311,15 @@ const table = {
   openKey: both("Open this key", "打开该键"),
 
   // The cluster.
-  allWell: both("The cluster is well", "集群运行正常"),
-  notAllWell: both(
-    (count: number) => (count === 1 ? "One thing needs a look" : `${count} things need a look`),
-    (count) => `有 ${count} 个问题需要处理`,
-  ),
-  foundNoLeader: both(
-    "There is no leader, so nothing can be written. More than half of the members must run and reach each other.",
-    "当前没有 leader，无法写入。必须有超过半数的成员在运行并能互相连通。",
-  ),
-  foundCorrupt: both(
-    (member: string) =>
-      `The data of ${member} differ from the others'. Remove that member, then add it anew with an empty data directory.`,
-    (member) => `${member} 的数据与其他成员不一致。请移除该成员，清空其数据目录后重新加入。`,
-  ),
-  foundNoSpace: both(
-    (member: string) =>
-      `The quota of ${member} is used up, so the cluster takes no more writes. Delete keys, compact, defragment, then disarm the alarm.`,
-    (member) => `${member} 的配额已用完，集群不再接受写入。请删除键、压缩、整理碎片，然后解除警报。`,
-  ),
-  foundSilent: both(
-    (member: string) =>
-      `${member} is not connected to this member. Check that it runs and that the network lets it through.`,
-    (member) => `${member} 未与本成员连接。请检查它是否在运行、网络是否畅通。`,
-  ),
-  foundNearQuota: both(
-    (share: string) => `The database has taken ${share} of its quota. At 100% the cluster takes no more writes.`,
-    (share) => `数据库已占用配额的 ${share}。达到 100% 后集群将不再接受写入。`,
-  ),
-  foundBehind: both(
-    (member: string, entries: string) => `${member} is ${entries} entries of the log behind the leader.`,
-    (member, entries) => `${member} 的日志落后 leader ${entries} 条。`,
-  ),
-  foundSlowDisk: both(
-    (time: string) => `The disk takes ${time} to keep a write. Every write waits for that; it should be below 10 ms.`,
-    (time) => `磁盘落盘一次写入需要 ${time}，每次写入都要等待。正常应低于 10 ms。`,
-  ),
-  foundHeldUp: both(
-    (time: string) =>
-      `In the last minutes this member could do nothing for ${time}. Long enough, and the others elect another leader: give it more processor time.`,
-    (time) => `最近几分钟内，本成员曾停顿 ${time}。停顿过久会触发重新选举，请为它分配更多处理器时间。`,
-  ),
   members: both("Members", "成员"),
   member: both("Member", "成员"),
   role: both("Role", "角色"),
-  roles: both(
-    {
-      leader: "Leader",
-      follower: "Follower",
-      learner: "Learner",
-      unstarted: "Not started yet",
-      silent: "Not connected",
-    },
-    { leader: "Leader", follower: "Follower", learner: "Learner", unstarted: "尚未启动", silent: "未连接" },
-  ),
   thisMember: both("this member", "本成员"),
   behindLeader: both("Entries behind", "落后条目"),
-  roundTrip: both("Round-trip time", "往返时间"),
   address: both("Client URLs", "客户端地址"),
   onlyLeaderHandsOver: both("Only the leader can transfer leadership:", "只有 leader 可以移交领导权："),
   openLeader: both("open its console", "打开它的控制台"),
   term: both("Term", "任期"),
-  logEntry: both("Raft index", "日志条目"),
-  serverVersion: both("etcd version", "etcd 版本"),
   space: both("Storage", "空间"),
   spaceUsed: both(
     (size: string, quota: string) => `${size} of ${quota}`,

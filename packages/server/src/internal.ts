@@ -35,12 +35,21 @@ export { type Disk, DiskError, type DiskFile, type DiskLock, type Env, type Logg
 export { withAccess } from "./http/access.js";
 export { answeringGet, type HttpAnswer, plainError } from "./http/answer.js";
 export { compressed } from "./http/compression.js";
-export { createConsole } from "./http/console.js";
+export { createConsole, reportHandler } from "./http/console.js";
 export { createGateway } from "./http/gateway.js";
 export { guarding, type MemberExchange, type MemberHandler } from "./http/guarded-exchange.js";
 export { hostRule } from "./http/hosts.js";
 export { createRouter } from "./http/router.js";
 export type { Member } from "./member/member.js";
+export {
+  type ClusterReport,
+  type ListedMember,
+  type MemberView,
+  type Probe,
+  probeTimeoutMs,
+  redacted,
+  shared,
+} from "./observability/cluster-report/report.js";
 export { type Family, families } from "./observability/metrics/families.js";
 export { MemberMetrics } from "./observability/metrics/member-metrics.js";
 export { AppendStreamDecoder, MessageStreamDecoder, StreamFormatError } from "./peers/stream-codec.js";

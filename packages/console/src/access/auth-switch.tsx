@@ -17,7 +17,7 @@ export function AuthSwitch({ directory }: { readonly directory: Directory }): JS
       await ensureRoot(api, textIn(form, "password"));
       await api.write("auth/enable");
     }
-    await session.lookAnew();
+    await session.authChanged();
   };
   const verb = isEnabled ? words.turnAuthOff : words.turnAuthOn;
   return (

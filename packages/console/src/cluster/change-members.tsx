@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { shellWord } from "../basics/shell.js";
 import { useConsole, useWords } from "../context.js";
 import type { WithHeader } from "../gateway/api.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
@@ -25,7 +26,7 @@ export function MoveLeader({ member, onClose }: MemberTaskProps): JSX.Element {
       confirm={words.makeLeader}
       act={async () => {
         await api.write("maintenance/transfer-leadership", { targetID: member.id });
-        await session.look();
+        await session.refresh();
       }}
       onClose={onClose}
     >
@@ -146,10 +147,10 @@ export function startCommand(
     return called ? urls.map((url) => `${called}=${url}`) : [];
   });
   return [
-    `etcd --name ${name}`,
-    `--initial-advertise-peer-urls ${peerUrl}`,
-    `--listen-peer-urls ${peerUrl}`,
+    `etcd --name ${shellWord(name)}`,
+    `--initial-advertise-peer-urls ${shellWord(peerUrl)}`,
+    `--listen-peer-urls ${shellWord(peerUrl)}`,
     "--initial-cluster-state existing",
-    `--initial-cluster '${cluster.join(",")}'`,
+    `--initial-cluster ${shellWord(cluster.join(","))}`,
   ].join(" \\\n  ");
 }

@@ -1,79 +1,123 @@
 import { expect, test } from "vitest";
-import type { MemberStatus } from "../session.js";
-import { behindIn, type ClusterState, type LastHour } from "./cluster-state.js";
+import { wordsIn } from "../words.js";
+import { alarmsIn, type ClusterState, type LastHour, type MemberView, type ReportedMember } from "./cluster-state.js";
 import { findingsIn } from "./findings.js";
+import type { MemberStatus } from "./member-status.js";
+import { remedyFor } from "./remedies.js";
+import { clusterName, lastLeaderOf } from "./topology.js";
 
-const member = (id: string, name: string) => ({ id, name, peerUrls: [], clientUrls: [], isLearner: false });
-const quiet: LastHour = {
-  secondsAgo: [20, 10, 0],
-  requests: { reads: [], writes: [], transactions: [], leases: [], others: [] },
-  logSync: [0.002, null, 0.003],
-  databaseCommit: [],
-  peers: { 2: { version: "", isActive: true, entriesBehind: null, roundTrip: [] } },
-  loopDelay: [0, 0, 0.01],
-  databaseBytes: [],
-  databaseBytesInUse: [],
-  entriesBehind: [],
-};
-const well: ClusterState = {
-  members: [member("1", "a"), member("2", "b")],
-  alarms: [],
-  lastHour: quiet,
-  behind: new Map([
-    ["1", 0],
-    ["2", 1000],
-  ]),
-};
-const status = { leaderId: "1", sizeBytes: 10, quotaBytes: 100 } as MemberStatus;
-
-const found = (change: Partial<ClusterState>, about: Partial<MemberStatus> = {}) =>
-  findingsIn({ ...well, ...change }, { ...status, ...about });
-
-test("nothing is said of a cluster that is well, nor of what is not known", () => {
-  expect(found({})).toEqual([]);
-  expect(findingsIn({ ...well, lastHour: undefined, behind: new Map() }, undefined)).toEqual([]);
+const listed = (id: string) => ({
+  id,
+  name: `m${id}`,
+  peerUrls: [`http://p${id}`],
+  clientUrls: [`http://c${id}`],
+  isLearner: false,
 });
+const down = (id: string): ReportedMember => ({ ...listed(id), probe: { kind: "failed" } });
 
-test("says what is wrong and with whom", () => {
-  expect(found({}, { leaderId: "0" })).toEqual([{ kind: "noLeader" }]);
-  expect(found({}, { sizeBytes: 85 })).toEqual([{ kind: "nearQuota", share: 0.85 }]);
-  expect(found({ alarms: [{ kind: "NOSPACE", memberId: "2" }] }, { sizeBytes: 100 })).toEqual([
-    { kind: "noSpace", member: "b" },
-  ]);
-  const silent = { ...quiet, peers: { 2: { version: "", isActive: false, entriesBehind: null, roundTrip: [] } } };
-  const behind = new Map([...well.behind, ["2", 89_990]] as const);
-  expect(found({ behind })).toEqual([{ kind: "behind", member: "b", entries: 89_990 }]);
-  expect(found({ behind, lastHour: silent })).toEqual([{ kind: "silent", member: "b" }]);
-});
-
-test("a disk is slow when it mostly is; a member was held up when it was once", () => {
-  expect(found({ lastHour: { ...quiet, logSync: [0.002, 0.002, 3] } })).toEqual([]);
-  expect(found({ lastHour: { ...quiet, logSync: [0.2, 0.002, 0.3] } })).toEqual([{ kind: "slowDisk", seconds: 0.2 }]);
-  expect(found({ lastHour: { ...quiet, loopDelay: [0, 3, 0] } })).toEqual([{ kind: "heldUp", seconds: 3 }]);
-  expect(found({ lastHour: { ...quiet, loopDelay: [3, ...new Array<number>(30).fill(0)] } })).toEqual([]);
-});
-
-test("a leader knows who is behind, a follower what the others have told it", () => {
-  const peer = { version: "", isActive: true, entriesBehind: null, roundTrip: [] };
-  const progress = { 1: { match: 49 }, 2: { match: 43 }, 3: { match: 50 }, a: {} };
-  expect([...behindIn({ "raft.status": { progress } }, undefined, "1")]).toEqual([
-    ["1", 0],
-    ["2", 7],
-    ["3", 0],
-    ["10", 50],
-  ]);
-  const follower = { "raft.status": { progress: {} } };
-  // Member 2 leads and is ahead, 3 is far behind, 4 is one of Go's, 5 has gone.
-  const peers = {
-    2: { ...peer, entriesBehind: -2 },
-    3: { ...peer, entriesBehind: 900 },
-    4: peer,
-    5: { ...peer, isActive: false, entriesBehind: 3 },
+/** `connected` has one digit for each peer. */
+function up(id: string, connected: string, change: Partial<MemberView> = {}): ReportedMember {
+  const raft = {
+    term: 2,
+    vote: "2",
+    leader: "2",
+    lastLeader: "2",
+    lastLeaderTerm: 2,
+    committedIndex: 9000,
+    appliedIndex: 9000,
   };
-  expect([...behindIn(follower, { peers }, "1")]).toEqual([
-    ["1", 2],
-    ["2", 0],
-    ["3", 902],
+  return {
+    ...listed(id),
+    probe: { kind: "responded", view: { id, version: "", alarms: [], connected: [...connected], ...raft, ...change } },
+  };
+}
+
+const healthy = [up("1", "23"), up("2", "13"), up("3", "12")];
+const stateOf = (members: readonly ReportedMember[], change: Partial<ClusterState> = {}): ClusterState => ({
+  ...{ clusterId: "9", servedBy: "1", isProxied: false, isRedacted: false, alarms: [], lastHour: undefined },
+  ...{ members, ...change },
+});
+const kinds = (state: ClusterState, sizeBytes = 10) =>
+  findingsIn(state, { sizeBytes, quotaBytes: 100 } as MemberStatus)
+    .map(({ kind }) => kind)
+    .join(" ");
+const leaderless = { leader: "0" };
+
+test.each([
+  ["a healthy cluster", healthy, ""],
+  [
+    "Go peers that give no view",
+    [up("1", "23"), ...["2", "3"].map((id) => ({ ...listed(id), probe: { kind: "responded" as const } }))],
+    "",
+  ],
+  ["a dead follower", [up("1", "2"), up("2", "1"), down("3")], "unreachable"],
+  ["a frozen follower", [up("1", "23"), up("2", "13"), down("3")], "unresponsive"],
+  ["an election", [up("1", "3", leaderless), down("2"), up("3", "1", leaderless)], "noLeader unreachable"],
+  ["two dead members", [up("1", "", leaderless), down("2"), down("3")], "noQuorum unreachable unreachable"],
+  [
+    "a voter and a learner",
+    [up("1", "4", leaderless), down("2"), { ...up("4", "1", leaderless), isLearner: true }],
+    "noQuorum unreachable",
+  ],
+  ["a broken link", [up("1", "2"), up("2", "13"), up("3", "2")], "disconnected"],
+  ["a partition", [up("1", "", leaderless), up("2", "3"), up("3", "2")], "isolated disconnected disconnected"],
+  ["a lagging member", [up("1", "2", { appliedIndex: 3 }), up("2", "1")], "behind"],
+  ["no response at all", [down("1")], "noMember"],
+])("%s", (_, members, expected) => {
+  expect(kinds(stateOf(members))).toBe(expected);
+});
+
+test("alarms are read from a status, and replace the quota warning", () => {
+  const alarms = alarmsIn(["etcdserver: no leader", "memberID:2  alarm:NOSPACE ", "alarm:CORRUPT"]);
+  expect(alarms).toEqual([
+    { kind: "NOSPACE", memberId: "2" },
+    { kind: "CORRUPT", memberId: "0" },
   ]);
-  expect([...behindIn(follower, { peers: { 4: peer } }, "1")]).toEqual([]);
+  expect(kinds(stateOf(healthy), 85)).toBe("nearQuota");
+  expect(kinds(stateOf(healthy, { alarms }), 100)).toBe("noSpace corrupt");
+});
+
+test("a disk is slow when it mostly is; one recent stall counts", () => {
+  const withHour = (part: Partial<LastHour>) => kinds(stateOf(healthy, { lastHour: part as LastHour }));
+  expect(withHour({ logSync: [0.002, 0.002, 3] })).toBe("");
+  expect(withHour({ logSync: [0.2, null, 0.002, 0.3] })).toBe("slowDisk");
+  expect(withHour({ loopDelay: [0, 3, 0] })).toBe("stalled");
+  expect(withHour({ loopDelay: [3, ...new Array<number>(30).fill(0)] })).toBe("");
+});
+
+test("the last leader is the one of the highest term, or else the last vote", () => {
+  const newer = up("3", "", { lastLeader: "3", lastLeaderTerm: 5 });
+  expect(lastLeaderOf(stateOf([up("1", ""), newer]))).toEqual({ id: "3", term: 5, isCertain: true });
+  expect(lastLeaderOf(stateOf([up("1", "", { lastLeader: "0" })]))).toEqual({ id: "2", term: 2, isCertain: false });
+});
+
+function commands(members: readonly ReportedMember[]) {
+  const state = stateOf(members);
+  const context = { state, words: wordsIn("en"), revision: 7, isAuthEnabled: false };
+  return findingsIn(state, undefined)
+    .slice(0, 1)
+    .flatMap((finding) => remedyFor(finding, context).flatMap((step) => step.commands));
+}
+
+test("a new cluster is started from the voter with the highest commit index", () => {
+  const learner = { ...up("6", "", { ...leaderless, committedIndex: 9002 }), isLearner: true };
+  const survivors = [up("1", "", leaderless), up("2", "", { ...leaderless, committedIndex: 9001 }), learner];
+  expect(commands([...survivors, down("3"), down("4"), down("5")]).at(-1)).toContain("--force-new-cluster --name=m2 ");
+});
+
+test("a member's name stays one word in a command", () => {
+  expect(commands([up("1", "2"), up("2", "1"), { ...down("255"), name: "it's $(x)" }]).slice(1)).toEqual([
+    "etcdctl --endpoints=http://c1,http://c2 member remove ff",
+    "etcdctl --endpoints=http://c1,http://c2 member add --peer-urls=http://p255 -- 'it'\\''s $(x)'",
+  ]);
+});
+
+test.each([
+  ["prod-etcd-0 prod-etcd-1", "prod-etcd"],
+  ["infra1 infra2", "infra"],
+  ["eu-alpha eu-amber", "eu"],
+  ["alpha amber", ""],
+  ["solo", "solo"],
+])("the members %s name the cluster %j", (names, name) => {
+  expect(clusterName({ members: names.split(" ").map((each) => ({ ...down("1"), name: each })) })).toBe(name);
 });

@@ -1,64 +1,103 @@
-/** What is not well with a cluster, the worst first. */
+/** What is wrong with a cluster, the worst first. */
 
-import type { MemberStatus } from "../session.js";
-import type { ClusterState, Figures } from "./cluster-state.js";
-import { nameOf } from "./member-list.js";
+import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
+import type { MemberStatus } from "./member-status.js";
+import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
 
 export type Finding =
+  /** `etcd console` reaches no member. */
+  | { readonly kind: "noMember" }
+  | { readonly kind: "noQuorum"; readonly up: number; readonly voters: number }
   | { readonly kind: "noLeader" }
-  | { readonly kind: "corrupt"; readonly member: string }
-  | { readonly kind: "noSpace"; readonly member: string }
-  | { readonly kind: "silent"; readonly member: string }
-  /** `share` of the quota that the database has taken, 0 to 1. */
+  /** The cluster has a leader, but the member that serves the page does not. */
+  | { readonly kind: "isolated" }
+  | { readonly kind: "corrupt" | "noSpace"; readonly memberId: string }
+  | { readonly kind: "unreachable" | "unstarted"; readonly member: ReportedMember }
+  /** It does not respond to the console's probe, but other members are connected to it. */
+  | { readonly kind: "unresponsive"; readonly member: ReportedMember; readonly witnesses: readonly ReportedMember[] }
+  | { readonly kind: "disconnected"; readonly member: ReportedMember; readonly peer: ReportedMember }
+  /** `share` of the quota that the database uses, 0 to 1. */
   | { readonly kind: "nearQuota"; readonly share: number }
-  | { readonly kind: "behind"; readonly member: string; readonly entries: number }
-  | { readonly kind: "slowDisk"; readonly seconds: number }
-  | { readonly kind: "heldUp"; readonly seconds: number };
+  | { readonly kind: "behind"; readonly member: ReportedMember; readonly entries: number }
+  | { readonly kind: "slowDisk" | "stalled"; readonly seconds: number };
 
-/** Nothing can be written, or data are wrong. */
-const severe: readonly Finding["kind"][] = ["noLeader", "corrupt", "noSpace"];
+/** Nothing can be written, or data is wrong. */
+const severe = ["noMember", "noQuorum", "noLeader", "isolated", "corrupt", "noSpace"] as const;
 
-export function isSevere({ kind }: Finding): boolean {
-  return severe.includes(kind);
+export type SevereKind = (typeof severe)[number];
+
+export function isSevere(kind: Finding["kind"]): kind is SevereKind {
+  return (severe as readonly string[]).includes(kind);
+}
+
+/** A stall is worth knowing about, but it is over. */
+export function isCurrent({ kind }: Finding): boolean {
+  return kind !== "stalled";
 }
 
 /** Followers are this far behind for a moment whenever much is written. */
 const entriesBehindMax = 5000;
 const quotaShareMax = 0.8;
-/** A heartbeat interval: a log that takes longer holds up every write noticeably. */
+/** A heartbeat interval: a slower fsync delays every write noticeably. */
 const syncSecondsMax = 0.1;
-/** An election timeout: whoever says nothing for so long is taken for dead. */
+/** An election timeout: a member that is silent for so long counts as failed. */
 const delaySecondsMax = 1;
 /** Samples of the last minutes, of ten seconds each. */
 const recentSamples = 18;
 
-export function findingsIn(
-  { members, alarms, lastHour, behind }: ClusterState,
-  status: MemberStatus | undefined,
-): readonly Finding[] {
-  const called = (id: string): string => {
-    const member = members.find((each) => each.id === id);
-    return member === undefined ? id : nameOf(member);
-  };
+export function findingsIn(state: ClusterState, status: MemberStatus | undefined): readonly Finding[] {
+  if (viewsIn(state).length === 0) return [{ kind: "noMember" }];
+  const alarms = state.alarms.map(
+    ({ kind, memberId }): Finding => ({ kind: kind === "CORRUPT" ? "corrupt" : "noSpace", memberId }),
+  );
+  return [
+    ...leadershipFindings(state),
+    ...alarms,
+    ...state.members.flatMap((member) => memberFindings(state, member)),
+    ...resourceFindings(state, status),
+  ];
+}
+
+export function quorumOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+function leadershipFindings(state: ClusterState): readonly Finding[] {
+  const voters = state.members.filter(({ isLearner }) => !isLearner);
+  const up = voters.filter((member) => isUp(state, member)).length;
+  if (leaderOf(state) === undefined) {
+    return [up < quorumOf(voters.length) ? { kind: "noQuorum", up, voters: voters.length } : { kind: "noLeader" }];
+  }
+  return viewsIn(state).some(({ id, leader }) => id === state.servedBy && leader === "0") ? [{ kind: "isolated" }] : [];
+}
+
+function memberFindings(state: ClusterState, member: ReportedMember): readonly Finding[] {
+  const { kind, view } = member.probe;
+  if (kind === "unstarted") return [{ kind, member }];
+  if (!isUp(state, member)) return [{ kind: "unreachable", member }];
+  if (kind === "failed") return [{ kind: "unresponsive", member, witnesses: witnessesOf(state, member) }];
+  if (view === undefined) return [];
   const findings: Finding[] = [];
-  if (status?.leaderId === "0") findings.push({ kind: "noLeader" });
-  for (const { kind, memberId } of alarms) {
-    findings.push({ kind: kind === "CORRUPT" ? "corrupt" : "noSpace", member: called(memberId) });
+  for (const peer of state.members) {
+    if (peer === member || peer.probe.kind !== "responded" || view.connected.includes(peer.id)) continue;
+    // A connection that both ends miss is reported once.
+    const isReportedByPeer = peer.probe.view?.connected.includes(member.id) === false && peer.id < member.id;
+    if (!isReportedByPeer) findings.push({ kind: "disconnected", member, peer });
   }
-  for (const [id, { isActive }] of Object.entries(lastHour?.peers ?? {})) {
-    if (!isActive) findings.push({ kind: "silent", member: called(id) });
-  }
-  const share = status === undefined || status.quotaBytes === 0 ? 0 : status.sizeBytes / status.quotaBytes;
+  const entries = highestCommit(state) - view.appliedIndex;
+  if (entries > entriesBehindMax) findings.push({ kind: "behind", member, entries });
+  return findings;
+}
+
+function resourceFindings({ alarms, lastHour }: ClusterState, status: MemberStatus | undefined): readonly Finding[] {
+  const findings: Finding[] = [];
+  const share = status === undefined || status.quotaBytes <= 0 ? 0 : status.sizeBytes / status.quotaBytes;
   const isFull = alarms.some(({ kind }) => kind === "NOSPACE");
   if (share >= quotaShareMax && !isFull) findings.push({ kind: "nearQuota", share });
-  for (const [id, entries] of behind) {
-    const isSilent = lastHour?.peers[id]?.isActive === false;
-    if (entries > entriesBehindMax && !isSilent) findings.push({ kind: "behind", member: called(id), entries });
-  }
-  const sync = middleOf(lastHour?.logSync ?? []);
+  const sync = median(lastHour?.logSync ?? []);
   if (sync > syncSecondsMax) findings.push({ kind: "slowDisk", seconds: sync });
   const delay = Math.max(0, ...recent(lastHour?.loopDelay ?? []));
-  if (delay > delaySecondsMax) findings.push({ kind: "heldUp", seconds: delay });
+  if (delay > delaySecondsMax) findings.push({ kind: "stalled", seconds: delay });
   return findings;
 }
 
@@ -66,8 +105,8 @@ function recent(figures: Figures): readonly number[] {
   return figures.slice(-recentSamples).filter((value): value is number => value !== null);
 }
 
-/** So that a single slow write is no finding. */
-function middleOf(figures: Figures): number {
+/** A single slow write is not a finding. */
+function median(figures: Figures): number {
   const sorted = [...recent(figures)].sort((a, b) => a - b);
   return sorted[Math.floor(sorted.length / 2)] ?? 0;
 }

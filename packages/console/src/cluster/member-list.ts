@@ -1,6 +1,8 @@
 /** The members of the cluster, as each of them knows it. */
 
+import { formatId } from "../basics/format.js";
 import type { Api, WithHeader } from "../gateway/api.js";
+import type { RequestOptions } from "../gateway/gateway.js";
 
 export interface ClusterMember {
   /** Decimal digits. */
@@ -10,13 +12,6 @@ export interface ClusterMember {
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
   readonly isLearner: boolean;
-}
-
-export interface MemberList {
-  /** Of the member that was asked. */
-  readonly ownId: string;
-  /** By name. */
-  readonly members: readonly ClusterMember[];
 }
 
 interface WireMembers extends WithHeader {
@@ -29,11 +24,10 @@ interface WireMembers extends WithHeader {
   }[];
 }
 
-/** Also answered by a member that knows no leader. */
-export async function readMembers(api: Api, signal?: AbortSignal): Promise<MemberList> {
-  const answer = await api.call<WireMembers>("cluster/member/list", { linearizable: false }, signal);
-  const members = (answer.members ?? []).map(readMember).sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
-  return { ownId: answer.header?.member_id ?? "0", members };
+/** It needs no quorum. */
+export async function readMembers(api: Api, options: RequestOptions): Promise<readonly ClusterMember[]> {
+  const response = await api.gateway.call<WireMembers>("cluster/member/list", { linearizable: false }, options);
+  return (response.members ?? []).map(readMember);
 }
 
 function readMember(member: NonNullable<WireMembers["members"]>[number]): ClusterMember {
@@ -48,7 +42,7 @@ function readMember(member: NonNullable<WireMembers["members"]>[number]): Cluste
 
 /** Its name, or what stands for it before it has one. */
 export function nameOf(member: ClusterMember): string {
-  return member.name || (member.peerUrls[0] ?? member.id);
+  return member.name || (member.peerUrls[0] ?? formatId(member.id));
 }
 
 /**

@@ -1,65 +1,68 @@
+/** Every member as it sees itself: its role, its connections, and how far its log goes. */
+
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
-import { formatId, formatMoment, formatNumber } from "../basics/format.js";
+import { formatId, formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { Icon } from "../parts/icon.js";
 import { Table } from "../parts/table.js";
 import { addressOf } from "../place.js";
-import type { MemberStatus } from "../session.js";
+import type { Words } from "../words.js";
 import { AddMember, MoveLeader, PromoteLearner, RemoveMember } from "./change-members.js";
-import type { ClusterState } from "./cluster-state.js";
-import { type ClusterMember, consoleOf, nameOf } from "./member-list.js";
-import { useMayAdminister } from "./upkeep.js";
+import type { ClusterState, ReportedMember } from "./cluster-state.js";
+import { useMayAdminister } from "./maintenance.js";
+import { consoleOf, nameOf } from "./member-list.js";
+import { highestCommit, isUp, leaderOf } from "./topology.js";
 
-export interface MembersTableProps {
-  readonly state: ClusterState;
-  /** Of the member that serves the page. */
-  readonly status: MemberStatus | undefined;
-  readonly onChanged: () => void;
-}
+const dialogs = { lead: MoveLeader, promote: PromoteLearner, remove: RemoveMember } as const;
 
-export function MembersTable({ state, status, onChanged }: MembersTableProps): JSX.Element {
+type Task = { readonly kind: "add" } | { readonly kind: keyof typeof dialogs; readonly member: ReportedMember };
+
+export function MembersTable({ state }: { readonly state: ClusterState }): JSX.Element {
   const words = useWords();
-  const mayAdminister = useMayAdminister();
-  const [isAdding, setAdding] = useState(false);
-  const added = (): void => {
-    setAdding(false);
-    onChanged();
+  const { session } = useConsole();
+  const leaderId = leaderOf(state);
+  const mayChange = useMayAdminister() && leaderId !== undefined;
+  // The dialog is not part of a row, which disappears when its member is removed.
+  const [task, setTask] = useState<Task>();
+  const close = (): void => {
+    setTask(undefined);
+    void session.refresh();
   };
-  const { members, behind } = state;
-  const leader = members.find(({ id }) => id === status?.leaderId);
-  // Members of Go have none.
-  const leaderConsole = leader === undefined || state.lastHour === undefined ? undefined : consoleOf(leader);
+  const { members, servedBy, isProxied } = state;
+  const leader = members.find(({ id }) => id === leaderId);
+  const leaderConsole = isProxied || leader?.probe.view === undefined ? undefined : consoleOf(leader);
   const hasOthers = members.length > 1;
-  // A member of Go tells nothing of others.
-  const knowsOthers = hasOthers && state.lastHour !== undefined;
   const columns = [
-    words.member,
-    words.role,
-    ...(knowsOthers ? [words.version] : []),
-    ...(behind.size > 1 ? [words.behindLeader] : []),
-    ...(knowsOthers ? [words.roundTrip] : []),
-    words.address,
+    ...[words.member, words.role, ...(hasOthers ? [words.connections] : [])],
+    ...[words.term, words.committedIndex, words.behindLeader, words.version, words.address],
   ];
+  const TaskDialog = task === undefined || task.kind === "add" ? undefined : dialogs[task.kind];
   return (
     <section class="members">
       <h2>{words.members}</h2>
-      <Table columns={columns} hasActions={mayAdminister && hasOthers}>
+      <Table columns={columns} hasActions={mayChange && hasOthers}>
         {members.map((member) => (
-          <MemberRow key={member.id} {...{ member, state, status, hasOthers, knowsOthers, onChanged }} />
+          <tr key={member.id}>
+            <MemberCells member={member} state={state} />
+            {mayChange && hasOthers && <Actions member={member} state={state} onTask={setTask} />}
+          </tr>
         ))}
       </Table>
-      {mayAdminister && (
+      {mayChange && (
         <div class="actions">
-          <button type="button" class="button" onClick={() => setAdding(true)}>
+          <button type="button" class="button" onClick={() => setTask({ kind: "add" })}>
             <Icon name="plus" />
             {words.addMember}
           </button>
         </div>
       )}
-      {isAdding && <AddMember state={state} onClose={added} />}
-      {mayAdminister && leaderConsole !== undefined && leader?.id !== status?.memberId && (
+      {task?.kind === "add" && <AddMember state={state} onClose={close} />}
+      {TaskDialog !== undefined && task !== undefined && "member" in task && (
+        <TaskDialog member={task.member} state={state} onClose={close} />
+      )}
+      {mayChange && leaderConsole !== undefined && leaderId !== servedBy && (
         <p class="hint">
           {words.onlyLeaderHandsOver}{" "}
           <a href={`${leaderConsole}${addressOf({ page: "cluster" })}`}>{words.openLeader}</a>
@@ -69,99 +72,91 @@ export function MembersTable({ state, status, onChanged }: MembersTableProps): J
   );
 }
 
-interface MemberRowProps extends MembersTableProps {
-  readonly member: ClusterMember;
-  readonly hasOthers: boolean;
-  readonly knowsOthers: boolean;
+interface RowProps {
+  readonly member: ReportedMember;
+  readonly state: ClusterState;
 }
 
-type Role = "leader" | "follower" | "learner" | "unstarted" | "silent";
+function roleOf({ member, state }: RowProps): keyof Words["roles"] {
+  const { kind, view } = member.probe;
+  if (kind === "unstarted") return kind;
+  if (!isUp(state, member)) return "unreachable";
+  if (kind === "failed") return "unresponsive";
+  if (view?.leader === "0") return "leaderless";
+  return member.id === leaderOf(state) ? "leader" : member.isLearner ? "learner" : "follower";
+}
 
-function MemberRow(props: MemberRowProps): JSX.Element {
-  const { member, state, status, hasOthers, knowsOthers, onChanged } = props;
+function MemberCells({ member, state }: RowProps): JSX.Element {
   const words = useWords();
   const language = useCell(useConsole().preferences.language);
-  const mayAdminister = useMayAdminister();
-  const isHere = member.id === status?.memberId;
-  const peer = state.lastHour?.peers[member.id];
-  const roundTrip = peer?.roundTrip.at(-1);
-  const behind = state.behind.get(member.id);
-  const role: Role =
-    member.name === ""
-      ? "unstarted"
-      : peer?.isActive === false
-        ? "silent"
-        : member.id === status?.leaderId
-          ? "leader"
-          : member.isLearner
-            ? "learner"
-            : "follower";
+  const { probe, lastView } = member;
+  const number = (value: number | undefined): string => (value === undefined ? "–" : formatNumber(value, language));
+  const role = roleOf({ member, state });
+  const hasOthers = state.members.length > 1;
+  const isStale = probe.view === undefined && lastView !== undefined;
   return (
-    <tr>
+    <>
       <th scope="row">
-        <span class="member-name">{nameOf(member)}</span> <span class="hint mono">{formatId(member.id)}</span>
-        {isHere && hasOthers && <span class="hint"> {words.thisMember}</span>}
+        <span class="member-name">{nameOf(member)}</span>
+        {member.id === state.servedBy && hasOthers && <span class="hint"> {words.thisMember}</span>}
+        {nameOf(member) !== formatId(member.id) && <div class="hint mono">{formatId(member.id)}</div>}
       </th>
-      <td data-label={words.role} class={`role ${role}`}>
-        {words.roles[role]}
+      <td data-label={words.role}>
+        <span class={`role ${role}`}>{words.roles[role]}</span>
+        {probe.error && <div class="hint probe-error">{probe.error}</div>}
       </td>
-      {knowsOthers && <td data-label={words.version}>{(isHere ? status?.version : peer?.version) || "–"}</td>}
-      {state.behind.size > 1 && (
-        <td data-label={words.behindLeader}>{behind === undefined ? "–" : formatNumber(behind, language)}</td>
-      )}
-      {knowsOthers && (
-        <td data-label={words.roundTrip}>
-          {roundTrip === undefined || roundTrip === null ? "–" : formatMoment(roundTrip)}
+      {hasOthers && (
+        <td data-label={words.connections}>
+          <Connections member={member} state={state} />
         </td>
       )}
+      <td data-label={words.term}>{number(probe.view?.term)}</td>
+      <td data-label={words.committedIndex}>
+        {number(lastView?.committedIndex)}
+        {isStale && <span class="hint"> {words.lastSeen}</span>}
+      </td>
+      <td data-label={words.behindLeader}>{number(probe.view && highestCommit(state) - probe.view.appliedIndex)}</td>
+      <td data-label={words.version}>{lastView?.version || "–"}</td>
       <td data-label={words.address} class="mono">
         {member.clientUrls.join(", ") || "–"}
       </td>
-      {mayAdminister && hasOthers && (
-        <td class="row-actions">
-          <MemberActions {...{ member, state, status, onChanged }} />
-        </td>
-      )}
-    </tr>
+    </>
   );
 }
 
-type Task = "lead" | "promote" | "remove";
-
-function MemberActions({
-  member,
-  state,
-  status,
-  onChanged,
-}: Omit<MemberRowProps, "hasOthers" | "knowsOthers">): JSX.Element {
+function Connections({ member, state }: RowProps): JSX.Element {
   const words = useWords();
-  const [task, setTask] = useState<Task>();
-  // Only the leader can hand over the lead.
-  const isLeaderHere = status !== undefined && status.leaderId === status.memberId;
-  const mayLead = isLeaderHere && member.id !== status.leaderId && !member.isLearner && member.name !== "";
-  const close = (): void => {
-    setTask(undefined);
-    onChanged();
-  };
-  const props = { member, state, onClose: close };
+  const connected = member.probe.view?.connected;
+  if (connected === undefined) return <>–</>;
   return (
-    <>
-      {mayLead && (
-        <button type="button" class="link" onClick={() => setTask("lead")}>
-          {words.makeLeader}
-        </button>
-      )}
-      {member.isLearner && (
-        <button type="button" class="link" onClick={() => setTask("promote")}>
-          {words.promote}
-        </button>
-      )}
-      <button type="button" class="link" onClick={() => setTask("remove")}>
-        {words.remove}
-      </button>
-      {task === "lead" && <MoveLeader {...props} />}
-      {task === "promote" && <PromoteLearner {...props} />}
-      {task === "remove" && <RemoveMember {...props} />}
-    </>
+    <ul class="links">
+      {state.members
+        .filter(({ id }) => id !== member.id)
+        .map((peer) => (
+          <li key={peer.id} class={connected.includes(peer.id) ? "up" : "down"}>
+            <Icon name={connected.includes(peer.id) ? "check" : "close"} />
+            {nameOf(peer)}
+            <span class="unseen"> {connected.includes(peer.id) ? words.connected : words.disconnected}</span>
+          </li>
+        ))}
+    </ul>
+  );
+}
+
+function Actions({ member, state, onTask }: RowProps & { readonly onTask: (task: Task) => void }): JSX.Element {
+  const words = useWords();
+  // Only the leader can transfer leadership.
+  const mayLead = leaderOf(state) === state.servedBy && roleOf({ member, state }) === "follower";
+  const button = (kind: keyof typeof dialogs, label: string): JSX.Element => (
+    <button type="button" class="link" onClick={() => onTask({ kind, member })}>
+      {label}
+    </button>
+  );
+  return (
+    <td class="row-actions">
+      {mayLead && button("lead", words.makeLeader)}
+      {member.isLearner && button("promote", words.promote)}
+      {button("remove", words.remove)}
+    </td>
   );
 }

@@ -10,8 +10,8 @@ import { useConsole, useWords } from "../context.js";
 import { Failure } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
 import { addressOf } from "../place.js";
-import type { MemberStatus } from "../session.js";
 import { type FolderSizes, measureFolders } from "./folder-sizes.js";
+import type { MemberStatus } from "./member-status.js";
 
 /** Less than this is not worth a defragmentation. */
 const freeBytesMin = 1 << 20;

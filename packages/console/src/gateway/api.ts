@@ -109,6 +109,8 @@ export class Api {
   readonly slots: StreamSlots;
   /** While the member has no leader, ranges are serializable: they read its own data, which may be stale. */
   isLeaderless = false;
+  /** A learner serves serializable ranges only. */
+  isLearner = false;
   #writes = new AbortController();
 
   constructor(gateway: Gateway, slots: StreamSlots = new StreamSlots(undefined)) {
@@ -116,9 +118,9 @@ export class Api {
     this.slots = slots;
   }
 
-  /** Any method that changes nothing. */
+  /** Any method that changes nothing. It fails at once while the member is known to have no leader. */
   async call<Answer extends WithHeader>(path: string, request: object = {}, signal?: AbortSignal): Promise<Answer> {
-    const answer = await this.gateway.call<Answer>(path, request, { signal });
+    const answer = await this.gateway.call<Answer>(path, request, { signal, requiresLeader: this.isLeaderless });
     this.noteHeader(answer.header);
     return answer;
   }
@@ -147,7 +149,10 @@ export class Api {
 
   /** A range request in the gateway's own form. */
   async rawRange(request: object, signal?: AbortSignal): Promise<RangeAnswer> {
-    return readRange(await this.call<WireRange>("kv/range", { ...request, serializable: this.isLeaderless }, signal));
+    const serializable = this.isLeaderless || this.isLearner;
+    const response = await this.gateway.call<WireRange>("kv/range", { ...request, serializable }, { signal });
+    this.noteHeader(response.header);
+    return readRange(response);
   }
 
   /** The revision never goes back, whichever answer comes first. */
@@ -184,16 +189,22 @@ export class Api {
 
   /** All of one revision, in the order of the keys asked for. At most as many as a transaction may hold. */
   async getAll(keys: readonly ByteText[], signal?: AbortSignal): Promise<readonly (KeyValue | undefined)[]> {
-    const success = keys.map((key) => ({ request_range: { key: btoa(key), serializable: this.isLeaderless } }));
+    const success = keys.map((key) => ({ request_range: { key: btoa(key) } }));
     const { responses = [] } = await this.call<WireTxn>("kv/txn", { success }, signal);
     return keys.map((_, index) => readRange(responses[index]?.response_range ?? {}).kvs[0]);
   }
 
-  /** Writes all entries, or none if one of the keys has changed. */
-  async putAll(entries: readonly (NewValue & Unchanged)[]): Promise<boolean> {
+  /** Writes all entries, or none if one of the keys has changed. An entry without a value is deleted. */
+  async putAll(
+    entries: readonly (Unchanged & { readonly value: ByteText | undefined; readonly lease: string })[],
+  ): Promise<boolean> {
     const answer = await this.write<WireTxn>("kv/txn", {
       compare: entries.map(isUnchanged),
-      success: entries.map(({ key, value, lease }) => ({ request_put: { key: btoa(key), value: btoa(value), lease } })),
+      success: entries.map(({ key, value, lease }) =>
+        value === undefined
+          ? { request_delete_range: { key: btoa(key) } }
+          : { request_put: { key: btoa(key), value: btoa(value), lease } },
+      ),
     });
     return answer.succeeded === true;
   }

@@ -14,6 +14,7 @@ import { useAnswer } from "../parts/use-answer.js";
 import { addressOf } from "../place.js";
 import { ExportDialog } from "../transfer/export-dialog.js";
 import { ImportDialog } from "../transfer/import-dialog.js";
+import { RestoreDialog } from "../transfer/restore-dialog.js";
 import { DeleteFolder } from "./delete-folder.js";
 import { EmptyCluster } from "./empty-cluster.js";
 import { KeyPath } from "./key-path.js";
@@ -24,7 +25,7 @@ export interface FolderViewProps {
   readonly at: number | undefined;
 }
 
-type Task = "delete" | "export" | "import";
+type Task = "delete" | "export" | "import" | "restore";
 
 export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const words = useWords();
@@ -63,6 +64,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
       )}
       <FolderActions prefix={prefix} at={at} onTask={setTask} />
       {count.value !== undefined && count.value > 0 && <Recent prefix={prefix} at={at} count={count.value} />}
+      {task === "restore" && at !== undefined && <RestoreDialog prefix={prefix} revision={at} onClose={close} />}
       {task === "delete" && <DeleteFolder prefix={prefix} onClose={close} />}
       {task === "export" && <ExportDialog prefix={prefix} at={at} count={count.value ?? 0} onClose={close} />}
       {task === "import" && <ImportDialog onClose={close} />}
@@ -97,6 +99,11 @@ function FolderActions({ prefix, at, onTask }: FolderActionsProps): JSX.Element 
       {isNow && rights.writable.length > 0 && (
         <button type="button" class="button" onClick={() => onTask("import")}>
           {words.importKeys}
+        </button>
+      )}
+      {!isNow && mayWrite(rights, prefixRange(prefix)) && (
+        <button type="button" class="button" onClick={() => onTask("restore")}>
+          {words.restoreFolder}
         </button>
       )}
       {isWritable && prefix !== "" && (

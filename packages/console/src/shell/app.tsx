@@ -11,9 +11,10 @@ import { KeysPage } from "../keys/keys-page.js";
 import { LeasesPage } from "../leases/leases-page.js";
 import { LivePage } from "../live/live-page.js";
 import { Mark } from "../parts/icon.js";
-import { Notice } from "../parts/notice.js";
+
 import { addressOf, home, type Place } from "../place.js";
 import type { Words } from "../words.js";
+import { HealthStatus, StaleNotice } from "./health-status.js";
 import { Outcomes } from "./outcomes.js";
 import { PreferenceMenu } from "./preference-menu.js";
 import { RevisionControl } from "./revision-control.js";
@@ -23,7 +24,7 @@ export function App(): JSX.Element {
   const { session, whereabouts } = useConsole();
   const access = useCell(session.access);
   const place = useCell(whereabouts.place);
-  const isReachable = useCell(session.isReachable);
+  const isStale = useCell(session.health.state).error !== undefined;
   const words = useWords();
   const at = "at" in place ? place.at : undefined;
   const title = access.kind === "signed-out" ? words.signIn : titleOf(place, words);
@@ -31,7 +32,7 @@ export function App(): JSX.Element {
     document.title = `${title} – etcd`;
   }, [title]);
   return (
-    <div class={`app${at === undefined ? "" : " in-past"}`}>
+    <div class={`app${at === undefined ? "" : " in-past"}${isStale ? " stale" : ""}`}>
       <a class="skip" href="#main">
         {words.skip}
       </a>
@@ -41,37 +42,37 @@ export function App(): JSX.Element {
           <span>etcd</span>
         </a>
         {access.kind !== "signed-out" && <Pages place={place} />}
+        <HealthStatus />
         <div class="bar-end">
-          {access.kind !== "signed-out" && <RevisionControl place={place} />}
+          {(access.kind === "open" || access.kind === "signed-in") && <RevisionControl place={place} />}
           <PreferenceMenu />
         </div>
       </header>
       <div class="banners">
-        {!isReachable && <Unreachable place={place} />}
+        <StaleNotice place={place} />
         <Outcomes />
       </div>
-      {access.kind === "signed-out" ? <SignIn isExpired={access.expired} /> : <Page place={place} />}
+      {access.kind === "signed-out" ? (
+        <SignIn isExpired={access.expired} />
+      ) : access.kind === "unknown" ? (
+        <Connecting />
+      ) : (
+        <Page place={place} />
+      )}
     </div>
   );
 }
 
-function Unreachable({ place }: { readonly place: Place }): JSX.Element {
+/** Until a member responds, it is not known whether the user has to sign in. */
+function Connecting(): JSX.Element {
   const words = useWords();
-  const others = useCell(useConsole().session.others);
-  return (
-    <Notice kind="bad">
-      <p>{words.unreachable}</p>
-      {others.length > 0 && (
-        <p class="elsewhere">
-          {words.goOnElsewhere}
-          {others.map(({ name, url }) => (
-            <a key={url} href={`${url}${addressOf(place)}`}>
-              {name}
-            </a>
-          ))}
-        </p>
-      )}
-    </Notice>
+  const { error } = useCell(useConsole().session.health.state);
+  return error !== undefined ? (
+    <ClusterPage />
+  ) : (
+    <main class="page" id="main">
+      <p class="quiet-text">{words.connecting}</p>
+    </main>
   );
 }
 

@@ -53,7 +53,11 @@ function RevisionDialog({ place, now, onClose }: RevisionDialogProps): JSX.Eleme
     event.preventDefault();
     onClose();
     const at = Number(revision);
-    whereabouts.go(place.page === "key" ? { page: "key", key: place.key, at } : { page: "folder", prefix: "", at });
+    whereabouts.go(
+      place.page === "key"
+        ? { page: "key", key: place.key, at }
+        : { page: "folder", prefix: place.page === "folder" ? place.prefix : "", at },
+    );
   };
   return (
     <Dialog title={words.lookBack} onClose={onClose}>

@@ -1,5 +1,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { useCell } from "../basics/cell.js";
+import { Diagnosis } from "../cluster/diagnosis.js";
+import { isCurrent } from "../cluster/findings.js";
+import { MembersTable } from "../cluster/members-table.js";
 import { useConsole, useWords } from "../context.js";
 import { messageOf } from "../gateway/gateway.js";
 import { Notice } from "../parts/notice.js";
@@ -7,7 +11,8 @@ import { Notice } from "../parts/notice.js";
 /** The password goes to the member and is forgotten; the token that comes back lives as long as the page. */
 export function SignIn({ isExpired }: { readonly isExpired: boolean }): JSX.Element {
   const words = useWords();
-  const { session } = useConsole();
+  const { api, session } = useConsole();
+  const { cluster, findings } = useCell(session.health.state);
   const [error, setError] = useState<unknown>();
   const [isWaiting, setWaiting] = useState(false);
   const submit = async (form: HTMLFormElement): Promise<void> => {
@@ -31,6 +36,7 @@ export function SignIn({ isExpired }: { readonly isExpired: boolean }): JSX.Elem
       >
         <h1>{words.signIn}</h1>
         <p>{isExpired ? words.signInAgain : words.signInWhy}</p>
+        {api.isLeaderless && <Notice kind="past">{words.signInNeedsQuorum}</Notice>}
         <label class="field">
           <span>{words.user}</span>
           <input name="name" autocomplete="username" required spellcheck={false} />
@@ -44,6 +50,12 @@ export function SignIn({ isExpired }: { readonly isExpired: boolean }): JSX.Elem
           {words.signIn}
         </button>
       </form>
+      {cluster !== undefined && findings.some(isCurrent) && (
+        <div class="cluster">
+          <Diagnosis heading="h2" />
+          <MembersTable state={cluster} />
+        </div>
+      )}
     </main>
   );
 }

@@ -2,6 +2,7 @@
 
 import { mapConcurrently } from "../basics/concurrently.js";
 import type { Api, KeyValue } from "../gateway/api.js";
+import { batches } from "./batches.js";
 import type { Entry } from "./key-file.js";
 
 export interface Planned extends Entry {
@@ -16,8 +17,6 @@ export type MissingLeasePolicy = "grant" | "skip" | "detach";
 
 /** Below the 128 operations that a member allows in a transaction. */
 const stepKeys = 100;
-/** Below the 1.5 MB that it allows in a request, in which base64 takes a third more. */
-const stepBytes = 700_000;
 
 /** The entries that would change something. An entry without a lease leaves an existing key's lease as it is. */
 export async function planImport(
@@ -76,9 +75,9 @@ export async function writeImport(
     return id;
   };
   let count = 0;
-  while (count < entries.length) {
+  for (const batch of batches(entries)) {
     const step = [];
-    for (const entry of nextStep(entries, count)) {
+    for (const entry of batch) {
       if (signal.aborted) return false;
       step.push({ ...entry, lease: await leaseOf(entry), modRevision: entry.current?.modRevision ?? 0 });
     }
@@ -87,17 +86,4 @@ export async function writeImport(
     onProgress(count);
   }
   return true;
-}
-
-function nextStep(planned: readonly Planned[], from: number): readonly Planned[] {
-  let bytes = 0;
-  let end = from;
-  while (end < planned.length && end - from < stepKeys) {
-    const { key, value } = planned[end] ?? { key: "", value: "" };
-    // The key is sent twice: in the comparison and in the put.
-    bytes += 2 * key.length + value.length;
-    if (bytes > stepBytes && end > from) break;
-    end++;
-  }
-  return planned.slice(from, end);
 }

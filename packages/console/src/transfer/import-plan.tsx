@@ -1,13 +1,12 @@
 /** The preview of an import: what would be created and changed, and what happens to keys whose lease is missing. */
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { showKey } from "../basics/bytes.js";
+
 import { useCell } from "../basics/cell.js";
-import { formatId, formatNumber } from "../basics/format.js";
+import { formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { Notice } from "../parts/notice.js";
-import { DiffView } from "../values/diff-view.js";
+import { ChangeList } from "./change-list.js";
 import { entriesToWrite, type MissingLeasePolicy, type Planned } from "./import-keys.js";
 import type { KeyFile } from "./read-key-file.js";
 
@@ -17,9 +16,6 @@ export interface ImportPlanProps {
   readonly policy: MissingLeasePolicy;
   readonly onPolicy: (policy: MissingLeasePolicy) => void;
 }
-
-/** Changes that are listed; all are written. */
-const listedMax = 200;
 
 export function ImportPlan(props: ImportPlanProps): JSX.Element {
   const { file, planned, policy } = props;
@@ -42,12 +38,7 @@ export function ImportPlan(props: ImportPlanProps): JSX.Element {
       {file.isPartial && <Notice kind="past">{words.importPartial}</Notice>}
       {file.jsonValueCount > 0 && <Notice kind="plain">{words.importJsonValues(file.jsonValueCount)}</Notice>}
       <MissingLeases {...props} />
-      <ul class="plan">
-        {written.slice(0, listedMax).map((entry) => (
-          <PlannedRow key={entry.key} entry={entry} />
-        ))}
-      </ul>
-      {written.length > listedMax && <p class="quiet-text">{words.andMore(written.length - listedMax)}</p>}
+      <ChangeList changes={written} />
     </>
   );
 }
@@ -68,23 +59,5 @@ function MissingLeases({ planned, policy, onPolicy }: ImportPlanProps): JSX.Elem
         </label>
       ))}
     </fieldset>
-  );
-}
-
-function PlannedRow({ entry: { key, value, lease, current } }: { readonly entry: Planned }): JSX.Element {
-  const words = useWords();
-  const [isOpen, setOpen] = useState(false);
-  const kind = current === undefined ? "created" : "changed";
-  return (
-    <li>
-      <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
-        <summary>
-          <span class={kind}>{words.changeKinds[kind]}</span>
-          <span class="mono">{showKey(key)}</span>
-          {lease !== undefined && <span class="hint">{`${words.lease} ${formatId(lease.id)}`}</span>}
-        </summary>
-        {isOpen && <DiffView before={current?.value} after={value} />}
-      </details>
-    </li>
   );
 }

@@ -1,4 +1,4 @@
-/** The texts of import and export. */
+/** The texts of import, export and restoring a folder. */
 
 import { both } from "./both.js";
 
@@ -103,6 +103,37 @@ export const transferWords = {
   writtenCount: both(
     (count: number, shown: string) => (count === 1 ? "1 key written." : `${shown} keys written.`),
     (_, shown) => `已写入 ${shown} 个键。`,
+  ),
+  restoreFolder: both("Restore to this revision…", "恢复到此修订版本…"),
+  restoreTo: both(
+    (prefix: string | undefined, revision: string) => `Restore ${prefix ?? "all keys"} to revision ${revision}`,
+    (prefix, revision) => `将${prefix === undefined ? "全部键" : ` ${prefix} `}恢复到修订版本 ${revision}`,
+  ),
+  restorePlan: both(
+    (created: number, changed: number, deleted: number) =>
+      `${created} to create, ${changed} to change, ${deleted} to delete.`,
+    (created, changed, deleted) => `将新建 ${created} 个、修改 ${changed} 个、删除 ${deleted} 个。`,
+  ),
+  restoreLeased: both(
+    (count: number) =>
+      `Not restored: ${count === 1 ? "1 key" : `${count} keys`} with a lease. Such keys belong to running clients, as locks do.`,
+    (count) => `有 ${count} 个带租约的键不会恢复。这类键（例如锁）属于正在运行的客户端。`,
+  ),
+  restoreTooLarge: both(
+    "The difference is larger than 256 MB. Restore smaller folders, or a backup.",
+    "差异超过 256 MB。请分别恢复较小的目录，或从备份恢复。",
+  ),
+  restoreCount: both(
+    (count: number) => (count === 1 ? "Restore 1 key" : `Restore ${count} keys`),
+    (count) => `恢复 ${count} 个键`,
+  ),
+  restoredCount: both(
+    (count: number) => (count === 1 ? "1 key restored." : `${count} keys restored.`),
+    (count) => `已恢复 ${count} 个键。`,
+  ),
+  restoreIncomplete: both(
+    "The restore is incomplete: it was interrupted, or another client changed one of the remaining keys. Restore again to see what still differs.",
+    "恢复未完成：操作被中断，或其他客户端修改了剩余的某个键。请再次恢复，查看剩余差异。",
   ),
   importIncomplete: both(
     "The import is incomplete: it was interrupted, or another client changed one of the remaining keys. Import the file again to see what still differs.",

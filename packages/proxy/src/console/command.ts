@@ -5,7 +5,7 @@
 
 import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag } from "@etcd-ts/cli";
 import { GrpcServer } from "@etcd-ts/grpc";
-import type { Logger } from "@etcd-ts/server/internal";
+import type { Logger, MemberHandler } from "@etcd-ts/server/internal";
 import {
   createConsole,
   createRouter,
@@ -13,11 +13,13 @@ import {
   hostRule,
   parseUrlList,
   readConsoleFile,
+  reportHandler,
   withAccess,
 } from "@etcd-ts/server/internal";
 import { createClientLimits } from "../client-limits.js";
 import { forwarding } from "./forward.js";
 import { memberRequests } from "./member-request.js";
+import { ClusterMonitor } from "./monitor.js";
 
 export function consoleCommand(logger: Logger): Command<Invocation> {
   return {
@@ -38,21 +40,25 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
       const parsed = parseUrlList(`http://${address}`);
       const [listenUrl] = parsed.kind === "ok" ? parsed.value : [];
       if (listenUrl === undefined) throw new ExitError(ExitCode.error, `invalid listen address: ${address}`);
+      const send = memberRequests({
+        caFile: flags.string("cacert"),
+        certFile: flags.string("cert"),
+        keyFile: flags.string("key"),
+        insecureSkipVerify: flags.bool("insecure-skip-tls-verify"),
+        requireSubjectAltName: true,
+      });
+      const monitor = new ClusterMonitor({ endpoints, send });
+      const cluster: MemberHandler = (exchange) =>
+        reportHandler(async () => JSON.stringify(await monitor.report(exchange.headers["authorization"])))(exchange);
       const forward = forwarding({
-        endpoints,
-        send: memberRequests({
-          caFile: flags.string("cacert"),
-          certFile: flags.string("cert"),
-          keyFile: flags.string("key"),
-          insecureSkipVerify: flags.bool("insecure-skip-tls-verify"),
-          requireSubjectAltName: true,
-        }),
+        monitor,
+        send,
         onFailure: (endpoint, error) =>
-          logger.log("warn", "a member does not answer", { endpoint: endpoint.href, error: error.message }),
+          logger.log("warn", "a member did not respond", { endpoint: endpoint.href, error: error.message }),
       });
       const routes = createRouter(
         new Map([
-          ["/console/", createConsole({ read: readConsoleFile, lastHour: forward })],
+          ["/console/", createConsole({ read: readConsoleFile, lastHour: forward, cluster })],
           ["/v3/", forward],
           ["/debug/vars", forward],
         ]),
@@ -60,6 +66,8 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
       const hosts = hostRule({ whitelist: [], listenUrls: [listenUrl], advertisedUrls: [] });
       const http = guarding(withAccess(routes, { cors: [], hosts, refusesCommonName: () => false }), logger);
       const server = new GrpcServer({ ...createClientLimits(logger).serverOptions, services: new Map(), http });
+      // This reads the member list, so that the page's first report covers members that --endpoints does not name.
+      await monitor.report(undefined);
       await server.listen({ host: listenUrl.host, port: Number(listenUrl.port), only: "http" });
       logger.log("info", "the console is ready", { url: `http://${address}/console/` });
       // Until a signal ends the process.

@@ -6,6 +6,7 @@ import { afterEach, expect, test } from "vitest";
 import { ask } from "../../../server/src/http/testing/fake-exchange.js";
 import { forwarding } from "./forward.js";
 import { memberRequests } from "./member-request.js";
+import { ClusterMonitor } from "./monitor.js";
 
 const servers: Server[] = [];
 
@@ -14,7 +15,7 @@ afterEach(() => {
 });
 
 /** A member that says who it is and what it was asked. */
-async function member(name: string, raftState = "StateFollower"): Promise<URL> {
+async function member(name: string): Promise<URL> {
   const server = createServer((request: IncomingMessage, response) => {
     let body = "";
     request.on("data", (part: Buffer) => {
@@ -24,7 +25,7 @@ async function member(name: string, raftState = "StateFollower"): Promise<URL> {
       const { authorization, cookie } = request.headers;
       response.writeHead(201, { "content-type": "application/json", "set-cookie": "a=b" });
       const said = { name, target: request.url, body, authorization, cookie };
-      response.end(JSON.stringify(request.url === "/debug/vars" ? { "raft.status": { raftState } } : said));
+      response.end(JSON.stringify(said));
     });
   });
   servers.push(server);
@@ -33,9 +34,16 @@ async function member(name: string, raftState = "StateFollower"): Promise<URL> {
 }
 
 const handler = (endpoints: readonly URL[], failed: string[] = []) =>
-  guarding(forwarding({ endpoints, send: memberRequests({}), onFailure: ({ href }) => failed.push(href) }), {
-    log: () => undefined,
-  });
+  guarding(
+    forwarding({
+      monitor: new ClusterMonitor({ endpoints, send: memberRequests({}) }),
+      send: memberRequests({}),
+      onFailure: ({ href }) => failed.push(href),
+    }),
+    {
+      log: () => undefined,
+    },
+  );
 
 test("hands on the question and the answer, and of the headers what both are about", async () => {
   const headers = { authorization: "token", cookie: "secret", "content-type": "application/json" };
@@ -57,13 +65,4 @@ test("says when a member does not answer, and asks the next one from then on", a
   expect(JSON.parse((await ask(both, "/v3/kv/range", { method: "POST", body: "{}" })).body)).toMatchObject({
     name: "b",
   });
-});
-
-test("turns to the leader when it is among the endpoints", async () => {
-  const endpoints = [await member("a"), await member("b", "StateLeader"), await member("c")];
-  const all = handler(endpoints);
-  const asked = async (): Promise<string> =>
-    (JSON.parse((await ask(all, "/v3/kv/range", { method: "POST", body: "{}" })).body) as { name: string }).name;
-  expect(await asked()).toBe("a");
-  await expect.poll(asked).toBe("b");
 });

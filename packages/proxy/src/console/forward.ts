@@ -1,54 +1,57 @@
-/** Hands HTTP requests on to a member, as a browser's page could not: it may speak to its own origin only. */
+/** Forwards the page's requests to a member, because a page may call only its own origin. */
 
 import type { IncomingMessage } from "node:http";
 import type { HttpHeaders } from "@etcd-ts/grpc";
 import type { MemberExchange, MemberHandler } from "@etcd-ts/server/internal";
-import { findLeader } from "./leader.js";
 import type { MemberRequest } from "./member-request.js";
+import type { ClusterMonitor } from "./monitor.js";
 
 export interface ForwardOptions {
-  /** At least one. */
-  readonly endpoints: readonly URL[];
+  readonly monitor: Pick<ClusterMonitor, "endpoint" | "failed" | "onSwitch">;
   readonly send: MemberRequest;
-  /** Told of each endpoint that could not be asked. */
+  /** Called for each request that got no response. */
   readonly onFailure: (endpoint: URL, error: Error) => void;
 }
 
-/** What the page sends and has to be told; the rest is between it and this program. */
-const requestHeaders = ["accept", "authorization", "content-type"] as const;
+/** Other headers, such as cookies, are not forwarded. */
+const requestHeaders = ["accept", "authorization", "content-type", "grpc-metadata-hasleader"] as const;
 
-const lookEveryMs = 5000;
+/** The page has shorter limits, and the longest of them is for defragmentation. This one is for other callers. */
+const idleMsMax = 35 * 60_000;
 
-/**
- * All requests go to the same member until one cannot be asked; from then on to the next. The request that found out is
- * answered as unavailable: a part of it may have been done. If the leader is among the endpoints it is the one: it alone
- * knows how far behind the others are, and can hand over its lead.
- */
-export function forwarding({ endpoints, send, onFailure }: ForwardOptions): MemberHandler {
-  let current = 0;
-  let lookedAt = Number.NEGATIVE_INFINITY;
-  const turnToLeader = async (): Promise<void> => {
-    if (endpoints.length === 1 || performance.now() - lookedAt < lookEveryMs) return;
-    lookedAt = performance.now();
-    current = (await findLeader({ endpoints, send })) ?? current;
-  };
+/** A request that fails is never repeated at another member, because it may have been applied. */
+export function forwarding({ monitor, send, onFailure }: ForwardOptions): MemberHandler {
   return (exchange) => {
-    void turnToLeader();
-    const endpoint = endpoints[current % endpoints.length] as URL;
-    const chosen = current;
+    const { endpoint } = monitor;
     const headers: Record<string, string> = {};
     for (const name of requestHeaders) {
       const value = exchange.headers[name];
       if (value !== undefined) headers[name] = value;
     }
     const options = { method: exchange.method, headers };
-    const request = send(new URL(exchange.target, endpoint), options, (response) => passBack(response, exchange));
+    let hasResponse = false;
+    const request = send(new URL(exchange.target, endpoint), options, (response) => {
+      hasResponse = true;
+      passBack(response, exchange);
+    });
     request.on("error", (error) => {
       if (exchange.ended) return;
-      if (current === chosen) current++;
+      monitor.failed(endpoint);
       onFailure(endpoint, error);
-      exchange.respond(503, { "content-type": "application/json" }, unavailable);
+      if (hasResponse) exchange.abort();
+      else exchange.respond(503, { "content-type": "application/json" }, unavailable);
     });
+    request.setTimeout(idleMsMax, () => request.destroy(new Error("the member has stopped responding")));
+    // A watch on a frozen or isolated member would stay silent. Once it is ended, the page resumes it at the new endpoint.
+    if (exchange.target === "/v3/watch") {
+      request.on(
+        "close",
+        monitor.onSwitch(() => {
+          exchange.abort();
+          request.destroy();
+        }),
+      );
+    }
     exchange.onCancel(() => request.destroy());
     request.on("drain", () => exchange.resumeReceiving());
     exchange.receive({
@@ -61,7 +64,7 @@ export function forwarding({ endpoints, send, onFailure }: ForwardOptions): Memb
   };
 }
 
-const unavailable = JSON.stringify({ code: 14, message: "no member answers at this endpoint" });
+const unavailable = JSON.stringify({ code: 14, message: "the member did not respond" });
 
 function passBack(response: IncomingMessage, exchange: MemberExchange): void {
   const type = response.headers["content-type"];

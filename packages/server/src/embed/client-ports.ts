@@ -6,13 +6,15 @@ import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { AccessOptions } from "../http/access.js";
 import { createClientHandler, createMetricsHandler, type HandlerParts } from "../http/client-handler.js";
-import { createConsole, lastHourHandler } from "../http/console.js";
+import { createConsole, reportHandler } from "../http/console.js";
 import { createGateway } from "../http/gateway.js";
 import { hostRule } from "../http/hosts.js";
 import { oneAtATime } from "../http/one-at-a-time.js";
 import { withWebSockets } from "../http/websocket.js";
 import type { Member } from "../member/member.js";
 import { memberProbe } from "../member/probe.js";
+import type { ClusterReport } from "../observability/cluster-report/report.js";
+import { clusterSurvey } from "../observability/cluster-report/survey.js";
 import { MetricsRegistry } from "../observability/metrics/registry.js";
 import { AuditLog } from "../observability/telemetry/audit-log.js";
 import type { CallListener } from "../observability/telemetry/call-listeners.js";
@@ -95,6 +97,7 @@ export class ClientPorts {
       services,
       parts: { ...parts, refusesCommonName },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
+      cluster: clusterSurvey(member, env.network),
     });
     this.#metricsServer = new GrpcServer({
       services: new Map(),
@@ -177,13 +180,14 @@ interface ClientServerParts {
   readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName">;
   /** For the console, as JSON. */
   readonly lastHour: () => string;
+  readonly cluster: () => Promise<ClusterReport>;
 }
 
 function clientServer(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour }: ClientServerParts,
+  { services, parts, lastHour, cluster }: ClientServerParts,
 ): GrpcServer {
   const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
   const http = createClientHandler({
@@ -211,7 +215,11 @@ function clientServer(
         ? oneAtATime(
             env.clock,
             () => pressure.answers.admits({ ended: false }),
-            createConsole({ read: readConsoleFile, lastHour: lastHourHandler(lastHour) }),
+            createConsole({
+              read: readConsoleFile,
+              lastHour: reportHandler(lastHour),
+              cluster: reportHandler(async () => JSON.stringify(await cluster())),
+            }),
           )
         : undefined,
   });

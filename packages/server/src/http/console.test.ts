@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import { type ConsoleFile, createConsole, lastHourHandler } from "./console.js";
+import { type ConsoleFile, createConsole, reportHandler } from "./console.js";
 import { guarding } from "./guarded-exchange.js";
 import { ask } from "./testing/fake-exchange.js";
 
@@ -18,9 +18,12 @@ const handler = () => {
     reads.push(name);
     return files.get(name);
   };
-  return guarding(createConsole({ read, lastHour: lastHourHandler(() => '{"secondsAgo":[]}') }), {
-    log: () => undefined,
-  });
+  return guarding(
+    createConsole({ read, lastHour: reportHandler(() => '{"secondsAgo":[]}'), cluster: reportHandler(() => "{}") }),
+    {
+      log: () => undefined,
+    },
+  );
 };
 
 test("gives out its files and no others, each read once", async () => {

@@ -1,7 +1,8 @@
 /**
  * Serves the console, the page of `packages/console`. The page is made of a few files that the build puts beside the
- * member; it asks the gateway like any other client, so nothing here knows who asks. Beside the files lies
- * `last-hour.json`, which needs no sign-in either: it holds what `/metrics` and `/version` show to everybody.
+ * member; it asks the gateway like any other client, so nothing here knows who asks. Beside the files are
+ * `last-hour.json` and `cluster.json`, which need no sign-in either: they hold what `/metrics` and `/debug/vars` show to
+ * everybody.
  *
  * Whatever a value holds, the page cannot run it: scripts come from these files only, and text never becomes HTML.
  * Source: w3.org/TR/CSP3, w3.org/TR/trusted-types.
@@ -64,20 +65,23 @@ export interface ConsoleParts {
   readonly read: ReadConsoleFile;
   /** Answers for `last-hour.json`. */
   readonly lastHour: MemberHandler;
+  /** Serves `cluster.json`. */
+  readonly cluster: MemberHandler;
 }
 
 /** `report` gives JSON. */
-export function lastHourHandler(report: () => string): MemberHandler {
-  return answering(() => ({ status: 200, headers: figuresHeaders, body: report() }));
+export function reportHandler(report: () => string | Promise<string>): MemberHandler {
+  return answering(async () => ({ status: 200, headers: figuresHeaders, body: await report() }));
 }
 
 /** For the path `/console/` and what is below it. */
-export function createConsole({ read, lastHour }: ConsoleParts): MemberHandler {
+export function createConsole({ read, lastHour, cluster }: ConsoleParts): MemberHandler {
   const files = new Map<string, Promise<ConsoleFile | undefined>>();
   return (exchange) => {
     if (exchange.method !== "GET" && exchange.method !== "HEAD") return methodNotAllowed(exchange);
     const name = pathOf(exchange).slice("/console/".length) || "index.html";
     if (name === "last-hour.json") return lastHour(exchange);
+    if (name === "cluster.json") return cluster(exchange);
     const contentType = contentTypes.get(name);
     if (contentType === undefined) return notFound(exchange);
     const file = files.get(name) ?? read(name);

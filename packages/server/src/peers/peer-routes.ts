@@ -14,6 +14,8 @@ import {
 import { memberToJson, stringifyExact } from "@etcd-ts/store";
 import type { ServedRequest } from "../env.js";
 import type { Member } from "../member/member.js";
+import { memberViewPath, trackMemberView } from "../observability/cluster-report/member-view.js";
+import type { MemberView } from "../observability/cluster-report/report.js";
 import type { Refusal } from "../refusal.js";
 import { readBody } from "./body.js";
 import { hexId } from "./identity.js";
@@ -40,12 +42,14 @@ export class PeerRoutes {
   readonly #member: Member;
   readonly #ports: EndpointPorts;
   readonly #silenceMsMax: number;
+  readonly #view: () => MemberView;
 
   /** A request whose body is silent for `silenceMsMax` is refused. */
   constructor(member: Member, ports: EndpointPorts, silenceMsMax: number) {
     this.#member = member;
     this.#ports = ports;
     this.#silenceMsMax = silenceMsMax;
+    this.#view = trackMemberView(member);
   }
 
   /** Answers a request if its path is one of these; false when it is not. */
@@ -61,6 +65,11 @@ export class PeerRoutes {
         this.#get(request, () => {
           request.respond(200, { ...this.#clusterHeader(), "content-type": "application/json" }, this.#members());
         });
+        return true;
+      case memberViewPath:
+        this.#get(request, () =>
+          request.respond(200, { "content-type": "application/json" }, JSON.stringify(this.#view())),
+        );
         return true;
       case "/downgrade/enabled":
         this.#get(request, () => this.#downgradeEnabled(request));

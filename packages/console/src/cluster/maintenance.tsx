@@ -1,4 +1,4 @@
-/** What somebody with the root role may do to put a cluster right. Each says first what it does. */
+/** Maintenance tasks for users with the root role. Each says what it does before it runs. */
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -7,8 +7,8 @@ import { formatBytes } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import { downloadBlob } from "../parts/download.js";
-import type { MemberStatus } from "../session.js";
 import type { Alarm } from "./cluster-state.js";
+import type { MemberStatus } from "./member-status.js";
 import { readSnapshot } from "./snapshot.js";
 
 /** Compaction and defragmentation of a large database take minutes. */
@@ -17,7 +17,7 @@ const maintenanceTimeoutMs = 30 * 60_000;
 type Task = "compact" | "defragment" | "snapshot";
 const tasks: readonly Task[] = ["snapshot", "compact", "defragment"];
 
-export function Upkeep({ status }: { readonly status: MemberStatus }): JSX.Element {
+export function Maintenance({ status }: { readonly status: MemberStatus }): JSX.Element {
   const words = useWords();
   const [task, setTask] = useState<Task>();
   const close = (): void => setTask(undefined);
@@ -84,7 +84,7 @@ function Defragment({ status, onClose }: TaskProps): JSX.Element {
       confirm={words.upkeepTasks.defragment}
       act={async () => {
         await api.write("maintenance/defragment", {}, { timeoutMs: maintenanceTimeoutMs, requiresLeader: false });
-        await session.look();
+        await session.refresh();
       }}
       onClose={onClose}
     >
@@ -139,5 +139,7 @@ export function Disarm({ alarms, onClose }: DisarmProps): JSX.Element {
 }
 
 export function useMayAdminister(): boolean {
-  return useCell(useConsole().session.rights).isRoot;
+  const { session } = useConsole();
+  const { kind } = useCell(session.access);
+  return useCell(session.rights).isRoot && (kind === "open" || kind === "signed-in");
 }

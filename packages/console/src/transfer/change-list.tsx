@@ -1,0 +1,58 @@
+/** The keys that an import or a restore would change. Each opens to show its difference. */
+
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { type ByteText, showKey } from "../basics/bytes.js";
+import { formatId } from "../basics/format.js";
+import { useWords } from "../context.js";
+import type { KeyValue } from "../gateway/api.js";
+import { DiffView } from "../values/diff-view.js";
+import type { EntryLease } from "./key-file.js";
+
+export interface ListedChange {
+  readonly key: ByteText;
+  /** Undefined for a delete. */
+  readonly value: ByteText | undefined;
+  readonly current: KeyValue | undefined;
+  readonly lease?: EntryLease | undefined;
+}
+
+/** Changes that are listed; all are written. */
+const listedMax = 200;
+
+export function changeKind({ value, current }: ListedChange): "created" | "changed" | "deleted" {
+  return value === undefined ? "deleted" : current === undefined ? "created" : "changed";
+}
+
+export function ChangeList({ changes }: { readonly changes: readonly ListedChange[] }): JSX.Element {
+  const words = useWords();
+  return (
+    <>
+      <ul class="plan">
+        {changes.slice(0, listedMax).map((change) => (
+          <ChangeRow key={change.key} change={change} />
+        ))}
+      </ul>
+      {changes.length > listedMax && <p class="quiet-text">{words.andMore(changes.length - listedMax)}</p>}
+    </>
+  );
+}
+
+function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
+  const { key, value, lease, current } = change;
+  const words = useWords();
+  const [isOpen, setOpen] = useState(false);
+  const kind = changeKind(change);
+  return (
+    <li>
+      <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+        <summary>
+          <span class={kind}>{words.changeKinds[kind]}</span>
+          <span class="mono">{showKey(key)}</span>
+          {lease !== undefined && <span class="hint">{`${words.lease} ${formatId(lease.id)}`}</span>}
+        </summary>
+        {isOpen && <DiffView before={current?.value} after={value} />}
+      </details>
+    </li>
+  );
+}

@@ -1,0 +1,98 @@
+/**
+ * Restores a range of keys to an earlier revision by writing the difference. Keys that are or were attached to a lease
+ * are left alone: they belong to running clients, and restoring them could hand a lock to a second holder.
+ */
+
+import { after, type ByteText } from "../basics/bytes.js";
+import type { KeyRange } from "../basics/ranges.js";
+import type { Api, KeyValue } from "../gateway/api.js";
+import { batches } from "./batches.js";
+
+export interface Restoration {
+  readonly key: ByteText;
+  /** Undefined when the key did not exist then, and is deleted. */
+  readonly value: ByteText | undefined;
+  /** Undefined when it does not exist now. */
+  readonly current: KeyValue | undefined;
+}
+
+export interface RestorePlan {
+  readonly changes: readonly Restoration[];
+  /** Keys that differ, but are left alone because of a lease. */
+  readonly leasedCount: number;
+}
+
+/** Values may be a megabyte each. */
+const pageKeys = 100;
+/** The plan is held in memory, with an estimate for each entry's objects. */
+const planBytesMax = 256 * 1024 * 1024;
+const entryBytes = 300;
+
+/** Undefined when the difference is too large to hold. */
+export async function planRestore(
+  api: Pick<Api, "range">,
+  range: KeyRange,
+  revision: number,
+  signal: AbortSignal,
+): Promise<RestorePlan | undefined> {
+  const [past, present] = [keysIn(api, range, revision, signal), keysIn(api, range, undefined, signal)];
+  const changes: Restoration[] = [];
+  let [leasedCount, bytes] = [0, 0];
+  let [nextPast, nextPresent] = [(await past.next()).value, (await present.next()).value];
+  // Both are in the order of their keys, so they are walked side by side.
+  while (nextPast !== undefined || nextPresent !== undefined) {
+    const [key = ""] = [nextPast, nextPresent].flatMap((entry) => entry?.key ?? []).sort();
+    const old = nextPast?.key === key ? nextPast : undefined;
+    const current = nextPresent?.key === key ? nextPresent : undefined;
+    if (old !== undefined) nextPast = (await past.next()).value;
+    if (current !== undefined) nextPresent = (await present.next()).value;
+    if (old?.value === current?.value) continue;
+    if ([old, current].some((entry) => entry !== undefined && entry.lease !== "0")) leasedCount++;
+    else {
+      changes.push({ key, value: old?.value, current });
+      bytes += entryBytes + key.length + (old?.value.length ?? 0) + (current?.value.length ?? 0);
+      if (bytes > planBytesMax) return undefined;
+    }
+  }
+  return { changes, leasedCount };
+}
+
+/** Returns false if it stopped early: `signal` was aborted, or one of the remaining keys has changed since the plan. */
+export async function writeRestore(
+  api: Pick<Api, "putAll">,
+  changes: readonly Restoration[],
+  signal: AbortSignal,
+  onProgress: (count: number) => void,
+): Promise<boolean> {
+  let count = 0;
+  for (const batch of batches(changes)) {
+    const entries = batch.map(({ key, value, current }) => ({
+      key,
+      value,
+      lease: "0",
+      modRevision: current?.modRevision ?? 0,
+    }));
+    if (signal.aborted || !(await api.putAll(entries))) return false;
+    count += batch.length;
+    onProgress(count);
+  }
+  return true;
+}
+
+/** All pages are of one revision: `at`, or the current one when the first page is read. */
+async function* keysIn(
+  api: Pick<Api, "range">,
+  range: KeyRange,
+  at: number | undefined,
+  signal: AbortSignal,
+): AsyncGenerator<KeyValue, undefined> {
+  let [start, revision] = [range.start, at];
+  for (;;) {
+    const page = await api.range({ start, end: range.end, limit: pageKeys, revision }, signal);
+    revision ??= page.revision;
+    yield* page.kvs;
+    const last = page.kvs.at(-1);
+    if (!page.more || last === undefined) return undefined;
+    start = after(last.key);
+  }
+}

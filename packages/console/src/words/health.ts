@@ -1,0 +1,225 @@
+/** The texts about the cluster's health, and about what to do in an outage. */
+
+import { both } from "./both.js";
+
+export const healthWords = {
+  clusterId: both("Cluster ID", "集群 ID"),
+  conditions: both(
+    {
+      checking: "Checking…",
+      healthy: "Healthy",
+      degraded: "Degraded",
+      stale: "No response",
+      noMember: "Unreachable",
+      noQuorum: "No quorum",
+      noLeader: "No leader",
+      isolated: "Isolated",
+      corrupt: "Alarm",
+      noSpace: "Alarm",
+    },
+    {
+      checking: "检查中…",
+      healthy: "健康",
+      degraded: "降级",
+      stale: "无响应",
+      noMember: "无法连接",
+      noQuorum: "失去多数派",
+      noLeader: "没有 leader",
+      isolated: "已隔离",
+      corrupt: "警报",
+      noSpace: "警报",
+    },
+  ),
+  verdicts: both(
+    {
+      checking: "Checking the cluster…",
+      healthy: "The cluster is healthy",
+      degraded: "The cluster is degraded",
+      stale: "The state of the cluster is unknown",
+      noMember: "No member is reachable",
+      noQuorum: "The cluster has lost quorum",
+      noLeader: "The cluster has no leader",
+      isolated: "This member is cut off from the leader",
+      corrupt: "The cluster has detected corrupt data",
+      noSpace: "The cluster is out of space",
+    },
+    {
+      checking: "正在检查集群…",
+      healthy: "集群运行正常",
+      degraded: "集群已降级",
+      stale: "集群状态未知",
+      noMember: "无法连接任何成员",
+      noQuorum: "集群已失去多数派",
+      noLeader: "集群没有 leader",
+      isolated: "本成员与 leader 断开",
+      corrupt: "集群检测到数据损坏",
+      noSpace: "集群空间已用完",
+    },
+  ),
+  unreachable: both(
+    (cause: string) => `The member is not responding (${cause}). The console keeps trying.`,
+    (cause) => `该成员没有响应（${cause}），页面会持续重试。`,
+  ),
+  staleSince: both(
+    (time: string) => `The data on this page is stale: it was last confirmed at ${time}.`,
+    (time) => `本页数据已过时，最后一次确认是在 ${time}。`,
+  ),
+  lastKnownState: both("Below is the last known state.", "以下是最后已知的状态。"),
+  leaderlessData: both(
+    "This member has no leader. Keys are read from its local copy and may be stale, and writes are refused.",
+    "本成员没有 leader。键读取自本地副本，可能已过时；写入会被拒绝。",
+  ),
+  whatToDo: both("See what to do", "查看处理方法"),
+  signInNeedsQuorum: both(
+    "Signing in needs a quorum. Until then, members are shown by their IDs.",
+    "登录需要多数派。在此之前，成员以 ID 显示。",
+  ),
+
+  foundNoMember: both(
+    "No endpoint responds. Check that the members are running, and check the --endpoints and certificates given to etcd console.",
+    "所有端点都没有响应。请检查成员是否在运行，以及 etcd console 的 --endpoints 和证书是否正确。",
+  ),
+  foundNoQuorum: both(
+    (up: number, voters: number, quorum: number) =>
+      `${up} of ${voters} voting members ${up === 1 ? "is" : "are"} reachable, and a quorum needs ${quorum}. Writes and linearizable reads fail.`,
+    (up, voters, quorum) =>
+      `${voters} 个投票成员中有 ${up} 个可达，多数派需要 ${quorum} 个。写入和线性一致读都会失败。`,
+  ),
+  foundNoLeader: both(
+    "Enough members are running, but none is the leader, so writes fail. An election normally takes a few seconds.",
+    "运行中的成员足够，但没有 leader，写入会失败。选举通常只需几秒。",
+  ),
+  lastLeaderWas: both(
+    (member: string, term: number) => `The last leader was ${member}, in term ${term}.`,
+    (member, term) => `上一任 leader 是 ${member}（任期 ${term}）。`,
+  ),
+  lastVoteWas: both(
+    (member: string, term: number) =>
+      `The last leader is not known; the last vote, in term ${term}, was for ${member}.`,
+    (member, term) => `上一任 leader 未知；最后一次投票（任期 ${term}）投给了 ${member}。`,
+  ),
+  foundIsolated: both(
+    (member: string) => `The cluster has a leader, but ${member} is not following it. Clients must use another member.`,
+    (member) => `集群有 leader，但 ${member} 没有跟随它。客户端需要改用其他成员。`,
+  ),
+  foundCorrupt: both(
+    (member: string | undefined) =>
+      `CORRUPT alarm: ${member === undefined ? "the members' data differs" : `the data of ${member} is damaged or differs from the others'`}.`,
+    (member) =>
+      `CORRUPT 警报：${member === undefined ? "各成员的数据不一致" : `${member} 的数据已损坏或与其他成员不一致`}。`,
+  ),
+  foundNoSpace: both(
+    (member: string) => `NOSPACE alarm: ${member} has exceeded its quota. The cluster accepts only reads and deletes.`,
+    (member) => `NOSPACE 警报：${member} 已超出配额，集群只接受读取和删除。`,
+  ),
+  foundUnreachable: both(
+    (member: string) => `${member} is unreachable.`,
+    (member) => `${member} 不可达。`,
+  ),
+  foundUnstarted: both(
+    (member: string) => `${member} was added but has never started.`,
+    (member) => `${member} 已添加，但从未启动。`,
+  ),
+  foundUnresponsive: both(
+    (member: string, peers: string) =>
+      `${member} is not responding, although its peers still have connections to it: ${peers}.`,
+    (member, peers) => `${member} 没有响应，但以下成员仍与它保持连接：${peers}。`,
+  ),
+  foundDisconnected: both(
+    (member: string, peer: string) => `${member} has no connection to ${peer}, although both are running.`,
+    (member, peer) => `${member} 与 ${peer} 都在运行，但彼此没有连接。`,
+  ),
+  foundNearQuota: both(
+    (share: string) => `The database uses ${share} of its quota. At 100% the cluster refuses writes.`,
+    (share) => `数据库已占用配额的 ${share}。达到 100% 后集群将不再接受写入。`,
+  ),
+  foundBehind: both(
+    (member: string, entries: string) => `${member} is ${entries} log entries behind.`,
+    (member, entries) => `${member} 的日志落后 ${entries} 条。`,
+  ),
+  foundSlowDisk: both(
+    (time: string) => `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
+    (time) => `WAL fsync 延迟为 ${time}，每次写入都要等待。正常应低于 10 ms。`,
+  ),
+  foundStalled: both(
+    (time: string) =>
+      `This member stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
+    (time) => `最近几分钟内，本成员曾停顿 ${time}。停顿过久会触发重新选举，请为它分配更多 CPU 时间。`,
+  ),
+
+  restoreQuorum: both(
+    (needed: number, members: string) =>
+      `Restart or reconnect at least ${needed} of: ${members}. Keep their data directories; the cluster then recovers by itself and loses nothing. To check them:`,
+    (needed, members) =>
+      `重启或重新连通以下成员中的至少 ${needed} 个：${members}。保留其数据目录，集群即可自行恢复且不丢数据。检查命令：`,
+  ),
+  forceNewCluster: both(
+    (member: string) =>
+      `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest commit index of those reachable. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
+    (member) =>
+      `仅当它们已永久丢失（而不只是与这里断开）时：停止所有成员，以可达成员中提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录添加其他成员。`,
+  ),
+  checkLink: both(
+    (member: string) => `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
+    (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`,
+  ),
+  steps: both(
+    {
+      checkPeers:
+        "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
+      reclaim:
+        "Delete keys that you do not need, or raise --quota-backend-bytes. Then discard all history and reclaim the space:",
+      disarm: "Disarm the alarm:",
+      compareHashes: "Compare the members' hashes:",
+      replaceCorrupt:
+        "If the alarm stays, replace the member whose hash differs, and start it with an empty data directory:",
+      restart:
+        "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
+      replace:
+        "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
+      checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
+      startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",
+    },
+    {
+      checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
+      reclaim: "删除不需要的键，或调大 --quota-backend-bytes。然后清除全部历史并回收空间：",
+      disarm: "解除警报：",
+      compareHashes: "比较各成员的哈希：",
+      replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
+      restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
+      replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
+      checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
+      startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
+    },
+  ),
+  addCertificates: both(
+    "Add --cacert, --cert and --key to the commands as your cluster requires.",
+    "请按集群的要求为命令加上 --cacert、--cert 和 --key。",
+  ),
+
+  roles: both(
+    {
+      leader: "Leader",
+      follower: "Follower",
+      learner: "Learner",
+      leaderless: "Has no leader",
+      unstarted: "Not started yet",
+      unreachable: "Unreachable",
+      unresponsive: "Not responding",
+    },
+    {
+      leader: "Leader",
+      follower: "Follower",
+      learner: "Learner",
+      leaderless: "没有 leader",
+      unstarted: "尚未启动",
+      unreachable: "不可达",
+      unresponsive: "无响应",
+    },
+  ),
+  connections: both("Peer connections", "成员间连接"),
+  connected: both("connected", "已连接"),
+  disconnected: both("disconnected", "未连接"),
+  committedIndex: both("Commit index", "提交索引"),
+  lastSeen: both("when last seen", "（最后一次响应时）"),
+};

@@ -1,0 +1,172 @@
+/**
+ * Asks every member for its state, makes the cluster report from that, and chooses the endpoint to which the page's
+ * requests go. Members that `--endpoints` does not name are probed at their advertised URLs, but get neither the page's
+ * requests nor the user's token.
+ */
+
+import {
+  type ClusterReport,
+  type ListedMember,
+  type MemberView,
+  type Probe,
+  redacted,
+  shared,
+} from "@etcd-ts/server/internal";
+import { fetchText } from "./fetch-text.js";
+import type { MemberRequest } from "./member-request.js";
+import { type EndpointProbe, probeEndpoint } from "./probe.js";
+
+export interface MonitorOptions {
+  /** At least one. */
+  readonly endpoints: readonly URL[];
+  readonly send: MemberRequest;
+}
+
+interface WireMembers {
+  readonly header?: { readonly cluster_id?: string };
+  readonly members?: readonly {
+    readonly ID?: string;
+    readonly name?: string;
+    readonly peerURLs?: readonly string[];
+    readonly clientURLs?: readonly string[];
+    readonly isLearner?: boolean;
+  }[];
+}
+
+const sharedMs = 500;
+/** Clusters have up to seven members, with one or two URLs each. */
+const advertisedUrlsMax = 64;
+
+export class ClusterMonitor {
+  readonly #options: MonitorOptions;
+  readonly #probeAll = shared(
+    () => performance.now(),
+    sharedMs,
+    () => this.#survey(),
+  );
+  readonly #switchListeners = new Set<() => void>();
+  /** The id that each endpoint gave when it last responded. */
+  readonly #endpointIds = new Map<string, string>();
+  /** The last member list that could be read; undefined before the first. */
+  #members: readonly ListedMember[] | undefined;
+  #clusterId = "0";
+  /** Go members do not say who led before they lost their leader. */
+  #lastLeader = { lastLeader: "0", lastLeaderTerm: 0 };
+  #current = 0;
+
+  constructor(options: MonitorOptions) {
+    this.#options = options;
+  }
+
+  /** Where the page's requests go. */
+  get endpoint(): URL {
+    return this.#options.endpoints[this.#current] as URL;
+  }
+
+  /** Calls the listener when `endpoint` changes. Returns a function that ends this. */
+  onSwitch(listener: () => void): () => void {
+    this.#switchListeners.add(listener);
+    return () => this.#switchListeners.delete(listener);
+  }
+
+  /** A request to the endpoint has failed; the next one goes elsewhere. */
+  failed(endpoint: URL): void {
+    if (endpoint === this.endpoint) this.#switchTo((this.#current + 1) % this.#options.endpoints.length);
+  }
+
+  /** Never rejects. The report is redacted unless a member gives its member list to the holder of `token`. */
+  async report(token: string | undefined): Promise<ClusterReport> {
+    const probes = await this.#probeAll();
+    const isListed = await this.#readMembers(probes, token);
+    const members = (this.#members ?? this.#membersIn(probes)).map((member) => ({
+      ...member,
+      probe: this.#probeOf(member, probes),
+    }));
+    const servedBy = this.#endpointIds.get(this.endpoint.origin) ?? "0";
+    const report = { clusterId: this.#clusterId, servedBy, isProxied: true, isRedacted: false, members };
+    return isListed ? report : redacted(report);
+  }
+
+  /** Probes by origin. */
+  async #survey(): Promise<ReadonlyMap<string, EndpointProbe>> {
+    const { endpoints, send } = this.#options;
+    const advertised = (this.#members ?? []).flatMap(originsOf).slice(0, advertisedUrlsMax);
+    const origins = [...new Set([...endpoints.map(({ origin }) => origin), ...advertised])];
+    const probes = new Map(
+      await Promise.all(origins.map(async (origin) => [origin, await probeEndpoint(new URL(origin), send)] as const)),
+    );
+    for (const { origin } of endpoints) {
+      const view = viewOf(probes.get(origin));
+      if (view === undefined) continue;
+      this.#endpointIds.set(origin, view.id);
+      const { lastLeader, lastLeaderTerm } = view;
+      if (lastLeader !== "0") this.#lastLeader = { lastLeader, lastLeaderTerm };
+    }
+    const ranks = endpoints.map(({ origin }) => rankOf(probes.get(origin)));
+    const best = Math.max(...ranks);
+    if (ranks[this.#current] !== best) this.#switchTo(ranks.indexOf(best));
+    return probes;
+  }
+
+  #switchTo(index: number): void {
+    if (index === this.#current) return;
+    this.#current = index;
+    for (const listener of [...this.#switchListeners]) listener();
+  }
+
+  /** Returns whether a member gave the list. It needs no quorum, but a token if authentication is enabled. */
+  async #readMembers(probes: ReadonlyMap<string, EndpointProbe>, token: string | undefined): Promise<boolean> {
+    if (viewOf(probes.get(this.endpoint.origin)) === undefined) return false;
+    const url = new URL("/v3/cluster/member/list", this.endpoint);
+    const list = await fetchText({ url, send: this.#options.send, body: "{}", token })
+      .then((text) => JSON.parse(text ?? "{}") as WireMembers)
+      .catch(() => undefined);
+    if (list?.members === undefined) return false;
+    this.#clusterId = list.header?.cluster_id ?? "0";
+    this.#members = list.members.map(({ ID = "0", name = "", peerURLs = [], clientURLs = [], isLearner = false }) => ({
+      ...{ id: ID, name, isLearner },
+      ...{ peerUrls: peerURLs, clientUrls: clientURLs },
+    }));
+    return true;
+  }
+
+  /** Without a member list, the members are those that the endpoints know of. */
+  #membersIn(probes: ReadonlyMap<string, EndpointProbe>): readonly ListedMember[] {
+    const all = [...probes.values()];
+    const ids = [
+      ...this.#endpointIds.values(),
+      ...all.flatMap((each) => [...each.peers, ...(viewOf(each)?.connected ?? [])]),
+    ];
+    return [...new Set(ids)].map((id) => ({
+      ...{ id, name: "", peerUrls: [], clientUrls: [] },
+      isLearner: all.some((each) => each.isLearner && viewOf(each)?.id === id),
+    }));
+  }
+
+  #probeOf(member: ListedMember, probes: ReadonlyMap<string, EndpointProbe>): Probe {
+    const view = [...probes.values()].map(viewOf).find((each) => each?.id === member.id);
+    if (view !== undefined)
+      return { kind: "responded", view: view.leader === "0" ? { ...view, ...this.#lastLeader } : view };
+    if (this.#members !== undefined && member.name === "") return { kind: "unstarted" };
+    const named = [...this.#endpointIds].filter(([, id]) => id === member.id).map(([origin]) => origin);
+    const [probe] = [...named, ...originsOf(member)].flatMap((origin) => probes.get(origin)?.probe ?? []);
+    if (probe?.kind === "responded") return { kind: "failed", error: "another member responds at this address" };
+    return probe ?? { kind: "skipped" };
+  }
+}
+
+function viewOf(result: EndpointProbe | undefined): MemberView | undefined {
+  return result?.probe.kind === "responded" ? result.probe.view : undefined;
+}
+
+/** The leader is best, because only it can transfer leadership. A learner refuses most requests. */
+function rankOf(result: EndpointProbe | undefined): number {
+  const view = viewOf(result);
+  if (view === undefined) return 0;
+  if (result?.isLearner) return 1;
+  return view.leader === "0" ? 2 : view.leader === view.id ? 4 : 3;
+}
+
+function originsOf({ clientUrls }: ListedMember): readonly string[] {
+  return clientUrls.filter((url) => /^https?:\/\//.test(url) && URL.canParse(url)).map((url) => new URL(url).origin);
+}

@@ -1,0 +1,39 @@
+/** This member's part of the cluster report. Other members fetch it from the peer port. */
+
+import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import type { Member } from "../../member/member.js";
+import { serverVersion } from "../../version.js";
+import type { MemberView } from "./report.js";
+
+export const memberViewPath = "/members/view";
+
+/** Returns a function that gives the current view. From now on it remembers the last leader. */
+export function trackMemberView(member: Member): () => MemberView {
+  let last = { lastLeader: "0", lastLeaderTerm: 0 };
+  const noteLeader = (): void => {
+    if (member.leader === 0n) return;
+    last = { lastLeader: String(member.leader), lastLeaderTerm: member.raftStatus().hardState.term };
+  };
+  noteLeader();
+  member.onLeaderChange(noteLeader);
+  return () => {
+    const { term, vote } = member.raftStatus().hardState;
+    const { isActive } = member.connections;
+    const peers = member.membership.members().filter(({ id }) => id !== member.memberId);
+    return {
+      ...last,
+      id: String(member.memberId),
+      version: serverVersion,
+      term,
+      vote: String(vote),
+      leader: String(member.leader),
+      committedIndex: member.committedIndex,
+      appliedIndex: member.appliedIndex,
+      connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
+      alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({
+        memberId: String(memberId),
+        kind: alarm === AlarmType.CORRUPT ? "CORRUPT" : "NOSPACE",
+      })),
+    };
+  };
+}

@@ -1,0 +1,82 @@
+/**
+ * `/console/cluster.json`: what every member says about itself, collected without consensus, so that it is available
+ * during an outage. Members and `etcd console` both serve it. All ids are decimal digits, and "0" means none.
+ *
+ * Nobody can sign in without a quorum, so the report needs no token. It holds only what each member's `/metrics` and
+ * `/debug/vars` show to everyone; names and URLs are included only where the member list is open to the caller.
+ */
+
+export interface ClusterReport {
+  readonly clusterId: string;
+  /** The member that handles the page's requests. */
+  readonly servedBy: string;
+  /** The report comes from `etcd console`, not from a member. */
+  readonly isProxied: boolean;
+  /** Names, URLs and error messages have been left out. */
+  readonly isRedacted: boolean;
+  readonly members: readonly ReportedMember[];
+}
+
+export interface ListedMember {
+  readonly id: string;
+  /** Empty until the member has started for the first time. */
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+  readonly isLearner: boolean;
+}
+
+export interface ReportedMember extends ListedMember {
+  readonly probe: Probe;
+}
+
+/** The result of asking a member directly. */
+export type Probe =
+  /** A Go member that is asked at its peer port responds, but gives no view. */
+  | { readonly kind: "responded"; readonly view?: MemberView | undefined }
+  | { readonly kind: "failed"; readonly error: string }
+  /** It has never started, or `etcd console` does not know its address. */
+  | { readonly kind: "unstarted" | "skipped" };
+
+/** A member's own view of itself and of the cluster. */
+export interface MemberView {
+  readonly id: string;
+  readonly version: string;
+  readonly term: number;
+  readonly vote: string;
+  readonly leader: string;
+  /** The most recent leader that it is known to have had, and that leader's term. */
+  readonly lastLeader: string;
+  readonly lastLeaderTerm: number;
+  readonly committedIndex: number;
+  readonly appliedIndex: number;
+  /** The peers with which it has a working connection. */
+  readonly connected: readonly string[];
+  readonly alarms: readonly { readonly memberId: string; readonly kind: string }[];
+}
+
+/** How long a member has to respond. The page waits longer for the whole report. */
+export const probeTimeoutMs = 2000;
+
+export function redacted(report: ClusterReport): ClusterReport {
+  const members = report.members.map(({ id, isLearner, probe }) => ({
+    ...{ id, isLearner, name: "", peerUrls: [], clientUrls: [] },
+    probe: probe.kind === "failed" ? { ...probe, error: "" } : probe,
+  }));
+  return { ...report, isRedacted: true, members };
+}
+
+/** Callers share a result while it is pending and for `ms` afterwards, so that requests cannot multiply the probes. */
+export function shared<Result>(now: () => number, ms: number, compute: () => Promise<Result>): () => Promise<Result> {
+  let result: Promise<Result> | undefined;
+  let expiresAt = 0;
+  return () => {
+    if (result === undefined || now() >= expiresAt) {
+      expiresAt = Number.POSITIVE_INFINITY;
+      result = compute().finally(() => {
+        expiresAt = now() + ms;
+      });
+    }
+    return result;
+  };
+}
