@@ -91,7 +91,7 @@ export class Authentication {
   }
 
   /** A token for who knows the password. */
-  async login(name: string, password: string): Promise<Login> {
+  async login(name: string, password: string, request?: { readonly ended: boolean }): Promise<Login> {
     const { table, passwords, tokens, logger } = this.#ports;
     const refusal = await this.#ports.linearizableRead();
     if (refusal !== undefined) return { refusal };
@@ -100,7 +100,7 @@ export class Authentication {
       const authRevision = table.revision;
       const hash = table.passwordHash(name);
       if (hash === "none") return { refusal: "noPasswordUser" };
-      const compared = await passwords.compare(hash === undefined ? "" : name, password, hash);
+      const compared = await passwords.compare(hash === undefined ? "" : name, password, hash, request);
       if ("refusal" in compared) return compared;
       if (!compared.matches) {
         logger.log("warn", "invalid authentication was requested", { user: name });

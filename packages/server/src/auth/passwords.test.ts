@@ -55,11 +55,25 @@ describe("passwords", () => {
     expect(bcrypt.compared).toEqual(["a", "b"]);
   });
 
+  test("are skipped for requests that have ended meanwhile", async () => {
+    const bcrypt = new Held();
+    const passwords = new Passwords(bcrypt, 4);
+    const request = { ended: false };
+    const compare = (password: string, by = { ended: false }) =>
+      passwords.compare("u", password, encodeUtf8("$2a$"), by);
+    const results = Promise.all([compare("first"), compare("gone", request), compare("last")]);
+    request.ended = true;
+    await bcrypt.goOn();
+    await bcrypt.goOn();
+    expect(await results).toMatchObject([{ matches: true }, { refusal: { code: 1 } }, { matches: true }]);
+    expect(bcrypt.compared).toEqual(["first", "last"]);
+  });
+
   test("of one name do not hold up another's", async () => {
     const bcrypt = new Held();
     const passwords = new Passwords(bcrypt, 4);
     const hash = encodeUtf8("$2a$");
-    const guesses = Array.from({ length: 60 }, (_, at) => passwords.compare("guessed", `guess ${at}`, hash));
+    const guesses = Array.from({ length: 2010 }, (_, at) => passwords.compare("guessed", `guess ${at}`, hash));
     const other = passwords.compare("other", "own", hash);
     await turn();
     await bcrypt.goOn();
@@ -67,8 +81,8 @@ describe("passwords", () => {
     await bcrypt.goOn();
     expect(bcrypt.compared).toEqual(["guess 0", "guess 1", "own", "guess 2"]);
     expect(await other).toEqual({ matches: true });
-    // One is compared and 50 wait.
+    // One is compared and 2,000 wait.
     const refused = { refusal: "requestTooManyRequests" };
-    expect(await Promise.all(guesses.slice(51))).toEqual(Array.from({ length: 9 }, () => refused));
+    expect(await Promise.all(guesses.slice(2001))).toEqual(Array.from({ length: 9 }, () => refused));
   });
 });

@@ -10,9 +10,10 @@ import type { Refusal } from "../refusal.js";
 /** Source: golang.org/x/crypto/bcrypt, whose text etcd passes on. */
 const passwordTooLong: Refusal = { code: 2, message: "bcrypt: password length exceeds 72 bytes" };
 const passwordBytesMax = 72;
-/** Who wait; one more is refused. */
-const waitingMax = 1000;
-const waitingPerNameMax = 50;
+/** Jobs that may wait; one more is refused. After a restart all clients log in at once, often as one user. */
+const waitingMax = 10_000;
+const waitingPerNameMax = 2000;
+const abandoned: Refused = { refusal: { code: 1, message: "context canceled" } };
 
 export type Refused = { readonly refusal: Refusal };
 
@@ -42,10 +43,19 @@ export class Passwords {
     });
   }
 
-  /** Whether the password is the one that was hashed. It takes as long when there is no hash. */
-  compare(name: string, password: string, hash?: Uint8Array): Promise<{ readonly matches: boolean } | Refused> {
+  /**
+   * Whether the password is the one that was hashed. It takes as long when there is no hash. Nothing is compared for a
+   * `request` that has ended while it waited: otherwise clients that time out and retry would never reach the front.
+   */
+  compare(
+    name: string,
+    password: string,
+    hash?: Uint8Array,
+    request?: { readonly ended: boolean },
+  ): Promise<{ readonly matches: boolean } | Refused> {
     const isHash = hash !== undefined && hash.length > 0;
     return this.#inTurn(name, async () => {
+      if (request?.ended === true) return abandoned;
       const matches = await this.#bcrypt.verify(encodeUtf8(password), isHash ? hash : await this.#hashOfNobody());
       return { matches: isHash && matches };
     });

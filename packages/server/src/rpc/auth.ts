@@ -33,7 +33,7 @@ export function authServices(member: AuthMember): Handlers {
     proposing(member, auth.roleGrantPermission, InternalField.authRoleGrantPermission),
     proposing(member, auth.roleRevokePermission, InternalField.authRoleRevokePermission),
     unary(auth.authenticate, (context, { name, password }, respond) => {
-      answerWith(context, member.authentication.login(name, password), ({ token, revision }) => {
+      answerWith(context, member.authentication.login(name, password, context), ({ token, revision }) => {
         respond({ header: member.headers.fields(revision), token });
       });
     }),
