@@ -1,5 +1,6 @@
 # The image of a member, from an unpacked archive of `npm run release`:
 #   docker build --tag etcd-ts --file deploy/Dockerfile .
+# For the archive of another architecture, add --platform linux/arm64 or --platform linux/amd64.
 FROM debian:trixie-slim
 COPY . /opt/etcd-ts
 RUN ln -s /opt/etcd-ts/bin/* /usr/local/bin/ && install -d -m 0700 -o 1000 -g 1000 /var/lib/etcd

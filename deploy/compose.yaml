@@ -5,7 +5,8 @@ name: etcd
 
 x-member: &member
   image: etcd-ts
-  build: { context: .., dockerfile: deploy/Dockerfile }
+  # m1 builds the image; the others use it.
+  pull_policy: never
   restart: unless-stopped
 
 x-environment: &environment
@@ -17,6 +18,8 @@ x-environment: &environment
 services:
   m1:
     <<: *member
+    build: { context: .., dockerfile: deploy/Dockerfile }
+    pull_policy: build
     environment:
       <<: *environment
       ETCD_NAME: m1
@@ -27,6 +30,7 @@ services:
     volumes: ["m1:/var/lib/etcd"]
   m2:
     <<: *member
+    depends_on: [m1]
     environment:
       <<: *environment
       ETCD_NAME: m2
@@ -35,6 +39,7 @@ services:
     volumes: ["m2:/var/lib/etcd"]
   m3:
     <<: *member
+    depends_on: [m1]
     environment:
       <<: *environment
       ETCD_NAME: m3

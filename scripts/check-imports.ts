@@ -2,7 +2,8 @@
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { checkRepository } from "./check-imports/rules.js";
+import { librariesOf, type Manifest } from "../harness/manifests.js";
+import { checkRepository, type Violation } from "./check-imports/rules.js";
 
 const fileBytesMax = 4 * 1024 * 1024;
 
@@ -32,7 +33,18 @@ function readTracked(path: string): Buffer | undefined {
   }
 }
 
-const violations = checkRepository(trackedFiles());
+/** The root package ships the server and its parts as `etcd-ts/server`, so it has to name their libraries itself. */
+function missingLibraries(): readonly Violation[] {
+  const { dependencies = {} } = JSON.parse(readFileSync("package.json", "utf8")) as Manifest;
+  return Object.entries(librariesOf("server"))
+    .filter(([name, range]) => dependencies[name] !== range)
+    .map(([name, range]) => {
+      const message = `the server needs "${name}": "${range}"; add it to these dependencies too`;
+      return { path: "package.json", line: 1, rule: "dependency", message };
+    });
+}
+
+const violations = [...checkRepository(trackedFiles()), ...missingLibraries()];
 for (const { path, line, rule, message } of violations) console.error(`${path}:${line}: ${rule}: ${message}`);
 if (violations.length > 0) {
   console.error(`${violations.length} violations`);

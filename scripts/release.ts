@@ -1,25 +1,30 @@
 /**
- * Makes the archive that an operator unpacks: the programs as bundled, the native parts they load, the Node that runs this,
- * and every licence. Nothing has to be installed before it, and nothing is fetched. It serves the system it is made on:
- * npm has installed the native parts of no other.
+ * Makes the archive that an operator unpacks: the programs as bundled, the native parts they load, Node 24 and every
+ * licence. Nothing has to be installed before it. Writes build/release/etcd-ts-VERSION-linux-ARCH.tar.gz and its SHA-256.
  *
- *   npm run release            build/release/etcd-ts-VERSION-PLATFORM.tar.gz, and its SHA-256 beside it
+ *   npm run release [-- --arch x64|arm64] [-- --node UNPACKED_ARCHIVE_OF_NODEJS_ORG]
  */
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { parseArgs } from "node:util";
 import { repository } from "../harness/repository.js";
+import { nodeDistribution, packageDirectory } from "./release/binaries.js";
 
-const { platform, arch, execPath, version: nodeVersion } = process;
-const system = `${platform}-${arch}`;
+const { values } = parseArgs({ options: { arch: { type: "string", default: process.arch }, node: { type: "string" } } });
+const { arch } = values;
+if (arch !== "x64" && arch !== "arm64") throw new Error(`--arch is x64 or arm64, not ${arch}`);
+const system = `linux-${arch}`;
+const node = values.node ?? nodeDistribution(arch);
 const programs = ["etcd", "etcdctl", "etcdutl"];
 const bundles = ["packages/server/bundle", "packages/ctl/bundle"];
 
-/** Packages with native parts, and what of them is taken. A bundle requires them as native-parts.ts says. */
+/** Packages that the bundles load at run time (see native-parts.ts), and what of them is taken. 137 is Node 24's ABI. */
 const nativePackages: Readonly<Record<string, RegExp>> = {
-  [`@lmdb/lmdb-${system}`]: new RegExp(`node\\.(abi${process.versions.modules}|napi)\\.glibc\\.node$`),
+  bcryptjs: /\/umd\/(index\.js|package\.json)$/,
+  [`@lmdb/lmdb-${system}`]: /node\.(abi137|napi)\.glibc\.node$/,
   "fs-native-extensions": new RegExp(`/prebuilds/${system}/.*\\.node$`),
   "@node-rs/crc32": /\/index\.js$/,
   [`@node-rs/crc32-${system}-gnu`]: /\.node$/,
@@ -28,6 +33,20 @@ const nativePackages: Readonly<Record<string, RegExp>> = {
   "node-unix-socket": /\/js\/\w+\.js$/,
   [`node-unix-socket-${system}-gnu`]: /\.node$/,
 };
+
+/** A member has portable code in place of these. */
+const dispensable = [`@node-rs/bcrypt-${system}-gnu`, `node-unix-socket-${system}-gnu`];
+
+function isAvailable(name: string): boolean {
+  try {
+    packageDirectory(name);
+    return true;
+  } catch (error) {
+    if (!dispensable.includes(name)) throw error;
+    console.log(`without ${name}: ${error instanceof Error ? error.message : error}`);
+    return false;
+  }
+}
 
 /** Finds its own place through links, so that one in /usr/local/bin will do. */
 const launcher = (program: string): string => `#!/bin/sh
@@ -41,7 +60,7 @@ const licenseName = /^(licen[cs]e|copying|notice)/i;
 
 /** The licences of a package in the words of its authors; of one that ships none, what its manifest says. */
 function licensesOf(name: string): string {
-  const directory = join(repository, "node_modules", name);
+  const directory = packageDirectory(name);
   const manifest = JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Record<string, unknown>;
   const texts = readdirSync(directory)
     .filter((file) => licenseName.test(file))
@@ -69,17 +88,13 @@ function bundledPackages(): ReadonlySet<string> {
   return names;
 }
 
-/** Where Node's own archives and where Debian's packages have it. */
 function nodeLicense(): string {
-  const places = [join(dirname(execPath), "../LICENSE"), "/usr/share/doc/nodejs/LICENSE"];
-  const found = places.find((path) => existsSync(path) && readFileSync(path, "utf8").startsWith("Node.js is licensed"));
-  if (found === undefined) throw new Error(`no licence of Node at ${places.join(" or ")}: it must go with the program`);
-  return `== Node.js ${nodeVersion}\n\n${readFileSync(found, "utf8")}`;
+  return `== Node.js\n\n${readFileSync(join(node, "LICENSE"), "utf8")}`;
 }
 
-/** Without source maps, which name files that are not there. */
+/** Without source maps, which name files that are not there, and code caches, which are for the Node that built. */
 function copy(path: string, target: string): void {
-  cpSync(join(repository, path), target, { recursive: true, filter: (source) => !source.endsWith(".map") });
+  cpSync(join(repository, path), target, { recursive: true, filter: (source) => !/\.(map|cache)$/.test(source) });
 }
 
 function fill(directory: string): void {
@@ -88,8 +103,9 @@ function fill(directory: string): void {
   for (const program of programs) writeFileSync(join(directory, "bin", program), launcher(program), { mode: 0o755 });
   copy("bin", join(library, "bin"));
   for (const bundle of bundles) copy(bundle, join(library, bundle));
-  for (const [name, taken] of Object.entries(nativePackages)) {
-    const source = join(repository, "node_modules", name);
+  const available = Object.entries(nativePackages).filter(([name]) => isAvailable(name));
+  for (const [name, taken] of available) {
+    const source = packageDirectory(name);
     for (const file of readdirSync(source, { recursive: true, encoding: "utf8" })) {
       if (file !== "package.json" && !taken.test(`/${file}`)) continue;
       const target = join(library, "node_modules", name, file);
@@ -97,15 +113,14 @@ function fill(directory: string): void {
       cpSync(join(source, file), target);
     }
   }
-  cpSync(execPath, join(library, "node"), { dereference: true });
+  cpSync(join(node, "bin/node"), join(library, "node"), { dereference: true });
   chmodSync(join(library, "node"), 0o755);
   copy("deploy", join(directory, "deploy"));
   copy("LICENSE", join(directory, "LICENSE"));
-  const packages = [...new Set([...bundledPackages(), ...Object.keys(nativePackages)])].sort();
+  const packages = [...new Set([...bundledPackages(), ...available.map(([name]) => name)])].sort();
   writeFileSync(join(directory, "THIRD-PARTY-LICENSES"), [...packages.map(licensesOf), nodeLicense()].join("\n\n"));
 }
 
-if (platform !== "linux") throw new Error("archives are made on Linux: the launchers and native parts are for it");
 const { version } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { readonly version: string };
 const name = `etcd-ts-${version}-${system}`;
 const output = join(repository, "build/release");
@@ -126,4 +141,4 @@ rmSync(join(output, name), { recursive: true });
 const bytes = readFileSync(archive);
 const digest = createHash("sha256").update(bytes).digest("hex");
 writeFileSync(`${archive}.sha256`, `${digest}  ${basename(archive)}\n`);
-console.log(`${archive}: ${(bytes.length / 1e6).toFixed(1)} MB, runs on Node ${nodeVersion}`);
+console.log(`${archive}: ${(bytes.length / 1e6).toFixed(1)} MB`);

@@ -1,6 +1,7 @@
 /**
  * The recipes of docs/operations, run as they stand: their paths lie below a directory of the test's, their ports are
- * free ones, and a small program stands in for systemctl, which does what the unit file says.
+ * free ones, and a small program stands in for systemctl, which does what the unit file says. It has no
+ * sandbox: `npm run soak -- systemd` runs the same recipes under the real one.
  */
 
 import { execFile } from "node:child_process";
@@ -29,6 +30,11 @@ start() {
   : "\${ETCD_LISTEN_PEER_URLS:=http://127.0.0.1:$PEER}" "\${ETCD_INITIAL_ADVERTISE_PEER_URLS:=http://127.0.0.1:$PEER}"
   : "\${ETCD_INITIAL_CLUSTER:=\${ETCD_NAME:-default}=http://127.0.0.1:$PEER}"
   export ETCD_LISTEN_CLIENT_URLS ETCD_ADVERTISE_CLIENT_URLS ETCD_LISTEN_PEER_URLS ETCD_INITIAL_ADVERTISE_PEER_URLS ETCD_INITIAL_CLUSTER
+  # As DynamicUser=yes lays them out.
+  for name in $(sed --quiet 's/^StateDirectory=//p' "$unit"); do
+    mkdir --parents --mode=700 "$ROOT/var/lib/private/$name"
+    ln --symbolic --force --no-target-directory "private/$name" "$ROOT/var/lib/$name"
+  done
   # Not this script's: who reads its output would wait for the member's end.
   $(sed --quiet 's/^ExecStart=//p' "$unit") >"$ROOT/log" 2>&1 &
   echo $! >"$ROOT/pid"
@@ -61,6 +67,8 @@ async function follow(pages: readonly string[]): Promise<string> {
   for (const directory of ["bin", "var/lib", "opt/deploy"]) mkdirSync(join(root, directory), { recursive: true });
   writeFileSync(join(root, "bin/systemctl"), systemctl);
   chmodSync(join(root, "bin/systemctl"), 0o755);
+  // Users and groups of this machine stay as they are.
+  for (const name of ["groupadd", "chgrp"]) writeFileSync(join(root, "bin", name), "#!/bin/sh\n", { mode: 0o755 });
   const unit = join(root, "opt/deploy/etcd.service");
   writeFileSync(unit, translate(readFileSync(join(repository, "deploy/etcd.service"), "utf8")));
   const commands = pages.flatMap((page) => {

@@ -4,7 +4,7 @@
  * embedded, etcdctl and the SDK talk to it. A release of somebody else that breaks new installs is found here and not by their
  * owners.
  *
- *   npm run build && node build/tests/e2e/fresh-install.js
+ *   npm run build && node build/tests/e2e/fresh-install.js [--npx]
  */
 
 import { strictEqual } from "node:assert";
@@ -115,7 +115,7 @@ try {
     [tarball, ...tarballs.values()],
     [tarball, tarballs.get("client") ?? "", tarballs.get("server") ?? ""],
   );
-  const fromGit = await checkGitInstalls(parent);
+  const fromGit = await checkGitInstalls(parent, { withNpx: process.argv.includes("--npx") });
   console.log(`${published.length + 5 + fromGit} passed, 0 failed`);
 } finally {
   rmSync(parent, { recursive: true, force: true });

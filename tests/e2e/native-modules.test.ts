@@ -5,7 +5,6 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { librariesOf } from "../../harness/manifests.js";
 import { Member } from "../../harness/member.js";
 import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
@@ -73,9 +72,4 @@ test("the lock file lists the binaries of every platform", () => {
   const needed = Object.values(packages).flatMap((each) => Object.keys(each.optionalDependencies ?? {}));
   const listed = new Set(Object.keys(packages).map((path) => path.split("node_modules/").at(-1)));
   expect(needed.filter((name) => !listed.has(name))).toEqual([]);
-});
-
-test("the package etcd-ts depends on every library that the server and its parts need", () => {
-  const { dependencies } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8"));
-  expect(dependencies).toEqual(librariesOf("server"));
 });
