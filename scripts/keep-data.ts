@@ -31,9 +31,12 @@ const backUp = (): void => {
   if (existsSync(join(program, "packages/backup"))) etcdctl("backup", join(saved, "backups"));
 };
 await ask("lease/grant", { ID: "77", TTL: "1000000" });
-await ask("auth/user/add", { name: "someone", password: "secret" });
-// Longer than the database takes for a key of its own.
-await ask("auth/role/add", { name: "r".repeat(3000) });
+// The first release has no authentication.
+if (existsSync(join(program, "packages/store/src/auth"))) {
+  await ask("auth/user/add", { name: "someone", password: "secret" });
+  // Longer than the database takes for a key of its own.
+  await ask("auth/role/add", { name: "r".repeat(3000) });
+}
 for (let i = 0; i < 250; i++) {
   const lease = i % 10 === 0 ? { lease: "77" } : {};
   await ask("kv/put", { key: btoa(`k${i % 40}`), value: btoa(`${i}`.repeat(i)), ...lease });
