@@ -278,6 +278,7 @@ export function etcdError(reason: Reason, cause?: unknown): EtcdError {
 
 /** True for errors of any copy of this package. */
 export function isEtcdError(error: unknown): error is EtcdError {
+  if (error instanceof EtcdError) return true;
   return error instanceof Error && error.name === "EtcdError" && "code" in error && "reason" in error;
 }
 

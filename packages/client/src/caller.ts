@@ -277,8 +277,9 @@ export class Caller {
   }
 
   /** Fetches a token in place of the one that was refused, once for all who ask at the same time. */
-  authenticate(): Promise<void> {
-    return this.#tokens.renew();
+  authenticate(timeoutMs?: number): Promise<void> {
+    if (timeoutMs === undefined) return this.#tokens.renew();
+    return bounded(this.clock, { timeoutMs }, (bounds) => bounds.race(this.#tokens.renew()));
   }
 
   /** True when a new token may cure the error. */

@@ -9,7 +9,9 @@ import type { ClientClock } from "./transport.js";
 /** What a `for await` goes over. It may be left at any time, from outside too, by `return`. */
 export interface Loop<T> extends AsyncIterableIterator<T> {
   /** Ends the loop, also while `next` waits, which then resolves with `done`. */
-  return(): Promise<IteratorResult<T, undefined>>;
+  return(value?: undefined): Promise<IteratorResult<T, undefined>>;
+  /** Ends the loop and rejects with `error`, as a generator does. */
+  throw(error: unknown): Promise<IteratorResult<T, undefined>>;
 }
 
 /** The items of a generator whose every wait ends with the signal it is given; so does what ends `wait`. */
@@ -53,6 +55,11 @@ class Leavable<T> implements Loop<T> {
     // What the generator throws because it was left is nobody's business.
     this.#items.return().catch(() => {});
     return Promise.resolve(done);
+  }
+
+  async throw(error: unknown): Promise<never> {
+    await this.return();
+    throw error;
   }
 
   [Symbol.asyncIterator](): this {

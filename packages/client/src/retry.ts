@@ -64,6 +64,8 @@ export function isHalt({ code }: { readonly code: number }): boolean {
  */
 export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
+  // The reason of an aborted signal passes for an EtcdError, under its own name.
+  if (error instanceof DOMException) return false;
   const { code, reason, message } = error;
   if (reason === "requestTooManyRequests" || message === "context deadline exceeded") return true;
   return code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled;

@@ -37,7 +37,7 @@ export interface WatcherHost {
   park(watcher: Watcher): void;
   resume(watcher: Watcher): void;
   /** Somebody waits for the watch, or nobody does any more: called for every event. The same function for all watchers. */
-  readonly setBusy: (isBusy: boolean) => void;
+  readonly setBusy?: (isBusy: boolean) => void;
   /** Asks the server how far the watches of the stream are. */
   requestProgress?(): void;
   /** What becomes of the registration, told to who wants to show it; it may be made many times. */
@@ -76,7 +76,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     this.#queue = new AsyncQueue({
       onEmpty: () => this.#caughtUp(),
       onReturn: () => this.end(),
-      onWaiting: host.setBusy,
+      onWaiting: host.setBusy ?? (() => {}),
     });
     const { promise, resolve, reject } = withResolvers<ResponseHeader>();
     this.created = promise;
@@ -84,7 +84,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     this.#onNotCreated = reject;
     // Whoever only iterates learns of the failure there.
     promise.catch(() => {});
-    host.setBusy(true);
+    host.setBusy?.(true);
   }
 
   /** The first revision that has not been delivered yet; 0 = the watch has not been registered. */
@@ -187,7 +187,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
    * Called by the stream: events, or the news that there are none up to a revision. `sizeBytes` is that of the encoded response,
    * whose memory the events keep.
    */
-  received({ events, fragment }: WireWatchResponse, header: ResponseHeader, sizeBytes: number): void {
+  received({ events, fragment }: WireWatchResponse, header: ResponseHeader, sizeBytes = 0): void {
     if (this.#ended || this.#parked) return;
     this.#header = header;
     this.#quietSince = 0;
@@ -228,7 +228,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
   #settleCreated(): void {
     if (this.#isCreated) return;
     this.#isCreated = true;
-    this.#host.setBusy(false);
+    this.#host.setBusy?.(false);
   }
 
   #caughtUp(): void {
@@ -267,6 +267,11 @@ class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
     this.#events = [];
     await this.#answers.return();
     return { value: undefined, done: true };
+  }
+
+  async throw(error: unknown): Promise<never> {
+    await this.return();
+    throw error;
   }
 
   [Symbol.asyncIterator](): this {

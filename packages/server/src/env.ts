@@ -217,9 +217,9 @@ export interface ServedRequest {
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
   /**
    * Answers with a body that stays open. `write` false = the kernel's buffer is full until `onDrain`. Once the
-   * peer lets bytes wait and takes none for `silenceMsMax`, the connection is dead, and closed.
+   * peer lets bytes wait and takes none for `silenceMsMax`, the connection is dead, and closed. Default: no limit.
    */
-  openBody(status: number, headers: Readonly<Record<string, string>>, silenceMsMax: number): ServedBody;
+  openBody(status: number, headers: Readonly<Record<string, string>>, silenceMsMax?: number): ServedBody;
 }
 
 export interface ServedBody {

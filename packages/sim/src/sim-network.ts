@@ -237,7 +237,7 @@ export class SimNetworkFabric {
               answer(status, headers);
               stream.end();
             }),
-            openBody: (status, headers, silenceMsMax) => {
+            openBody: (status, headers, silenceMsMax = Number.POSITIVE_INFINITY) => {
               answer(status, headers);
               return stream.sending(silenceMsMax);
             },

@@ -184,7 +184,7 @@ function served(incoming: http.IncomingMessage, response: http.ServerResponse): 
       response.writeHead(status, headers);
       response.end(body);
     },
-    openBody(status, headers, silenceMsMax): ServedBody {
+    openBody(status, headers, silenceMsMax = 0): ServedBody {
       response.writeHead(status, headers);
       response.flushHeaders();
       const { socket } = response;
