@@ -32,7 +32,8 @@ const backUp = (): void => {
 };
 await ask("lease/grant", { ID: "77", TTL: "1000000" });
 // The first release has no authentication.
-if (existsSync(join(program, "packages/store/src/auth"))) {
+const hasAuth = existsSync(join(program, "packages/store/src/auth"));
+if (hasAuth) {
   await ask("auth/user/add", { name: "someone", password: "secret" });
   // Longer than the database takes for a key of its own.
   await ask("auth/role/add", { name: "r".repeat(3000) });
@@ -45,7 +46,7 @@ await ask("kv/deleterange", { key: btoa("k1"), range_end: btoa("k2") });
 await ask("kv/compaction", { revision: "200", physical: true });
 backUp();
 for (let i = 0; i < 20; i++) await ask("kv/put", { key: btoa(`last${i}`), value: btoa("x") });
-const contents = await contentsOf(url);
+const contents = { ...((await contentsOf(url)) as object), ...(!hasAuth && { users: {} }) };
 backUp();
 etcdctl("snapshot", "save", join(saved, "saved.db"));
 await member.stop({ force: true });

@@ -13,7 +13,9 @@ import { parseArgs } from "node:util";
 import { repository } from "../harness/repository.js";
 import { nodeDistribution, packageDirectory } from "./release/binaries.js";
 
-const { values } = parseArgs({ options: { arch: { type: "string", default: process.arch }, node: { type: "string" } } });
+const { values } = parseArgs({
+  options: { arch: { type: "string", default: process.arch }, node: { type: "string" } },
+});
 const { arch } = values;
 if (arch !== "x64" && arch !== "arm64") throw new Error(`--arch is x64 or arm64, not ${arch}`);
 const system = `linux-${arch}`;

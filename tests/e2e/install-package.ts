@@ -94,7 +94,9 @@ async function byNpx(parent: string, url: string): Promise<void> {
 /** Returns how many ways were checked. Each builds the project anew; `npx` does so just as a project's install does. */
 export async function checkGitInstalls(parent: string, { withNpx }: { readonly withNpx: boolean }): Promise<number> {
   const url = gitUrl(parent);
-  const results = await Promise.allSettled([intoProject, globally, ...(withNpx ? [byNpx] : [])].map((way) => way(parent, url)));
+  const results = await Promise.allSettled(
+    [intoProject, globally, ...(withNpx ? [byNpx] : [])].map((way) => way(parent, url)),
+  );
   for (const result of results) if (result.status === "rejected") throw result.reason;
   return results.length;
 }
