@@ -32,11 +32,23 @@ export async function readPrograms(checkout: string): Promise<readonly string[]>
 
 /** Empty if the program refuses the command. */
 async function outputOf(checkout: string, [program = "", ...words]: readonly string[]): Promise<string> {
+  if (program === "etcdctl") return outputOfCtl(checkout, words);
   const options = { env: memberEnvironment, timeout: 60_000 };
   return promisify(execFile)(process.execPath, [join(checkout, "bin", program), ...words], options).then(
     ({ stdout, stderr }) => stdout + stderr,
     () => "",
   );
+}
+
+/** In this process: etcdctl has too many commands to start it for each. */
+async function outputOfCtl(checkout: string, words: readonly string[]): Promise<string> {
+  const entry = pathToFileURL(join(checkout, "packages/ctl/dist/index.js")).href;
+  const { run, nodeIo } = (await import(entry)) as typeof import("@etcd-ts/ctl");
+  let output = "";
+  const write = (text: string | Uint8Array): void => {
+    output += Buffer.from(text).toString();
+  };
+  return (await run(words, { ...nodeIo(), environment: {}, out: write, error: write })) === 0 ? output : "";
 }
 
 async function memberFlags(checkout: string): Promise<readonly string[]> {
