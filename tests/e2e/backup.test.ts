@@ -1,194 +1,493 @@
 /** Backups of a member that goes on, and their revisions brought back. */
 
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { promisify } from "node:util";
-import { bytesFromLatin1 } from "@etcd-ts/api";
-import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import {
-  type BackupOptions,
-  type BackupReport,
-  chainsIn,
-  eachRow,
-  findRestorePoint,
-  lastRevision,
-  takeBackup,
-} from "@etcd-ts/backup";
-import { type EtcdClient, op } from "@etcd-ts/client";
-import { type EmbeddedEtcd, startEtcd } from "@etcd-ts/server";
-import { afterEach, beforeEach, expect, test } from "vitest";
-import { Cluster, until } from "../../harness/cluster/cluster.js";
-import { freePort } from "../../harness/ports.js";
-import { seededDraw } from "../../harness/random.js";
+  closeSync,
+  constants,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { promisify } from "node:util";
+import { CopyError, findRestorePoint, historiesIn, listBackups, takeBackup, verifyBackups } from "@etcd-ts/backup";
+import { startEtcd } from "@etcd-ts/server";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { enableAuth, setAlarm } from "../../harness/backups/operations.js";
+import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import { runTool, Subject } from "../../harness/backups/subject.js";
+import { until } from "../../harness/cluster/cluster.js";
 
+let root: string;
 let directory: string;
-let etcd: EmbeddedEtcd;
-let client: EtcdClient;
+let subject: Subject;
 
 beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), "etcd-backup-"));
-  etcd = await startEtcd({ memory: true });
-  ({ client } = etcd.client);
+  root = mkdtempSync(join(tmpdir(), "etcd-backup-"));
+  directory = join(root, "backups");
+  subject = await Subject.start("ours", join(root, "data"));
 });
 
 afterEach(async () => {
-  await etcd.close();
-  rmSync(directory, { recursive: true });
+  vi.useRealTimers();
+  await subject.stop();
+  rmSync(root, { recursive: true });
 });
 
-function backUp(options: Partial<BackupOptions> = {}): Promise<BackupReport> {
-  return takeBackup(client, directory, { fullIntervalMs: 1e9, keptMs: 0, ...options });
+const put = (key, value, options) => subject.client.kv.put(key, value, options);
+const backUp = (options = {}, client = subject.client) =>
+  takeBackup(client, directory, { fullIntervalMs: 1e12, keptMs: 0, ...options });
+const etcdctl = async (...words) => (await runTool("etcdctl", `--endpoints=${subject.endpoint}`, ...words)).stdout;
+const namesIn = (path) => readdirSync(path).filter((name) => !name.startsWith("."));
+const kindsIn = (path) => namesIn(path).map((name) => /(full|state|changes).*/.exec(name)?.[0]);
+
+async function restored(revision, from = directory) {
+  const point = await findRestorePoint(from, revision);
+  return { ...(await restoredStateOf(point)), approximate: point.approximate };
 }
 
-type Pairs = Record<string, string>;
-
-async function pairsNow(): Promise<Pairs> {
-  const { kvs } = await client.kv.get("", { prefix: true });
-  return Object.fromEntries(kvs.map(({ key, value }) => [String(Buffer.from(key)), String(Buffer.from(value))]));
+async function exactState() {
+  return { ...(await stateOf(subject.client)), approximate: [] };
 }
 
-async function restoredPairs(revision: number): Promise<Pairs> {
-  const pairs = new Map<string, string>();
-  await eachRow(await findRestorePoint(directory, revision), (bucket, row, bytes) => {
-    if (bucket !== "key") return undefined;
-    const { key, value } = decodeKeyValue(bytes);
-    const name = String(Buffer.from(key));
-    if (row.length === 18) pairs.delete(name);
-    else pairs.set(name, String(Buffer.from(value)));
-    return undefined;
-  });
-  return Object.fromEntries([...pairs].sort(([left], [right]) => (left < right ? -1 : 1)));
+async function startEmpty(flags) {
+  await subject.wipe();
+  await subject.start(flags);
 }
 
-test("each revision that was backed up comes back, whatever is compacted between backups", async () => {
-  const draw = seededDraw(16);
-  const below = (count: number): number => Math.floor(draw() * count);
-  const states = new Map<number, Pairs>();
-  const reasons = new Set<string | undefined>();
-  for (let step = 0; step < 120; step++) {
-    const key = `k${below(12)}`;
-    const success = [op.put("a", `${step}`), op.delete("k1", { rangeEnd: "k2" }), op.put("z", key)];
-    const choice = below(5);
-    if (choice === 0) await client.kv.delete(key);
-    else if (choice === 1) await client.kv.txn({ success });
-    else await client.kv.put(key, `${step}`);
-    const { header } = await client.kv.get("a");
-    states.set(header.revision, await pairsNow());
-    if (below(8) === 0) reasons.add((await backUp()).reason);
-    if (below(20) === 0) await client.kv.compact(header.revision - below(10)).catch(() => undefined);
-  }
-  expect(reasons).toEqual(new Set(["the first", undefined, "revisions since the last backup are compacted"]));
-  let restored = 0;
-  for (const chain of await chainsIn(directory)) {
-    for (let revision = chain.full.last; revision <= lastRevision(chain); revision++, restored++) {
-      expect(await restoredPairs(revision), `revision ${revision}`).toEqual(states.get(revision));
-    }
-  }
-  expect(restored).toBeGreaterThan(60);
-});
-
-test("a damaged file is not restored, and followed by a full backup", async () => {
-  await client.kv.put("a", "1");
-  await backUp();
-  await client.kv.put("a", "2");
-  const { file } = await backUp();
-  const path = file?.path ?? "";
+function damage(path) {
   const bytes = readFileSync(path);
-  bytes[20] = (bytes[20] ?? 0) ^ 1;
+  bytes[20] ^= 1;
   writeFileSync(path, bytes);
-  await expect(restoredPairs(3)).rejects.toThrow("is damaged: its checksum is not that of its content");
-  expect(await restoredPairs(2)).toEqual({ a: "1" });
-  await client.kv.put("a", "3");
-  expect((await backUp()).reason).toContain("is damaged");
-  expect(await restoredPairs(4)).toEqual({ a: "3" });
+}
+
+describe("state without revisions", () => {
+  test("is backed up when nothing else has changed", async () => {
+    await put("a", "1");
+    await backUp();
+    const changes = [
+      () => enableAuth(subject.client),
+      () => subject.client.lease.grant(500, { id: 5n }),
+      () => subject.client.kv.compact(2),
+      () => setAlarm(subject, true),
+    ];
+    for (const change of changes) {
+      await change();
+      expect(await backUp()).toMatchObject({ reason: undefined, file: { first: 3, last: 2 } });
+      expect(await restored(undefined)).toEqual(await exactState());
+    }
+    expect((await backUp()).file).toBeUndefined();
+  });
+
+  test.each([
+    ["before the first full backup", false, false],
+    ["between two backups", true, false],
+    ["before an orderly restart", true, true],
+  ])("is restored as it was although it changed back %s", async (_when, hasEarlierBackup, restarts) => {
+    if (hasEarlierBackup) await backUp();
+    const { auth, lease } = subject.client;
+    await lease.grant(500, { id: 5n });
+    await put("lock", "held", { lease: 5n });
+    await enableAuth(subject.client);
+    await setAlarm(subject, true);
+    const then = await exactState();
+    await lease.revoke(5n);
+    await setAlarm(subject, false);
+    await auth.disable();
+    await auth.userDelete("root");
+    await auth.userAdd("later", "x");
+    if (restarts) await subject.stop().then(() => subject.start());
+    await backUp();
+    expect(await restored(2)).toEqual(then);
+    expect(await restored(3)).toEqual(await exactState());
+  });
+
+  test("is approximate where the member's journal is lost; no lock lasts for ever and no data is unprotected", async () => {
+    await backUp();
+    await subject.client.lease.grant(500, { id: 5n });
+    await put("lock", "held", { lease: 5n });
+    await enableAuth(subject.client);
+    await subject.client.lease.revoke(5n);
+    await subject.restartWithoutJournal();
+    await put("a", "1");
+    const { uncertainties } = await backUp();
+    const approximate = ["auth", "leases", "alarms"];
+    expect(uncertainties).toEqual([{ firstRevision: 1, endRevision: 3, parts: approximate }]);
+    expect(await restored(2)).toMatchObject({
+      approximate,
+      leases: ["5: 60"],
+      auth: expect.arrayContaining(["enabled true"]),
+    });
+    expect((await restored(3)).approximate).toEqual([]);
+    expect(await restored(4)).toEqual(await exactState());
+  });
+
+  test("is backed up when all keys were deleted after a compaction", async () => {
+    await put("a", "1");
+    await put("b", "1");
+    await subject.client.kv.compact(3, { physical: true });
+    await subject.client.kv.delete("", { prefix: true });
+    expect(await backUp()).toMatchObject({ revision: 4, isCompared: true });
+  });
 });
 
-test("what users and other clusters change is in a full backup; what nobody needs any more goes", async () => {
-  await client.kv.put("a", "1");
-  await backUp();
-  await client.auth.userAdd("someone", "secret");
-  expect((await backUp()).reason).toBe("users or roles have changed");
-  await etcd.close();
-  etcd = await startEtcd({ memory: true });
-  ({ client } = etcd.client);
-  expect((await backUp()).reason).toBe("the cluster's revisions have gone back");
-  await client.kv.put("b", "1");
-  expect((await backUp()).reason).toBeUndefined();
-  expect(await restoredPairs(2)).toEqual({ b: "1" });
-  // A hundred years later.
-  for (const name of readdirSync(directory)) renameSync(join(directory, name), join(directory, `19${name.slice(2)}`));
-  expect(await backUp({ keptMs: 3_600_000 })).toMatchObject({ reason: "the last full one is old", removed: 2 });
-  const names = readdirSync(directory).map((name) => name.replace(/^\w+-/, ""));
-  expect(names).toEqual(["full-1.db", "changes-2-2.pb", "full-2.db"]);
-  expect(await restoredPairs(2)).toEqual({ b: "1" });
-});
-
-test("a command gets each backup, and one that fails leaves none", async () => {
-  const copies = mkdtempSync(join(tmpdir(), "etcd-copies-"));
-  try {
-    const copyCommand = `cat > "${copies}/$ETCD_BACKUP_NAME"`;
-    await backUp({ copyCommand });
-    await client.kv.put("a", "1");
-    const failing = "echo no such bucket >&2; exit 3";
-    await expect(backUp({ copyCommand: failing })).rejects.toThrow("failed with exit code 3: no such bucket");
-    await backUp({ copyCommand });
-    const names = readdirSync(directory);
-    expect(names.map((name) => name.replace(/^\w+-/, ""))).toEqual(["full-1.db", "changes-2-2.pb"]);
-    expect(readdirSync(copies)).toEqual(names);
-    for (const name of names) expect(readFileSync(join(copies, name))).toEqual(readFileSync(join(directory, name)));
-  } finally {
-    rmSync(copies, { recursive: true });
+describe("lost and damaged files", () => {
+  /** Revision 2 in a full backup, and 3, 4 and 5 in a changes file each. */
+  async function chainOfFour() {
+    const paths = [];
+    for (let i = 0; i < 4; i++) {
+      await put("a", `${i}`);
+      paths.push((await backUp()).file.path);
+    }
+    return paths;
   }
+
+  test("a gap is named with the last restorable revision, and a full backup follows", async () => {
+    const paths = await chainOfFour();
+    rmSync(paths[2]);
+    const gap = `the backup of revision 4 is missing between ${basename(paths[1])} and ${basename(paths[3])}`;
+    for (const revision of [undefined, 4, 5]) {
+      await expect(restored(revision)).rejects.toThrow(`${gap}; the last restorable revision is 3`);
+    }
+    expect(await restored(2)).toMatchObject({ approximate: [] });
+    // What else happened at revision 3 was in the lost file.
+    expect(await restored(3)).toMatchObject({ revision: 3, approximate: ["auth", "leases", "alarms", "compaction"] });
+    expect(await listBackups(directory)).toMatchObject([{ problems: [gap], ranges: [{ lastRevision: 3 }] }]);
+    expect((await backUp()).reason).toBe(gap);
+    for (const revision of [3, 4, 5]) expect(await restored(revision)).toMatchObject({ revision, approximate: [] });
+  });
+
+  test("a damaged file is not restored, and a full backup follows", async () => {
+    const paths = await chainOfFour();
+    damage(paths[3]);
+    const problem = `${paths[3]} is damaged: its checksum is not that of its content`;
+    await expect(restored(undefined)).rejects.toThrow(`${problem}; the last restorable revision is 4`);
+    expect(await verifyBackups(directory)).toMatchObject([{ problems: [problem], ranges: [{ lastRevision: 4 }] }]);
+    expect((await backUp()).reason).toBe(problem);
+    expect(await restored(undefined)).toEqual(await exactState());
+  });
+
+  test("a file under another's name is not restored", async () => {
+    const paths = await chainOfFour();
+    cpSync(paths[1], paths[2]);
+    await expect(restored(undefined)).rejects.toThrow(`${paths[2]} has the content of another backup`);
+  });
+
+  test("the loss of the last full backup does not lead to an older one", async () => {
+    await chainOfFour();
+    await put("a", "last");
+    const { file } = await backUp({ isFull: true });
+    rmSync(file.path);
+    await expect(restored(undefined)).rejects.toThrow(
+      `the full backup ${basename(file.path)} is missing; the last restorable revision is 5`,
+    );
+  });
+
+  test("backups at the same time leave one chain", async () => {
+    await backUp();
+    await Promise.all([0, 1, 2].map((i) => put("a", `${i}`).then(() => backUp())));
+    await put("a", "last");
+    await backUp();
+    expect(await restored(undefined)).toEqual(await exactState());
+    expect(await verifyBackups(directory)).toMatchObject([{ problems: [] }]);
+  });
 });
 
-test("a member backs itself up, whoever may read it", async () => {
-  await etcd.close();
-  etcd = await startEtcd({ memory: true, "backup-dir": directory, "backup-interval": "50ms" });
-  ({ client } = etcd.client);
-  const { backup } = etcd.member.metrics;
-  const backedUp = (revision: number): Promise<true> =>
-    until(`backup of revision ${revision}`, 20_000, () => Promise.resolve(backup.revision === revision || undefined));
-  await client.kv.put("a", "1");
-  await client.auth.roleAdd("root");
-  await client.auth.userAdd("root", "secret");
-  await client.auth.userGrantRole("root", "root");
-  await backedUp(2);
-  await client.kv.put("a", "2");
-  await client.auth.enable();
-  await backedUp(3);
-  expect(await restoredPairs(3)).toEqual({ a: "2" });
-  expect(backup.bytes).toBeGreaterThan(50_000);
+describe("histories", () => {
+  test("another cluster is refused, at the same revision too", async () => {
+    await put("a", "1");
+    await backUp();
+    const before = namesIn(directory);
+    const other = await startEtcd({ memory: true });
+    onTestFinished(() => other.close());
+    await other.client.client.kv.put("a", "1");
+    await expect(backUp({}, other.client.client)).rejects.toThrow(/has backups of cluster \w+, not of cluster \w+/);
+    expect(namesIn(directory)).toEqual(before);
+    expect(await backUp({ newHistory: "allow" }, other.client.client)).toMatchObject({ isNewHistory: true });
+    await put("a", "2");
+    expect(await backUp({ newHistory: "refuse" })).toMatchObject({ reason: undefined, file: { first: 3 } });
+  });
+
+  test.each([
+    ["at the same revision", 2, false],
+    ["at a later revision", 9, false],
+    ["after a compaction of all that was backed up", 9, true],
+  ])("a cluster that was restored from an older backup is another history %s", async (_when, puts, compacts) => {
+    await put("shared", "1");
+    await backUp();
+    for (let i = 0; i < 2; i++) await put("a", "first life");
+    const first = await backUp();
+    await subject.restore(directory, "--revision=2");
+    // Its Raft log is as long as that of the first life.
+    for (let i = 0; i < 12; i++) await subject.client.auth.status();
+    for (let i = 0; i < puts; i++) await put("a", "second life");
+    if (compacts) await subject.client.kv.compact(2 + puts, { physical: true });
+    await expect(backUp({ newHistory: "refuse" })).rejects.toThrow("has backups of another history");
+    expect(await backUp()).toMatchObject({ isNewHistory: true, source: { clusterId: first.source.clusterId } });
+  });
+
+  test("other keys under the same cluster id are recognized without a journal", async () => {
+    await put("a", "1");
+    await backUp();
+    await startEmpty();
+    await put("a", "2");
+    await subject.restartWithoutJournal();
+    await expect(backUp({ newHistory: "refuse" })).rejects.toThrow("the keys at revision 2 differ");
+    await put("b", "1");
+    await subject.client.kv.compact(3, { physical: true });
+    await expect(backUp({ newHistory: "refuse" })).rejects.toThrow("the keys at revision 2 differ");
+  });
+
+  test("the schedule of a member that starts empty neither replaces nor expires what it had", async () => {
+    await put("precious", "1");
+    const good = await backUp();
+    const files = namesIn(directory);
+    await startEmpty({ "backup-dir": directory, "backup-interval": "20ms", "backup-retention": "1ms" });
+    await until("a second history", 20_000, async () => (await historiesIn(directory))[1]);
+    await subject.stop();
+    await subject.start();
+    for (let i = 0; i < 2; i++) await backUp({ isFull: true, keptMs: 1 });
+    expect(namesIn(directory)).toEqual(expect.arrayContaining(files));
+    await expect(restored(undefined)).rejects.toThrow(
+      `has 2 histories; choose one with --history: ${good.history} (revision 2`,
+    );
+    const point = await findRestorePoint(directory, undefined, { history: good.history });
+    expect((await restoredStateOf(point)).keys).toEqual(["precious=1 2 2 1 0"]);
+  });
 });
 
-test("etcdctl backs up, etcdutl restores a revision, and a member serves it with its lease", async () => {
-  const run = async (program: string, ...words: readonly string[]): Promise<string> =>
-    (await promisify(execFile)(new URL(`../../bin/${program}`, import.meta.url).pathname, words)).stdout;
-  const endpoints = `--endpoints=${etcd.endpoints.join()}`;
-  const saved = join(directory, "saved");
-  expect(await run("etcdctl", endpoints, "backup", saved)).toContain("A full backup: the first");
-  await client.lease.grant(1000, { id: 77n });
-  await client.kv.put("a", "1", { lease: 77n });
-  await client.kv.put("a", "2");
-  expect(await run("etcdctl", endpoints, "backup", saved)).toMatch(
-    /^Revisions 2 to 3 saved as .* found to be alike\n$/,
-  );
-  expect(await run("etcdctl", endpoints, "backup", saved)).toBe("Nothing has changed since revision 3\n");
-  const peerPort = await freePort();
-  const dataDirectory = join(directory, "restored");
-  const url = `http://127.0.0.1:${peerPort}`;
-  await run(
-    ...(["etcdutl", "snapshot", "restore", saved, "--revision=2", "--data-dir", dataDirectory] as const),
-    ...["--name=m1", `--initial-cluster=m1=${url}`, `--initial-advertise-peer-urls=${url}`],
-  );
-  const cluster = await Cluster.startRestored({ name: "m1", kind: "ours", dataDirectory, peerPort });
-  try {
-    const [member] = cluster.members;
-    expect(await member?.client.kv.getText("a")).toBe("1");
-    const lease = await member?.client.lease.timeToLive(77n, { keys: true });
-    expect(lease).toMatchObject({ grantedTtl: 1000, keys: [bytesFromLatin1("a")] });
-  } finally {
-    await cluster.close();
+describe("by time", () => {
+  const second = (count) => new Date(Date.UTC(2030, 0, 1, 0, 0, count));
+  const at = async (count) => {
+    const point = await findRestorePoint(directory, undefined, { time: second(count) });
+    return { ...(await restoredStateOf(point)), approximate: point.approximate };
+  };
+
+  /** Makes a change at a second, and waits until the member has noted the time. */
+  async function changeAt(count, change) {
+    vi.setSystemTime(second(count - 2));
+    const before = (await subject.client.maintenance.journal()).end.index;
+    await change();
+    vi.setSystemTime(second(count));
+    const { end } = await subject.client.maintenance.journal();
+    expect(end.index).toBeGreaterThan(before);
+    await until("a timestamp", 20_000, async () => {
+      const { timestamps } = await subject.client.maintenance.journal({ afterIndex: before });
+      return timestamps.length > 0 || undefined;
+    });
+    return exactState();
   }
+
+  test.each([
+    ["a changes file", false],
+    ["the next full backup", true],
+  ])(
+    "the state between two backups comes from %s, without what followed at the same revision",
+    async (_from, isFull) => {
+      vi.useFakeTimers({ toFake: ["Date"] });
+      const states = [await changeAt(10, () => put("a", "1"))];
+      await backUp();
+      states.push(await changeAt(20, () => subject.client.auth.userAdd("someone", "x")));
+      states.push(await changeAt(30, () => put("a", "2")));
+      states.push(await changeAt(40, () => subject.client.auth.userDelete("someone")));
+      states.push(await changeAt(50, () => subject.client.kv.delete("a")));
+      vi.setSystemTime(second(55));
+      const { file } = await backUp({ isFull });
+      states.push(await changeAt(60, () => put("a", "3")));
+      await backUp();
+      for (const [i, state] of states.entries()) expect(await at(10 * i + 12), `state ${i}`).toEqual(state);
+      await expect(findRestorePoint(directory, undefined, { time: new Date(0) })).rejects.toThrow("the earliest time");
+      for (const name of namesIn(directory)) {
+        if (name.startsWith(basename(file.path).slice(0, 20))) rmSync(join(directory, name));
+      }
+      await expect(at(32)).rejects.toThrow(
+        /the backup of revisions 3 to 4 is missing before .*; the backup before it is of revision 2/,
+      );
+    },
+  );
+
+  test("etcdutl bumps the revision, and wants an absolute time for several members", async () => {
+    await put("a", "1");
+    const { file } = await backUp();
+    await put("a", "2");
+    await backUp();
+    const cluster = "--initial-cluster=default=http://127.0.0.1:1,b=http://127.0.0.1:2";
+    const several = runTool(
+      "etcdutl",
+      "snapshot",
+      "restore",
+      directory,
+      "--time",
+      "-1s",
+      cluster,
+      `--data-dir=${root}/x`,
+    );
+    await expect(several).rejects.toThrow("all members must restore the same state: give each --time=20");
+    const output = await subject.restore(directory, `--time=${file.takenAt.toISOString()}`);
+    expect(output).toContain(`as it was at ${file.takenAt.toISOString()}`);
+    const state = await stateOf(subject.client);
+    expect(state).toMatchObject({ revision: 1_000_000_002, keys: ["a=1 2 2 1 0"] });
+    expect(await backUp()).toMatchObject({ revision: 1_000_000_002, isNewHistory: true });
+    await put("a", "3");
+    expect(await backUp()).toMatchObject({ reason: undefined, file: { first: 1_000_000_003 } });
+  });
+});
+
+test("retention removes what no recent revision needs, once an intact full backup has followed it", async () => {
+  vi.useFakeTimers({ toFake: ["Date"] });
+  const day = 86_400_000;
+  const nextDay = async () => {
+    vi.setSystemTime(Date.now() + day);
+    await put("a", "x");
+    return backUp({ fullIntervalMs: 2 * day, keptMs: 1.5 * day });
+  };
+  const reports = [];
+  for (let i = 0; i < 4; i++) reports.push(await nextDay());
+  expect(reports.map(({ reason }) => reason)).toEqual(["the first", undefined, "the last full one is old", undefined]);
+  const path = reports[2].file.path;
+  const intact = readFileSync(path);
+  damage(path);
+  expect((await nextDay()).removed).toBe(0);
+  writeFileSync(path, intact);
+  expect((await backUp({ keptMs: 1.5 * day })).removed).toBe(1);
+  expect(kindsIn(directory)).toEqual(["full-4.db", "state-4.pb", "changes-5-5.pb", "full-6.db", "state-6.pb"]);
+});
+
+describe("the copy command", () => {
+  let copies: string;
+  let copyCommand: string;
+  beforeEach(() => {
+    copies = join(root, "copies");
+    mkdirSync(copies);
+    copyCommand = `test ! -e "${root}/down" || { echo no such bucket >&2; exit 3; }; cat > "${copies}/$ETCD_BACKUP_NAME"`;
+  });
+
+  test("gets the earlier files when it is added later, and each file once", async () => {
+    await backUp();
+    await put("a", "1");
+    await backUp({ copyCommand });
+    expect(namesIn(copies)).toEqual(namesIn(directory));
+    expect(await restored(undefined, copies)).toEqual(await exactState());
+    for (const name of namesIn(copies)) rmSync(join(copies, name));
+    await put("a", "2");
+    await backUp({ copyCommand });
+    expect(kindsIn(copies)).toEqual(["changes-3-3.pb"]);
+  });
+
+  test("that fails leaves the local backup and a restorable copy, and catches up later", async () => {
+    await backUp({ copyCommand });
+    writeFileSync(join(root, "down"), "");
+    for (const value of ["1", "2"]) {
+      await put("a", value);
+      const error = await backUp({ copyCommand }).catch((thrown) => thrown);
+      expect(error).toBeInstanceOf(CopyError);
+      expect(error.message).toBe("the copy command failed with exit code 3: no such bucket");
+    }
+    expect(await restored(undefined)).toEqual(await exactState());
+    expect(await restored(undefined, copies)).toMatchObject({ revision: 1, approximate: [] });
+    rmSync(join(root, "down"));
+    expect((await backUp({ copyCommand })).file).toBeUndefined();
+    expect(await restored(undefined, copies)).toEqual(await exactState());
+  });
+
+  test("does not get a damaged file", async () => {
+    await backUp();
+    await put("a", "1");
+    damage((await backUp()).file.path);
+    await backUp({ copyCommand });
+    expect(kindsIn(copies)).toEqual(["full-1.db", "state-1.pb", "full-2.db", "state-2.pb"]);
+  });
+
+  test("that hangs is killed with its children", async () => {
+    const fifo = join(root, "held");
+    // The pipe has a reader for as long as the command's child lives.
+    await promisify(execFile)("mkfifo", [fifo]);
+    const hasReader = () => {
+      try {
+        closeSync(openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK));
+        return true;
+      } catch {
+        return false;
+      }
+    };
+    const stopping = new AbortController();
+    const hanging = `trap "" TERM; sleep 1000 3<>"${fifo}" | cat`;
+    const running = backUp({ copyCommand: hanging, signal: stopping.signal }).catch((error) => error.message);
+    await until("the command", 20_000, async () => hasReader() || undefined);
+    stopping.abort(new Error("stopped"));
+    expect(await running).toBe("stopped");
+    await until("the command's end", 20_000, async () => !hasReader() || undefined);
+    await expect(backUp({ copyCommand: hanging, copyTimeoutMs: 100 })).rejects.toThrow(/within 0.1 s and was killed$/);
+    expect(kindsIn(directory)).toEqual(["full-1.db", "state-1.pb"]);
+  });
+
+  test("that fails is counted by the member's schedule, which goes on backing up with authentication on", async () => {
+    writeFileSync(join(root, "down"), "");
+    const flags = { "backup-dir": directory, "backup-interval": "20ms", "backup-copy-command": copyCommand };
+    const etcd = await startEtcd({ memory: true, "bcrypt-cost": 4, "log-level": "fatal", ...flags });
+    await subject.stop();
+    subject = { stop: () => etcd.close() };
+    const { backup } = etcd.member.metrics;
+    await etcd.client.client.kv.put("a", "1");
+    await enableAuth(etcd.client.client);
+    await until("a local backup", 20_000, async () => (backup.revision === 2 && backup.failures > 1) || undefined);
+    expect(backup.lastSuccessSeconds).toBe(0);
+    rmSync(join(root, "down"));
+    await until("a copy with authentication", 20_000, async () => {
+      const point = await findRestorePoint(copies, undefined).catch(() => undefined);
+      return (point?.isAuthEnabled && backup.lastSuccessSeconds > 0) || undefined;
+    });
+  });
+});
+
+test("a member that stops sending its snapshot fails the backup in time", async () => {
+  const { kv, maintenance } = subject.client;
+  const silent = async function* ({ signal }) {
+    yield await new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+  };
+  const status = await maintenance.status();
+  const client = { kv, maintenance: { status: async () => status, snapshot: silent } };
+  await expect(backUp({ timeoutMs: 100 }, client)).rejects.toThrow("the member sent nothing of its snapshot for");
+  expect(readdirSync(directory)).toEqual([]);
+});
+
+test("etcdctl backs up, lists and verifies; etcdutl restores a revision with its lease and its passwords", async () => {
+  await subject.client.lease.grant(1000, { id: 77n });
+  await put("lock", "held", { lease: 77n });
+  expect(await etcdctl("backup", directory)).toMatch(
+    /\nA full backup: the first\nOf cluster \w+, history \w+, from member \w+\n$/,
+  );
+  await enableAuth(subject.client);
+  const then = await stateOf(subject.client);
+  await subject.client.lease.revoke(77n);
+  await subject.client.auth.userChangePassword("root", "changed");
+  const asRoot = (...words) => etcdctl("--user=root:changed", ...words);
+  expect(await asRoot("backup", directory)).toMatch(/^Revisions 3 to 3 saved as .* found to be alike\n$/);
+  expect(await asRoot("backup", directory)).toBe("Nothing has changed since revision 3\n");
+  expect(await etcdctl("backup", "list", directory)).toMatch(
+    /^History \w+ of cluster \w+, .*\n {2}Revisions 1 to 3, .* 3 files, .*\n$/,
+  );
+
+  expect(await subject.restore(directory, "--revision=2")).toMatch(
+    /Restored revision 2 of cluster \w+, history \w+, backed up at 20.*Z\nThe state is exact. Authentication is on.\n$/,
+  );
+  expect(await stateOf(subject.client)).toEqual(then);
+  await expect(etcdctl("--user=root:secret", "backup", directory)).rejects.toThrow(/another history.*--new-history/);
+  expect(await etcdctl("--user=root:secret", "backup", directory, "--new-history")).toMatch(/History \w+ is new/);
+
+  damage(
+    join(
+      directory,
+      namesIn(directory).find((name) => name.includes("changes")),
+    ),
+  );
+  const failure = await etcdctl("backup", "verify", directory, "-w", "json").catch((error) => error);
+  expect(failure).toMatchObject({ code: 1, stderr: "Error: the backups have 1 problem\n" });
+  expect(JSON.parse(failure.stdout).map(({ problems }) => problems.length)).toEqual([1, 0]);
 });

@@ -27,7 +27,7 @@ it("signs JSON web tokens and keeps backups", async () => {
   writeFileSync(key, "a key that nobody else has", { mode: 0o600 });
   program.start({ "auth-token": `jwt,sign-method=HS256,priv-key=${key}`, "backup-dir": backups });
   expect(await program.says('"full-backup-reason"')).toBe(true);
-  expect(existsSync(backups) && readdirSync(backups)).toHaveLength(1);
+  expect(existsSync(backups) && readdirSync(backups).join()).toContain("-full-1.db");
   const open = new EtcdClient({ endpoints: [program.clientUrl] });
   await open.auth.userAdd("root", "secret");
   await open.auth.userGrantRole("root", "root");

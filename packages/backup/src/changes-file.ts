@@ -1,154 +1,143 @@
 /**
- * Changes of keys as a file:
+ * Changes as a file of messages (message-file.ts). Format 2, which is written, has three sections:
  *
- *     etcd-changes 1\n
- *     each change as a mvccpb.Event, in the order of their revisions, those of one revision in the order of its operations
- *     an empty message
- *     each lease that the changes name as a leasepb.Lease; TTL 0 = it had ended already
- *     SHA-256 of all before it, 32 bytes
+ *     etcd-changes 2
+ *     a backuppb.FileHeader
+ *     a backuppb.StateChange for each change to leases, users, roles, alarms and the compaction revision, in order
+ *     a backuppb.KeyRecord for each change to a key, in order; none in the state file of a full backup
  *
- * Messages are protobuf's, each behind its length as a varint (`parseDelimitedFrom` and its like read them).
+ * Format 1, which is only read, has two:
+ *
+ *     etcd-changes 1
+ *     a mvccpb.Event for each change to a key, in order
+ *     a leasepb.Lease for each lease that the events name; TTL 0 = it had ended already
  */
 
-import { createHash } from "node:crypto";
-import { type FileHandle, open } from "node:fs/promises";
-import { encodeUtf8, equalBytes, sizeVarint32, writeVarint32 } from "@etcd-ts/api";
-import { decodeLease, encodeLease, type Lease, type LeaseInit, sizeLease } from "@etcd-ts/api/leasepb";
-import { decodeEvent, type Event, encodeEvent, sizeEvent } from "@etcd-ts/api/mvccpb";
-import { type CheckedFile, openChecked } from "./checksum.js";
-import { BackupError } from "./error.js";
+import { messageBytes } from "@etcd-ts/api";
+import {
+  decodeFileHeader,
+  decodeKeyRecord,
+  decodeStateChange,
+  encodeFileHeader,
+  encodeKeyRecord,
+  encodeStateChange,
+  type FileHeader,
+  type KeyRecord,
+  type StateChange,
+  sizeFileHeader,
+  sizeKeyRecord,
+  sizeStateChange,
+} from "@etcd-ts/api/backuppb";
+import { decodeLease, type Lease } from "@etcd-ts/api/leasepb";
+import { decodeEvent, type Event, Event_EventType, encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
+import type { BackupFile } from "./backup-file.js";
+import type { CheckedFile } from "./checksum.js";
+import { BackupError, UnreadableFileError } from "./error.js";
+import { MessageReader, MessageWriter } from "./message-file.js";
 
-const head = encodeUtf8("etcd-changes 1\n");
-const bufferBytes = 1 << 20;
+/** A promise is waited for before the next record. */
+export type RecordVisitor = (record: KeyRecord) => Promise<unknown> | undefined;
 
-export class ChangesWriter {
-  readonly #file: FileHandle;
-  readonly #sum = createHash("sha256");
-  #buffer = new Uint8Array(bufferBytes);
-  #size = 0;
+/** All of a file but its keys. */
+export interface FileState {
+  /** Undefined in format 1. */
+  readonly header: FileHeader | undefined;
+  readonly changes: readonly StateChange[];
+  /** Only in format 1. */
+  readonly leases: readonly Lease[];
+}
 
-  private constructor(file: FileHandle) {
-    this.#file = file;
-  }
+const format1 = "etcd-changes 1";
+const format2 = "etcd-changes 2";
+const headerEncoder = { size: sizeFileHeader, encode: encodeFileHeader };
+const changeEncoder = { size: sizeStateChange, encode: encodeStateChange };
+const recordEncoder = { size: sizeKeyRecord, encode: encodeKeyRecord };
+const keyValueEncoder = { size: sizeKeyValue, encode: encodeKeyValue };
 
-  /** The file must not be there yet. */
-  static async create(path: string): Promise<ChangesWriter> {
-    const writer = new ChangesWriter(await open(path, "wx", 0o600));
-    writer.#buffer.set(head);
-    writer.#size = head.length;
-    return writer;
-  }
-
-  addEvent(event: Event): Promise<void> | undefined {
-    return this.#add(sizeEvent(event), (target, offset) => encodeEvent(event, target, offset));
-  }
-
-  /** Ends the file; it is durable when the promise resolves. */
-  async finish(leases: Iterable<LeaseInit>): Promise<void> {
-    await this.#add(0, (_, offset) => offset);
-    for (const lease of leases) {
-      await this.#add(sizeLease(lease), (target, offset) => encodeLease(lease, target, offset));
-    }
-    await this.#flush();
-    await this.#file.write(this.#sum.digest());
-    await this.#file.sync();
-  }
-
-  close(): Promise<void> {
-    return this.#file.close();
-  }
-
-  /** A promise when the buffer has to be written first. */
-  #add(size: number, encode: (target: Uint8Array, offset: number) => number): Promise<void> | undefined {
-    const whole = sizeVarint32(size) + size;
-    if (this.#size + whole > this.#buffer.length) {
-      return this.#flush().then(() => {
-        if (whole > this.#buffer.length) this.#buffer = new Uint8Array(whole);
-        return this.#add(size, encode);
-      });
-    }
-    this.#size = encode(this.#buffer, writeVarint32(this.#buffer, this.#size, size));
-    return undefined;
-  }
-
-  async #flush(): Promise<void> {
-    const bytes = this.#buffer.subarray(0, this.#size);
-    this.#sum.update(bytes);
-    for (let at = 0; at < bytes.length; ) at += (await this.#file.write(bytes, at)).bytesWritten;
-    this.#size = 0;
+/** The file must not be there yet; it is durable when the promise resolves. */
+export async function writeChangesFile(
+  path: string,
+  header: FileHeader,
+  changes: readonly StateChange[],
+  eachRecord?: (visit: RecordVisitor) => Promise<void>,
+): Promise<void> {
+  const writer = await MessageWriter.create(path, format2);
+  try {
+    await writer.add(headerEncoder, header);
+    await writer.endSection();
+    for (const change of changes) await writer.add(changeEncoder, change);
+    await writer.endSection();
+    await eachRecord?.((record) => writer.add(recordEncoder, record));
+    await writer.finish();
+  } finally {
+    await writer.close();
   }
 }
 
-/** Reads the file from its start: first all events, then all leases. */
-export class ChangesReader {
-  readonly #path: string;
-  readonly #file: CheckedFile;
-  #offset = head.length;
-  #piece: Uint8Array = new Uint8Array(0);
-  #at = 0;
+/** Undefined in format 1. This and the other readers reject with `UnreadableFileError`. */
+export async function readHeader(file: BackupFile, content: CheckedFile): Promise<FileHeader | undefined> {
+  return (await begin(file, content)).header;
+}
 
-  private constructor(path: string, file: CheckedFile) {
-    this.#path = path;
-    this.#file = file;
-  }
+export async function readState(file: BackupFile, content: CheckedFile): Promise<FileState> {
+  const { reader, header } = await begin(file, content);
+  if (header !== undefined) return { header, changes: await all(reader.section(decodeStateChange)), leases: [] };
+  await skipSection(reader);
+  return { header, changes: [], leases: await all(reader.section(decodeLease)) };
+}
 
-  /** Rejects with `BackupError` when the file is damaged or of another format. */
-  static async open(path: string): Promise<ChangesReader> {
-    const file = await openChecked(path);
-    if (equalBytes(await file.read(0, head.length), head)) return new ChangesReader(path, file);
-    await file.close();
-    throw new BackupError(`${path} is no file of changes that this version can read`);
+export async function* readRecords(file: BackupFile, content: CheckedFile): AsyncGenerator<KeyRecord> {
+  const { reader, header } = await begin(file, content);
+  if (header !== undefined) {
+    await skipSection(reader);
+    return yield* reader.section(decodeKeyRecord);
   }
+  let record: KeyRecord | undefined;
+  for await (const event of reader.section(decodeEvent)) {
+    record = recordOfEvent(event, record);
+    yield record;
+  }
+}
 
-  async *events(): AsyncGenerator<Event> {
-    for (;;) {
-      const message = await this.#next();
-      if (message === undefined) throw new BackupError(`${this.#path} ends within its changes`);
-      if (message.length === 0) return;
-      yield decodeEvent(message);
-    }
-  }
+/**
+ * The row that an event was stored as; `previous` is that of the event before it.
+ * Source: etcd server/storage/mvcc/kvstore_txn.go: a deletion has the key only, its revision is the row's.
+ */
+export function recordOfEvent({ type, kv }: Event, previous: KeyRecord | undefined): KeyRecord {
+  if (kv === undefined) throw new BackupError("an event has no key");
+  const isTombstone = type === Event_EventType.DELETE;
+  const sub = previous?.main === kv.modRevision ? previous.sub + 1 : 0;
+  const value = messageBytes(keyValueEncoder, isTombstone ? { key: kv.key } : kv);
+  return { main: kv.modRevision, sub, isTombstone, value };
+}
 
-  async *leases(): AsyncGenerator<Lease> {
-    for (let message = await this.#next(); message !== undefined; message = await this.#next()) {
-      yield decodeLease(message);
-    }
+async function begin(
+  file: BackupFile,
+  content: CheckedFile,
+): Promise<{ readonly reader: MessageReader; readonly header: FileHeader | undefined }> {
+  const reader = await MessageReader.open(file.path, content);
+  if (reader.firstLine !== format1 && reader.firstLine !== format2) {
+    throw new UnreadableFileError(`${file.path} is no file of changes that this version can read`);
   }
+  const [header] = reader.firstLine === format2 ? await all(reader.section(decodeFileHeader)) : [];
+  if (!fitsName(header, file)) throw new UnreadableFileError(`${file.path} has the content of another backup`);
+  return { reader, header };
+}
 
-  close(): Promise<void> {
-    return this.#file.close();
-  }
+function fitsName(header: FileHeader | undefined, { origin, first, last }: BackupFile): boolean {
+  if (header === undefined || origin === undefined) return header === undefined && origin === undefined;
+  const { clusterId, history, previous, end } = header;
+  if (clusterId !== origin.clusterId || history !== origin.history) return false;
+  if (end?.index !== origin.index || end.revision !== last) return false;
+  return first === 0 || (previous?.index === origin.previousIndex && previous.revision === first - 1);
+}
 
-  /** The next message; its bytes stay as they are. Undefined at the end. */
-  async #next(): Promise<Uint8Array | undefined> {
-    for (;;) {
-      const length = this.#length();
-      const end = length === undefined ? undefined : length.end + length.value;
-      if (length !== undefined && end !== undefined && end <= this.#piece.length) {
-        this.#at = end;
-        return this.#piece.subarray(length.end, end);
-      }
-      const wanted = Math.max(bufferBytes, (end ?? 0) - this.#at);
-      this.#offset += this.#at;
-      const available = Math.min(this.#file.sizeBytes - this.#offset, wanted);
-      if (available === 0) return undefined;
-      // All that there is was there already.
-      if (this.#at === 0 && this.#piece.length >= available)
-        throw new BackupError(`${this.#path} ends within a message`);
-      this.#at = 0;
-      this.#piece = await this.#file.read(this.#offset, available);
-    }
-  }
+async function skipSection(reader: MessageReader): Promise<void> {
+  for await (const _ of reader.section(() => undefined));
+}
 
-  /** The varint at the place where the reader is; undefined when it is not whole. */
-  #length(): { readonly value: number; readonly end: number } | undefined {
-    let value = 0;
-    for (let i = 0; i < 5; i++) {
-      const byte = this.#piece[this.#at + i];
-      if (byte === undefined) return undefined;
-      value += (byte & 0x7f) * 2 ** (7 * i);
-      if (byte < 0x80) return { value, end: this.#at + i + 1 };
-    }
-    throw new BackupError(`${this.#path} has no length where one should be`);
-  }
+async function all<Message>(messages: AsyncIterable<Message>): Promise<Message[]> {
+  const list: Message[] = [];
+  for await (const message of messages) list.push(message);
+  return list;
 }

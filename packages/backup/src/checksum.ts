@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
 import type { ReadableFile } from "@etcd-ts/bbolt";
 import type { CancelSignal } from "@etcd-ts/client";
-import { BackupError } from "./error.js";
+import { UnreadableFileError } from "./error.js";
 
 export const checksumBytes = 32;
 const pieceBytes = 1 << 20;
@@ -15,33 +15,59 @@ export interface CheckedFile extends ReadableFile {
   close(): Promise<void>;
 }
 
-/** Rejects with `BackupError` when the file is not what was written, and with the signal's reason when it is aborted. */
+/** Rejects with `UnreadableFileError` when the file is not what was written, and with the signal's reason. */
 export async function openChecked(path: string, signal?: CancelSignal): Promise<CheckedFile> {
-  const handle = await open(path, "r");
+  const { handle, file } = await openFile(path);
   try {
-    const sizeBytes = (await handle.stat()).size - checksumBytes;
+    const { sizeBytes } = file;
     const sum = createHash("sha256");
-    const piece = new Uint8Array(pieceBytes);
+    const piece = new Uint8Array(Math.min(pieceBytes, sizeBytes));
     for (let at = 0; at < sizeBytes; at += pieceBytes) {
       throwIfAborted(signal);
       sum.update(await fill(handle, piece.subarray(0, Math.min(pieceBytes, sizeBytes - at)), at));
     }
-    if (sizeBytes < 0 || !sum.digest().equals(await readAt(handle, sizeBytes, checksumBytes))) {
-      throw new BackupError(`${path} is damaged: its checksum is not that of its content`);
-    }
-    return { sizeBytes, read: (offset, length) => readAt(handle, offset, length), close: () => handle.close() };
+    if (!sum.digest().equals(await file.read(sizeBytes, checksumBytes))) throw damaged(path);
+    return file;
+  } catch (error) {
+    await file.close();
+    throw (error as NodeJS.ErrnoException).code === "EIO" ? unreadable(path, error) : error;
+  }
+}
+
+/** For a file that was checked before, or of which only a description is wanted. */
+export async function openUnchecked(path: string): Promise<CheckedFile> {
+  return (await openFile(path)).file;
+}
+
+async function openFile(path: string): Promise<{ readonly handle: FileHandle; readonly file: CheckedFile }> {
+  const encoding = /\.[dp]b((?:\.\w+)+)$/.exec(path)?.[1];
+  if (encoding !== undefined) {
+    throw new UnreadableFileError(`${path} is encoded as ${encoding}, which this version cannot read`);
+  }
+  const handle = await open(path, "r").catch((error: NodeJS.ErrnoException) => {
+    throw error.code === "ENOENT" || error.code === "EIO" ? unreadable(path, error) : error;
+  });
+  try {
+    const sizeBytes = (await handle.stat()).size - checksumBytes;
+    if (sizeBytes < 0) throw damaged(path);
+    const read = (offset: number, length: number): Promise<Uint8Array> => fill(handle, new Uint8Array(length), offset);
+    return { handle, file: { sizeBytes, read, close: () => handle.close() } };
   } catch (error) {
     await handle.close();
     throw error;
   }
 }
 
-export function throwIfAborted(signal: CancelSignal | undefined): void {
-  if (signal?.aborted === true) throw signal.reason;
+function damaged(path: string): UnreadableFileError {
+  return new UnreadableFileError(`${path} is damaged: its checksum is not that of its content`);
 }
 
-function readAt(file: FileHandle, offset: number, length: number): Promise<Uint8Array> {
-  return fill(file, new Uint8Array(length), offset);
+function unreadable(path: string, cause: unknown): UnreadableFileError {
+  return new UnreadableFileError(`${path} cannot be read: ${(cause as NodeJS.ErrnoException).code}`, { cause });
+}
+
+export function throwIfAborted(signal: CancelSignal | undefined): void {
+  if (signal?.aborted === true) throw signal.reason;
 }
 
 /** The part of `bytes` that there was something for: less at the end of the file. */

@@ -1,40 +1,131 @@
-/** Hands a backup to a command of the operator's, which keeps it elsewhere. */
-
-import { spawn } from "node:child_process";
-import { open } from "node:fs/promises";
-import { getPriority, setPriority } from "node:os";
-import type { CancelSignal } from "@etcd-ts/client";
-
-/** Of what the command complains of, so much is told. */
-const complaintMax = 500;
-
 /**
- * Runs `command` in a shell with the file as its input and its name to be in `ETCD_BACKUP_NAME`. Rejects unless
- * it exits with 0; it is ended when the signal is aborted.
+ * Hands backups to a command of the operator's, which keeps them elsewhere. Files go oldest first, and the first failure
+ * ends the run, so the copy is at all times a directory that can be restored. The names that a command has had are kept
+ * in a hidden file of the directory, one for each command: a command that is new or changed gets all files.
  */
-export async function copyBackup(command: string, path: string, name: string, signal?: CancelSignal): Promise<void> {
-  const file = await open(path, "r");
-  let complaint = "";
-  const stop = (): void => void child.kill();
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { appendFile, open, readFile, writeFile } from "node:fs/promises";
+import { getPriority, setPriority } from "node:os";
+import { join } from "node:path";
+import type { CancelSignal } from "@etcd-ts/client";
+import { type BackupFile, nameOf } from "./backup-file.js";
+import { filesOf, type History } from "./catalogue.js";
+import { openChecked } from "./checksum.js";
+import { unlessMissing } from "./directory.js";
+import { BackupError, isUnreadable, type UnreadableFileError } from "./error.js";
+import { withTimeLimit } from "./time-limit.js";
+
+export interface CopyOptions {
+  readonly command: string;
+  /** For each file. Undefined: `timeoutMs` and more by the file's size. */
+  readonly copyTimeoutMs: number | undefined;
+  readonly timeoutMs: number;
+  readonly signal: CancelSignal | undefined;
+}
+
+/** Characters of the command's standard error that are reported. */
+const errorOutputMax = 500;
+const copiedBytesPerMsMin = 1024;
+/** How long the last output of a command that has failed is waited for; its children may keep the pipe open. */
+const outputWaitMs = 1000;
+
+export async function copyNewFiles(
+  directory: string,
+  histories: readonly History[],
+  options: CopyOptions,
+): Promise<void> {
+  const listPath = join(
+    directory,
+    `.copied-${createHash("sha256").update(options.command).digest("hex").slice(0, 16)}`,
+  );
+  const copied = new Set((await unlessMissing(readFile(listPath, "utf8")))?.split("\n"));
+  const chains = histories.flatMap(({ chains }) => chains);
+  // The list does not grow beyond the directory. If it is lost, files are copied again.
+  const stillThere = chains.flatMap(filesOf).filter((file) => copied.has(nameOf(file)));
+  const list = stillThere.map((file) => `${nameOf(file)}\n`).join("");
+  if (stillThere.length !== copied.size - 1) await writeFile(listPath, list, { mode: 0o600 });
+  for (const chain of chains) {
+    for (const file of filesOf(chain).filter((each) => !copied.has(nameOf(each)))) {
+      const damage = await damageOf(file, options.signal);
+      if (damage !== undefined && chain === chains.at(-1)) throw damage;
+      // A damaged file must not replace a good copy. A later full backup has taken the place of its chain.
+      if (damage !== undefined && file === chain.state) continue;
+      if (damage !== undefined) break;
+      await copyFile(file, options);
+      await appendFile(listPath, `${nameOf(file)}\n`, { mode: 0o600 });
+    }
+  }
+}
+
+async function damageOf({ path }: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
+  try {
+    await (await openChecked(path, signal)).close();
+    return undefined;
+  } catch (error) {
+    if (isUnreadable(error)) return error;
+    throw error;
+  }
+}
+
+async function copyFile(file: BackupFile, { command, timeoutMs, copyTimeoutMs, signal }: CopyOptions): Promise<void> {
+  const limitMs = copyTimeoutMs ?? timeoutMs + Math.ceil(file.sizeBytes / copiedBytesPerMsMin);
+  const message = `the copy command did not finish ${nameOf(file)} within ${(limitMs / 1000).toFixed(1)} s and was killed`;
+  const input = await open(file.path, "r");
+  try {
+    await withTimeLimit({ limitMs, message, signal }, (limited) =>
+      runCommand(command, input.fd, nameOf(file), limited),
+    );
+  } finally {
+    await input.close();
+  }
+}
+
+/** Rejects unless the command exits with 0. */
+function runCommand(command: string, input: number, name: string, signal: AbortSignal): Promise<void> {
   const child = spawn(command, {
     shell: true,
+    // In a process group of its own, so that all of a pipeline can be killed.
+    detached: process.platform !== "win32",
     env: { ...process.env, ETCD_BACKUP_NAME: name },
-    stdio: [file.fd, "ignore", "pipe"],
+    stdio: [input, "ignore", "pipe"],
   });
-  // A copy is in no hurry, whatever priority the member has.
-  if (child.pid !== undefined && getPriority() < 0) setPriority(child.pid, 0);
-  signal?.addEventListener("abort", stop);
+  lowerPriority(child);
+  let errorOutput = "";
+  child.stderr?.setEncoding("utf8").on("data", (text: string) => {
+    errorOutput = (errorOutput + text).slice(-errorOutputMax);
+  });
+  return new Promise<void>((resolve, reject) => {
+    signal.addEventListener("abort", () => {
+      killGroup(child);
+      reject(signal.reason);
+    });
+    child.once("error", reject);
+    child.once("exit", (code) => {
+      if (code === 0) resolve();
+      else setTimeout(() => child.stderr?.destroy(), outputWaitMs).unref();
+    });
+    child.once("close", (code, killer) => {
+      reject(new BackupError(`the copy command failed with ${killer ?? `exit code ${code}`}: ${errorOutput.trim()}`));
+    });
+  }).finally(() => child.stderr?.destroy());
+}
+
+/** A copy is in no hurry, whatever priority the member has. */
+function lowerPriority({ pid }: ChildProcess): void {
   try {
-    child.stderr?.setEncoding("utf8").on("data", (text: string) => {
-      complaint = (complaint + text).slice(-complaintMax);
-    });
-    const end = await new Promise<string>((resolve, reject) => {
-      child.once("error", reject);
-      child.once("close", (code, killer) => resolve(killer ?? `exit code ${code}`));
-    });
-    if (end !== "exit code 0") throw new Error(`the copy command failed with ${end}: ${complaint.trim()}`);
-  } finally {
-    signal?.removeEventListener("abort", stop);
-    await file.close();
+    if (pid !== undefined && getPriority() < 0) setPriority(pid, 0);
+  } catch {
+    // The command has ended already.
+  }
+}
+
+function killGroup(child: ChildProcess): void {
+  try {
+    if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
+  } catch {
+    // It has ended already, or the system has no process groups.
+    child.kill("SIGKILL");
   }
 }

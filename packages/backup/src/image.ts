@@ -1,9 +1,7 @@
 /** A snapshot file of etcd, as its rows. */
 
-import { latin1FromBytes } from "@etcd-ts/api";
 import { ImageFile, ImageReader, type ReadTask } from "@etcd-ts/bbolt";
-import type { CancelSignal } from "@etcd-ts/client";
-import { type CheckedFile, openChecked } from "./checksum.js";
+import type { CheckedFile } from "./checksum.js";
 
 /** Both views stay as they are. A promise is waited for before the next row. */
 export type RowVisitor = (key: Uint8Array, value: Uint8Array) => Promise<unknown> | undefined;
@@ -19,9 +17,8 @@ export class Image {
     this.#reader = reader;
   }
 
-  /** Rejects with `BackupError` or `ImageFormatError` when the file is damaged. */
-  static async open(path: string, signal?: CancelSignal): Promise<Image> {
-    const file = await openChecked(path, signal);
+  /** Takes over the file. Rejects with `ImageFormatError`. */
+  static async open(file: CheckedFile): Promise<Image> {
     try {
       const bytes = new ImageFile(file, file.sizeBytes);
       const open = ImageReader.open((offset, length) => bytes.read(offset, length));
@@ -38,16 +35,6 @@ export class Image {
       const wait = row === undefined ? this.#bytes.load() : visit(...row);
       if (wait !== undefined) await wait;
     }
-  }
-
-  /** Undefined when there is no such row. Only for buckets of few rows. */
-  async find(bucket: string, name: string): Promise<Uint8Array | undefined> {
-    let found: Uint8Array | undefined;
-    await this.eachRow(bucket, (key, value) => {
-      if (latin1FromBytes(key) === name) found = value;
-      return undefined;
-    });
-    return found;
   }
 
   close(): Promise<void> {

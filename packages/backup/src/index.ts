@@ -1,10 +1,27 @@
 /**
- * Backups of etcd clusters, ours or Go's, in a directory: full ones, then only the revisions since, and any revision of
- * theirs back as the rows of a database. `./bbolt` is the format of the full ones.
+ * Backups of etcd clusters, ours or Go's, in a directory: full ones, then only the changes since, and any revision of
+ * theirs back as the rows of a database.
  */
 
-export { type BackupFile, type Chain, chainsIn, lastRevision } from "./directory.js";
+export type { StatePart } from "@etcd-ts/store";
+export type { BackupFile, FileOrigin } from "./backup-file.js";
+export type { NewHistoryPolicy } from "./backup-run.js";
+export { type Chain, chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
 export { BackupError } from "./error.js";
+export {
+  type HistoryReport,
+  type InspectOptions,
+  listBackups,
+  type RestorableRange,
+  verifyBackups,
+} from "./inspect.js";
 export { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
-export { eachRow, findRestorePoint, type RestorePoint } from "./restoring.js";
-export { type BackupOptions, type BackupReport, takeBackup } from "./take-backup.js";
+export {
+  eachRow,
+  type FoundRestorePoint,
+  findRestorePoint,
+  type RestoreChoice,
+  type RestorePoint,
+} from "./restoring.js";
+export type { BackupSource } from "./source-member.js";
+export { type BackupOptions, type BackupReport, CopyError, type TakenBackup, takeBackup } from "./take-backup.js";

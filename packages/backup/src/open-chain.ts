@@ -1,160 +1,151 @@
-/** A full backup and its changes, opened to be read: the rows of etcd's database as they were at one of its revisions. */
+/** A full backup and its changes files, opened to be read. Each file's checksum is verified when it is first used. */
 
-import { messageBytes } from "@etcd-ts/api";
-import { type Event, Event_EventType, encodeKeyValue, type KeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
-import type { CancelSignal } from "@etcd-ts/client";
-import {
-  type BucketName,
-  bucketNames,
-  decodeLeaseRow,
-  decodeRevisionKey,
-  encodeLeaseRow,
-  encodeRevisionKey,
-  leaseRowKey,
-} from "@etcd-ts/store";
-import { ChangesReader } from "./changes-file.js";
-import { throwIfAborted } from "./checksum.js";
-import type { BackupFile, Chain } from "./directory.js";
-import { BackupError } from "./error.js";
+import { latin1FromBytes } from "@etcd-ts/api";
+import type { Position } from "@etcd-ts/api/backuppb";
+import { type BucketName, bucketNames, decodeRevisionKey, statePartOf } from "@etcd-ts/store";
+import type { BackupFile } from "./backup-file.js";
+import type { Chain } from "./catalogue.js";
+import { type FileState, type RecordVisitor, readRecords, readState } from "./changes-file.js";
+import { type CheckedFile, openChecked, openUnchecked } from "./checksum.js";
+import { UnreadableFileError } from "./error.js";
 import { Image } from "./image.js";
-
-/** One revision of a key: a row of the bucket `key`. */
-export interface RecordRow {
-  readonly main: number;
-  readonly sub: number;
-  readonly isTombstone: boolean;
-  /** As it is stored. */
-  readonly value: Uint8Array;
-}
+import type { Pacer } from "./pacer.js";
+import { UnversionedState } from "./unversioned-state.js";
 
 /** A promise is waited for before the next row. */
-export type RecordVisitor = (row: RecordRow) => Promise<unknown> | undefined;
 export type BucketVisitor = (bucket: BucketName, key: Uint8Array, value: Uint8Array) => Promise<unknown> | undefined;
 
-/** Seconds of a lease that had ended before it was asked for how many it had been granted. */
-const unknownTtl = 60;
-/** A member that backs itself up has others to serve meanwhile. */
-const turnMs = 3;
-const rowsPerLook = 32;
-
 export class OpenChain {
-  readonly #changes: readonly BackupFile[];
+  readonly chain: Chain;
+  readonly pacer: Pacer;
   readonly #image: Image;
-  readonly #signal: CancelSignal | undefined;
+  /** Paths of the files whose checksums are right. */
+  readonly #checked: Set<string>;
 
-  private constructor(changes: readonly BackupFile[], image: Image, signal: CancelSignal | undefined) {
-    this.#changes = changes;
+  private constructor(chain: Chain, image: Image, pacer: Pacer, checked: Set<string>) {
+    this.chain = chain;
+    this.pacer = pacer;
     this.#image = image;
-    this.#signal = signal;
+    this.#checked = checked;
   }
 
-  /** Rejects with `BackupError` or `ImageFormatError` when the full backup is damaged. All reading ends with `signal`. */
-  static async open({ full, changes }: Chain, signal?: CancelSignal): Promise<OpenChain> {
-    return new OpenChain(changes, await Image.open(full.path, signal), signal);
+  /** This and all reading reject with `UnreadableFileError`, and with the reason of the pacer's signal. */
+  static async open(chain: Chain, pacer: Pacer): Promise<OpenChain> {
+    const { path, origin } = chain.full;
+    const file = await openChecked(path, pacer.signal);
+    const image = await Image.open(file).catch((cause: Error) => {
+      throw new UnreadableFileError(`${path} is no snapshot: ${cause.message}`, { cause });
+    });
+    const opened = new OpenChain(chain, image, pacer, new Set());
+    try {
+      if (origin === undefined || (await opened.#metaNumber("consistent_index")) === origin.index) return opened;
+      throw new UnreadableFileError(`${path} has the content of another backup`);
+    } catch (error) {
+      await opened.close();
+      throw error;
+    }
+  }
+
+  /** Opens a chain for as long as `use` takes. */
+  static async use<Result>(chain: Chain, pacer: Pacer, use: (backup: OpenChain) => Promise<Result>): Promise<Result> {
+    const backup = await OpenChain.open(chain, pacer);
+    return use(backup).finally(() => backup.close());
+  }
+
+  /** The same full backup with other changes files. It needs no closing, and ends with this one. */
+  withChanges(changes: readonly BackupFile[]): OpenChain {
+    return new OpenChain({ ...this.chain, changes }, this.#image, this.pacer, this.#checked);
   }
 
   close(): Promise<void> {
     return this.#image.close();
   }
 
-  /** All revisions from this one on are there; 0 = all that ever were. */
-  async compactedRevision(): Promise<number> {
-    const stored = await this.#image.find("meta", "scheduledCompactRev");
-    return stored === undefined ? 0 : decodeRevisionKey(stored).main;
+  /** The state in the full backup; the caller's own. */
+  async fullState(): Promise<UnversionedState> {
+    const state = new UnversionedState();
+    await this.eachFullRow((bucket, key, value) => {
+      if (statePartOf(bucket, key) !== undefined) state.set(bucket, key, value);
+      return undefined;
+    });
+    return state;
   }
 
-  /** Counts changes of users and roles. */
-  async authRevision(): Promise<number> {
-    const stored = await this.#image.find("auth", "authRevision");
-    return stored === undefined ? 0 : Number(new DataView(stored.buffer, stored.byteOffset).getBigUint64(0));
+  /** Where the full backup stands, from its content. `state` is its `fullState`. */
+  async fullPosition(state: UnversionedState): Promise<Position> {
+    // A compaction may have removed the last revision's record.
+    let revision = Math.max(1, state.compactRevision);
+    await this.#image.eachRow("key", (key) => {
+      revision = Math.max(revision, decodeRevisionKey(key).main);
+      return this.pacer.step();
+    });
+    return { index: await this.#metaNumber("consistent_index"), term: await this.#metaNumber("term"), revision };
+  }
+
+  /** The rows of the full backup in all buckets but `key`. */
+  async eachFullRow(visit: BucketVisitor): Promise<void> {
+    for (const bucket of bucketNames.filter((name) => name !== "key")) {
+      await this.#image.eachRow(bucket, (key, value) => visit(bucket, key, value) ?? this.pacer.step());
+    }
+  }
+
+  /** Of a changes file or a state file. */
+  async stateIn(file: BackupFile): Promise<FileState> {
+    const content = await this.#open(file);
+    return readState(file, content).finally(() => content.close());
   }
 
   /** Keys up to a revision, in the order of their revisions. */
   async eachRecord(revision: number, visit: RecordVisitor): Promise<void> {
     let last = 0;
-    let rows = 0;
-    let turnEndsAt = performance.now() + turnMs;
     await this.#image.eachRow("key", (key, value) => {
-      const { main, sub, tombstone } = decodeRevisionKey(key);
+      const { main, sub, tombstone: isTombstone } = decodeRevisionKey(key);
       last = main;
-      const wait = main > revision ? undefined : visit({ main, sub, isTombstone: tombstone, value });
-      if (wait !== undefined || ++rows % rowsPerLook !== 0 || performance.now() < turnEndsAt) return wait;
-      return new Promise<void>((resolve) => setImmediate(resolve)).then(() => {
-        throwIfAborted(this.#signal);
-        turnEndsAt = performance.now() + turnMs;
-      });
+      return (main > revision ? undefined : visit({ main, sub, isTombstone, value })) ?? this.pacer.step();
     });
-    for (const { path, first } of this.#changes) {
-      if (first > revision) return;
-      last = await eachChange(path, { after: last, upTo: revision }, visit);
+    for (const file of this.chain.changes) {
+      if (file.first > revision) return;
+      if (file.first > file.last) continue;
+      await this.#eachChange(file, { after: last, upTo: revision }, visit);
+      last = file.last;
     }
   }
 
-  /** Rows of all buckets as of a revision, those of `key` in order. */
-  async eachRow(revision: number, visit: BucketVisitor): Promise<void> {
-    const leases = new Set<bigint>();
-    for (const bucket of bucketNames.filter((name) => name !== "key")) {
-      await this.#image.eachRow(bucket, (key, value) => {
-        if (bucket === "lease") leases.add(decodeLeaseRow(value).id);
-        return visit(bucket, key, value);
-      });
-    }
-    await this.eachRecord(revision, ({ main, sub, isTombstone, value }) =>
-      visit("key", encodeRevisionKey(main, sub, isTombstone), value),
-    );
-    for (const [id, ttl] of await this.#laterLeases(revision, leases)) {
-      await visit("lease", leaseRowKey(id), encodeLeaseRow({ id, ttl: ttl || unknownTtl, remainingTtl: 0 }));
-    }
-  }
-
-  /** Leases of the changes that are none of `known`, and their seconds, 0 = nobody knows. */
-  async #laterLeases(revision: number, known: ReadonlySet<bigint>): Promise<ReadonlyMap<bigint, number>> {
-    const leases = new Map<bigint, number>();
-    for (const { path } of this.#changes.filter(({ first }) => first <= revision)) {
-      const changes = await ChangesReader.open(path);
-      try {
-        for await (const _ of changes.events());
-        for await (const { id, ttl } of changes.leases()) if (!known.has(id)) leases.set(id, leases.get(id) || ttl);
-      } finally {
-        await changes.close();
+  /** Files in format 1 may overlap. */
+  async #eachChange(
+    file: BackupFile,
+    { after, upTo }: { readonly after: number; readonly upTo: number },
+    visit: RecordVisitor,
+  ): Promise<void> {
+    const content = await this.#open(file);
+    try {
+      let last = file.first - 1;
+      for await (const record of readRecords(file, content)) {
+        if (record.main > last + 1 || record.main < last) break;
+        if (record.main > upTo) return;
+        last = record.main;
+        await ((last > after ? visit(record) : undefined) ?? this.pacer.step());
       }
+      if (last !== file.last) throw new UnreadableFileError(`${file.path} does not have the revisions that it names`);
+    } finally {
+      await content.close();
     }
-    return leases;
   }
-}
 
-/** Returns the last revision visited, or `after`. */
-async function eachChange(
-  path: string,
-  { after, upTo }: { readonly after: number; readonly upTo: number },
-  visit: RecordVisitor,
-): Promise<number> {
-  const changes = await ChangesReader.open(path);
-  try {
-    let main = 0;
-    let sub = 0;
-    for await (const event of changes.events()) {
-      const { modRevision } = keyValueOf(event);
-      if (modRevision > upTo) break;
-      sub = modRevision === main ? sub + 1 : 0;
-      main = modRevision;
-      if (main > after) await visit({ main, sub, ...storedRecord(event) });
-    }
-    return Math.max(after, main);
-  } finally {
-    await changes.close();
+  async #open({ path }: BackupFile): Promise<CheckedFile> {
+    if (this.#checked.has(path)) return openUnchecked(path);
+    const content = await openChecked(path, this.pacer.signal);
+    this.#checked.add(path);
+    return content;
   }
-}
 
-function keyValueOf({ kv }: Event): KeyValue {
-  if (kv === undefined) throw new BackupError("a change without a key");
-  return kv;
-}
-
-/** Source: etcd server/storage/mvcc/kvstore_txn.go: a deletion has the key only, its revision is the row's. */
-function storedRecord(event: Event): Pick<RecordRow, "isTombstone" | "value"> {
-  const isTombstone = event.type === Event_EventType.DELETE;
-  const kv = keyValueOf(event);
-  const codec = { size: sizeKeyValue, encode: encodeKeyValue };
-  return { isTombstone, value: messageBytes(codec, isTombstone ? { key: kv.key } : kv) };
+  /** 0 when there is no such row. */
+  async #metaNumber(name: string): Promise<number> {
+    let found = 0;
+    await this.#image.eachRow("meta", (key, value) => {
+      if (latin1FromBytes(key) === name) found = Number(Buffer.from(value).readBigUInt64BE());
+      return undefined;
+    });
+    return found;
+  }
 }

@@ -25,7 +25,7 @@ export async function receiveSnapshot(
   let tail = Buffer.alloc(0);
   for await (const { blob, version: announced, remainingBytes } of client.maintenance.snapshot(options)) {
     version ||= announced;
-    await file.write(blob);
+    await file.appendFile(blob);
     size += blob.length;
     onProgress?.(size, size + Number(remainingBytes));
     // The last bytes are the digest of all before them.

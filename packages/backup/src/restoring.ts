@@ -1,35 +1,179 @@
-/** Which backup has a revision, and its rows. */
+/** Which backup has a revision, how exactly, and its rows. */
 
-import { type Chain, chainsIn, lastRevision } from "./directory.js";
-import { BackupError } from "./error.js";
+import { latin1FromBytes } from "@etcd-ts/api";
+import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
+import { encodeLeaseRow, encodeRevisionKey, leaseRowKey, type StatePart, statePartOf } from "@etcd-ts/store";
+import { isLater } from "./backup-file.js";
+import { type Chain, type History, historiesIn, lastFileOf, lastRevision } from "./catalogue.js";
+import { BackupError, isUnreadable } from "./error.js";
+import { momentAtTime } from "./moment-at-time.js";
 import { type BucketVisitor, OpenChain } from "./open-chain.js";
+import { Pacer } from "./pacer.js";
+import { openLastReadable } from "./readable-chain.js";
+import { type StateAtRevision, stateAtRevision } from "./state-at-revision.js";
 
 /** What can be restored: a chain up to one of its revisions. */
 export interface RestorePoint {
   readonly chain: Chain;
   readonly revision: number;
+  /** The state after this Raft entry, which a backup has a timestamp of. Default: the revision's last entry. */
+  readonly index?: number | undefined;
+  /** The history that the chain is part of. */
+  readonly history?: History | undefined;
 }
 
-/** The newest backup that has a revision, undefined = the last one. Rejects with `BackupError` when none has it. */
-export async function findRestorePoint(directory: string, revision: number | undefined): Promise<RestorePoint> {
-  const chains = await chainsIn(directory);
-  const newest = chains.at(-1);
-  if (newest === undefined) throw new BackupError(`${directory} has no full backup`);
-  if (revision === undefined) return { chain: newest, revision: lastRevision(newest) };
-  for (const chain of [...chains].reverse()) {
-    if (revision > lastRevision(chain)) continue;
-    if (revision >= chain.full.last || revision >= (await compactedRevision(chain))) return { chain, revision };
+export interface FoundRestorePoint extends RestorePoint {
+  readonly history: History;
+  /** When the first backup with the revision was taken. */
+  readonly takenAt: Date;
+  /** When the cluster had this state, if it was chosen by time. */
+  readonly stateTime: Date | undefined;
+  readonly isAuthEnabled: boolean;
+  /** The parts of the state that may have been different at the revision. Keys and all other parts are exact. */
+  readonly approximate: readonly StatePart[];
+  /** Sentences for the operator: what is approximate, and which file was done without. */
+  readonly warnings: readonly string[];
+}
+
+export interface RestoreChoice {
+  /** The id of a history. Required when the directory has several. */
+  readonly history?: string | undefined;
+  /** In place of a revision: the last state that the cluster is known to have had at this time or before. */
+  readonly time?: Date | undefined;
+}
+
+/** Seconds of a lease that no backup has seen. */
+const unknownTtl = 60;
+
+const approximationTexts: Readonly<Record<StatePart, string>> = {
+  auth: "users, roles and whether authentication is on are approximate: they are those of a nearby backup",
+  leases: `leases are approximate: they are those of a nearby backup, and a key's lease that no backup has seen gets ${unknownTtl} seconds`,
+  alarms: "alarms are approximate: they are those of a nearby backup",
+  compaction: "the compaction revision is approximate: more or fewer earlier revisions may be readable",
+};
+
+/**
+ * The backup that has a revision most exactly; undefined = the last one. All files that it needs have the right checksums.
+ * Rejects with a `BackupError` that names the cause and the last revision that can be restored instead.
+ */
+export async function findRestorePoint(
+  directory: string,
+  wanted: number | undefined,
+  choice: RestoreChoice = {},
+): Promise<FoundRestorePoint> {
+  const history = chooseHistory(directory, await historiesIn(directory), choice.history);
+  if (wanted !== undefined && choice.time !== undefined) throw new BackupError("choose a revision or a time, not both");
+  const moment = choice.time === undefined ? undefined : await momentAtTime(history, choice.time);
+  const revision = moment?.revision ?? wanted ?? history.newest.last;
+  const target = { revision, index: moment?.index, history };
+  const needsAll = wanted === undefined && (moment === undefined || moment.index !== undefined);
+  if (!Number.isSafeInteger(revision) || revision < 1 || revision > history.newest.last) {
+    throw new BackupError(`${directory} has no backup of revision ${revision}; the last is ${history.newest.last}`);
   }
-  throw new BackupError(`${directory} has no backup of revision ${revision}; the last is ${lastRevision(newest)}`);
+  const causes = new Set<string>();
+  let best: FoundRestorePoint | undefined;
+  for (const chain of candidatesFor(history, revision)) {
+    const found = await OpenChain.use(chain, new Pacer(), (backup) => stateAtRevision(backup, target)).catch(
+      (error: unknown) => {
+        if (!isUnreadable(error)) throw error;
+        causes.add(error.message);
+      },
+    );
+    if (found?.unreadable !== undefined) causes.add(found.unreadable.message);
+    // Later full backups are compacted at least as far.
+    if (found === undefined && causes.size === 0) break;
+    if (found === undefined || (found.isCutShort && needsAll)) continue;
+    if (best === undefined || found.approximate.length < best.approximate.length) {
+      best = pointOf({ ...target, chain, stateTime: moment?.time }, found, [...causes]);
+    }
+    if (best.approximate.length === 0) break;
+  }
+  if (best !== undefined) return best;
+  throw await failureOf(directory, history, revision, causes);
 }
 
-async function compactedRevision(chain: Chain): Promise<number> {
-  const open = await OpenChain.open(chain);
-  return open.compactedRevision().finally(() => open.close());
+/** Rejects unless the choice is clear: a newer history must not take the place of an older one unasked. */
+export function chooseHistory(directory: string, histories: readonly History[], id: string | undefined): History {
+  const [only] = histories;
+  if (only === undefined) throw new BackupError(`${directory} has no full backup`);
+  const chosen = id === undefined && histories.length === 1 ? only : histories.find((history) => history.id === id);
+  if (chosen !== undefined) return chosen;
+  const list = histories.map(({ id, newest }) => `${id} (revision ${newest.last} at ${newest.takenAt.toISOString()})`);
+  const problem = id === undefined ? `${histories.length} histories` : `no history ${JSON.stringify(id)}`;
+  throw new BackupError(`${directory} has ${problem}; choose one with --history: ${list.join(", ")}`);
 }
 
-/** Rows of all buckets of etcd's database; a promise is waited for before the next. Rejects when a file is damaged. */
-export async function eachRow({ chain, revision }: RestorePoint, visit: BucketVisitor): Promise<void> {
-  const open = await OpenChain.open(chain);
-  await open.eachRow(revision, visit).finally(() => open.close());
+/** First the chains that lead up to the revision, newest first; then the full backups after it, nearest first. */
+function candidatesFor({ chains }: History, revision: number): readonly Chain[] {
+  const before = chains.filter((chain) => chain.full.last <= revision && revision <= lastRevision(chain));
+  return [...before.reverse(), ...chains.filter(({ full }) => full.last > revision)];
+}
+
+function pointOf(
+  point: RestorePoint & Pick<FoundRestorePoint, "history" | "stateTime">,
+  { state, approximate, lastFile }: StateAtRevision,
+  causes: readonly string[],
+): FoundRestorePoint {
+  const { history, revision } = point;
+  const { takenAt } =
+    lastFile.last === revision ? lastFile : (history.files.find(({ last }) => last >= revision) ?? lastFile);
+  const warnings = [...causes, ...approximate.map((part) => approximationTexts[part])];
+  return { ...point, takenAt, isAuthEnabled: state.isAuthEnabled, approximate, warnings };
+}
+
+async function failureOf(
+  directory: string,
+  history: History,
+  revision: number,
+  causes: Set<string>,
+): Promise<BackupError> {
+  const before = history.chains.filter(({ full }) => full.last <= revision);
+  const { readable, unreadable } = await openLastReadable(before, new Pacer());
+  await readable?.backup.close();
+  const end = readable === undefined ? undefined : lastFileOf(readable.backup.chain);
+  const gap = history.gaps.find(({ next }) => end === undefined || isLater(next, end));
+  if (unreadable !== undefined) causes.add(unreadable.message);
+  if (gap !== undefined) causes.add(gap.message);
+  if (causes.size === 0) causes.add("it was compacted before a backup was taken, or its backup was removed");
+  const next = history.chains.find(({ full }) => full.last > revision);
+  const instead = [
+    end === undefined ? "no earlier revision can be restored" : `the last restorable revision is ${end.last}`,
+    ...(next === undefined ? [] : [`the next full backup is of revision ${next.full.last}`]),
+  ];
+  return new BackupError(`cannot restore revision ${revision} of ${directory}: ${[...causes, ...instead].join("; ")}`);
+}
+
+/**
+ * Rows of all buckets of etcd's database, those of `key` in order; a promise is waited for before the next. Rejects when
+ * a file is damaged.
+ */
+export async function eachRow(point: RestorePoint, visit: BucketVisitor): Promise<void> {
+  const { chain, revision } = point;
+  await OpenChain.use(chain, new Pacer(), async (backup) => {
+    const found = await stateAtRevision(backup, point);
+    if (found === undefined) throw new BackupError(`revision ${revision} is compacted in ${chain.full.path}`);
+    await backup.eachFullRow((bucket, key, value) =>
+      statePartOf(bucket, key) === undefined ? visit(bucket, key, value) : undefined,
+    );
+    const leaseOfKey = new Map<string, bigint>();
+    const checksLeases = found.approximate.includes("leases");
+    await backup.eachRecord(revision, ({ main, sub, isTombstone, value }) => {
+      if (checksLeases) noteLeaseOfKey(leaseOfKey, value);
+      return visit("key", encodeRevisionKey(main, sub, isTombstone), value);
+    });
+    // A key whose lease does not exist would never expire.
+    for (const id of new Set(leaseOfKey.values())) {
+      if (found.state.has("lease", leaseRowKey(id))) continue;
+      const ttl = found.leaseTtls.get(id) ?? unknownTtl;
+      found.state.set("lease", leaseRowKey(id), encodeLeaseRow({ id, ttl, remainingTtl: 0 }));
+    }
+    for (const { bucket, key, value } of found.state.rows()) await visit(bucket, key, value);
+  });
+}
+
+/** A deletion's record has no lease. */
+function noteLeaseOfKey(leaseOfKey: Map<string, bigint>, record: Uint8Array): void {
+  const { key, lease } = decodeKeyValue(record);
+  if (lease === 0n) leaseOfKey.delete(latin1FromBytes(key));
+  else leaseOfKey.set(latin1FromBytes(key), lease);
 }

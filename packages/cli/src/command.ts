@@ -51,6 +51,8 @@ export interface Invocation {
 
 export interface Command<Context> {
   readonly name: string;
+  /** A beginning of the name does not select it, because that may be an argument of the command above. */
+  readonly needsWholeName?: true;
   /** Further words of the usage line. */
   readonly usage?: string;
   /** The usage line does not say that there are flags. */

@@ -15,3 +15,4 @@ export { nodeIo } from "./node-io.js";
 export { helpCommand, type Program, runProgram } from "./program.js";
 export { ProgressBar } from "./progress-bar.js";
 export { table } from "./table.js";
+export { parseTime } from "./time.js";

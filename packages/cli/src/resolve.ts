@@ -36,7 +36,7 @@ function childNamed<Context>({ commands = [] }: Command<Context>, word: string):
   if (word === "") return undefined;
   const exact = commands.find(({ name }) => name === word);
   if (exact !== undefined) return exact;
-  const [first, ...others] = commands.filter(({ name }) => name.startsWith(word));
+  const [first, ...others] = commands.filter(({ name, needsWholeName }) => !needsWholeName && name.startsWith(word));
   return others.length === 0 ? first : undefined;
 }
 

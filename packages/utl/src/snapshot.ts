@@ -6,6 +6,7 @@ import {
   flag,
   humanBytes,
   type Invocation,
+  parseTime,
   stringFlag,
 } from "@etcd-ts/cli";
 import {
@@ -25,6 +26,9 @@ import { formatOf } from "./print.js";
 
 /** What etcd's database would reserve; ours grows with its data. */
 const mapSizeBytes = 10 * 2 ** 30;
+
+/** Of a restore by time: more revisions than the old cluster can have made since. */
+const bumpRevisionDefault = 1_000_000_000;
 
 const restoreFlags: readonly FlagSpec[] = [
   stringFlag("data-dir", "Path to the output data directory"),
@@ -65,6 +69,8 @@ const restoreFlags: readonly FlagSpec[] = [
     help: "Which revision of a directory of backups",
     hidden: true,
   },
+  stringFlag("history", "Which history of a directory of backups", "", { hidden: true }),
+  stringFlag("time", "Which time of a directory of backups", "", { hidden: true }),
   { ...flag("for-go", "The data directory is for Go etcd"), hidden: true },
 ];
 
@@ -80,7 +86,8 @@ export function snapshotCommand(env: OfflineEnv): Command<Invocation> {
         long: `Restores an etcd member snapshot to an etcd directory.
 
 A directory of "etcdctl backup" may stand in the place of the file; --revision=N says which of its revisions, by default
-the last. --for-go writes a directory that Go etcd starts from.`,
+the last, and --history=ID which of its histories, if "etcdctl backup list" shows several. --time=2026-12-24T09:30:00Z or
+--time=-15m restores the state at a time, and bumps the revision unless --bump-revision is given. --for-go writes a directory that Go etcd starts from.`,
         flags: restoreFlags,
         run: (invocation) => restore(env, invocation),
       },
@@ -149,16 +156,33 @@ function checkUrls(flags: FlagValues): void {
   if (cluster.kind === "invalid") throw new Error(cluster.message);
 }
 
-async function restore(env: OfflineEnv, { args, flags }: Invocation): Promise<void> {
+/** Of `--time`. */
+function timeOf(flags: FlagValues, nowMs: number): Date | undefined {
+  if (!flags.has("time")) return undefined;
+  const text = flags.string("time");
+  const time = parseTime(text, nowMs);
+  const cluster = parseInitialCluster(flags.string("initial-cluster"));
+  // Members that restore at different moments would start with different data.
+  if (text.startsWith("-") && cluster.kind !== "invalid" && cluster.cluster.size > 1) {
+    throw badArguments(`all members must restore the same state: give each --time=${time.toISOString()}`);
+  }
+  return time;
+}
+
+async function restore(env: OfflineEnv, { args, flags, io }: Invocation): Promise<void> {
   const [file] = args;
   if (file === undefined || args.length > 1) throw badArguments("snapshot restore requires exactly one argument");
-  const bumpRevision = flags.number("bump-revision");
-  const markCompacted = flags.bool("mark-compacted");
+  const time = timeOf(flags, env.clock.wallTime());
+  const bumpsByDefault = time !== undefined && !flags.has("bump-revision");
+  const bumpRevision = bumpsByDefault ? bumpRevisionDefault : flags.number("bump-revision");
+  const markCompacted = bumpsByDefault || flags.bool("mark-compacted");
   if (bumpRevision > 0 !== markCompacted) throw badArguments("--mark-compacted required if --revision-bump > 0");
   const name = flags.string("name");
   const dataDir = flags.string("data-dir") || `${name}.etcd`;
   const options = {
     revision: flags.number("revision") || undefined,
+    history: flags.string("history") || undefined,
+    time,
     name,
     initialCluster: flags.string("initial-cluster"),
     initialClusterToken: flags.string("initial-cluster-token"),
@@ -170,10 +194,36 @@ async function restore(env: OfflineEnv, { args, flags }: Invocation): Promise<vo
     markCompacted,
   };
   checkUrls(flags);
-  await withFile(env, file, flags, async (path) => {
+  const { revision, backup } = await withFile(env, file, flags, async (path) => {
     if (!(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
-    await restoreSnapshot(env, { ...options, file: path });
+    return restoreSnapshot(env, { ...options, file: path });
   });
   if (flags.bool("for-go")) await convertToGo(env, directoriesOf(dataDir, flags.string("wal-dir")));
-  env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir });
+  for (const warning of backup?.warnings ?? []) env.logger.log("warn", warning, { revision });
+  const fields = backup === undefined ? {} : backupFields(backup);
+  env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir, revision, ...fields });
+  if (backup !== undefined) io.out(summaryOf(backup));
+  if (backup !== undefined && bumpRevision > 0)
+    io.out(`The new cluster starts at revision ${revision + bumpRevision}.\n`);
+}
+
+type RestoredBackup = NonNullable<Awaited<ReturnType<typeof restoreSnapshot>>["backup"]>;
+
+function backupFields({ history, takenAt, approximate }: RestoredBackup): Readonly<Record<string, string>> {
+  return {
+    "source-cluster-id": history.clusterId?.toString(16) ?? "unknown",
+    history: history.id,
+    "backup-time": takenAt.toISOString(),
+    approximate: approximate.join(),
+  };
+}
+
+function summaryOf({ revision, history, takenAt, stateTime, isAuthEnabled, approximate }: RestoredBackup): string {
+  const cluster = history.clusterId === undefined ? "an unknown cluster" : `cluster ${history.clusterId.toString(16)}`;
+  const exactness = approximate.length === 0 ? "The state is exact" : `Approximate: ${approximate.join(", ")}`;
+  const when =
+    stateTime === undefined ? `backed up at ${takenAt.toISOString()}` : `as it was at ${stateTime.toISOString()}`;
+  return `Restored revision ${revision} of ${cluster}, history ${history.id}, ${when}
+${exactness}. Authentication is ${isAuthEnabled ? "on" : "off"}.
+`;
 }

@@ -119,10 +119,12 @@ export interface JournalResponse {
   readonly end: Position | undefined;
   /** In order. A page has all changes of an entry or none. */
   readonly changes: readonly StateChange[];
-  /** Whether more changes follow this page. */
+  /** Whether another page follows. It begins after the last entry that this one has a change or a timestamp of. */
   readonly more: boolean;
   /** The applied index that the member found in its database when it started. */
   readonly openedIndex: number;
+  /** When the member had reached which of the page's entries, by its own clock: about one for each second with changes. */
+  readonly timestamps: readonly Timestamp[];
 }
 
 export interface JournalResponseInit {
@@ -133,6 +135,7 @@ export interface JournalResponseInit {
   readonly changes?: readonly StateChangeInit[] | undefined;
   readonly more?: boolean | undefined;
   readonly openedIndex?: number | undefined;
+  readonly timestamps?: readonly TimestampInit[] | undefined;
 }
 
 export function createJournalResponse(fields: JournalResponseInit = {}): JournalResponse {
@@ -144,6 +147,7 @@ export function createJournalResponse(fields: JournalResponseInit = {}): Journal
     changes: fields.changes?.map((item) => createStateChange(item)) ?? [],
     more: fields.more ?? false,
     openedIndex: fields.openedIndex ?? 0,
+    timestamps: fields.timestamps?.map((item) => createTimestamp(item)) ?? [],
   };
 }
 
@@ -165,6 +169,7 @@ export function readJournalResponse(bytes: Uint8Array, start: number, end: numbe
   let changes: StateChange[] | undefined;
   let more: boolean = false;
   let openedIndex: number = 0;
+  let timestamps: Timestamp[] | undefined;
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -221,6 +226,15 @@ export function readJournalResponse(bytes: Uint8Array, start: number, end: numbe
         openedIndex = readUint64Number(bytes, pos, end);
         pos = cursor;
         break;
+      case 66: { // timestamps = 8
+        const length = readLength(bytes, pos, end);
+        pos = cursor;
+        const item = readTimestamp(bytes, pos, pos + length);
+        if (timestamps === undefined) timestamps = [item];
+        else timestamps.push(item);
+        pos += length;
+        break;
+      }
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -235,6 +249,7 @@ export function readJournalResponse(bytes: Uint8Array, start: number, end: numbe
     changes: changes ?? [],
     more,
     openedIndex,
+    timestamps: timestamps ?? [],
   };
 }
 
@@ -263,6 +278,10 @@ export function sizeJournalResponse(message: JournalResponseInit): number {
   if (more === true) size += 1 + 1;
   const openedIndex = message.openedIndex;
   if (openedIndex !== undefined && openedIndex !== 0) size += 1 + sizeNumber(openedIndex);
+  const timestamps = message.timestamps;
+  if (timestamps !== undefined) {
+    for (const item of timestamps) size += 1 + sizeLengthPrefixed(sizeTimestamp(item));
+  }
   return size;
 }
 
@@ -312,6 +331,15 @@ export function encodeJournalResponse(message: JournalResponseInit, target: Uint
   if (openedIndex !== undefined && openedIndex !== 0) {
     target[at++] = 56;
     at = writeNumber(target, at, openedIndex);
+  }
+  const timestamps = message.timestamps;
+  if (timestamps !== undefined) {
+    for (const item of timestamps) {
+      target[at++] = 66;
+      const end = encodeTimestamp(item, target, at + 1);
+      target[at] = end - at - 1;
+      at = end;
+    }
   }
   checkFits(target, at);
   return at;

@@ -52,6 +52,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "changes", jsonName: "changes", property: "changes", number: 5, kind: "message", repeated: true, type: "backuppb.StateChange" },
     { name: "more", jsonName: "more", property: "more", number: 6, kind: "bool" },
     { name: "opened_index", jsonName: "openedIndex", property: "openedIndex", number: 7, kind: "uint64" },
+    { name: "timestamps", jsonName: "timestamps", property: "timestamps", number: 8, kind: "message", repeated: true, type: "backuppb.Timestamp" },
   ],
   "backuppb.Position": [
     { name: "index", jsonName: "index", property: "index", number: 1, kind: "uint64" },

@@ -1,11 +1,13 @@
-/** `etcdctl backup`: into a directory, a full backup or the revisions since the last one. */
+/** `etcdctl backup`: into a directory, a full backup or the changes since the last one. */
 
 import { basename } from "node:path";
+import type { TakenBackup } from "@etcd-ts/backup";
 import { badArguments, ExitCode, ExitError, flag, humanBytes, ProgressBar, stringFlag } from "@etcd-ts/cli";
 import type { EtcdClient } from "@etcd-ts/client";
-import type { Command, Connected } from "../context.js";
+import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
+import { backupListCommand, backupVerifyCommand, uncertaintyText } from "./backup-catalogue.js";
 import { groups } from "./groups.js";
 
 export const backupCommand: Command = {
@@ -14,8 +16,9 @@ export const backupCommand: Command = {
   short: "Backs up what has changed since the last backup in a directory",
   long: `Backs up what has changed since the last backup in a directory.
 
-The first backup is a full one, a snapshot; those after it have only the revisions since. Each is restored to see that it
-is good before it counts. "etcdutl snapshot restore <directory> --revision=N" brings any of their revisions back.`,
+The first backup is a full one, a snapshot; those after it have only the changes since. Each is read back and checked
+before it counts. "etcdutl snapshot restore <directory> --revision=N" brings any of their revisions back, with the leases,
+users, roles and alarms of that revision. A member without a quorum and a learner can be backed up, too.`,
   examples: `  # Every hour, from a timer
   etcdctl backup /var/backups/etcd
 
@@ -23,13 +26,23 @@ is good before it counts. "etcdutl snapshot restore <directory> --revision=N" br
   etcdctl backup /var/backups/etcd --full --retention=720h
 
   # Elsewhere, too
-  etcdctl backup /var/backups/etcd --copy-command='aws s3 cp - "s3://backups/$ETCD_BACKUP_NAME"'`,
+  etcdctl backup /var/backups/etcd --copy-command='aws s3 cp - "s3://backups/$ETCD_BACKUP_NAME"'
+
+  # What can be restored
+  etcdctl backup list /var/backups/etcd`,
   group: groups.maintenance,
+  commands: [backupListCommand, backupVerifyCommand],
   flags: [
     stringFlag(
       "copy-command",
-      "shell command that gets the backup on its standard input, its name in ETCD_BACKUP_NAME; if it fails, so does the backup",
+      "shell command that gets each file it has not had yet on its standard input, the name in ETCD_BACKUP_NAME; if it fails, so does this command",
     ),
+    {
+      name: "copy-timeout",
+      type: "duration",
+      default: "0s",
+      help: "time after which the copy of one file is killed. 0 is a minute, or --command-timeout, plus a second for each MiB",
+    },
     flag("full", "take a full backup in any case"),
     {
       name: "full-interval",
@@ -37,57 +50,95 @@ is good before it counts. "etcdutl snapshot restore <directory> --revision=N" br
       default: "24h0m0s",
       help: "time after which a full backup is followed by another",
     },
+    flag(
+      "new-history",
+      "if the directory has backups of another cluster, or of this one before it lost data or was restored, begin a history beside them",
+    ),
     {
       name: "retention",
       type: "duration",
       default: "168h0m0s",
-      help: "how far back any revision can be restored; older backups are removed. 0 keeps all",
+      help: "how far back any revision can be restored; older backups of the same history are removed. 0 keeps all",
     },
   ],
-  run: async ({ args, flags, connect, io }) => {
-    const [directory] = args;
-    if (directory === undefined || args.length > 1) throw badArguments("backup expects one argument <directory>");
-    const connected = await connect();
-    const { takeBackup } = await import("@etcd-ts/backup");
-    let bar: ProgressBar | undefined;
-    try {
-      const { file, reason, revision, removed } = await takeBackup(await oneMember(connected), directory, {
-        isFull: flags.bool("full"),
-        fullIntervalMs: flags.durationMs("full-interval"),
-        keptMs: flags.durationMs("retention"),
-        copyCommand: flags.string("copy-command"),
-        onProgress: (size, total) => {
-          bar ??= new ProgressBar(io.terminal, { total, unit: "bytes" });
-          bar.show(size);
-        },
-      });
-      bar?.end();
-      if (file === undefined) io.out(`Nothing has changed since revision ${revision}\n`);
-      else {
-        const what =
-          reason === undefined ? `Revisions ${file.first} to ${file.last}` : `All up to revision ${file.last}`;
-        io.out(
-          `${what} saved as ${basename(file.path)} (${humanBytes(file.sizeBytes)}), restored and found to be alike\n`,
-        );
-        if (reason !== undefined) io.out(`A full backup: ${reason}\n`);
-      }
-      if (removed > 0) io.out(`Removed what was no longer to be kept: ${removed} full backups with their changes\n`);
-    } catch (error) {
-      explainUnreachable(error, connected.endpoints, io);
-      throw new ExitError(ExitCode.error, messageOf(error));
-    }
-  },
+  run: backUp,
 };
 
-/** The first of the endpoints that answers. Rejects when none does in time: a backup itself may take as long as it likes. */
+async function backUp({ args, flags, connect, io }: Context): Promise<void> {
+  const [directory] = args;
+  if (directory === undefined || args.length > 1) throw badArguments("backup expects one argument <directory>");
+  for (const name of ["retention", "copy-timeout"]) {
+    if (flags.durationMs(name) < 0) throw badArguments(`--${name} must not be negative`);
+  }
+  const connected = await connect();
+  const { CopyError, takeBackup } = await import("@etcd-ts/backup");
+  let bar: ProgressBar | undefined;
+  try {
+    const backup = await takeBackup(await oneMember(connected), directory, {
+      isFull: flags.bool("full"),
+      fullIntervalMs: flags.durationMs("full-interval"),
+      keptMs: flags.durationMs("retention"),
+      newHistory: flags.bool("new-history") ? "allow" : "refuse",
+      copyCommand: flags.string("copy-command"),
+      copyTimeoutMs: flags.durationMs("copy-timeout") || undefined,
+      timeoutMs: flags.has("command-timeout") ? flags.durationMs("command-timeout") : undefined,
+      // The copy command is in a process group of its own, which a terminal's Ctrl-C does not reach.
+      signal: io.interruption(),
+      onProgress: (size, total) => {
+        bar ??= new ProgressBar(io.terminal, { total, unit: "bytes" });
+        bar.show(size);
+      },
+    }).finally(() => bar?.end());
+    io.out(reportText(backup));
+  } catch (error) {
+    if (error instanceof CopyError) io.out(reportText(error.backup));
+    explainUnreachable(error, connected.endpoints, io);
+    throw new ExitError(ExitCode.error, messageOf(error));
+  }
+}
+
+function reportText(backup: TakenBackup): string {
+  const { reason, source, history, isNewHistory, uncertainties, removed } = backup;
+  const lines = [savedText(backup)];
+  if (reason !== undefined) lines.push(`A full backup: ${reason}`);
+  if (reason !== undefined || !source.isCurrent) lines.push(sourceText(backup));
+  if (isNewHistory) lines.push(`History ${history} is new; the earlier ones are kept, and a restore needs --history`);
+  lines.push(...uncertainties.map(uncertaintyText));
+  if (removed > 0) lines.push(`Removed ${removed} expired full backups with their changes`);
+  return `${lines.join("\n")}\n`;
+}
+
+function savedText({ file, revision, isCompared }: TakenBackup): string {
+  if (file === undefined) return `Nothing has changed since revision ${revision}`;
+  const { first, last, path, sizeBytes } = file;
+  let what = `Revisions ${first} to ${last}`;
+  if (first === 0) what = `All up to revision ${last}`;
+  else if (first > last) what = `Changes to leases, users, roles, alarms or compaction at revision ${last}`;
+  const check = isCompared ? "restored and found to be alike" : "checked against the snapshot's checksum";
+  return `${what} saved as ${basename(path)} (${humanBytes(sizeBytes)}), ${check}`;
+}
+
+function sourceText({ source: { clusterId, memberId, isLearner, isCurrent }, history }: TakenBackup): string {
+  const of = `Of cluster ${clusterId.toString(16)}, history ${history}, from member ${memberId.toString(16)}`;
+  if (isCurrent) return of;
+  return `${of}, ${isLearner ? "a learner" : "which has no quorum"}: the cluster may have later revisions`;
+}
+
+/**
+ * The first of the endpoints that is a voter with a leader, or else the first that responds. Keeping to one member from
+ * backup to backup saves fetching a snapshot. Rejects when none responds in time.
+ */
 async function oneMember({ client, clientOf, endpoints, timed }: Connected): Promise<EtcdClient> {
-  const answers = endpoints.map(async (endpoint) => {
+  const probes = endpoints.map(async (endpoint) => {
     const one = clientOf(endpoint);
-    await one.maintenance.status(timed);
-    return one;
+    return { one, status: await one.maintenance.status(timed).catch(() => undefined) };
   });
-  return Promise.any(answers).catch(async () => {
-    await client.maintenance.status(timed);
-    return client;
-  });
+  let responding: EtcdClient | undefined;
+  for (const probe of probes) {
+    const { one, status } = await probe;
+    if (status !== undefined && status.leader !== 0n && !status.isLearner) return one;
+    if (status !== undefined) responding ??= one;
+  }
+  if (responding === undefined) await client.maintenance.status(timed);
+  return responding ?? client;
 }

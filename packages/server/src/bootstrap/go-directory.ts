@@ -14,6 +14,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Disk } from "../env.js";
 import { v2Membership } from "../peers/v2-membership.js";
 import { removeCurrent } from "../storage/backend/directory.js";
+import { savedJournalPath } from "../storage/saved-journal.js";
 import type { ImageFacts } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
 import { findLatestMark } from "../storage/wal/log-reader.js";
@@ -66,7 +67,12 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   await disk.rename(`${snap}/converted`, `${snap}/db`);
   await disk.syncDirectory(snap);
   await removeCurrent(disk, member);
-  for (const path of [`${config.dataDir}/${noteName}`, `${snap}/${formerName}`, `${member}/LOCK`])
+  for (const path of [
+    `${config.dataDir}/${noteName}`,
+    `${snap}/${formerName}`,
+    `${member}/LOCK`,
+    savedJournalPath(config.dataDir),
+  ])
     await disk.remove(path);
   await disk.syncDirectory(config.dataDir);
 }

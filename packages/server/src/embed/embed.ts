@@ -26,6 +26,7 @@ import { peerTls, serverTls } from "../platform/tls.js";
 import { plainStatusOf } from "../refusal.js";
 import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 import { memoryConfig, memoryEnv } from "../storage/memory/memory-env.js";
+import { loadJournal, saveJournal } from "../storage/saved-journal.js";
 import { supervisedClock } from "../supervised-clock.js";
 import { type AssembledMember, assembleMember, requestTimeoutMs } from "./assembly.js";
 import { type ClientAccess, ClientPorts } from "./client-ports.js";
@@ -92,10 +93,12 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       assembled.corruption.stop();
       await clients.close(requestTimeoutMs(config));
       await member.stop();
+      if (!config.memory) await saveJournal(env, config.dataDir, member);
       await access.ports.close();
       await assembled.lock.release();
       env.logger.log("info", "closed etcd server", named);
     };
+    await loadJournal(env, config.dataDir, member);
     await defragmentAtStart(member, config);
     await takePart(assembled, config);
     clients.serveMetrics();
@@ -183,9 +186,12 @@ function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule 
   if (backupDir === "") return undefined;
   const { clock, logger, metrics } = member;
   const client = trustedOwnClient(member, config);
+  // A member in memory is another cluster at each start.
+  const newHistory = config.memory ? "allow" : "same-cluster";
+  const options = { fullIntervalMs, keptMs, copyCommand, newHistory } as const;
   const take = async (signal: AbortSignal): Promise<BackupReport> => {
     const { takeBackup } = await import("@etcd-ts/backup");
-    return takeBackup(client, backupDir, { fullIntervalMs, keptMs, copyCommand, signal });
+    return takeBackup(client, backupDir, { ...options, signal });
   };
   return new BackupSchedule({ clock, logger, metrics, intervalMs, take });
 }

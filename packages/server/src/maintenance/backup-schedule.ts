@@ -1,11 +1,13 @@
 /**
  * Backups that the member takes by itself: one when it starts, so that a setting that is wrong shows, then one each
- * interval. One that fails is tried again sooner.
+ * interval. One that fails, or that no quorum has confirmed, is tried again sooner and is not recorded as a success.
  */
 
-import type { BackupReport } from "@etcd-ts/backup";
+import type { BackupReport, TakenBackup } from "@etcd-ts/backup";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+
+type ScheduledReport = BackupReport & Partial<TakenBackup>;
 
 export interface BackupPorts {
   readonly clock: Clock;
@@ -13,10 +15,11 @@ export interface BackupPorts {
   readonly metrics: Pick<MemberMetrics, "backup">;
   readonly intervalMs: number;
   /** Given up when the signal is aborted. */
-  take(signal: AbortSignal): Promise<BackupReport>;
+  take(signal: AbortSignal): Promise<ScheduledReport>;
 }
 
 const retryMs = 60_000;
+const overdueMs = 3_600_000;
 
 export class BackupSchedule {
   readonly #ports: BackupPorts;
@@ -40,26 +43,56 @@ export class BackupSchedule {
   }
 
   async #take(): Promise<void> {
-    const { clock, logger, metrics, intervalMs, take } = this.#ports;
-    let waitMs = intervalMs;
+    const { clock, intervalMs, take } = this.#ports;
     const startedAt = clock.now();
+    let isComplete = false;
+    this.#watchForOverdue();
     try {
-      const { file, reason, revision, totalBytes } = await take(this.#stopping.signal);
-      metrics.backup.lastSuccessSeconds = Math.floor(clock.wallTime() / 1000);
-      metrics.backup.revision = revision;
-      metrics.backup.bytes = totalBytes;
-      if (file !== undefined) {
-        const took = `${((clock.now() - startedAt) / 1000).toFixed(3)}s`;
-        const why = reason === undefined ? {} : { "full-backup-reason": reason };
-        logger.log("info", "took a backup", { path: file.path, revision, size: file.sizeBytes, took, ...why });
-      }
+      isComplete = this.#record(await take(this.#stopping.signal), startedAt);
+      if (isComplete) this.#ports.metrics.backup.lastSuccessSeconds = Math.floor(clock.wallTime() / 1000);
     } catch (error) {
       if (this.#stopping.signal.aborted) return;
-      metrics.backup.failures++;
-      waitMs = Math.min(intervalMs, retryMs);
-      logger.log("error", "failed to take a backup", { error: error instanceof Error ? error.message : String(error) });
+      // A `CopyError`: the backup is in the directory, but not yet everywhere that it should be.
+      const { backup } = error as { readonly backup?: ScheduledReport };
+      if (backup !== undefined) this.#record(backup, startedAt);
+      this.#fail(error instanceof Error ? error.message : String(error));
+    } finally {
+      this.#timer?.cancel();
     }
     if (this.#stopping.signal.aborted) return;
-    this.#timer = clock.setTimer(waitMs, () => this.start());
+    this.#timer = clock.setTimer(isComplete ? intervalMs : Math.min(intervalMs, retryMs), () => this.start());
+  }
+
+  /** Returns false when the backup may lack acknowledged writes, although it should have them all. */
+  #record(report: ScheduledReport, startedAt: number): boolean {
+    const { clock, logger, metrics } = this.#ports;
+    const { file, reason, revision, totalBytes, history, isNewHistory, source } = report;
+    metrics.backup.revision = revision;
+    metrics.backup.bytes = totalBytes;
+    if (isNewHistory === true) {
+      const message = "the backup begins a new history; earlier ones are kept, and a restore needs --history";
+      logger.log("warn", message, { history, reason });
+    }
+    if (file !== undefined) {
+      const took = `${((clock.now() - startedAt) / 1000).toFixed(3)}s`;
+      const why = reason === undefined ? {} : { "full-backup-reason": reason };
+      logger.log("info", "took a backup", { path: file.path, revision, size: file.sizeBytes, took, ...why });
+    }
+    if (source === undefined || source.isCurrent || source.isLearner) return true;
+    logger.log("warn", "backed up without a quorum; the cluster may have later revisions", { revision });
+    return false;
+  }
+
+  /** Every step has a time limit but for those of the file system, which cannot be cancelled. They count as failures. */
+  #watchForOverdue(): void {
+    this.#timer = this.#ports.clock.setTimer(overdueMs, () => {
+      this.#fail("the backup has been running for another hour");
+      this.#watchForOverdue();
+    });
+  }
+
+  #fail(error: string): void {
+    this.#ports.metrics.backup.failures++;
+    this.#ports.logger.log("error", "failed to take a backup", { error });
   }
 }

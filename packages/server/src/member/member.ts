@@ -465,6 +465,7 @@ export class Member {
       ticked: (now) => {
         this.#notifyProgress(now);
         this.lastHour.ticked(now);
+        this.journal.noteTime(this.clock.wallTime());
       },
       eventsTotal: () => this.watchHub.eventsTotal,
       watcherCount: () => this.watchHub.watcherCount,

@@ -72,3 +72,51 @@ test("it starts again where a snapshot has replaced the database", () => {
   journal.restartAt(position);
   expect([journal.start, journal.end, read(0), journal.openedIndex]).toEqual([position, position, [], 0]);
 });
+
+test("it notes the time at most once a second, and only after a change; pages have all timestamps", () => {
+  const { journal, store, write, seal } = setUp({ pageBytes: 100 });
+  journal.noteTime(0);
+  seal();
+  journal.noteTime(5000);
+  write("lease", "a", "60");
+  seal();
+  journal.noteTime(6000);
+  store.revision++;
+  seal();
+  journal.noteTime(6500);
+  journal.noteTime(7000);
+  expect(journal.timestamps.map(({ timeMs, position }) => [timeMs, position.index])).toEqual([
+    [0, 0],
+    [6000, 2],
+    [7000, 3],
+  ]);
+  for (let i = 8; i < 5000; i++) {
+    store.revision++;
+    if (i < 30 || i % 2100 === 0) write("lease", "a", `${i}`);
+    seal();
+    journal.noteTime(i * 1000);
+  }
+  const seen = { changes: [], timestamps: [] };
+  for (let after = 0, more = true; more; ) {
+    const page = journal.pageAfter(after);
+    seen.changes.push(...page.changes);
+    seen.timestamps.push(...page.timestamps);
+    after = Math.max(page.changes.at(-1)?.index ?? 0, page.timestamps.at(-1)?.position.index ?? 0);
+    more = page.more;
+  }
+  expect(seen.timestamps).toEqual(journal.timestamps.slice(1));
+  expect(seen.changes).toHaveLength(1 + 22 + 2);
+});
+
+test("it continues a saved journal only where that ends", () => {
+  const { journal, write, read, seal } = setUp();
+  write("lease", "a", "60");
+  seal();
+  const saved = { start: journal.start, end: journal.end, ...journal.pageAfter(0) };
+  const same = setUp({ position: journal.end });
+  same.journal.continueFrom(saved);
+  expect([same.journal.start, same.read(0), same.journal.openedIndex]).toEqual([journal.start, read(0), 1]);
+  const later = setUp({ position: { ...journal.end, index: 2 } });
+  later.journal.continueFrom(saved);
+  expect([later.journal.start.index, later.read(0)]).toEqual([2, []]);
+});

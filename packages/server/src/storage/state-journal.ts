@@ -3,6 +3,8 @@
  * revision. Each change has its old and new value, so a backup can rebuild that state for any revision that the journal
  * covers, before or after a snapshot.
  *
+ * It also notes, once a second, the time at which the member had reached a position, so that a backup can be restored by time.
+ *
  * The journal only observes what apply writes: nothing of it enters the Raft log or the database. It is kept in memory,
  * encoded, in pages. At its size limit the oldest page is dropped and `start` moves forward.
  */
@@ -11,9 +13,11 @@ import { emptyBytes, sizeVarint32, writeVarint32 } from "@etcd-ts/api";
 import {
   decodeJournalResponse,
   encodeStateChange,
+  type JournalResponse,
   type Position,
   type StateChange,
   sizeStateChange,
+  type Timestamp,
 } from "@etcd-ts/api/backuppb";
 import { type Backend, type BucketName, statePartOf } from "@etcd-ts/store";
 import type { Random } from "../env.js";
@@ -30,6 +34,7 @@ export interface StateJournalOptions {
 
 export interface JournalPage {
   readonly changes: readonly StateChange[];
+  readonly timestamps: readonly Timestamp[];
   readonly more: boolean;
 }
 
@@ -43,6 +48,10 @@ interface Page {
 /** About 400 000 grants or revocations of leases. */
 const bytesMaxDefault = 16 << 20;
 const pageBytesDefault = 64 << 10;
+const timestampIntervalMs = 1000;
+/** A little more than a day of seconds with changes. Beyond it every second one of the older half is dropped. */
+const timestampsMax = 100_000;
+const timestampsPerPage = 2000;
 /** Field 5, length-delimited. */
 const changesTag = 0x2a;
 
@@ -56,6 +65,7 @@ export class StateJournal implements BackendObserver {
   #id: bigint | undefined;
   #pages: Page[] = [];
   #bytes = 0;
+  #timestamps: (Timestamp & { readonly position: Position })[] = [];
   #start: Position;
   #index: number;
   #term: number;
@@ -91,6 +101,51 @@ export class StateJournal implements BackendObserver {
     return { index: this.#index, term: this.#term, revision: this.#revision };
   }
 
+  /** Oldest first. */
+  get timestamps(): readonly Timestamp[] {
+    return this.#timestamps;
+  }
+
+  /** All changes, as a `JournalResponse` in pieces. */
+  get encodedChanges(): readonly Uint8Array[] {
+    return this.#pages.map(({ bytes, size }) => bytes.subarray(0, size));
+  }
+
+  /** To be called several times a second, with the wall time. */
+  noteTime(timeMs: number): void {
+    const last = this.#timestamps.at(-1);
+    if (last !== undefined) {
+      const hasChanged =
+        this.#revision > last.position.revision || (this.#pages.at(-1)?.last.index ?? 0) > last.position.index;
+      if (!hasChanged || Math.abs(timeMs - last.timeMs) < timestampIntervalMs) return;
+    }
+    this.#timestamps.push({ timeMs: Math.ceil(timeMs), position: this.end });
+    if (this.#timestamps.length <= timestampsMax) return;
+    this.#timestamps = this.#timestamps.filter((_, i) => i % 2 === 0 || i > timestampsMax / 2);
+  }
+
+  /** Takes over the journal of the member's last run, if that ends where this one, still empty, starts. */
+  continueFrom({
+    start,
+    end,
+    changes,
+    timestamps,
+  }: Pick<JournalResponse, "start" | "end" | "changes" | "timestamps">): void {
+    const isSame =
+      end?.index === this.#start.index && end.term === this.#start.term && end.revision === this.#start.revision;
+    if (!isSame || start === undefined || this.#index !== end.index) return;
+    this.#start = start;
+    this.#timestamps = timestamps.flatMap(({ timeMs, position }) =>
+      position === undefined ? [] : [{ timeMs, position }],
+    );
+    let first = 0;
+    for (const [i, { index, revision }] of changes.entries()) {
+      if (changes[i + 1]?.index === index) continue;
+      this.#append(changes.slice(first, i + 1), { index, term: 0, revision });
+      first = i + 1;
+    }
+  }
+
   beforeWrite(backend: Backend, bucket: BucketName, key: Uint8Array, value: Uint8Array | undefined): void {
     if (statePartOf(bucket, key) === undefined) return;
     const old = backend.get(bucket, key);
@@ -119,6 +174,7 @@ export class StateJournal implements BackendObserver {
     this.#pages = [];
     this.#bytes = 0;
     this.#pending = [];
+    this.#timestamps = [];
     this.#start = position;
     this.#index = position.index;
     this.#term = position.term;
@@ -129,9 +185,16 @@ export class StateJournal implements BackendObserver {
   pageAfter(index: number): JournalPage {
     const at = this.#pages.findIndex(({ last }) => last.index > index);
     const page = this.#pages[at];
-    if (page === undefined) return { changes: [], more: false };
-    const { changes } = decodeJournalResponse(page.bytes, 0, page.size);
-    return { changes: changes.filter((change) => change.index > index), more: at + 1 < this.#pages.length };
+    const hasNext = page !== undefined && at + 1 < this.#pages.length;
+    const from = Math.max(index + 1, this.#start.index);
+    const upTo = hasNext ? page.last.index : this.#index;
+    const all = this.#timestamps.filter(({ position }) => from <= position.index && position.index <= upTo);
+    const timestamps = all.slice(0, timestampsPerPage);
+    const isCut = all.length > timestamps.length;
+    const last = isCut ? (timestamps.at(-1)?.position.index ?? upTo) : upTo;
+    const { changes } = decodeJournalResponse(page?.bytes.subarray(0, page.size) ?? emptyBytes);
+    const wanted = changes.filter((change) => index < change.index && change.index <= last);
+    return { changes: wanted, timestamps, more: hasNext || isCut };
   }
 
   #append(changes: readonly StateChange[], last: Position): void {

@@ -8,7 +8,7 @@
 
 import { bytesFromLatin1, emptyBytes, encodeUtf8, messageBytes } from "@etcd-ts/api";
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
-import { eachRow, findRestorePoint } from "@etcd-ts/backup";
+import { eachRow, type FoundRestorePoint, findRestorePoint } from "@etcd-ts/backup";
 import { ImageFile } from "@etcd-ts/bbolt";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import {
@@ -37,6 +37,10 @@ export interface RestoreOptions {
   readonly file: string;
   /** Which of the revisions in a directory of backups; undefined = the last. */
   readonly revision?: number | undefined;
+  /** Which of the histories in a directory of backups; required when it has several. */
+  readonly history?: string | undefined;
+  /** In place of a revision: the state at this time. */
+  readonly time?: Date | undefined;
   readonly name: string;
   readonly initialCluster: string;
   readonly initialClusterToken: string;
@@ -56,10 +60,18 @@ const sectorBytes = 512;
 const hashedPieceBytes = 1 << 20;
 const confChangeAddNode = 0;
 
+/** What a restore has brought back. */
+export interface Restored {
+  /** The last revision of the source, before any bump. */
+  readonly revision: number;
+  /** Undefined when the source is a snapshot. */
+  readonly backup: FoundRestorePoint | undefined;
+}
+
 type RestoreEnv = Omit<Env, "network">;
 
 /** Rejects with `BootstrapError`, `ImageFormatError` or `DiskError`. */
-export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions): Promise<void> {
+export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions): Promise<Restored> {
   const { disk } = env;
   const { name, dataDir, initialClusterToken: token } = options;
   const cluster = newCluster(env.digest, await checkedInitialCluster(env, options), { name, token });
@@ -77,9 +89,10 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     await disk.makeDirectory(directory);
     try {
       const metadata = newLogMetadata(env.random, { nodeId: cluster.self.id, clusterId: cluster.clusterId });
-      await fillDatabase(env, directory, source, { ...cluster, metadata }, options);
+      const revision = await fillDatabase(env, directory, source, { ...cluster, metadata }, options);
       await createLog(env, options.walDir ?? `${member}/wal`, { ...cluster, metadata });
       await switchDatabase(disk, member, directory);
+      return { revision, backup: source.backup };
     } catch (error) {
       await disk.remove(member);
       if (options.walDir !== undefined) await disk.remove(options.walDir);
@@ -95,16 +108,22 @@ type RestoredCluster = NewCluster & { readonly metadata: Uint8Array };
 
 /** What is restored. */
 interface Source {
+  readonly backup?: FoundRestorePoint;
   fill(database: Database): Promise<unknown>;
   close(): Promise<void>;
 }
 
-async function openSource(env: RestoreEnv, { file: path, revision, skipHashCheck }: RestoreOptions): Promise<Source> {
+async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Source> {
+  const { file: path, revision, history, time, skipHashCheck } = options;
   const { clock, digest, disk } = env;
   const isDirectory = await disk.exists(`${path}/.`);
-  if (revision !== undefined || isDirectory) {
-    const point = await findRestorePoint(path, revision);
+  if (!isDirectory && (revision ?? history ?? time) !== undefined) {
+    throw new BootstrapError(`${path} is a file; --revision, --time and --history need a directory of backups`);
+  }
+  if (isDirectory) {
+    const point = await findRestorePoint(path, revision, { history, time });
     return {
+      backup: point,
       fill: (database) => importRows({ digest, database }, (add) => eachRow(point, add)),
       close: async () => {},
     };
@@ -119,18 +138,22 @@ async function openSource(env: RestoreEnv, { file: path, revision, skipHashCheck
   }
 }
 
+/** Returns the source's last revision. */
 async function fillDatabase(
   env: RestoreEnv,
   directory: string,
   source: Source,
   cluster: RestoredCluster,
   options: RestoreOptions,
-): Promise<void> {
+): Promise<number> {
   const database = await env.openDatabase(directory);
   try {
     await source.fill(database);
     await writeOwner(database, cluster.metadata);
-    await rewrite(database, cluster, options);
+    database.refresh();
+    const revision = latestRevision(database);
+    await rewrite(database, cluster, { ...options, revision });
+    return revision;
   } finally {
     await database.close();
   }
@@ -156,7 +179,11 @@ async function checkedSize(env: RestoreEnv, file: DiskFile, skipHashCheck: boole
 }
 
 /** Puts the new cluster's members, and where its log will stand, into the database. */
-async function rewrite(database: Database, { members }: NewCluster, options: RestoreOptions): Promise<void> {
+async function rewrite(
+  database: Database,
+  { members }: NewCluster,
+  options: RestoreOptions & { readonly revision: number },
+): Promise<void> {
   const batch = new BatchWriter();
   const put = (table: number, key: string, value: Uint8Array): void =>
     void batch.add(table, bytesFromLatin1(key), value);
@@ -169,7 +196,7 @@ async function rewrite(database: Database, { members }: NewCluster, options: Res
   }
   for (const member of members) put(membersTable, memberIdText(member.id), encodeUtf8(stringifyMember(member)));
   if (options.markCompacted && options.bumpRevision > 0) {
-    const revision = encodeRevisionKey(latestRevision(database) + options.bumpRevision, 0);
+    const revision = encodeRevisionKey(options.revision + options.bumpRevision, 0);
     batch.add(keyTable, revision, emptyBytes);
     put(metaTable, "scheduledCompactRev", revision);
   }
@@ -179,10 +206,12 @@ async function rewrite(database: Database, { members }: NewCluster, options: Res
   await database.commit(batch.upTo(batch.place));
 }
 
+/** A compaction may have removed the last revision's record. */
 function latestRevision(database: Database): number {
-  let latest = 0;
+  const compacted = database.get(metaTable, bytesFromLatin1("scheduledCompactRev"));
+  let latest = compacted === undefined ? 1 : readMain(compacted);
   database.scan(keyTable, emptyBytes, undefined, (key) => {
-    latest = readMain(key);
+    latest = Math.max(latest, readMain(key));
     return true;
   });
   return latest;

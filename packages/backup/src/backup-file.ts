@@ -1,0 +1,101 @@
+/**
+ * The files of a backup directory, as their names describe them. A listing alone gives the histories, their chains and
+ * their gaps. A file never changes once it has its name.
+ *
+ * Format 2: `TIME-CLUSTER-HISTORY-INDEX-KIND-REVISIONS.EXTENSION`
+ *
+ *     20261223T120000.000Z-cdf818194e3a8c32-3f9a01bc-1260-full-1234.db              a snapshot at Raft index 1260
+ *     20261223T120000.000Z-cdf818194e3a8c32-3f9a01bc-1260-state-1234.pb             leases, users... before that snapshot
+ *     20261223T130000.000Z-cdf818194e3a8c32-3f9a01bc-1260-1330-changes-1235-1300.pb entries 1261 to 1330
+ *     20261223T140000.000Z-cdf818194e3a8c32-3f9a01bc-1330-1332-changes-1300.pb      the same, without a new revision
+ *
+ * Files are linked by their indexes, not by their names or checksums, so one file can replace a run of smaller ones.
+ * Further extensions (`.pb.zst.age`) name encodings of the whole file. Such a file has its place in the catalogue, and
+ * a version that does not know the encoding says so when the file is needed.
+ *
+ * Format 1 names neither cluster nor index: `20261223T120000Z-full-1234.db`, `20261223T130000Z-changes-1235-1300.pb`.
+ */
+
+import { basename } from "node:path";
+
+export interface BackupFile {
+  readonly path: string;
+  readonly takenAt: Date;
+  /**
+   * Its first revision; 0 of a full backup, which has all back to the last compaction. `last + 1` when the file has
+   * changes but no new revision.
+   */
+  readonly first: number;
+  readonly last: number;
+  readonly sizeBytes: number;
+  /** Undefined in format 1. */
+  readonly origin?: FileOrigin | undefined;
+}
+
+/** Where in which cluster's history a file belongs. */
+export interface FileOrigin {
+  readonly clusterId: bigint;
+  readonly history: string;
+  /** The Raft index that a changes file continues from; `index` in the other kinds. */
+  readonly previousIndex: number;
+  /** The last Raft entry that the file reflects. */
+  readonly index: number;
+}
+
+export type FileKind = "full" | "state" | "changes";
+
+export interface NamedFile extends BackupFile {
+  readonly kind: FileKind;
+}
+
+export type FileDescription = Omit<NamedFile, "path" | "sizeBytes">;
+
+const stamp = String.raw`(?<stamp>\d{8}T\d{6}(?:\.\d{3})?Z)`;
+const origin = String.raw`(?<cluster>[0-9a-f]{1,16})-(?<history>[0-9a-f]{8})-(?:(?<previous>\d+)-)?(?<index>\d+)`;
+const content = String.raw`(?<kind>full|state|changes)-(?:(?<first>\d+)-)?(?<last>\d+)\.(?<extension>db|pb)`;
+const namePattern = new RegExp(String.raw`^${stamp}-(?:${origin}-)?${content}(?<encodings>(?:\.(?:gz|zst|age))*)$`);
+
+/** Undefined when it is not the name of a backup file. */
+export function parseFileName(name: string): FileDescription | undefined {
+  const groups = namePattern.exec(name)?.groups;
+  if (groups === undefined) return undefined;
+  const { stamp = "", cluster, history, previous, index, first, extension, encodings } = groups;
+  const kind = groups["kind"] as FileKind;
+  const last = Number(groups["last"]);
+  const takenAt = new Date(stamp.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)/, "$1-$2-$3T$4:$5:"));
+  if (Number.isNaN(takenAt.getTime()) || (kind === "full") !== (extension === "db")) return undefined;
+  const described = { kind, takenAt, first: kind === "changes" ? Number(first ?? last + 1) : 0, last };
+  if (history === undefined) return kind === "state" || encodings !== "" ? undefined : described;
+  const indexes = { previousIndex: Number(previous ?? index), index: Number(index) };
+  return { ...described, origin: { clusterId: BigInt(`0x${cluster}`), history, ...indexes } };
+}
+
+/** In format 2. */
+export function fileNameOf(file: FileDescription & { readonly origin: FileOrigin }): string {
+  const { kind, takenAt, first, last, origin } = file;
+  const isChanges = kind === "changes";
+  return [
+    takenAt.toISOString().replace(/[-:]/g, ""),
+    origin.clusterId.toString(16),
+    origin.history,
+    ...(isChanges ? [origin.previousIndex] : []),
+    origin.index,
+    kind,
+    ...(isChanges && first <= last ? [first] : []),
+    `${last}.${kind === "full" ? "db" : "pb"}`,
+  ].join("-");
+}
+
+export function nameOf({ path }: Pick<BackupFile, "path">): string {
+  return basename(path);
+}
+
+/** Whether `file` has a later state than `other`; both are of one history. */
+export function isLater(file: BackupFile, other: BackupFile): boolean {
+  if (file.origin !== undefined) return other.origin === undefined || file.origin.index > other.origin.index;
+  return other.origin === undefined && file.takenAt > other.takenAt && (file.first === 0 || file.last > other.last);
+}
+
+export function totalBytesOf(files: readonly BackupFile[]): number {
+  return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}

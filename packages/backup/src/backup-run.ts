@@ -1,0 +1,277 @@
+/**
+ * One backup of a member into a directory, by one of two ways.
+ *
+ * If the last backup came from the same member and its journal reaches back to it, only the journal and a watch are read.
+ * Otherwise (Go etcd, a learner, another member, a restart, a full backup) the member's snapshot is fetched and compared
+ * with the directory's histories; the snapshot is then kept as a full backup, or only what is new in it.
+ */
+
+import { randomBytes } from "node:crypto";
+import type { Uncertainty } from "@etcd-ts/api/backuppb";
+import { isCompactedError } from "@etcd-ts/client";
+import { isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
+import { type History, lastFileOf } from "./catalogue.js";
+import type { RecordVisitor } from "./changes-file.js";
+import { withPart } from "./directory.js";
+import { BackupError } from "./error.js";
+import { hashOf, type KeyHash } from "./key-hash.js";
+import { type Capture, type Lineage, lineageOf } from "./lineage.js";
+import { OpenChain } from "./open-chain.js";
+import type { Pacer } from "./pacer.js";
+import { openLastReadable, type ReadableChain, type ReadableEnd } from "./readable-chain.js";
+import type { MemberJournal, SourceMember } from "./source-member.js";
+import { type Journal, timelineBefore, timelineSince } from "./timeline.js";
+import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
+
+/**
+ * What happens when the member continues none of a directory's histories: the backup is refused, begins a new history
+ * if the directory has backups of the same cluster id, or begins one in any case.
+ */
+export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow";
+
+export interface RunOptions {
+  readonly directory: string;
+  readonly histories: readonly History[];
+  readonly member: SourceMember;
+  readonly pacer: Pacer;
+  readonly isFull: boolean;
+  readonly fullIntervalMs: number;
+  readonly newHistory: NewHistoryPolicy;
+}
+
+export interface RunResult {
+  /** The id of the history that the member's state belongs to. */
+  readonly history: string;
+  /** Undefined: the history has the member's state already. */
+  readonly file: NamedFile | undefined;
+  /** Why the backup is a full one. */
+  readonly reason: string | undefined;
+  /** The last revision that the history has now. */
+  readonly revision: number;
+  /** Whether the backup began a history beside others. */
+  readonly isNewHistory: boolean;
+  /** Whether the member confirmed the hash of the backup's keys. If not, only the snapshot's checksum was verified. */
+  readonly isCompared: boolean;
+  /** Revisions of the new backup at which parts of the state are approximate. */
+  readonly uncertainties: readonly Uncertainty[];
+}
+
+/** A history with what can be read of its end. */
+interface Target extends ReadableEnd {
+  readonly history: History;
+}
+
+/** A snapshot that has been verified. */
+interface Taken extends Capture {
+  readonly takenAt: Date;
+  readonly keyHash: KeyHash;
+  readonly isCompared: boolean;
+}
+
+/** A snapshot that is taken during a compaction may not have the hash that the member computes a moment later. */
+const snapshotAttemptsMax = 3;
+
+export class BackupRun {
+  readonly #options: RunOptions;
+  readonly #targets = new Map<History, Target>();
+
+  constructor(options: RunOptions) {
+    this.#options = options;
+  }
+
+  async run(): Promise<RunResult> {
+    const { histories, member } = this.#options;
+    const { clusterId } = member.source;
+    const candidates = histories.filter((history) => (history.clusterId ?? clusterId) === clusterId).reverse();
+    const [latest] = candidates;
+    if (latest === undefined && histories.length > 0) this.#refuseOtherCluster();
+    try {
+      const result = latest === undefined ? undefined : await this.#fromJournal(await this.#targetOf(latest));
+      return result ?? (await this.#fromSnapshot(candidates));
+    } finally {
+      for (const { readable } of this.#targets.values()) await readable?.backup.close();
+    }
+  }
+
+  async #targetOf(history: History): Promise<Target> {
+    const { pacer } = this.#options;
+    const target = this.#targets.get(history) ?? { history, ...(await openLastReadable(history.chains, pacer)) };
+    this.#targets.set(history, target);
+    return target;
+  }
+
+  /** Undefined when it takes a snapshot. */
+  async #fromJournal(target: Target): Promise<RunResult | undefined> {
+    const { directory, member } = this.#options;
+    const { history, readable: end } = target;
+    if (end?.header === undefined || end.header.journalId === 0n || member.source.isLearner) return undefined;
+    if (this.#reasonForFull(target) !== undefined) return undefined;
+    const journal = await member.journalAfter(end.position.index);
+    if (journal?.id !== end.header.journalId || journal.start.index > end.position.index) return undefined;
+    const { end: position, changes } = journal;
+    const takenAt = timeAfter(history);
+    if (position.revision === end.position.revision && changes.length === 0) return unchanged(history);
+    const keyHash = await member.hashAt(position.revision, end.fullCompactRevision);
+    if (keyHash === undefined) return undefined;
+    const timeline = { changes, uncertainties: [] };
+    const content = { history: history.id, source: member.source, journal, takenAt, position, timeline, keyHash };
+    const eachRecord = (visit: RecordVisitor): Promise<void> =>
+      member.eachRecord(end.position.revision + 1, position.revision, visit);
+    try {
+      const written = await writeChanges(directory, end, content, eachRecord);
+      return written && { ...unchanged(history), ...written, revision: position.revision };
+    } catch (error) {
+      if (isCompactedError(error)) return undefined;
+      throw error;
+    }
+  }
+
+  async #fromSnapshot(candidates: readonly History[]): Promise<RunResult> {
+    const { directory, member, pacer } = this.#options;
+    for (let attempt = 1; attempt <= snapshotAttemptsMax; attempt++) {
+      const result = await withPart(directory, async (path) => {
+        await member.saveSnapshot(path);
+        // Afterwards, so that nothing in the snapshot is later than its time.
+        const takenAt = timeAfter(candidates[0]);
+        const chain = { full: { path, takenAt, first: 0, last: 0, sizeBytes: 0 }, changes: [] };
+        return OpenChain.use(chain, pacer, async (snapshot) => {
+          const taken = await this.#examine(snapshot, takenAt);
+          return taken && this.#place(taken, candidates);
+        });
+      });
+      if (result !== undefined) return result;
+    }
+    throw new BackupError("the snapshot does not have the hash that the member gives its keys");
+  }
+
+  /** Undefined when the snapshot does not have the member's hash. */
+  async #examine(snapshot: OpenChain, takenAt: Date): Promise<Taken | undefined> {
+    const { member } = this.#options;
+    const state = await snapshot.fullState();
+    const position = await snapshot.fullPosition(state);
+    const journal = journalUpTo(await member.journalAfter(0), position.index);
+    const bounds = { revision: position.revision, compactRevision: state.compactRevision };
+    const expected = await member.hashAt(bounds.revision, bounds.compactRevision);
+    const keyHash = { ...bounds, hash: await hashOf(snapshot, bounds) };
+    if (expected !== undefined) {
+      const isSameBounds = expected.compactRevision === bounds.compactRevision;
+      if (expected.hash !== (isSameBounds ? keyHash.hash : await hashOf(snapshot, expected))) return undefined;
+    }
+    const isCompared = expected !== undefined;
+    return { snapshot, state, position, source: member.source, journal, takenAt, keyHash, isCompared };
+  }
+
+  /** Adds the snapshot to the history that it continues, or to a new one. */
+  async #place(taken: Taken, candidates: readonly History[]): Promise<RunResult> {
+    let first: Extract<Lineage, { readonly reason: string }> | undefined;
+    for (const history of candidates) {
+      const target = await this.#targetOf(history);
+      const lineage = await lineageOf(taken, history, target.readable);
+      if (lineage.kind === "continues") return this.#continue(target, taken);
+      if (lineage.kind === "behind") return unchanged(history);
+      first ??= lineage;
+    }
+    const { directory, histories, newHistory, isFull } = this.#options;
+    if (first?.kind === "differs" && newHistory === "refuse") {
+      throw new BackupError(`${directory} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
+    }
+    const isNewHistory = histories.length > 0;
+    const reason =
+      first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "as asked for" : "the first");
+    return { ...(await this.#saveFull(randomBytes(4).toString("hex"), taken, undefined)), reason, isNewHistory };
+  }
+
+  async #continue(target: Target, taken: Taken): Promise<RunResult> {
+    const { history, readable: end } = target;
+    let reason = this.#reasonForFull(target);
+    if (reason === undefined && end !== undefined) {
+      if (taken.state.compactRevision > end.position.revision) reason = "revisions since the last backup are compacted";
+      else {
+        const result = await this.#saveChanges(history, end, taken);
+        if (result !== undefined) return result;
+        reason = "the last backup and the changes since do not add up to the member's state";
+      }
+    }
+    const previous = end !== undefined && end.backup.chain.full.origin !== undefined ? end : undefined;
+    return { ...(await this.#saveFull(history.id, taken, previous)), reason };
+  }
+
+  /** Undefined when the chain with these changes would not restore what the snapshot has. */
+  async #saveChanges(history: History, end: ReadableChain, taken: Taken): Promise<RunResult | undefined> {
+    const { directory, pacer } = this.#options;
+    const { snapshot, position, isCompared } = taken;
+    const timeline = await timelineSince(end, taken, journalOf(taken), pacer);
+    const restored = await end.state.copy(pacer);
+    await pacer.each(timeline.changes, (change) => restored.apply(change));
+    if ((await restored.differencesTo(taken.state, pacer)).length > 0) return undefined;
+    if (position.revision === end.position.revision && timeline.changes.length === 0) return unchanged(history);
+    const eachRecord = (visit: RecordVisitor): Promise<void> =>
+      snapshot.eachRecord(position.revision, (record) =>
+        record.main > end.position.revision ? visit(record) : undefined,
+      );
+    const written = await writeChanges(directory, end, { ...taken, history: history.id, timeline }, eachRecord);
+    return written && { ...unchanged(history), ...written, revision: position.revision, isCompared };
+  }
+
+  async #saveFull(history: string, taken: Taken, previous: ReadableChain | undefined): Promise<RunResult> {
+    const { directory, pacer } = this.#options;
+    const { position, state, isCompared } = taken;
+    const timeline = await timelineBefore(previous, taken, journalOf(taken), pacer);
+    const content: BackupContent = { ...taken, history, timeline };
+    const { file } = await writeFull(directory, taken, content, previous?.position);
+    // Revisions before the previous backup are that backup's concern, and compacted ones cannot be restored.
+    const oldest = Math.max(state.compactRevision, previous?.position.revision ?? 0);
+    const uncertainties = timeline.uncertainties
+      .filter(({ endRevision }) => endRevision > oldest)
+      .map((uncertainty) => ({ ...uncertainty, firstRevision: Math.max(uncertainty.firstRevision, oldest) }));
+    const revision = position.revision;
+    return { history, file, reason: undefined, revision, isNewHistory: false, isCompared, uncertainties };
+  }
+
+  /** Why the changes since the last backup would not do. */
+  #reasonForFull({ history, readable, unreadable }: Target): string | undefined {
+    const { isFull, fullIntervalMs } = this.#options;
+    if (isFull) return "as asked for";
+    if (unreadable !== undefined) return unreadable.message;
+    if (readable === undefined || isLater(history.newest, lastFileOf(readable.backup.chain))) {
+      return history.gaps.at(-1)?.message ?? "another backup ran at the same time as the last full one";
+    }
+    const { full, changes } = readable.backup.chain;
+    if (full.origin === undefined) return "the last backup is in format 1";
+    if (Date.now() - full.takenAt.getTime() >= fullIntervalMs) return "the last full one is old";
+    if (totalBytesOf(changes) > full.sizeBytes) return "the changes have outgrown the last full one";
+    return undefined;
+  }
+
+  #refuseOtherCluster(): void {
+    const { directory, histories, member, newHistory } = this.#options;
+    if (newHistory === "allow") return;
+    const others = [...new Set(histories.map(({ clusterId }) => clusterId?.toString(16)))].join(", ");
+    const own = member.source.clusterId.toString(16);
+    throw new BackupError(`${directory} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`);
+  }
+}
+
+const newHistoryAdvice = 'use another directory, or run "etcdctl backup --new-history" once to keep both in this one';
+
+function unchanged({ id, newest }: History): RunResult {
+  const nothing = { file: undefined, reason: undefined, uncertainties: [] };
+  return { history: id, revision: newest.last, isNewHistory: false, isCompared: true, ...nothing };
+}
+
+/** Now, unless the last backup has this very time: two full backups of one state differ in nothing else. */
+function timeAfter(history: History | undefined): Date {
+  const now = Date.now();
+  return new Date(history?.files.some(({ takenAt }) => takenAt.getTime() === now) === true ? now + 1 : now);
+}
+
+/** Undefined when the journal, which is read after the snapshot, does not include the snapshot's last entry. */
+function journalUpTo(journal: MemberJournal | undefined, index: number): MemberJournal | undefined {
+  if (journal === undefined || journal.start.index > index || journal.end.index < index) return undefined;
+  return { ...journal, changes: journal.changes.filter((change) => change.index <= index) };
+}
+
+/** A member without a journal has one that starts at its snapshot. */
+function journalOf({ journal, position }: Capture): Journal {
+  return journal ?? { start: position, changes: [] };
+}

@@ -1,0 +1,207 @@
+/** What can be restored from a directory, and what is wrong with it. */
+
+import type { FileHeader, Uncertainty } from "@etcd-ts/api/backuppb";
+import type { CancelSignal } from "@etcd-ts/client";
+import { decodeRevisionKey } from "@etcd-ts/store";
+import { type BackupFile, nameOf, totalBytesOf } from "./backup-file.js";
+import { type Chain, filesOf, type History, historiesIn, lastFileOf, missingBetween } from "./catalogue.js";
+import { readHeader } from "./changes-file.js";
+import { openChecked, openUnchecked } from "./checksum.js";
+import { isUnreadable, UnreadableFileError } from "./error.js";
+import { Image } from "./image.js";
+import { hashOf } from "./key-hash.js";
+import { OpenChain } from "./open-chain.js";
+import { Pacer } from "./pacer.js";
+import { chooseHistory } from "./restoring.js";
+import { stateParts } from "./unversioned-state.js";
+
+export interface HistoryReport {
+  readonly id: string;
+  /** Undefined when all its files are in format 1. */
+  readonly clusterId: bigint | undefined;
+  readonly sizeBytes: number;
+  /** One for each chain, oldest first. */
+  readonly ranges: readonly RestorableRange[];
+  /** Files that are missing or damaged, as sentences. */
+  readonly problems: readonly string[];
+}
+
+export interface RestorableRange {
+  readonly format: 1 | 2;
+  readonly firstRevision: number;
+  readonly lastRevision: number;
+  /** Of its full backup and of its last file. */
+  readonly firstTime: Date;
+  readonly lastTime: Date;
+  readonly fileCount: number;
+  readonly sizeBytes: number;
+  /** Revisions of the range at which parts of the state may be approximate. */
+  readonly uncertainties: readonly Uncertainty[];
+}
+
+export interface InspectOptions {
+  /** Only this one. */
+  readonly history?: string | undefined;
+  readonly signal?: CancelSignal | undefined;
+}
+
+/** From names and headers alone: it finds missing files, but not all damage. Empty when there are no backups. */
+export function listBackups(directory: string, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
+  return inspect(directory, options, () => Promise.resolve());
+}
+
+/**
+ * As `listBackups`, after reading everything: each file must have its checksum, and the keys of each chain the hash that
+ * was recorded when its last file was written. Ranges end before the first file that is damaged.
+ */
+export function verifyBackups(directory: string, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
+  const check = async ({ path }: BackupFile): Promise<void> => (await openChecked(path, options.signal)).close();
+  return inspect(directory, options, check, (chain, header) => verifyKeys(chain, header, options.signal));
+}
+
+type FileCheck = (file: BackupFile) => Promise<void>;
+type ChainCheck = (chain: Chain, lastHeader: FileHeader | undefined) => Promise<void>;
+
+async function inspect(
+  directory: string,
+  { history: id }: InspectOptions,
+  checkFile: FileCheck,
+  checkChain?: ChainCheck,
+): Promise<readonly HistoryReport[]> {
+  const all = await historiesIn(directory);
+  const reports: HistoryReport[] = [];
+  for (const history of id === undefined ? all : [chooseHistory(directory, all, id)]) {
+    reports.push(await new Inspection(history).run(checkFile, checkChain));
+  }
+  return reports;
+}
+
+class Inspection {
+  readonly #history: History;
+  readonly #problems: string[];
+  readonly #unreadable = new Set<BackupFile>();
+  readonly #headers = new Map<BackupFile, FileHeader | undefined>();
+
+  constructor(history: History) {
+    this.#history = history;
+    this.#problems = history.gaps.map(({ message }) => message);
+  }
+
+  async run(checkFile: FileCheck, checkChain: ChainCheck | undefined): Promise<HistoryReport> {
+    const { id, clusterId, files, chains } = this.#history;
+    for (const file of files) {
+      await this.#attempt(file, async () => {
+        await checkFile(file);
+        if (file.kind !== "full") this.#headers.set(file, await headerOf(file));
+      });
+    }
+    const ranges: RestorableRange[] = [];
+    for (const [i, whole] of chains.entries()) {
+      this.#checkStateFile(whole, chains[i - 1]);
+      const damagedAt = whole.changes.findIndex((file) => this.#unreadable.has(file));
+      const chain = damagedAt < 0 ? whole : { ...whole, changes: whole.changes.slice(0, damagedAt) };
+      if (this.#unreadable.has(chain.full)) continue;
+      await this.#attempt(chain.full, async () => {
+        await checkChain?.(chain, this.#headers.get(chain.changes.at(-1) ?? chain.state ?? chain.full));
+        ranges.push(this.#rangeOf(chain, await oldestRevisionOf(chain.full), ranges.at(-1)));
+      });
+    }
+    return { id, clusterId, sizeBytes: totalBytesOf(files), ranges, problems: this.#problems };
+  }
+
+  async #attempt(file: BackupFile, read: () => Promise<void>): Promise<void> {
+    try {
+      await read();
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      this.#problems.push(error.message);
+      this.#unreadable.add(file);
+    }
+  }
+
+  /** The loss of a chain's last files shows only in the state file of the next full backup. */
+  #checkStateFile({ full, state }: Chain, before: Chain | undefined): void {
+    if (full.origin === undefined) return;
+    if (state === undefined) this.#problems.push(`the state file of ${nameOf(full)} is missing`);
+    const previous = state === undefined ? undefined : this.#headers.get(state)?.previous;
+    if (previous === undefined || before === undefined) return;
+    if (this.#history.files.some(({ origin }) => origin?.index === previous.index)) return;
+    const last = this.#history.files.findLast(({ origin }) => (origin?.index ?? 0) < previous.index);
+    if (last !== undefined) {
+      this.#problems.push(`${missingBetween(last.last, previous.revision)} is missing before ${nameOf(full)}`);
+    }
+  }
+
+  /** A range begins after the one before it, unless it is needed for the same revision. */
+  #rangeOf(chain: Chain, oldest: number, before: RestorableRange | undefined): RestorableRange {
+    const { full, state } = chain;
+    const last = lastFileOf(chain);
+    const firstRevision = Math.min(full.last, Math.max(oldest, (before?.lastRevision ?? 0) + 1));
+    const unknown = (firstRevision: number, endRevision: number): Uncertainty[] => [
+      { firstRevision, endRevision, parts: stateParts },
+    ];
+    const recorded = [
+      ...((state === undefined ? undefined : this.#headers.get(state))?.uncertainties ?? unknown(1, full.last)),
+      ...chain.changes.flatMap(
+        (file) => this.#headers.get(file)?.uncertainties ?? unknown(file.first - 1, file.last + 1),
+      ),
+    ];
+    const files = filesOf(chain);
+    return {
+      format: full.origin === undefined ? 1 : 2,
+      ...{ firstRevision, lastRevision: last.last, firstTime: full.takenAt, lastTime: last.takenAt },
+      ...{ fileCount: files.length, sizeBytes: totalBytesOf(files) },
+      uncertainties: merged(recorded, firstRevision),
+    };
+  }
+}
+
+/** From a revision on; neighbors with the same parts become one. */
+function merged(uncertainties: readonly Uncertainty[], from: number): readonly Uncertainty[] {
+  const result: Uncertainty[] = [];
+  for (const { firstRevision, endRevision, parts } of uncertainties) {
+    const next = { firstRevision: Math.max(firstRevision, from), endRevision, parts };
+    if (next.firstRevision >= endRevision) continue;
+    const last = result.at(-1);
+    if (last === undefined || last.endRevision < next.firstRevision || `${last.parts}` !== `${parts}`)
+      result.push(next);
+    else result[result.length - 1] = { ...last, endRevision };
+  }
+  return result;
+}
+
+async function headerOf(file: BackupFile): Promise<FileHeader | undefined> {
+  const content = await openUnchecked(file.path);
+  return readHeader(file, content).finally(() => content.close());
+}
+
+/** The revision at which a full backup was compacted, or 1. */
+async function oldestRevisionOf({ path }: BackupFile): Promise<number> {
+  const file = await openUnchecked(path);
+  try {
+    let oldest = 1;
+    await (await Image.open(file)).eachRow("meta", (key, value) => {
+      if (Buffer.from(key).toString() === "scheduledCompactRev") oldest = Math.max(1, decodeRevisionKey(value).main);
+      return undefined;
+    });
+    return oldest;
+  } catch (cause) {
+    throw new UnreadableFileError(`${path} is damaged: ${(cause as Error).message}`, { cause });
+  } finally {
+    await file.close();
+  }
+}
+
+/** Format 1 has recorded no hash; its keys are only read. */
+async function verifyKeys(
+  chain: Chain,
+  header: FileHeader | undefined,
+  signal: CancelSignal | undefined,
+): Promise<void> {
+  const last = lastFileOf(chain);
+  const bounds = { revision: last.last, compactRevision: header?.hashCompactRevision ?? 0 };
+  const hash = await OpenChain.use(chain, new Pacer(signal), (backup) => hashOf(backup, bounds));
+  if (header !== undefined && hash !== header.hash) {
+    throw new UnreadableFileError(`the keys up to ${last.path} do not have the hash that the cluster gave them`);
+  }
+}

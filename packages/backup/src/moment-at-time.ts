@@ -1,0 +1,69 @@
+/** Which state a history had at a time, from the timestamps in the headers of its files. */
+
+import type { FileHeader } from "@etcd-ts/api/backuppb";
+import { type BackupFile, isLater, type NamedFile, nameOf } from "./backup-file.js";
+import { type History, missingBetween } from "./catalogue.js";
+import { readHeader } from "./changes-file.js";
+import { openChecked } from "./checksum.js";
+import { BackupError, isUnreadable } from "./error.js";
+
+/** A state that the cluster is known to have had. */
+export interface KnownMoment {
+  readonly time: Date;
+  readonly revision: number;
+  /** Undefined in format 1. */
+  readonly index: number | undefined;
+}
+
+/** The last known moment that is not after `time`. Rejects when there is none, or a file that may have a later one is lost. */
+export async function momentAtTime(history: History, time: Date): Promise<KnownMoment> {
+  const before = history.files.filter(({ takenAt }) => takenAt <= time);
+  const last = before.reduce<NamedFile | undefined>((a, b) => (a === undefined || isLater(b, a) ? b : a), undefined);
+  const known = last && { time: last.takenAt, revision: last.last, index: last.origin?.index };
+  const later = history.files.filter((file) => last === undefined || isLater(file, last));
+  const next = later.find(({ kind, origin }) => origin === undefined || kind !== "full") ?? later[0];
+  if (next === undefined && known !== undefined) return known;
+  const fail = (cause: string): BackupError => {
+    const instead =
+      known === undefined
+        ? ""
+        : `; the backup before it is of revision ${known.revision}, at ${known.time.toISOString()}`;
+    return new BackupError(`cannot restore the state at ${time.toISOString()}: ${cause}${instead}`);
+  };
+  if (next === undefined) throw fail("there are no backups");
+  const header = await headerOf(next).catch((error: unknown) => {
+    throw isUnreadable(error) ? fail(error.message) : error;
+  });
+  const { timeMs, position } = header?.timestamps.findLast(({ timeMs }) => timeMs <= time.getTime()) ?? {};
+  if (timeMs !== undefined && position !== undefined && position.index > (known?.index ?? 0)) {
+    return { time: new Date(timeMs), revision: position.revision, index: position.index };
+  }
+  if (last === undefined || known === undefined) {
+    const earliest = new Date(header?.timestamps[0]?.timeMs ?? next.takenAt);
+    throw fail(`the earliest time that the backups know is ${earliest.toISOString()}`);
+  }
+  const loss = lossBetween(last, next, header, later[0]);
+  if (loss !== undefined) throw fail(loss);
+  return known;
+}
+
+function lossBetween(
+  last: BackupFile,
+  next: NamedFile,
+  header: FileHeader | undefined,
+  first: NamedFile | undefined,
+): string | undefined {
+  if (first?.origin !== undefined && first.kind === "full" && (next.kind !== "state" || isLater(next, first))) {
+    return `the state file of ${nameOf(first)} is missing`;
+  }
+  const previous = header?.previous ?? { index: 0, revision: next.first - 1 };
+  const isLost = last.origin === undefined ? previous.revision > last.last : previous.index > last.origin.index;
+  return isLost ? `${missingBetween(last.last, previous.revision)} is missing before ${nameOf(next)}` : undefined;
+}
+
+/** Undefined for a full backup and in format 1. */
+async function headerOf(file: NamedFile): Promise<FileHeader | undefined> {
+  if (file.kind === "full" || file.origin === undefined) return undefined;
+  const content = await openChecked(file.path);
+  return readHeader(file, content).finally(() => content.close());
+}

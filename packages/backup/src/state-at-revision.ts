@@ -1,0 +1,162 @@
+/**
+ * Leases, users, roles, alarms and the compaction revision at a revision of a chain. They change without a new revision,
+ * so the state at revision N is defined as the state just before revision N+1, or at the last backup if there is no N+1.
+ */
+
+import type { StateChange, Uncertainty } from "@etcd-ts/api/backuppb";
+import { decodeLeaseRow, encodeLeaseRow, leaseRowKey, type StatePart } from "@etcd-ts/store";
+import { type BackupFile, isLater } from "./backup-file.js";
+import type { History } from "./catalogue.js";
+import type { FileState } from "./changes-file.js";
+import { isUnreadable, type UnreadableFileError } from "./error.js";
+import type { OpenChain } from "./open-chain.js";
+import { partsUnknownBefore } from "./timeline.js";
+import { stateParts, type UnversionedState } from "./unversioned-state.js";
+
+/** Which state is wanted. */
+export interface StateTarget {
+  readonly revision: number;
+  /** An earlier state of the revision than its last: that after this Raft entry, which a backup has a timestamp of. */
+  readonly index?: number | undefined;
+  /** Without it no other chain is consulted. */
+  readonly history?: History | undefined;
+}
+
+export interface StateAtRevision {
+  readonly state: UnversionedState;
+  /** The parts that may have been different; all others are exact. */
+  readonly approximate: readonly StatePart[];
+  /** Seconds of leases that existed at other revisions. */
+  readonly leaseTtls: ReadonlyMap<bigint, number>;
+  /** The last file that the state depends on. */
+  readonly lastFile: BackupFile;
+  /** A later backup has more changes at this revision, or may have, but they cannot be read. */
+  readonly isCutShort: boolean;
+  /** A file that was wanted, and done without. */
+  readonly unreadable: UnreadableFileError | undefined;
+}
+
+/** What is known so far. */
+interface Replay {
+  readonly backup: OpenChain;
+  readonly revision: number;
+  /** Infinity = the revision's last entry. */
+  readonly index: number;
+  readonly state: UnversionedState;
+  readonly approximate: Set<string>;
+  readonly leaseTtls: Map<bigint, number>;
+  lastFile: BackupFile;
+  unreadable: UnreadableFileError | undefined;
+}
+
+/**
+ * Undefined when the revision was compacted before the full backup. Rejects with `UnreadableFileError` when keys of the
+ * revision cannot be read.
+ */
+export async function stateAtRevision(
+  backup: OpenChain,
+  { revision, index = Number.POSITIVE_INFINITY, history }: StateTarget,
+): Promise<StateAtRevision | undefined> {
+  const { full } = backup.chain;
+  const state = await backup.fullState();
+  if (revision < state.compactRevision) return undefined;
+  const replay: Replay = {
+    ...{ backup, revision, index, state, lastFile: full, unreadable: undefined },
+    approximate: new Set(),
+    leaseTtls: new Map(),
+  };
+  if (revision < full.last || index < (full.origin?.index ?? 0)) await goBack(replay);
+  else await goForward(replay, history);
+  const { lastFile, leaseTtls, unreadable } = replay;
+  const isCutShort = !isPast(replay, lastFile) && history !== undefined && isLater(history.newest, lastFile);
+  const approximate = stateParts.filter((part) => isCutShort || replay.approximate.has(part));
+  return { state, approximate, leaseTtls, lastFile, isCutShort, unreadable };
+}
+
+/** Whether all that leads up to the wanted state is in the file, or before it. */
+function isPast({ revision, index }: Replay, { last, origin }: BackupFile): boolean {
+  return last > revision || (origin !== undefined && origin.index >= index);
+}
+
+function isAfter({ revision, index }: Replay, change: StateChange): boolean {
+  return change.revision > revision || change.index > index;
+}
+
+/** Undoes the changes between the revision and the full backup. */
+async function goBack(replay: Replay): Promise<void> {
+  const { backup, state, approximate } = replay;
+  const { compactRevision } = state;
+  const { header, changes = [] } = (await readOptional(replay, backup.chain.state)) ?? {};
+  if (header === undefined) for (const part of partsUnknownBefore(state)) approximate.add(part);
+  else noteUncertainties(replay, header.uncertainties);
+  await backup.pacer.each(changes.filter((change) => isAfter(replay, change)).reverse(), (change) => {
+    noteLease(replay, change);
+    state.undo(change);
+  });
+  if (state.compactRevision === compactRevision) return;
+  // The compaction came after the revision, but the full backup does not have what it removed.
+  state.compactRevision = compactRevision;
+  approximate.add("compaction");
+}
+
+/** Applies the changes between the full backup and the revision. */
+async function goForward(replay: Replay, history: History | undefined): Promise<void> {
+  const { backup, revision } = replay;
+  for (const file of backup.chain.changes) {
+    if (isPast(replay, replay.lastFile)) return;
+    const hasKeys = file.first <= Math.min(revision, file.last);
+    // Format 1 says nothing about a revision before its first.
+    if (!hasKeys && file.origin === undefined) return;
+    const content = hasKeys ? await backup.stateIn(file) : await readOptional(replay, file);
+    if (content === undefined) break;
+    await applyFile(replay, file, content);
+  }
+  // What else happened at the chain's last revision is in the state file of the next full backup.
+  const { lastFile } = replay;
+  if (lastFile.origin === undefined || isPast(replay, lastFile)) return;
+  const next = history?.files.find((file) => file.kind === "state" && isLater(file, lastFile));
+  const content = await readOptional(replay, next);
+  if (next !== undefined && content?.header?.previous?.index === lastFile.origin.index) {
+    await applyFile(replay, next, content);
+  }
+}
+
+async function applyFile(replay: Replay, file: BackupFile, { header, changes, leases }: FileState): Promise<void> {
+  const { backup, state, lastFile } = replay;
+  await backup.pacer.each(changes, (change) => {
+    if (isAfter(replay, change)) noteLease(replay, change);
+    else if (change.index > (lastFile.origin?.index ?? 0)) state.apply(change);
+  });
+  if (header === undefined) for (const part of stateParts) replay.approximate.add(part);
+  else noteUncertainties(replay, header.uncertainties);
+  for (const { id, ttl } of leases) {
+    const key = leaseRowKey(id);
+    if (ttl > 0 && !state.has("lease", key)) state.set("lease", key, encodeLeaseRow({ id, ttl, remainingTtl: 0 }));
+  }
+  replay.lastFile = file;
+}
+
+/** Of a file that the keys do not depend on; undefined when there is none, or it cannot be read. */
+async function readOptional(replay: Replay, file: BackupFile | undefined): Promise<FileState | undefined> {
+  try {
+    return file === undefined ? undefined : await replay.backup.stateIn(file);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    replay.unreadable ??= error;
+    return undefined;
+  }
+}
+
+function noteUncertainties({ revision, index, approximate }: Replay, uncertainties: readonly Uncertainty[]): void {
+  // Timestamps are of known states only.
+  if (Number.isFinite(index)) return;
+  for (const { firstRevision, endRevision, parts } of uncertainties) {
+    if (firstRevision <= revision && revision < endRevision) for (const part of parts) approximate.add(part);
+  }
+}
+
+function noteLease({ leaseTtls }: Replay, { bucket, exists, value }: StateChange): void {
+  if (bucket !== "lease" || !exists) return;
+  const { id, ttl } = decodeLeaseRow(value);
+  leaseTtls.set(id, ttl);
+}

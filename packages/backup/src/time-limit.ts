@@ -1,0 +1,33 @@
+import type { CancelSignal } from "@etcd-ts/client";
+import { throwIfAborted } from "./checksum.js";
+import { BackupError } from "./error.js";
+
+export interface TimeLimit {
+  readonly limitMs: number;
+  /** Of the `BackupError` when the time is up. */
+  readonly message: string;
+  readonly signal: CancelSignal | undefined;
+}
+
+/** Node's timers fire at once when they are set for longer. */
+const timerMsMax = 2 ** 31 - 1;
+
+/** Aborts the signal that `run` gets when the time is up. Each call of `progressed` starts the time anew. */
+export async function withTimeLimit<Result>(
+  { limitMs, message, signal }: TimeLimit,
+  run: (signal: AbortSignal, progressed: () => void) => Promise<Result>,
+): Promise<Result> {
+  throwIfAborted(signal);
+  const controller = new AbortController();
+  const abort = (): void => controller.abort(signal?.reason);
+  const timer = setTimeout(() => controller.abort(new BackupError(message)), Math.min(limitMs, timerMsMax));
+  signal?.addEventListener("abort", abort);
+  try {
+    return await run(controller.signal, () => void timer.refresh());
+  } catch (error) {
+    throw controller.signal.aborted ? controller.signal.reason : error;
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", abort);
+  }
+}

@@ -1,0 +1,102 @@
+/** `etcdctl backup list` and `etcdctl backup verify`: what can be restored from a directory. They contact no member. */
+
+import type { Uncertainty } from "@etcd-ts/api/backuppb";
+import type { HistoryReport, RestorableRange } from "@etcd-ts/backup";
+import { badArguments, ExitCode, ExitError, humanBytes, stringFlag, table } from "@etcd-ts/cli";
+import type { Command, Context } from "../context.js";
+import { messageOf } from "../error-text.js";
+
+const historyFlag = stringFlag("history", "only the history with this id");
+
+export const backupListCommand: Command = {
+  name: "list",
+  needsWholeName: true,
+  usage: "<directory> [options]",
+  short: "Lists the histories in a directory of backups, with their restorable revisions and gaps",
+  flags: [historyFlag],
+  run: async (context) => {
+    await report(context, "list");
+  },
+};
+
+export const backupVerifyCommand: Command = {
+  name: "verify",
+  needsWholeName: true,
+  usage: "<directory> [options]",
+  short: "Reads all backups in a directory, and fails if a file is missing or damaged",
+  flags: [historyFlag],
+  run: async (context) => {
+    const count = (await report(context, "verify")).flatMap(({ problems }) => problems).length;
+    if (count > 0)
+      throw new ExitError(ExitCode.error, `the backups have ${count} ${count === 1 ? "problem" : "problems"}`);
+  },
+};
+
+export function uncertaintyText({ firstRevision, endRevision, parts }: Uncertainty): string {
+  const last = endRevision - 1;
+  const revisions = firstRevision === last ? `revision ${last}` : `revisions ${firstRevision} to ${last}`;
+  return `Approximate at ${revisions}: ${parts.join(", ")}`;
+}
+
+const formats: ReadonlyMap<string, (histories: readonly HistoryReport[]) => string> = new Map([
+  ["simple", (histories: readonly HistoryReport[]) => histories.map(simpleText).join("")],
+  ["table", tableText],
+  ["json", jsonText],
+]);
+
+async function report({ args, flags, io }: Context, name: "list" | "verify"): Promise<readonly HistoryReport[]> {
+  const [directory] = args;
+  if (directory === undefined || args.length > 1) {
+    throw badArguments(`backup ${name} expects one argument <directory>; to back up into "${name}", write ./${name}`);
+  }
+  const format = formats.get(flags.string("write-out"));
+  if (format === undefined) throw badArguments(`backup ${name} writes ${[...formats.keys()].join(", ")}`);
+  const { listBackups, verifyBackups } = await import("@etcd-ts/backup");
+  const inspect = name === "list" ? listBackups : verifyBackups;
+  const histories = await inspect(directory, { history: flags.string("history") || undefined }).catch((error) => {
+    throw new ExitError(ExitCode.error, messageOf(error));
+  });
+  if (histories.length === 0) throw new ExitError(ExitCode.error, `${directory} has no backups`);
+  io.out(format(histories));
+  return histories;
+}
+
+function simpleText({ id, clusterId, sizeBytes, ranges, problems }: HistoryReport): string {
+  const lines = [`History ${id} of cluster ${clusterText(clusterId)}, ${humanBytes(sizeBytes)}`];
+  for (const range of ranges) {
+    const { format, firstRevision, lastRevision, fileCount, uncertainties } = range;
+    const files = `${fileCount} ${fileCount === 1 ? "file" : "files"}${format === 1 ? " in format 1" : ""}`;
+    const size = humanBytes(range.sizeBytes);
+    lines.push(`  Revisions ${firstRevision} to ${lastRevision}, backed up ${timesText(range)}, ${files}, ${size}`);
+    lines.push(...uncertainties.map((uncertainty) => `    ${uncertaintyText(uncertainty)}`));
+  }
+  lines.push(...problems.map((problem) => `  Problem: ${problem}`));
+  return `${lines.join("\n")}\n`;
+}
+
+function tableText(histories: readonly HistoryReport[]): string {
+  const rows = histories.flatMap(({ id, clusterId, ranges }) =>
+    ranges.map((range) => [
+      ...[id, clusterText(clusterId), `${range.firstRevision} to ${range.lastRevision}`, timesText(range)],
+      ...[String(range.fileCount), humanBytes(range.sizeBytes)],
+      [...new Set(range.uncertainties.flatMap(({ parts }) => parts))].join(", "),
+    ]),
+  );
+  const problems = histories.flatMap(({ id, problems }) => problems.map((text) => `Problem in ${id}: ${text}\n`));
+  const heads = ["history", "cluster", "revisions", "backed up", "files", "size", "partly approximate"];
+  return table(heads, rows) + problems.join("");
+}
+
+function jsonText(histories: readonly HistoryReport[]): string {
+  const plain = histories.map((history) => ({ ...history, clusterId: history.clusterId?.toString(16) ?? null }));
+  return `${JSON.stringify(plain)}\n`;
+}
+
+function clusterText(clusterId: bigint | undefined): string {
+  return clusterId?.toString(16) ?? "unknown";
+}
+
+function timesText({ firstTime, lastTime }: RestorableRange): string {
+  const [first, last] = [firstTime, lastTime].map((time) => time.toISOString().replace(/\.\d+/, ""));
+  return first === last ? `${first}` : `${first} to ${last}`;
+}

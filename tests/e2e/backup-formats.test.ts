@@ -1,0 +1,98 @@
+/** Backup directories in every format that was ever written. `scripts/keep-backups.ts` makes them. */
+
+import { mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { findRestorePoint, historiesIn, listBackups, takeBackup, verifyBackups } from "@etcd-ts/backup";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { missingLeases, restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import { Subject } from "../../harness/backups/subject.js";
+import { unpackData } from "../../harness/kept-data.js";
+
+let root: string;
+let directory: string;
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), "etcd-formats-"));
+  directory = join(root, "backups");
+});
+afterEach(() => rmSync(root, { recursive: true }));
+
+const unpack = (name) => unpackData(new URL(`kept-backups/${name}.json.br`, import.meta.url).pathname, directory);
+
+/** The approximate parts of each revision, after all other parts have been compared. */
+async function approximations(states) {
+  const found = [];
+  for (const state of states) {
+    const point = await findRestorePoint(directory, state.revision);
+    const restored = await restoredStateOf(point);
+    expect(restored).toEqual({
+      ...state,
+      ...Object.fromEntries(point.approximate.map((part) => [part, restored[part]])),
+    });
+    expect(missingLeases(restored)).toEqual([]);
+    found.push(point.approximate.join());
+  }
+  return found;
+}
+
+test("format 2 restores every revision exactly", async () => {
+  const states = unpack("format-2");
+  expect(await approximations(states)).toEqual(Array(10).fill(""));
+  expect(await verifyBackups(directory)).toMatchObject([{ problems: [], ranges: [{ format: 2 }, { format: 2 }] }]);
+});
+
+test("format 1 restores the keys of every revision, and says what else is approximate", async () => {
+  const states = unpack("format-1");
+  const [before, after] = ["auth,leases,alarms", "auth,leases,alarms,compaction"];
+  expect(await approximations(states)).toEqual([before, before, before, ...Array(7).fill(after)]);
+  const [history] = await verifyBackups(directory);
+  expect(history).toMatchObject({ clusterId: undefined, problems: [], ranges: [{ format: 1 }, { format: 1 }] });
+  expect(history.ranges[0].uncertainties).toMatchObject([{ firstRevision: 1, endRevision: 9 }]);
+});
+
+test("a gap in format 1 is named", async () => {
+  unpack("format-1");
+  for (const name of readdirSync(directory)) {
+    if (/changes-5-6|full-9|changes-10/.test(name)) rmSync(join(directory, name));
+  }
+  await expect(findRestorePoint(directory, undefined)).rejects.toThrow(
+    /the backup of revisions 5 to 6 is missing between .*; the last restorable revision is 4$/,
+  );
+});
+
+test("in format 1, a full backup whose revision has gone back begins another history", async () => {
+  unpack("format-1");
+  const first = readdirSync(directory).find((name) => name.endsWith("full-4.db"));
+  renameSync(join(directory, first), join(directory, `29${first.slice(2)}`));
+  expect((await historiesIn(directory)).map(({ newest }) => newest.last)).toEqual([10, 4]);
+  await expect(findRestorePoint(directory, undefined)).rejects.toThrow("has 2 histories; choose one with --history");
+});
+
+test("a directory in format 1 goes on in format 2 for the same data, and for no other", async () => {
+  const states = unpack("format-1");
+  const options = { fullIntervalMs: 1e12, keptMs: 0, newHistory: "refuse" };
+  const subject = await Subject.start("ours", join(root, "data"));
+  try {
+    for (let i = 0; i < 12; i++) await subject.client.kv.put("other", "x");
+    await expect(takeBackup(subject.client, directory, options)).rejects.toThrow("has backups of another history");
+    const output = await subject.restore(directory);
+    expect(output).toContain("Restored revision 10 of an unknown cluster");
+    expect(output).toContain("whether authentication is on are approximate");
+    expect(await stateOf(subject.client)).toEqual(states.at(-1));
+    await subject.client.kv.put("d", "1");
+    const backup = await takeBackup(subject.client, directory, options);
+    expect(backup).toMatchObject({ reason: "the last backup is in format 1", isNewHistory: false });
+    const [history, ...others] = await listBackups(directory);
+    expect([history.ranges.map(({ format }) => format), others]).toEqual([[1, 1, 2], []]);
+    expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision: 11, approximate: [] });
+  } finally {
+    await subject.stop();
+  }
+});
+
+test("a file in an encoding of a later version is not passed over", async () => {
+  unpack("format-2");
+  const last = readdirSync(directory).sort().at(-1);
+  renameSync(join(directory, last), join(directory, `${last}.zst.age`));
+  await expect(findRestorePoint(directory, undefined)).rejects.toThrow("is encoded as .zst.age, which this version");
+});
