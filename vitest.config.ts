@@ -16,6 +16,7 @@ const foreign = [
  */
 const contracts = [
   "tests/contract/{auth,auth-streams,certificates,client,client-services,compat-etcd3,examples,sdk,sdk-auth,sdk-faults}.test.ts",
+  "tests/contract/{mirror,sdk-outages,sdk-recipes}.test.ts",
 ];
 /** The same tests for the npm package `etcd3` and for our client in its place. */
 const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];

@@ -1,6 +1,6 @@
 /**
  * Copies keys to another cluster and keeps the copy up to date, until it fails or is ended. Source: etcdctl's
- * `make-mirror`, client/v3/mirror/syncer.go.
+ * `make-mirror`, client/v3/mirror/syncer.go. The flags for failover, which Go's lacks, are served by `../mirror/`.
  */
 
 import { errorSpecs, prefixRangeEnd } from "@etcd-ts/api";
@@ -11,6 +11,7 @@ import { type EtcdClient, type Op, op } from "@etcd-ts/client";
 import { argumentBytes } from "../arguments.js";
 import type { Command, Context } from "../context.js";
 import { clientOptions, makeClient, readUser } from "../globals.js";
+import { Mirror } from "../mirror/mirror.js";
 import { readTls } from "../tls-files.js";
 import { groups } from "./groups.js";
 
@@ -44,6 +45,12 @@ export const makeMirrorCommand: Command = {
       "dest-password",
       "Destination password for authentication (if this option is used, --user option shouldn't include password)",
     ),
+    stringFlag("checkpoint-key", "Key at the destination that records how far the mirror is, so that it resumes there"),
+    flag(
+      "prune",
+      "Delete keys under the destination prefix that the source does not have, whenever all keys are copied",
+    ),
+    flag("leases", "Mirror leases under their IDs, and renew them for as long as the source has them"),
   ],
   run: async (context) => {
     const { args, flags, io, connect } = context;
@@ -61,6 +68,28 @@ export const makeMirrorCommand: Command = {
       };
       const counted = { ...options, onCopied };
       const startRevision = flags.number("rev");
+      const [checkpointKey, prunes, carriesLeases] = [
+        flags.string("checkpoint-key"),
+        flags.bool("prune"),
+        flags.bool("leases"),
+      ];
+      if (checkpointKey !== "" || prunes || carriesLeases) {
+        if (prunes && startRevision > 1)
+          throw badArguments("`--prune` compares all keys, so it cannot be set with `--rev`");
+        const prefix = argumentBytes(options.prefix);
+        const mirror = new Mirror(client, target, {
+          prefix,
+          destinationPrefix: rename(prefix),
+          opsMax: options.opsMax,
+          startRevision,
+          checkpointKey: checkpointKey === "" ? undefined : argumentBytes(checkpointKey),
+          prunes,
+          carriesLeases,
+          onCopied,
+          warn: (message) => io.error(`Warning: ${message}\n`),
+        });
+        return await untilInterrupted(mirror, io.interruption(), [client, target]);
+      }
       const revision = startRevision > 1 ? startRevision - 1 : await copyAll(client, target, counted);
       await copyChanges(client, target, { ...counted, revision });
       throw new ExitError(ExitCode.error, errorSpecs.compacted.message);
@@ -70,6 +99,12 @@ export const makeMirrorCommand: Command = {
     }
   },
 };
+
+/** Closing the clients ends calls that wait for a cluster which is down. */
+function untilInterrupted(mirror: Mirror, interruption: AbortSignal, clients: readonly EtcdClient[]): Promise<void> {
+  for (const client of clients) interruption.addEventListener("abort", () => client.close());
+  return mirror.run(interruption);
+}
 
 async function connectDestination(endpoint: string, { flags, io }: Context): Promise<EtcdClient> {
   const user = flags.string("dest-user");
