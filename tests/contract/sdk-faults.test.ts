@@ -182,6 +182,19 @@ describe(`the client with ${subject.name}`, () => {
     expect(toText(value?.kv?.value)).toBe("at last");
   });
 
+  it("reports each change of its connection's status", async () => {
+    const { proxy, client } = await throughProxy();
+    const seen: string[] = [client.status];
+    const etcd = new Etcd(client).on("status", (status, detail) =>
+      seen.push(`${status} ${detail.split(": ")[0]}`.trim()),
+    );
+    await client.kv.get("a");
+    proxy.cut();
+    await client.kv.get("a");
+    await etcd[Symbol.asyncDispose]();
+    expect(seen).toEqual(["idle", "connected", `disconnected 127.0.0.1:${proxy.port}`, "connected", "closed"]);
+  });
+
   it("lets go of loops that wait", async () => {
     const etcd = connect(server.endpoint);
     closers.push(() => etcd.close());

@@ -5,6 +5,7 @@
 
 export { AssertionError, assert } from "./assert.js";
 export { type Base64Writer, decodeBase64, encodeBase64, writeBase64 } from "./base64.js";
+export { brand } from "./brand.js";
 export {
   bytesFromLatin1,
   compareBytes,

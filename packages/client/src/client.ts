@@ -19,9 +19,10 @@ import { KvClient } from "./kv.js";
 import { LeaseClient } from "./lease.js";
 import { MaintenanceClient } from "./maintenance.js";
 import { Namespace } from "./namespace.js";
-import { checkOptions, is, type Rule } from "./options.js";
+import { check, checkOptions, is, oneOf, type Rule } from "./options.js";
 import { attemptsMax } from "./retry.js";
 import { SocketTransport, type TlsOptions } from "./socket-transport.js";
+import { type ConnectionStatus, StatusEvents, type StatusListener } from "./status.js";
 import { type CancelSignal, type ClientClock, nodeClock, type Transport } from "./transport.js";
 import { WatchClient, type WatchOptions } from "./watch.js";
 import type { Watcher } from "./watcher.js";
@@ -83,6 +84,18 @@ const credentialsRule: Rule = {
   },
 };
 
+const tlsRules: Readonly<Record<keyof TlsOptions, Rule>> = {
+  ca: is.bytes,
+  cert: is.bytes,
+  key: is.bytes,
+  caFile: is.string,
+  certFile: is.string,
+  keyFile: is.string,
+  serverName: is.string,
+  requireSubjectAltName: is.boolean,
+  insecureSkipVerify: is.boolean,
+};
+
 const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClientOptions, Rule>> = {
   endpoints: is.array,
   tls: is.object,
@@ -109,6 +122,7 @@ export class EtcdClient {
   readonly auth: AuthClient;
   readonly #caller: Caller;
   readonly #watches: WatchClient;
+  readonly #status: StatusEvents = new StatusEvents();
 
   /** Throws TypeError for an endpoint that is none, and for an unknown option. */
   constructor(options: EtcdClientOptions | TransportClientOptions) {
@@ -117,7 +131,9 @@ export class EtcdClient {
     const { credentials, timeoutMs = defaultTimeoutMs } = options;
     const dialTimeoutMs = ("dialTimeoutMs" in options ? options.dialTimeoutMs : undefined) ?? defaultDialTimeoutMs;
     const prefix = toBytes(options.namespace ?? "");
-    const servers = "transport" in options ? options.transport : socketTransport(options, clock, dialTimeoutMs);
+    const servers =
+      "transport" in options ? options.transport : socketTransport(options, clock, dialTimeoutMs, this.#status);
+    if ("transport" in options) this.#status.set("connected");
     this.#caller = new Caller({
       transport: prefix.length === 0 ? servers : new Namespace(prefix).within(servers),
       clock,
@@ -162,6 +178,24 @@ export class EtcdClient {
     if (endpoints.length > 0) this.setEndpoints(endpoints);
   }
 
+  /** A client over a transport of the caller's own is `connected` until it is closed. */
+  get status(): ConnectionStatus {
+    return this.#status.status;
+  }
+
+  /** Calls the listener each time `status` changes. */
+  on(event: "status", listener: StatusListener): this {
+    check("the event", event, oneOf("status"));
+    check("the listener", listener, is.function);
+    this.#status.listeners.add(listener);
+    return this;
+  }
+
+  off(_event: "status", listener: StatusListener): this {
+    this.#status.listeners.delete(listener);
+    return this;
+  }
+
   /** Aborted when the client is closed. */
   get closing(): AbortSignal {
     return this.#caller.closing;
@@ -180,6 +214,7 @@ export class EtcdClient {
 
   /** Ends everything at once. What was granted or locked on the server stays until its lease runs out. */
   close(): void {
+    this.#status.set("closed");
     this.#watches.close();
     this.lease.close();
     this.#caller.close();
@@ -198,7 +233,13 @@ function authenticator({ username, password }: { readonly username: string; read
   };
 }
 
-function socketTransport(options: EtcdClientOptions, clock: ClientClock, dialTimeoutMs: number): SocketTransport {
+function socketTransport(
+  options: EtcdClientOptions,
+  clock: ClientClock,
+  dialTimeoutMs: number,
+  status: StatusEvents,
+): SocketTransport {
+  checkOptions("tls", options.tls ?? {}, tlsRules);
   const waitForReady = options.waitForReady ?? false;
   return new SocketTransport({
     endpoints: options.endpoints,
@@ -211,5 +252,6 @@ function socketTransport(options: EtcdClientOptions, clock: ClientClock, dialTim
     keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? defaultKeepaliveTimeoutMs,
     sendMessageBytesMax: options.sendMessageBytesMax ?? defaultSendMessageBytesMax,
     receiveMessageBytesMax: options.receiveMessageBytesMax,
+    onStatus: (next, detail) => status.set(next, detail),
   });
 }

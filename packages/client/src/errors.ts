@@ -1,7 +1,6 @@
 /** What the client throws: `EtcdError` for every failed call, with etcd's code and text. */
 
-import { EtcdError, errorSpecs, reasonOfMessage } from "@etcd-ts/api";
-import { brand } from "./brand.js";
+import { brand, EtcdError, errorSpecs, reasonOfMessage } from "@etcd-ts/api";
 import type { CancelSignal } from "./transport.js";
 
 /** gRPC status codes that the client itself makes or looks for. Source: grpc/grpc doc/statuscodes.md. */

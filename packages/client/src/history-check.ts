@@ -3,10 +3,9 @@
  * revision numbers are given to other writes, and a watch that simply resumed would mix the two histories.
  */
 
-import { EtcdError, isEtcdError, kv } from "@etcd-ts/api";
+import { brand, EtcdError, isEtcdError, kv } from "@etcd-ts/api";
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
-import { brand } from "./brand.js";
 import type { Caller, CallOptions } from "./caller.js";
 
 /** gRPC's FAILED_PRECONDITION. */

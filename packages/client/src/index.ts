@@ -48,6 +48,7 @@ export {
   type Txn,
 } from "./ops.js";
 export { SocketTransport, type SocketTransportOptions, type TlsOptions } from "./socket-transport.js";
+export type { ConnectionStatus, StatusListener } from "./status.js";
 export {
   type CallReceiver,
   type CancelSignal,

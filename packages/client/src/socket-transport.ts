@@ -46,6 +46,8 @@ export interface SocketTransportOptions {
   readonly keepaliveTimeoutMs: number;
   readonly receiveMessageBytesMax?: number | undefined;
   readonly sendMessageBytesMax?: number | undefined;
+  /** Called when an endpoint is connected, and when none is; `detail` then says what each failed with. */
+  readonly onStatus?: ((status: "connected" | "disconnected", detail: string) => void) | undefined;
 }
 
 /**
@@ -99,7 +101,8 @@ export class SocketTransport implements Transport {
       (text) => before.find(({ endpoint }) => endpoint.text === text) ?? this.#serverOf(text),
     );
     for (const server of before) if (!this.#servers.includes(server)) server.drain();
-    if (this.#waiters.size > 0) for (const server of this.#servers) server.start();
+    // New endpoints are connected at once: calls need them when an old one stops responding without closing its connection.
+    if (this.#wasReady || this.#waiters.size > 0) for (const server of this.#servers) server.start();
   }
 
   connect(timeoutMs: number | undefined, signal: CancelSignal | undefined): Connection | Promise<Connection> {
@@ -178,6 +181,7 @@ export class SocketTransport implements Transport {
       tls: this.#tls,
       onReady: () => {
         this.#wasReady = true;
+        this.#reportStatus();
         for (const waiter of [...this.#waiters]) {
           const ready = this.#nextReady();
           if (ready !== undefined) waiter.resolve(ready);
@@ -187,8 +191,15 @@ export class SocketTransport implements Transport {
     });
   }
 
+  #reportStatus(): void {
+    const { onStatus } = this.#options;
+    if (this.#servers.some((server) => server.ready() !== undefined)) onStatus?.("connected", "");
+    else if (!this.mayStillAnswer) onStatus?.("disconnected", this.#whyNotReady());
+  }
+
   /** A wrong address, port or certificate is told at once; whoever calls next tries again. */
   #onDown(): void {
+    this.#reportStatus();
     if (this.#wasReady || this.#options.waitForReady || !this.#servers.every(({ isDown }) => isDown)) return;
     const why = this.#whyNotReady();
     for (const server of this.#servers) server.rest();

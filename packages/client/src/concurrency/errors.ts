@@ -1,6 +1,6 @@
 /** What locks, elections and transactions refuse with. The texts are those of etcd's client. */
 
-import { brand } from "../brand.js";
+import { brand } from "@etcd-ts/api";
 import { toText } from "../keys.js";
 
 export type ConcurrencyReason =

@@ -1,6 +1,6 @@
 /** How values become bytes and back. */
 
-import { brand } from "../brand.js";
+import { brand } from "@etcd-ts/api";
 import { toBytes, toText } from "../keys.js";
 import { check, is } from "../options.js";
 

@@ -16,6 +16,7 @@ import { toText } from "../keys.js";
 import { type Loop, leavable } from "../leavable.js";
 import { type Compare, compareList, type Op, opList } from "../ops.js";
 import { callRules, check, checkOptions, is, waitRules } from "../options.js";
+import type { ConnectionStatus, StatusListener } from "../status.js";
 import { type Announcement, announce } from "./announcement.js";
 import { type Codec, text } from "./codec.js";
 import { followPrefix } from "./follow.js";
@@ -119,6 +120,21 @@ export class Etcd implements AsyncDisposable {
     checkOptions("commit", wait, callRules);
     const { succeeded } = await this.client.kv.txn({ compare: txn.if, success: txn.then, failure: txn.else }, wait);
     return succeeded;
+  }
+
+  get status(): ConnectionStatus {
+    return this.client.status;
+  }
+
+  /** Calls the listener each time `status` changes. */
+  on(event: "status", listener: StatusListener): this {
+    this.client.on(event, listener);
+    return this;
+  }
+
+  off(event: "status", listener: StatusListener): this {
+    this.client.off(event, listener);
+    return this;
   }
 
   /** Ends all calls and loops. */
