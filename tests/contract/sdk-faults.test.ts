@@ -236,7 +236,7 @@ describe(`the client with ${subject.name}`, () => {
     const refused = `127.0.0.1:${await freePort()}`;
     const cases: [endpoint: string, why: RegExp, options?: Partial<EtcdClientOptions>][] = [
       [refused, /ECONNREFUSED/],
-      [url, /does not match certificate's altnames/, { tls: { ...tls, serverName: "elsewhere" } }],
+      [url, /certificate is .*elsewhere/, { tls: { ...tls, serverName: "elsewhere" } }],
       [strictUrl, /tls\.cert and tls\.key/, { tls }],
       [url, /certificate.*tls\.ca/],
       [url.replace("https", "http"), /want TLS/],

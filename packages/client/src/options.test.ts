@@ -46,7 +46,7 @@ describe("a mistake in the arguments", () => {
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).put("a", -1)],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).op.put("a", Number.NaN)],
   ])("is a TypeError before anything is sent: %s", async (message, call) => {
-    const error = await (async () => call())().catch((thrown) => thrown);
+    const error = (await (async () => call())().catch((thrown) => thrown)) as Error;
     expect(error).toBeInstanceOf(TypeError);
     expect([error.message, sent]).toEqual([expect.stringContaining(message), []]);
   });
