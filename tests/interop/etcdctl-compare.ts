@@ -298,8 +298,14 @@ function render(stdout: Buffer, step: Omit<Step, "args">): string {
   }
 }
 
+/** Flags of `make-mirror` that Go's lacks. */
+const addedFlags = /^ +--(checkpoint-key|prune|leases) .*\n/gm;
+
 function usageOf(help: string): string {
-  return help.replace(/^[\s\S]*?(?=^Usage:)/m, "").replace(/^Examples:[\s\S]*?(?=^(Available Commands|Flags):)/m, "");
+  return help
+    .replace(addedFlags, "")
+    .replace(/^[\s\S]*?(?=^Usage:)/m, "")
+    .replace(/^Examples:[\s\S]*?(?=^(Available Commands|Flags):)/m, "");
 }
 
 /** Drops the response header, field 1, and shows the rest as hex. Of leases there is the header alone: drops its ids. */
