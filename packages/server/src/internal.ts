@@ -78,15 +78,18 @@ export { BatchWriter, forEachOperation } from "./storage/backend/batch.js";
 export { BufferedBackend, type BufferedBackendOptions } from "./storage/backend/buffered-backend.js";
 export {
   type Batch,
+  checksumsTable,
   type Database,
   type DatabaseRowVisitor,
   type DatabaseSize,
   type PinnedDatabase,
+  storedTableNames,
   tableNames,
 } from "./storage/backend/database.js";
 export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./storage/backend/directory.js";
 export { LiveDatabase } from "./storage/backend/live-database.js";
 export { isTombstoneKey, readMain, readSub } from "./storage/backend/revision-key.js";
+export { openChecked } from "./storage/checksums/checked-database.js";
 export { MemoryDatabase } from "./storage/memory/memory-database.js";
 export { DatabaseImage } from "./storage/snapshot/database-image.js";
 export { Defragmentation } from "./storage/snapshot/defragmentation.js";

@@ -6,12 +6,13 @@
 import { compareBytes } from "@etcd-ts/api";
 import {
   type Batch,
+  checksumsTable,
   type Database,
   type DatabaseRowVisitor,
   type DatabaseSize,
   forEachOperation,
   type PinnedDatabase,
-  tableNames,
+  storedTableNames,
 } from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
 import type { SimRandom } from "./random.js";
@@ -84,8 +85,9 @@ class Table {
 
 /** One database of a machine. */
 export class DatabaseContent {
-  readonly tables: readonly Table[] = tableNames.map(() => new Table());
+  readonly tables: readonly Table[] = storedTableNames.map(() => new Table());
   sizeBytes = 0;
+  commits = 0;
   /** The transaction under way. */
   #pending: Batch | undefined;
 
@@ -97,13 +99,14 @@ export class DatabaseContent {
     const batch = this.#pending;
     this.#pending = undefined;
     if (batch === undefined) return;
+    this.commits++;
     forEachOperation(batch, (number, key, value) => {
       const table = this.tables[number];
       if (table === undefined) throw new RangeError(`no table ${number}`);
       if (value === undefined) table.delete(key);
       else {
         table.put(key, value);
-        this.sizeBytes += key.length + value.length;
+        if (number !== checksumsTable) this.sizeBytes += key.length + value.length;
       }
     });
   }
@@ -151,6 +154,10 @@ export class SimDatabase implements Database {
       this.#content.finish();
       return this.size();
     });
+  }
+
+  lastCommitId(): number {
+    return this.#content.commits;
   }
 
   refresh(): void {}

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { crc32c } from "@etcd-ts/api";
-import type { Bcrypt, Clock, Digest, Env, Logger } from "@etcd-ts/server/internal";
+import { type Bcrypt, type Clock, type Digest, type Env, type Logger, openChecked } from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
 import type { SimRandom } from "./random.js";
 import { DatabaseContent, SimDatabase } from "./sim-database.js";
@@ -98,10 +98,11 @@ export function createSimEnv(options: SimEnvOptions): Env {
         content = new DatabaseContent();
         machine.databases.set(directory, content);
       }
-      return new SimDatabase(content, incarnation, random.split("database"), {
+      const database = new SimDatabase(content, incarnation, random.split("database"), {
         latencyMs: () => diskFaults().latencyMs * 4,
         began: () => began("commit"),
       });
+      return openChecked(database, { path: directory, crc32c, pause: () => new Promise((next) => clock.defer(next)) });
     },
     network: fabric.connect(machine.host, incarnation),
     dns: names,
