@@ -23,6 +23,7 @@ import {
 import { Incarnation } from "./incarnation.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
+import { restoreMember } from "./restore.js";
 import { DiskContent, type DiskFaults, quietDisk } from "./sim-disk.js";
 import { createSimEnv, type Machine } from "./sim-env.js";
 import { SimNetworkFabric } from "./sim-network.js";
@@ -52,6 +53,9 @@ export class Node {
   /** Removed from the cluster: never to be started again. */
   removed = false;
   restarts = 0;
+  isRestored = false;
+  /** What the databases held before they were lost: the operator brings it back if the member refuses to start. */
+  lostDatabases: Machine["databases"] | undefined;
 
   constructor(name: string, machine: Machine, joins: boolean, initialCluster: string) {
     this.name = name;
@@ -151,6 +155,14 @@ export class Cluster {
     this.world.schedule(options.downMs, () => this.boot(node));
   }
 
+  /** Kills a serving member, whose databases are empty at its next start. */
+  loseDatabase(node: Node, downMs: number): void {
+    if (!node.serving) return;
+    this.crash(node, { losesPower: false, downMs });
+    node.lostDatabases = new Map(node.machine.databases);
+    node.machine.databases.clear();
+  }
+
   /** The member was removed: its machine is switched off before long, if it has not noticed by then. */
   retire(node: Node): void {
     node.removed = true;
@@ -172,7 +184,11 @@ export class Cluster {
       if (!incarnation.alive) return;
       const cause = error instanceof Error ? error : new Error(String(error));
       this.#events.log(node, "warn", "does not start", { error: cause.message });
-      const isExpected = isDiskError(cause) || (node.joins && cause instanceof BootstrapError);
+      const { lostDatabases } = node;
+      node.lostDatabases = undefined;
+      for (const [path, content] of lostDatabases ?? []) node.machine.databases.set(path, content);
+      const mayRefuse = node.joins || lostDatabases !== undefined;
+      const isExpected = isDiskError(cause) || (mayRefuse && cause instanceof BootstrapError);
       // Others may have been added or removed since: the operator corrects the flag.
       if (node.joins) node.initialCluster = this.describeMembers(node.peerUrl) ?? node.initialCluster;
       if (!isExpected) this.#events.violation(`${node.name} does not start: ${cause.stack ?? cause.message}`);
@@ -215,6 +231,10 @@ export class Cluster {
       exited: () => {},
     });
     const failed = (error: Error): void => this.#memberFailed(node, running, error);
+    if (this.#options.restored === true && !node.joins && !node.isRestored) {
+      await restoreMember(env, config);
+      node.isRestored = true;
+    }
     const opened = await assembleMember(env, config, {
       metrics: this.#events.metrics(),
       limits: this.#limits(),
@@ -227,6 +247,7 @@ export class Cluster {
     if (!incarnation.alive) return;
     const { member, versions, corruption } = opened;
     running.log = opened.log;
+    node.lostDatabases = undefined;
     const health = new HealthService();
     const services = memberServices(member, health, {
       maxTxnOps: config.maxTxnOps,

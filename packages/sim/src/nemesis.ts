@@ -254,6 +254,9 @@ export class Nemesis {
         });
         return `${kind}${when}`;
       }
+      case "lose-database":
+        this.#cluster.loseDatabase(node, durationMs);
+        break;
       case "pause":
         node.running?.incarnation.pause(durationMs);
         break;

@@ -23,7 +23,8 @@ export const faultKinds = [
   "mute",
   "silence",
 ] as const;
-export type FaultKind = (typeof faultKinds)[number];
+/** Only `overrides` choose `lose-database`: no member can survive it without an operator. */
+export type FaultKind = (typeof faultKinds)[number] | "lose-database";
 
 /** Those under which a leader that still takes itself for one has not been replaced. */
 const sureFaults: ReadonlySet<FaultKind> = new Set([
@@ -48,6 +49,8 @@ export interface SimOptions {
   /** Virtual seconds of the safety phase. */
   readonly seconds: number;
   readonly members: 1 | 3 | 5;
+  /** Whether the first members are restored from a snapshot. Only `overrides` choose it. */
+  readonly restored?: boolean;
   readonly clients: number;
   /** Requests per client and virtual second, on average. */
   readonly requestsPerSecond: number;

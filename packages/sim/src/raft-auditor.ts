@@ -52,6 +52,8 @@ export class RaftAuditor {
   readonly #seen = new Map<Node, Seen>();
 
   readonly #founders: number;
+  /** Entries up to here are stand-ins, whose data is not known. */
+  #restoredIndex = 0;
 
   /** `founders`: members the cluster begins with; their entries are committed by agreement on the configuration. */
   constructor(founders: number, ports: RaftAuditorPorts) {
@@ -61,6 +63,16 @@ export class RaftAuditor {
 
   get commitIndex(): number {
     return this.#committed.length - 1;
+  }
+
+  /** The founders are restored: their entries lie before the beginning of every log, and are never seen. */
+  beginRestored(): void {
+    this.#restoredIndex = this.#founders;
+    for (let index = 1; index <= this.#founders; index++) {
+      const entry: Entry = { index, term: 1, type: EntryType.confChange, data: undefined };
+      this.#committed.push(entry);
+      this.#ports.committed(entry);
+    }
   }
 
   turned(node: Node, running: Running): void {
@@ -139,7 +151,7 @@ export class RaftAuditor {
     for (const entry of [...this.#compactedUnseen(seen, log.firstIndex()), ...entries]) {
       const known = this.#committed[entry.index];
       if (known !== undefined) {
-        if (!isSame(known, entry))
+        if (entry.index > this.#restoredIndex && !isSame(known, entry))
           this.#fail(`${node.name} commits another entry at ${text(entry)} than ${text(known)}`);
         continue;
       }

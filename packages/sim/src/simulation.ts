@@ -111,6 +111,7 @@ class Run implements HealedRun {
 
   /** The safety phase. */
   async disturb(): Promise<void> {
+    if (this.options.restored === true) this.raft.beginRestored();
     this.cluster.start();
     this.workload.start();
     this.#nemesis.start();

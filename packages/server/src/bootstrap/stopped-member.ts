@@ -131,6 +131,8 @@ async function withDatabase<Result>(
     refuseNewerData(backend, state.membership);
     const facts = databaseFacts(found, backend, state.membership);
     if (walDirectory !== undefined) await applyLog(env, walDirectory, backend, state, facts);
+    else if (facts.applied.index === 0)
+      throw new BootstrapError(`${facts.description} has applied no entry: it is empty`);
     followClusterVersion(backend, state);
     await backend.flush();
     const pinned = await backend.pinDurable(state.machine.applied.index);

@@ -132,6 +132,17 @@ export const diskBugs: readonly Bug[] = [
     },
   },
   {
+    name: "log-replayed-onto-lost-database",
+    history: "our own: a restored member whose database is lost replays its log onto an empty one, and serves that",
+    file: "server/src/bootstrap/matching-snapshot-record.ts",
+    find: "return entry?.term === later.term && !isRestored;",
+    replace: "return entry?.term === later.term;",
+    replay: {
+      seed: 1,
+      overrides: { ...small, restored: true, faults: ["lose-database"], faultIntervalMs: 6000, snapshotCount: 100_000 },
+    },
+  },
+  {
     name: "index-ahead",
     history: "etcd 13514: a commit carries an index that is ahead of its data",
     file: "server/src/storage/backend/buffered-backend.ts",
