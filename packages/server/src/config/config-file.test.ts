@@ -31,6 +31,10 @@ test.each([
   expect(fromFile(file).warnings).toEqual([]);
 });
 
+test("a comment of another language is named as the cause", () => {
+  expect(() => fromFile('// mine\n{"name": "m"}')).toThrow("remove the lines that begin with //");
+});
+
 test("a path in another encoding is refused, not misread", () => {
   expect(() => fromFile(Buffer.from(clean, "latin1"))).toThrow("data-dir: has characters that are not valid UTF-8");
 });
@@ -49,7 +53,8 @@ test.each([
   ["name: 007", "007"],
   ["name: no", "no"],
   ['pre-vote: "off"', false],
-  ["log-outputs: stdout,stderr", "stderr,stdout"],
+  ["log-outputs: stdout, stderr", "stderr,stdout"],
+  ['log-outputs: [" stdout "]', "stdout"],
   ["listen-metrics-urls: [http://127.0.0.1:1, http://127.0.0.1:2]", "http://127.0.0.1:1,http://127.0.0.1:2"],
 ])("%s means %s", (line, value) => {
   expect(fromFile(line).settings[line.slice(0, line.indexOf(":"))]).toBe(value);

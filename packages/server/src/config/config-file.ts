@@ -77,8 +77,10 @@ function parseRoot(text: string): Parsed<object> {
   const documents = parseAllDocuments(text, { version: "1.1", uniqueKeys: false, prettyErrors: false, lineCounter });
   const [error] = documents.flatMap(({ errors }) => errors);
   if (error !== undefined) {
+    const [, foreign] = /^[ \t]*(\/\/|\/\*|```)/m.exec(text) ?? [];
+    const hint = foreign === undefined ? "" : ` (remove the lines that begin with ${foreign}; comments begin with #)`;
     const { line, col } = lineCounter.linePos(error.pos[0]);
-    return refused(`error converting YAML to JSON: ${error.message} at line ${line}, column ${col}`);
+    return refused(`error converting YAML to JSON: ${error.message} at line ${line}, column ${col}${hint}`);
   }
   const [document, second] = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);
   if (second !== undefined) return refused('the configuration file has more than one document; remove the "---" line');
@@ -116,7 +118,10 @@ function setFromFile(values: FlagValues, flag: string, leaf: unknown, notes: Not
   if (text.value === "" && kind === "choice") return undefined;
   if (isFlagName(flag) && flagTable[flag].fileSequence === true && Array.isArray(leaf)) {
     // Its items may have commas in them.
-    values.setList(flag, leaf);
+    values.setList(
+      flag,
+      leaf.map((item: string) => item.trim()),
+    );
     return undefined;
   }
   if (kind === "duration" && isBareNumber(leaf)) {

@@ -27,7 +27,7 @@ export function flagText(kind: FlagKind, leaf: unknown): Parsed<string> {
       // YAML also writes whole numbers as 1e9 and 1000.0.
       return accepted(/[.e]/i.test(text) ? String(wholeNumber(text) ?? text) : text);
     default:
-      return accepted(text);
+      return accepted(listKinds.includes(kind) ? text.trim().replace(/\s*,\s*/g, ",") : text);
   }
 }
 
