@@ -105,7 +105,9 @@ const restartBeside =
     if (fault === undefined) world.dns.names.delete("c.etcd.svc.test");
     else world.dns.names.set("c.etcd.svc.test", fault);
     await b?.stop({ force: true });
-    await b?.boot();
+    const readyMs = await b?.boot();
+    // That includes an election, and a start on a busy machine.
+    console.log(`  b was ready ${Math.round(readyMs ?? 0)} ms after its start`);
     await put("b.etcd");
   };
 

@@ -1,13 +1,16 @@
 /** Every program trusts a CA file that holds only an intermediate, and picks up rotated client certificates. */
 
 import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect } from "node:tls";
 import { promisify } from "node:util";
 import { EtcdClient } from "@etcd-ts/client";
 import { issueCertificate } from "@etcd-ts/server/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { shown } from "../../harness/authority.js";
 import { Member } from "../../harness/member.js";
 import { freePorts } from "../../harness/ports.js";
 import { ProgramBeside } from "../../harness/program-beside.js";
@@ -117,6 +120,22 @@ test("etcdctl watch, the gRPC proxy and the SDK reconnect with a rotated certifi
   issue("client", { organization: "clients" }, "new.test");
   await members[0]!.boot(admitting("new.test"));
   await expectAllWork("after");
+});
+
+test("a client cannot renegotiate, which would let it present another certificate", async () => {
+  const { port } = new URL(endpoint);
+  const socket = connect({
+    host: "127.0.0.1",
+    port: Number(port),
+    maxVersion: "TLSv1.2",
+    ca: intermediate.certificate,
+    allowPartialTrustChain: true,
+    ...shown(own),
+  });
+  await once(socket, "secureConnect");
+  const outcome = await new Promise((resolve) => socket.resume().on("error", resolve).renegotiate({}, resolve));
+  socket.destroy();
+  expect(String(outcome)).toMatch(/no renegotiation/);
 });
 
 test("without a CA flag the system's store counts, and the common name is the user", async () => {

@@ -174,6 +174,8 @@ export interface PostRequest {
   readonly trailers?: () => Readonly<Record<string, string>>;
   /** Milliseconds until the attempt is given up, however far it has come; 0 = only `signal` ends it. */
   readonly timeoutMs: number;
+  /** Milliseconds until it is given up if the host is still being looked up or connected to. */
+  readonly connectTimeoutMs?: number;
   /** Gives the attempt up, with the signal's reason. */
   readonly signal?: AbortSignal;
   /** Told of each sign of life that the peer gives before it answers; see `ServedRequest.showLife`. */

@@ -41,6 +41,8 @@ export function corruptionOptions(
   };
 }
 
+/** A starting member waits for the hashes, so one peer whose name or host is silent must not keep it from the quorum. */
+const connectTimeoutMs = 1000;
 const answerBytesMax = 64 * 1024;
 
 /** The answers of those members that could be asked for their hash at `revision`. */
@@ -67,6 +69,7 @@ async function askOne(
         headers: { "content-type": "application/json", "x-etcd-cluster-id": hexId(clusterId) },
         body: encodeUtf8(revision === 0 ? "{}" : `{"revision":${revision}}`),
         timeoutMs,
+        connectTimeoutMs,
         responseBytesMax: answerBytesMax,
       });
       const text = decodeUtf8(body, 0, body.length) ?? "";

@@ -113,6 +113,15 @@ function limited(
   };
 }
 
+function limitConnecting(outgoing: http.ClientRequest, timeoutMs: number): void {
+  const check = (): void => {
+    if (outgoing.socket?.connecting === true) outgoing.destroy(new Error(`no connection in ${timeoutMs} ms`));
+  };
+  // An event loop that was blocked first handles what has arrived meanwhile.
+  const timer = setTimeout(() => setImmediate(check), timeoutMs);
+  outgoing.once("close", () => clearTimeout(timer));
+}
+
 async function collect(incoming: http.IncomingMessage, bytesMax: number): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let size = 0;
@@ -249,6 +258,7 @@ export function createNetwork(
 async function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
   const outgoing = request(options, agents);
   const letGo = limited(outgoing, options);
+  if (options.connectTimeoutMs !== undefined) limitConnecting(outgoing, options.connectTimeoutMs);
   // Behind an early answer the connection may break while the body is still being sent.
   outgoing.on("error", () => outgoing.destroy());
   if (options.onSign !== undefined) outgoing.on("information", options.onSign);

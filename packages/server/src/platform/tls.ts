@@ -82,8 +82,9 @@ export function serverTls(files: TlsFiles, config: TlsVersions): TlsSource {
     ...context,
     requestCert: verifiesClients(files),
     rejectUnauthorized: false,
-    // A resumed session does not present its chain again, which may have expired or been revoked since.
-    ...(verifiesClients(files) && { secureOptions: constants.SSL_OP_NO_TICKET }),
+    // The guard checks one handshake: a renegotiation could present another certificate, and a resumed session does not
+    // present its chain, which may have expired or been revoked since.
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (verifiesClients(files) ? constants.SSL_OP_NO_TICKET : 0),
   }));
 }
 
