@@ -62,6 +62,7 @@ test("a stopped member does not start, the offline tools refuse it, and the heal
   const [first, victim, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await Promise.all(cluster.members.map(({ process }) => process.stop()));
   const directory = ["--data-dir", victim.process.dataDirectory];
+  expect(etcdutl("verify", ...directory)).toEqual({ status: 0, output: expect.stringMatching(/\d+ rows match/) });
   const path = flipBit(victim);
 
   const finding = `database file ${path} is damaged: the row of revision 3.0 does not match its checksum`;
@@ -69,8 +70,13 @@ test("a stopped member does not start, the offline tools refuse it, and the heal
   for (const tool of ["defrag", "convert"]) {
     expect(etcdutl(tool, ...directory)).toEqual({ status: 1, output: expect.stringContaining(finding) });
   }
+  expect(etcdutl("verify", ...directory)).toEqual({ status: 1, output: expect.stringContaining('(key "victim")') });
   await Promise.all([first.process.boot(), third.process.boot()]);
   expect(await valueAt(first, "victim")).toBe(value);
+
+  // New checksums do not get wrong data past the majority.
+  expect(etcdutl("verify", "--accept-damage", ...directory).status).toBe(0);
+  await expect(victim.process.boot()).rejects.toThrow("found data inconsistency with peers");
 });
 
 test("a running leader sends no damaged snapshot: it is quarantined, and a healthy member catches the follower up", async () => {
@@ -130,7 +136,7 @@ test.each<[string, (member: ClusterMember) => Promise<unknown>]>([
   await expect(member.client.kv.get("victim")).rejects.toMatchObject(dataLoss);
 });
 
-test("a compaction that meets the row is given up, and the member lives on", async () => {
+test("a compaction that meets the row is given up; the operator can accept the damage", async () => {
   await start(1);
   const member = cluster.members[0]!;
   await restart(member);
@@ -138,6 +144,13 @@ test("a compaction that meets the row is given up, and the member lives on", asy
   await member.client.kv.compact(3);
   await until("the alarm", 20_000, async () => (await member.client.maintenance.alarmList()).alarms[0]);
   expect(await valueAt(member, "good")).toBe("intact");
+
+  await member.process.stop();
+  expect(etcdutl("verify", "--accept-damage", "--data-dir", member.process.dataDirectory).status).toBe(0);
+  await member.process.boot();
+  await expect(member.client.kv.get("good")).rejects.toMatchObject(dataLoss);
+  await member.client.maintenance.alarmDisarm(member.id, "CORRUPT");
+  expect(await valueAt(member, "victim")).toBe(value.replace("t", "T"));
 });
 
 test("the scrubber finds a row that nobody reads", async () => {

@@ -78,13 +78,19 @@ export class DataDirectory {
     return true;
   }
 
-  async #locked(use: (directory: string) => Promise<void>): Promise<void> {
+  /** Calls `use` with the directory of our database, under the lock. Rejects when there is none, or while a member runs. */
+  async withDatabase<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
+    if (await this.#env.disk.exists(`${this.#member}/CURRENT`)) return this.#locked(use);
+    throw new Error(`${this.#path} is not a data directory of etcd-ts: it has no member/CURRENT`);
+  }
+
+  async #locked<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
     const { disk } = this.#env;
     const lock = await this.#lock();
     try {
       const directory = await currentDatabase(disk, this.#member);
       if (directory === undefined) throw new Error(`${this.#member} has no database`);
-      await use(directory);
+      return await use(directory);
     } finally {
       await lock.release();
     }

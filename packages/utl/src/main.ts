@@ -21,6 +21,7 @@ import { dumpCommand } from "./dump.js";
 import { hashKvCommand } from "./hashkv.js";
 import { migrateCommand } from "./migrate.js";
 import { snapshotCommand } from "./snapshot.js";
+import { verifyCommand } from "./verify.js";
 
 const env = createNodeEnv({ log: { format: "console", outputs: ["stderr"], rotation: undefined } });
 
@@ -56,6 +57,7 @@ const root: Command<Invocation> = {
     migrateCommand(env),
     convertCommand(env),
     dumpCommand(env),
+    verifyCommand(env),
     helpCommand,
   ],
 };

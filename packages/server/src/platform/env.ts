@@ -1,7 +1,7 @@
 import type { LogConfig, LogLevelName } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { nodeBcrypt } from "./bcrypt.js";
-import { openCheckedLmdb } from "./checked-lmdb.js";
+import { openCheckedLmdb, verifyLmdb } from "./checked-lmdb.js";
 import { nodeClock } from "./clock.js";
 import { nodeDigest } from "./digest.js";
 import { NodeDisk } from "./disk.js";
@@ -20,6 +20,8 @@ export interface NodeEnvOptions {
 
 export interface NodeEnv extends Omit<Env, "network"> {
   readonly disk: NodeDisk;
+  /** For `etcdutl verify`. */
+  readonly verifyDatabase: typeof verifyLmdb;
 }
 
 /** The world as Node gives it. The network is made apart, since it needs the member's certificates. */
@@ -31,6 +33,7 @@ export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
     random: nodeRandom,
     disk: new NodeDisk(),
     openDatabase: openCheckedLmdb,
+    verifyDatabase: verifyLmdb,
     dns: nodeDns,
     digest: nodeDigest,
     bcrypt: nodeBcrypt,
