@@ -18,21 +18,32 @@ export function compareReports(released: Report, current: Report): readonly stri
     const now = current.exports[name];
     return now === undefined ? [`${name}: is gone`] : comparison.compare(shape, now, "library", name);
   });
-  return [...new Set(breaks)].sort();
+  return [...new Set(breaks)].filter((line) => !comparison.isNewDefault(line)).sort();
 }
 
 class Comparison {
   readonly #released: Report;
   readonly #current: Report;
   readonly #compared = new Map<string, readonly string[]>();
+  /** Types of the release that programs give to the library. */
+  readonly #inputs = new Set<Structure>();
+  /** The type that each line about a member that became optional is about. */
+  readonly #madeOptional = new Map<string, Structure>();
 
   constructor(released: Report, current: Report) {
     this.#released = released;
     this.#current = current;
   }
 
+  /** A member of an input may become optional. Valid once all exports are compared. */
+  isNewDefault(line: string): boolean {
+    const type = this.#madeOptional.get(line);
+    return type !== undefined && this.#inputs.has(type);
+  }
+
   compare(before: Shape, now: Shape, giver: Giver, path: string): readonly string[] {
-    if (!isReference(before)) return this.#unions(before, now, giver, path);
+    const isReplaced = typeof now === "string" && !isReference(now);
+    if (!isReference(before) || isReplaced) return this.#unions(before, now, giver, path);
     const key = JSON.stringify([before, now, giver]);
     if (!this.#compared.has(key)) {
       // A type that contains itself is taken to be compatible while it is being compared.
@@ -73,7 +84,8 @@ class Comparison {
     const old = resolve(this.#released, before);
     const next = resolve(this.#current, now);
     if (typeof old === "string" || typeof next === "string") {
-      if (typeof old !== "string" || typeof next !== "string") return false;
+      if (typeof old !== "string") return false;
+      if (typeof next !== "string") return !("generic" in next) && extendsLibraryType(next, old, giver);
       return old === next || (giver === "library" ? baseOf(old) === baseOf(next) : baseOf(old) === next);
     }
     if ("generic" in old || "generic" in next) {
@@ -98,14 +110,19 @@ class Comparison {
 
   #structures(old: Structure, next: Structure, giver: Giver, path: string): readonly string[] {
     if (giver === "program" && old.isClass) return [];
+    if (giver === "program") this.#inputs.add(old);
     const breaks: string[] = [];
     const [before, now] = [old.members ?? {}, next.members ?? {}];
     if (giver === "program" && next.isClass) breaks.push(`${path}: can no longer be implemented`);
     for (const [key, shape] of Object.entries(before)) {
       const name = key.replace(/\?$/, "");
       const member = now[name] ?? now[`${name}?`] ?? next.values;
-      if (member === undefined) breaks.push(`${path}.${name}: is gone`);
-      else breaks.push(...this.compare(shape, member, giver, `${path}.${name}`));
+      const place = `${path}.${name}`;
+      if (member === undefined) breaks.push(`${place}: is gone`);
+      else if (giver === "library" && key === name && now[`${name}?`] !== undefined) {
+        this.#madeOptional.set(`${place}: is now optional`, old);
+        breaks.push(`${place}: is now optional`, ...this.compare(shape, withoutUndefined(member), giver, place));
+      } else breaks.push(...this.compare(shape, member, giver, place));
     }
     for (const name of giver === "program" ? Object.keys(now) : []) {
       if (!name.endsWith("?") && before[name] === undefined) breaks.push(`${path}.${name}: is now required`);
@@ -150,6 +167,16 @@ function variants(report: Report, shape: Shape): readonly Shape[] {
 /** What one of `variants` stands for. */
 function resolve(report: Report, variant: Shape): Resolved {
   return (isReference(variant) ? report.types[variant.slice(1)] : variant) as Resolved;
+}
+
+/** Whether one of our types can stand where a library's type stood. */
+function extendsLibraryType({ bases = [], members = {} }: Structure, name: string, giver: Giver): boolean {
+  return bases.includes(name) && (giver === "library" || Object.keys(members).every((key) => key.endsWith("?")));
+}
+
+function withoutUndefined(shape: Shape): Shape {
+  if (typeof shape === "string" || !("union" in shape)) return shape;
+  return { union: shape.union.filter((each) => each !== "undefined") };
 }
 
 function genericOf(shape: Generic | Structure): string | undefined {

@@ -166,7 +166,11 @@ class ReportReader {
     const calls = type.getCallSignatures().map((each) => this.#signature(each));
     const constructs = type.getConstructSignatures().map((each) => this.#signature(each));
     const values = type.getStringIndexType();
+    const bases = ((type.isIntersectionType() ? type.getTypes() : type.getBaseTypes()) ?? [])
+      .map((each) => each.getSymbol())
+      .flatMap((symbol) => (symbol === undefined || isOurs(symbol) ? [] : [symbol.name]));
     return {
+      ...(bases.length > 0 && { bases }),
       ...(Object.keys(members).length > 0 && { members }),
       ...(calls.length > 0 && { calls }),
       ...(constructs.length > 0 && { constructs }),

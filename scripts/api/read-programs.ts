@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import type { Io } from "@etcd-ts/ctl";
 import { Member, memberEnvironment } from "../../harness/member.js";
 
 interface Method {
@@ -43,12 +44,14 @@ async function outputOf(checkout: string, [program = "", ...words]: readonly str
 /** In this process: etcdctl has too many commands to start it for each. */
 async function outputOfCtl(checkout: string, words: readonly string[]): Promise<string> {
   const entry = pathToFileURL(join(checkout, "packages/ctl/dist/index.js")).href;
-  const { run, nodeIo } = (await import(entry)) as typeof import("@etcd-ts/ctl");
+  const { run } = (await import(entry)) as typeof import("@etcd-ts/ctl");
   let output = "";
   const write = (text: string | Uint8Array): void => {
     output += Buffer.from(text).toString();
   };
-  return (await run(words, { ...nodeIo(), environment: {}, out: write, error: write })) === 0 ? output : "";
+  // Help texts need nothing else of an `Io`.
+  const io = { environment: {}, out: write, error: write } as Io;
+  return (await run(words, io)) === 0 ? output : "";
 }
 
 async function memberFlags(checkout: string): Promise<readonly string[]> {

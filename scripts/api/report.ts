@@ -23,6 +23,8 @@ export interface Structure {
   readonly constructs?: readonly Signature[];
   /** The values of an index signature. */
   readonly values?: Shape;
+  /** Types of libraries that it extends. Their members are not listed. */
+  readonly bases?: readonly string[];
   /** An instance of a class: programs do not implement it, they pass on what the library made. */
   readonly isClass?: true;
 }

@@ -235,7 +235,7 @@ describe(`the client with ${subject.name}`, () => {
     await open(strictUrl, { tls: known, waitForReady: true }).kv.get("a");
     const refused = `127.0.0.1:${await freePort()}`;
     const cases: [endpoint: string, why: RegExp, options?: Partial<EtcdClientOptions>][] = [
-      [refused, /ECONNREFUSED/],
+      [refused, /ECONNREFUSED/, { waitForReady: false }],
       [url, /certificate is .*elsewhere/, { tls: { ...tls, serverName: "elsewhere" } }],
       [strictUrl, /tls\.cert and tls\.key/, { tls }],
       [url, /certificate.*tls\.ca/],

@@ -3,11 +3,14 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { decodeBase64, fromJson, isEmptyRange, keyRange, kv, parseJson, rangeContains } from "@etcd-ts/api";
+import { connect, EtcdClient, EtcdError, isEtcdError, UnreachableError } from "@etcd-ts/client";
 import { run } from "@etcd-ts/ctl";
 import { connectInProcess, GrpcServer, type MethodHandler, unary } from "@etcd-ts/grpc";
 import { snapshotFromWire } from "@etcd-ts/raft";
 import { startEtcd, startMember } from "@etcd-ts/server";
 import { expect, test } from "vitest";
+import { freePort } from "../../harness/ports.js";
+import { nodeClock } from "../../packages/client/src/transport.js";
 import { configFromFlags } from "../../packages/server/src/config/load-config.js";
 import { portChoices } from "../../packages/server/src/embed/embedded.js";
 import { createNodeEnv } from "../../packages/server/src/platform/env.js";
@@ -131,4 +134,40 @@ test.each([
     execute: async () => result,
   };
   expect(await run([`--endpoints=${etcd.endpoints[0]}`, "lock", "name", "program"], io)).toBe(exitCode);
+});
+
+test("an aborted call rejects with the signal's reason, which passes for an EtcdError", async () => {
+  await using etcd = await startEtcd({ memory: true });
+  const client = new EtcdClient({ endpoints: etcd.endpoints });
+  try {
+    const signal = AbortSignal.abort();
+    const error = await client.kv.get("key", { signal }).catch((thrown) => thrown);
+    expect(error).toBe(signal.reason);
+    expect([isEtcdError(error), error instanceof EtcdError, error.code, error.name]).toEqual([
+      true,
+      true,
+      1,
+      "AbortError",
+    ]);
+    const own = new Error("mine");
+    await expect(client.kv.get("key", { signal: AbortSignal.abort(own) })).rejects.toBe(own);
+    expect(isEtcdError(own)).toBe(false);
+  } finally {
+    client.close();
+  }
+});
+
+test("an EtcdClient waits for a server that does not listen yet; connect does not", async () => {
+  const clientUrl = `http://127.0.0.1:${await freePort()}`;
+  // On this clock no time passes, however long the start takes.
+  const client = new EtcdClient({ endpoints: [clientUrl], timeoutMs: 0, clock: { ...nodeClock, now: () => 0 } });
+  const put = client.kv.put("key", "value");
+  await using impatient = connect(clientUrl);
+  await expect(impatient.keyspace("").get("key")).rejects.toBeInstanceOf(UnreachableError);
+  await using _etcd = await startEtcd({ memory: true, clientUrl });
+  try {
+    expect((await put).header.revision).toBe(2);
+  } finally {
+    client.close();
+  }
 });

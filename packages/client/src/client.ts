@@ -42,7 +42,8 @@ export interface EtcdClientOptions {
   readonly dialTimeoutMs?: number | undefined;
   /**
    * Calls wait for their whole time for a server that has never been there, e.g. because it is started beside this program.
-   * Default false: they reject as soon as no endpoint can be reached. Servers that were reached once are always waited for.
+   * False, the default of `connect`: they reject as soon as no endpoint can be reached. By default, an `EtcdClient` first
+   * waits some seconds for a server that does not listen yet. Servers that were reached once are always waited for.
    */
   readonly waitForReady?: boolean | undefined;
   /** A PING goes out after so many milliseconds of silence while calls are open; 0 = never. Default 10 000. */
@@ -70,6 +71,7 @@ const defaultTimeoutMs = 10_000;
 const defaultDialTimeoutMs = 5_000;
 /** Source: grpc/grpc doc/connection-backoff.md MIN_CONNECT_TIMEOUT. */
 const patientDialTimeoutMs = 20_000;
+const defaultStartWaitMs = 5_000;
 /** Servers count more frequent ones as an attack. Source: etcd server/embed/config.go GRPCKeepAliveMinTime. */
 const defaultKeepaliveTimeMs = 10_000;
 const defaultKeepaliveTimeoutMs = 5_000;
@@ -248,6 +250,7 @@ function socketTransport(
     // Who waits in any case gains nothing from an attempt cut short, and on a busy machine none would ever be done.
     dialTimeoutMs: waitForReady ? Math.max(dialTimeoutMs, patientDialTimeoutMs) : dialTimeoutMs,
     waitForReady,
+    startWaitMs: options.waitForReady === undefined ? defaultStartWaitMs : 0,
     keepaliveTimeMs: options.keepaliveTimeMs ?? defaultKeepaliveTimeMs,
     keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? defaultKeepaliveTimeoutMs,
     sendMessageBytesMax: options.sendMessageBytesMax ?? defaultSendMessageBytesMax,

@@ -1,6 +1,7 @@
 /** What the client throws: `EtcdError` for every failed call, with etcd's code and text. */
 
 import { brand, EtcdError, errorSpecs, reasonOfMessage } from "@etcd-ts/api";
+import { markAsCanceled } from "./deprecated.js";
 import type { CancelSignal } from "./transport.js";
 
 /** gRPC status codes that the client itself makes or looks for. Source: grpc/grpc doc/statuscodes.md. */
@@ -53,7 +54,7 @@ export function closedError(): EtcdError {
 
 /** What is thrown when a signal has ended the wait: the signal's own reason, as by `fetch`. */
 export function abortReason({ reason }: CancelSignal): unknown {
-  return reason ?? canceledError();
+  return markAsCanceled(reason) ?? canceledError();
 }
 
 /** The time is over; `why` says what stood in the way, when that is known, and `cause` what a connection failed with. */

@@ -40,6 +40,8 @@ export interface SocketTransportOptions {
   readonly dialTimeoutMs: number;
   /** Calls wait although no server has ever been reached. */
   readonly waitForReady: boolean;
+  /** Without `waitForReady`: how long calls wait for a server that does not listen yet. Default 0. */
+  readonly startWaitMs?: number;
   /** A PING goes out after so many milliseconds without traffic while calls are open; 0 = never. */
   readonly keepaliveTimeMs: number;
   /** The connection is given up when nothing comes within so many milliseconds after the PING. */
@@ -73,6 +75,8 @@ export class SocketTransport implements Transport {
   #turn = 0;
   /** A server has been there: it is waited for from now on, since servers are restarted. */
   #wasReady = false;
+  /** When the attempts began to fail that no call has been told of yet. */
+  #downSinceMs: number | undefined;
   #closed = false;
 
   /** Throws TypeError for an endpoint that is none. */
@@ -201,9 +205,18 @@ export class SocketTransport implements Transport {
   #onDown(): void {
     this.#reportStatus();
     if (this.#wasReady || this.#options.waitForReady || !this.#servers.every(({ isDown }) => isDown)) return;
+    if (this.#mayBeStarting()) return;
+    this.#downSinceMs = undefined;
     const why = this.#whyNotReady();
     for (const server of this.#servers) server.rest();
     for (const waiter of [...this.#waiters]) waiter.reject(new UnreachableError(why));
+  }
+
+  #mayBeStarting(): boolean {
+    const { clock, startWaitMs = 0 } = this.#options;
+    this.#downSinceMs ??= clock.now();
+    const isUnbound = this.#servers.some(({ why }) => /ECONNREFUSED|ENOENT/.test(why));
+    return isUnbound && this.#waiters.size > 0 && clock.now() - this.#downSinceMs < startWaitMs;
   }
 }
 

@@ -21,7 +21,9 @@ const signalExitCode = 255;
 export function toCurrentIo(io: Io): CurrentIo {
   return {
     environment: io.environment,
-    terminal: io.terminal,
+    get terminal() {
+      return io.terminal;
+    },
     out: (text) => io.out(text),
     error: (text) => io.error(text),
     readInput: () => io.readInput(),

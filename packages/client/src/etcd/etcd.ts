@@ -44,7 +44,8 @@ export function connect(
   options: Omit<EtcdClientOptions, "endpoints"> = {},
 ): Etcd {
   check("the options of connect", options, is.object);
-  return new Etcd(new EtcdClient({ ...options, endpoints: typeof endpoints === "string" ? [endpoints] : endpoints }));
+  const list = typeof endpoints === "string" ? [endpoints] : endpoints;
+  return new Etcd(new EtcdClient({ ...options, endpoints: list, waitForReady: options.waitForReady ?? false }));
 }
 
 /** A connection to a cluster; made by `connect`. */
