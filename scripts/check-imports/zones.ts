@@ -89,6 +89,7 @@ const zoneRules: readonly { readonly path: RegExp; readonly zone: Zone }[] = [
     path: /^packages\/server\/src\/(platform\/|(.*\/)?main\.ts$|.*\.worker\.ts$)/,
     zone: "real",
   },
+  { path: /^packages\/utl\/src\/platform\//, zone: "real" },
   { path: /^packages\/(server|bbolt|utl)\/src\/(?!main\.ts$)/, zone: "ported" },
 ];
 

@@ -4,6 +4,7 @@ export { ImageFormatError, ImageReader, layOutImage, type Row, writeImage } from
 export { JwtTokens } from "./auth/jwt-tokens.js";
 export { SimpleTokens } from "./auth/simple-tokens.js";
 export type { MemberLimits } from "./bootstrap/bootstrap.js";
+export { liveDirectory } from "./bootstrap/find-database.js";
 export { convertToGo } from "./bootstrap/go-directory.js";
 export { publishAttributes } from "./bootstrap/publisher.js";
 export { type OfflineEnv, withStoppedMember } from "./bootstrap/stopped-member.js";
