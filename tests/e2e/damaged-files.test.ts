@@ -1,7 +1,17 @@
 /** The programs on a data directory that is damaged, belongs to another user, or has little address space to be mapped in. */
 
 import { spawnSync } from "node:child_process";
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Member, memberEnvironment } from "../../harness/member.js";
@@ -71,4 +81,45 @@ test("a database whose log is lost can still be saved as a snapshot", () => {
   expect(etcdutl(...save, "--without-wal").status).toBe(0);
   const { stdout } = etcdutl("snapshot", "status", `${member.directory}/saved.db`, "-w", "json");
   expect(JSON.parse(stdout)).toMatchObject({ revision: 2, totalKey: 1 });
+});
+
+test("etcdutl defrag deletes no database but the one that it has copied", () => {
+  const directory = intactDirectory();
+  cpSync(`${directory}/member/lmdb-1`, `${directory}/member/lmdb-5`, { recursive: true });
+  expect(etcdutl("defrag", "--data-dir", directory).status).toBe(0);
+  expect(readdirSync(`${directory}/member`).filter((name) => name.startsWith("lmdb"))).toEqual(["lmdb-5", "lmdb-6"]);
+  rmSync(`${directory}/member/CURRENT`);
+  expect(etcdutl("defrag", "--data-dir", directory).stderr).toContain(
+    "CURRENT is missing; the directory holds lmdb-5 and lmdb-6",
+  );
+  expect(existsSync(`${directory}/member/lmdb-6/data.mdb`)).toBe(true);
+});
+
+/** Only root can give files to another user; for anybody else this checks the modes. */
+test("etcdutl keeps the owner and the modes of a data directory", async () => {
+  const directory = intactDirectory();
+  const [uid, gid] = process.getuid?.() === 0 ? [4242, 4243] : [lstatSync(directory).uid, lstatSync(directory).gid];
+  const paths = (): string[] => [".", ...readdirSync(directory, { recursive: true, encoding: "utf8" })];
+  // The commands have to create it.
+  rmSync(`${directory}/member/lmdb-1/lock.mdb`);
+  for (const path of paths().map((name) => join(directory, name))) {
+    chownSync(path, uid, gid);
+    chmodSync(path, lstatSync(path).isDirectory() ? 0o750 : 0o640);
+  }
+  const modeOf = (name: string): number => lstatSync(`${directory}/member/${name}`).mode & 0o777;
+  const run = (...args: string[]): void => {
+    expect(etcdutl(...args).status).toBe(0);
+    const owners = paths().map((name) => ({ name, ...lstatSync(join(directory, name)) }));
+    expect(owners.filter((file) => file.uid !== uid || file.gid !== gid).map(({ name }) => name)).toEqual([]);
+  };
+  run("hashkv", `${directory}/member/snap/db`);
+  run("defrag", "--data-dir", directory);
+  expect(["CURRENT", "lmdb-2", "lmdb-2/data.mdb"].map(modeOf)).toEqual([0o640, 0o750, 0o640]);
+  run("convert", "--data-dir", directory);
+  expect(modeOf("snap/db")).toBe(0o640);
+  run("defrag", "--data-dir", directory);
+  expect(modeOf("snap/db")).toBe(0o640);
+  await member.boot(etcd);
+  expect((await member.post("/v3/kv/range", JSON.stringify({ key: btoa("color") })))?.body).toContain(btoa("blue"));
+  await member.stop();
 });

@@ -13,6 +13,7 @@ import {
   Defragmentation,
   importImage,
   LiveDatabase,
+  liveDirectory,
   type OfflineEnv,
   saveImage,
   withStoppedMember,
@@ -51,8 +52,7 @@ export class DataDirectory {
 
   /** Changes the database and gives its free pages back. Rejects when there is none, or while a member runs. */
   async rebuild(change: Change = async () => {}): Promise<void> {
-    const { disk } = this.#env;
-    if (!(await disk.exists(`${this.#member}/CURRENT`))) return this.#rebuildGo(change);
+    if (!(await this.#isOurs())) return this.#rebuildGo(change);
     await this.#locked(async (directory) => {
       const live = new LiveDatabase(await this.#env.openDatabase(directory, { mustExist: true }));
       try {
@@ -68,7 +68,7 @@ export class DataDirectory {
 
   /** Writes what our member has to a file in etcd's format; false when the directory is not ours. */
   async exportImage(path: string): Promise<boolean> {
-    if (!(await this.#env.disk.exists(`${this.#member}/CURRENT`))) return false;
+    if (!(await this.#isOurs())) return false;
     await (await this.#lock()).release();
     await withStoppedMember(
       this.#env,
@@ -80,8 +80,13 @@ export class DataDirectory {
 
   /** Calls `use` with the directory of our database, under the lock. Rejects when there is none, or while a member runs. */
   async withDatabase<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
-    if (await this.#env.disk.exists(`${this.#member}/CURRENT`)) return this.#locked(use);
+    if (await this.#isOurs()) return this.#locked(use);
     throw new Error(`${this.#path} is not a data directory of etcd-ts: it has no member/CURRENT`);
+  }
+
+  /** Rejects when there are databases of ours, but CURRENT names none of them. */
+  async #isOurs(): Promise<boolean> {
+    return (await liveDirectory(this.#env.disk, this.#member)) !== undefined;
   }
 
   async #locked<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {

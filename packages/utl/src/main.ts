@@ -20,10 +20,13 @@ import { defragCommand } from "./defrag.js";
 import { dumpCommand } from "./dump.js";
 import { hashKvCommand } from "./hashkv.js";
 import { migrateCommand } from "./migrate.js";
+import { OwnershipKeeper } from "./platform/keep-ownership.js";
 import { snapshotCommand } from "./snapshot.js";
 import { verifyCommand } from "./verify.js";
 
 const env = createNodeEnv({ log: { format: "console", outputs: ["stderr"], rotation: undefined } });
+const keeper = new OwnershipKeeper();
+keeper.guard(env.disk);
 
 const versionCommand: Command<Invocation> = {
   name: "version",
@@ -65,7 +68,7 @@ const root: Command<Invocation> = {
 const program: Program<Invocation> = {
   root,
   helpIsUsage: true,
-  execute: (run, invocation) => run(invocation),
+  execute: (run, invocation) => keeper.run(run, invocation),
 };
 
 void runProgram(program, process.argv.slice(2), nodeIo()).then((exitCode) => {

@@ -10,21 +10,11 @@ export class OwnershipKeeper {
   #ownership: Ownership | undefined;
 
   /** A rename makes a new database the live one, so its files get their owner before: the command may be killed. */
-  guard(disk: Disk): Disk {
-    return {
-      open: (path, mode) => disk.open(path, mode),
-      readFile: (path) => disk.readFile(path),
-      list: (path) => disk.list(path),
-      exists: (path) => disk.exists(path),
-      mode: (path) => disk.mode(path),
-      makeDirectory: (path) => disk.makeDirectory(path),
-      remove: (path) => disk.remove(path),
-      syncDirectory: (path) => disk.syncDirectory(path),
-      lock: (path) => disk.lock(path),
-      rename: async (from, to) => {
-        this.#ownership?.restore();
-        await disk.rename(from, to);
-      },
+  guard(disk: Pick<Disk, "rename">): void {
+    const rename = disk.rename.bind(disk);
+    disk.rename = async (from, to) => {
+      this.#ownership?.restore();
+      await rename(from, to);
     };
   }
 

@@ -76,7 +76,7 @@ function roleOf(path: string, stats: Stats): string {
   const role = path
     .replace(/\/lmdb-\d+(?=\/[^/]+$|$)/, "/lmdb")
     .replace(/\/CURRENT\.tmp$/, "/CURRENT")
-    .replace(/\/snap\/(db|converted)$/, "/lmdb/data.mdb");
+    .replace(/\/snap\/(db|converted)(\.part)?$/, "/lmdb/data.mdb");
   return stats.isDirectory() ? `${role}/` : role;
 }
 
@@ -92,8 +92,9 @@ function apply(path: string, { uid, gid, mode }: Attributes): void {
     const stats = fstatSync(fd);
     if (stats.isFile() && stats.nlink > 1) return;
     fchmodSync(fd, mode & modeBits);
-    // Only root can give a file away. What another user creates is that user's, as the member's own files would be.
+    // Only root can give a file away. Another user can share it with a group of theirs.
     if (process.geteuid?.() === 0) fchownSync(fd, uid, gid);
+    else if (process.getgroups?.().includes(gid)) fchownSync(fd, stats.uid, gid);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
     const reason = error instanceof Error ? error.message : String(error);
