@@ -1,6 +1,7 @@
 /** The programs in `examples/`, as they are, against our member and Go etcd. */
 
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -38,7 +39,11 @@ describe(`the examples with ${subject.name}`, () => {
 
   function run(name: string, ...args: string[]): Program {
     const program = join(repository, "build/examples", `${name}.js`);
-    const child = spawn(process.execPath, [program, member.endpoint, ...args], {
+    return start(name, [program, member.endpoint, ...args]);
+  }
+
+  function start(name: string, args: readonly string[]): Program {
+    const child = spawn(process.execPath, args, {
       stdio: ["ignore", "pipe", "inherit"],
     });
     running.push(child);
@@ -143,15 +148,15 @@ describe(`the examples with ${subject.name}`, () => {
 
     async "cache responds from its copy"() {
       await etcd.keyspace("prices/").put("apple", "3");
-      const start = async () => {
+      const serve = async () => {
         const port = String(await freePort());
         const program = run("cache", port);
         const price = async (name: string) => (await fetch(`http://127.0.0.1:${port}/${name}`)).text();
         expect([await program.line(), await price("apple")]).toEqual(["1 prices", "3\n"]);
         return { ...program, price };
       };
-      (await start()).child.kill();
-      const { until, price } = await start();
+      (await serve()).child.kill();
+      const { until, price } = await serve();
       return async () => {
         await etcd.keyspace("prices/").put("pear", "4");
         await until("2 prices");
@@ -163,6 +168,18 @@ describe(`the examples with ${subject.name}`, () => {
 
   it.concurrent.each(Object.entries(scenarios))("%s", async (_name, scenario) => {
     afterOutage.push(await scenario());
+  });
+
+  it("etcdctl lock holds, and another waits", async () => {
+    const ctl = [join(repository, "bin/etcdctl"), `--endpoints=${member.endpoint}`, "lock", "--ttl=3", "ctl"];
+    const holder = start("the holder", ctl);
+    const exited = once(holder.child, "exit");
+    expect(await holder.line()).toMatch(/^ctl\//);
+    const waiter = start("the waiter", [...ctl, "echo", "locked"]);
+    await untilSize("ctl/", 2);
+    afterOutage.push(async () => {
+      expect([(await exited)[0], await waiter.line()]).toEqual([1, "locked"]);
+    });
   });
 
   it("all go on after an outage that is longer than their leases", async () => {

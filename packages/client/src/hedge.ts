@@ -9,6 +9,8 @@ import type { ClientClock, Connection, ConnectionCall, Timer } from "./transport
 
 /** What a busy member is given when the call has no deadline, or a distant one. */
 const busyMsMax = 5_000;
+/** A shorter silence says nothing about a member, however near the deadline is. */
+const delayMsMin = 50;
 
 export interface HedgedRequest<T> {
   readonly health: MemberHealth;
@@ -23,7 +25,7 @@ export interface HedgedRequest<T> {
 export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<T> {
   const { health, clock, timeoutMs } = request;
   const startedAt = clock.now();
-  const delayMs = Math.min(silenceMsMax, (timeoutMs ?? Number.POSITIVE_INFINITY) / 4);
+  const delayMs = Math.max(delayMsMin, Math.min(silenceMsMax, (timeoutMs ?? Number.POSITIVE_INFINITY) / 4));
   const busyMs = Math.min(busyMsMax, (timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
   return new Promise((resolve, reject) => {
     const used: Connection[] = [];

@@ -102,7 +102,7 @@ export const requestRules: Rules = {
   minCreateRevision: is.integer,
   maxCreateRevision: is.integer,
   notBefore: is.integer,
-  pageLimit: is.positive,
+  pageLimit: is.integer,
   lease: is.id,
   prevKv: is.boolean,
   ignoreValue: is.boolean,

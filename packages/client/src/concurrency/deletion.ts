@@ -7,8 +7,10 @@ import type { EtcdClient } from "../client.js";
 import { isCompactedError } from "../errors.js";
 import { HistoryChangedError } from "../history-check.js";
 import type { Bytes } from "../keys.js";
-import { backOff } from "../persist.js";
-import type { Watcher } from "../watcher.js";
+
+const interruptedMs = 50;
+/** A member that is behind the read is usually just lagging, and its watch still works, so there is no hurry. */
+const behindMs = 1_000;
 
 export interface DeletionOptions extends Pick<CallOptions, "signal" | "metadata"> {
   readonly requireLeader?: boolean;
@@ -24,21 +26,25 @@ export function waitForDeletion(
   after: ResponseHeader,
   { signal: outer, metadata, requireLeader }: DeletionOptions,
 ): Promise<"deleted" | "unknown"> {
-  return bounded(client.clock, { signal: outer }, async ({ signal }) => {
-    const watchers: Watcher[] = [];
+  return bounded(client.clock, { signal: outer }, async (bounds) => {
+    const { signal } = bounds;
     try {
       return await new Promise<"deleted" | "unknown">((resolve, reject) => {
-        const readAgainSoon = (): void => void backOff(client, 0, signal).then(() => resolve("unknown"), reject);
+        // When the wait is over sooner, the watchers report why.
+        const readAgainAfter = (delayMs: number): void =>
+          void client
+            .sleep(delayMs * (1 + client.clock.random()), signal)
+            .then(() => signal.aborted || resolve("unknown"));
+        const onInterrupted = (): void => readAgainAfter(interruptedMs);
         const onError = (error: unknown): void => {
           if (isCompactedError(error) || error instanceof HistoryChangedError) resolve("unknown");
           else reject(error);
         };
-        const options = { signal, metadata, requireLeader, onInterrupted: readAgainSoon, filter: "noPut" } as const;
+        const options = { signal, metadata, requireLeader, onInterrupted, filter: "noPut" } as const;
         for (const key of keys) {
           const watcher = client.watch(key, { ...options, startRevision: after.revision + 1 });
-          watchers.push(watcher);
           watcher.created.then(({ revision, clusterId }) => {
-            if (revision < after.revision || clusterId !== after.clusterId) readAgainSoon();
+            if (revision < after.revision || clusterId !== after.clusterId) readAgainAfter(behindMs);
           }, onError);
           watcher
             .events()
@@ -47,7 +53,7 @@ export function waitForDeletion(
         }
       });
     } finally {
-      for (const watcher of watchers) watcher.end();
+      bounds.end();
     }
   });
 }

@@ -13,6 +13,7 @@ import { type Bytes, toBytes } from "../keys.js";
 import { type Loop, leavable } from "../leavable.js";
 import { compare, op } from "../ops.js";
 import { callRules, checkOptions } from "../options.js";
+import { persistently } from "../persist.js";
 import { ConcurrencyError } from "./errors.js";
 import { Ownership } from "./ownership.js";
 import { type JoinedPlace, type Place, Queue } from "./queue.js";
@@ -140,9 +141,12 @@ export class Election {
     );
   }
 
-  async *#leaders(options: CallOptions): AsyncGenerator<LeaderState, void, undefined> {
-    for (;;) {
-      const { header, kvs } = await this.#first(options);
+  async *#leaders(
+    options: CallOptions & { readonly signal: AbortSignal },
+  ): AsyncGenerator<LeaderState, void, undefined> {
+    const read = (): Promise<Answer<RangeResponse>> => this.#first(options);
+    for (let isFirst = true; ; isFirst = false) {
+      const { header, kvs } = await (isFirst ? read() : persistently(this.#session.client, options.signal, read));
       try {
         const leader = kvs[0] ?? (await this.#firstPut(header.revision + 1, options));
         const start = kvs[0] === undefined ? leader.modRevision : header.revision;

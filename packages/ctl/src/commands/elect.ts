@@ -1,10 +1,13 @@
 import { createRangeResponse } from "@etcd-ts/api/etcdserverpb";
 import { badArguments, ExitCode, ExitError, flag } from "@etcd-ts/cli";
-import { Election, Session } from "@etcd-ts/client";
+import { Election } from "@etcd-ts/client";
+import { aborted, contend } from "../contend.js";
 import type { Command, Connected } from "../context.js";
 import { printGet } from "./get.js";
 import { groups } from "./groups.js";
-import { aborted } from "./lock.js";
+
+/** Seconds. Source: etcd client/v3/concurrency/session.go defaultSessionTTL. */
+const ttl = 60;
 
 export const electCommand: Command = {
   name: "elect",
@@ -45,16 +48,20 @@ async function campaign(
   proposal: string,
   interruption: AbortSignal,
 ): Promise<void> {
-  const session = await Session.create(client);
-  try {
-    const election = new Election(session, name);
-    await election.campaign(proposal, { signal: interruption });
-    const { leadership, signal: lost } = election;
-    if (leadership !== undefined) printGet(await client.kv.get(leadership.key), printer);
-    await aborted(AbortSignal.any([interruption, lost]));
-    if (lost.aborted) throw new ExitError(ExitCode.error, "elect: session expired");
-    await election.resign();
-  } finally {
-    await session.close();
-  }
+  await contend(client, {
+    ttl,
+    interruption,
+    acquire: async (session) => {
+      const election = new Election(session, name);
+      await election.campaign(proposal, { signal: interruption });
+      return election;
+    },
+    hold: async (election) => {
+      const { leadership, signal: lost } = election;
+      if (leadership !== undefined) printGet(await client.kv.get(leadership.key), printer);
+      await aborted(AbortSignal.any([interruption, lost]));
+      if (lost.aborted) throw new ExitError(ExitCode.error, "elect: session expired");
+      await election.resign();
+    },
+  });
 }

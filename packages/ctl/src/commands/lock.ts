@@ -1,5 +1,6 @@
 import { badArguments, ExitCode, ExitError, intFlag } from "@etcd-ts/cli";
-import { Mutex, Session } from "@etcd-ts/client";
+import { Mutex, type Session } from "@etcd-ts/client";
+import { aborted, contend } from "../contend.js";
 import type { Command, Connected, Context } from "../context.js";
 import { printGet } from "./get.js";
 import { groups } from "./groups.js";
@@ -21,32 +22,34 @@ export const lockCommand: Command = {
     }
     const connected = await context.connect();
     const interruption = io.interruption();
-    const session = await Session.create(connected.client, { ttl: flags.number("ttl") || defaultTtl });
-    try {
-      await hold({ ...connected, io }, session, name, command, interruption);
-    } finally {
-      await session.close();
-    }
+    await contend(connected.client, {
+      ttl: flags.number("ttl") || defaultTtl,
+      interruption,
+      acquire: async (session) => {
+        const mutex = new Mutex(session, name);
+        return { name, mutex, revision: (await mutex.lock({ signal: interruption })).revision };
+      },
+      hold: (lock, session) => hold({ ...connected, io }, session, lock, command, interruption),
+    });
   },
 };
 
 async function hold(
   { client, io, printer }: Connected & Pick<Context, "io">,
   session: Session,
-  name: string,
+  { name, mutex, revision }: { readonly name: string; readonly mutex: Mutex; readonly revision: number },
   command: readonly string[],
   interruption: AbortSignal,
 ): Promise<void> {
-  const mutex = new Mutex(session, name);
-  const header = await mutex.lock({ signal: interruption });
   const lost = mutex.signal;
   if (command.length > 0) {
     // The command is left running, as by Go's etcdctl: it may have deleted ETCD_LOCK_KEY itself to unlock early.
     lost.addEventListener("abort", () => io.error(`Warning: the lock ${JSON.stringify(name)} is no longer held\n`));
     const failure = await io.execute(command, {
       ETCD_LOCK_KEY: Buffer.from(mutex.key).toString(),
-      ETCD_LOCK_REV: String(header.revision),
+      ETCD_LOCK_REV: String(revision),
     });
+    if (session.lost.aborted) throw new ExitError(ExitCode.error, "session expired");
     await mutex.unlock();
     if (failure !== undefined) throw new ExitError(failure.exitCode, failure.text);
     return;
@@ -57,11 +60,4 @@ async function hold(
   await aborted(AbortSignal.any([interruption, lost]));
   if (lost.aborted) throw new ExitError(ExitCode.error, "session expired");
   await mutex.unlock();
-}
-
-export function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener("abort", () => resolve(), { once: true });
-  });
 }

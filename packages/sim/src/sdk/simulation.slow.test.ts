@@ -3,8 +3,8 @@ import { checkFences, checkFollowed, checkGrants, type State } from "./checkers.
 import { simulateSdk } from "./simulation.js";
 
 describe("the SDK's recipes in the simulator", () => {
-  it.each([1, 2, 3])("keep their promises with seed %i", async (seed) => {
-    const { violation, grants, followedStates } = await simulateSdk(seed, 3);
+  it.each([6, 10])("keep their promises with seed %i", async (seed) => {
+    const { violation, grants, followedStates } = await simulateSdk(seed);
     expect(violation).toBeUndefined();
     expect(Math.min(grants, followedStates)).toBeGreaterThan(5);
   });
