@@ -125,7 +125,7 @@ const completion: Part = {
       "get -- --p",
       "endpoint --cl",
       "endpoint status --",
-      "snapshot ''",
+      "snapshot sa",
       "get --nonsense ''",
       "get -w",
     ],

@@ -32,6 +32,7 @@ test("without IPv6 an unspecified address stands for IPv4, but a port in use is 
     return address;
   };
   expect(await bindHost("::", failing("EAFNOSUPPORT"))).toBe("0.0.0.0");
+  expect(await bindHost("", failing("Address family not supported by protocol"))).toBe("0.0.0.0");
   await expect(bindHost("0.0.0.0", failing("EADDRINUSE"))).rejects.toThrow("EADDRINUSE");
 });
 

@@ -4,9 +4,9 @@ import { systemResolver } from "./dns/resolver.js";
 import { canonicalAddress } from "./ip-address.js";
 import { inForeground } from "./long-timer.js";
 
-/** The system has no IPv6, or the process may not use it. */
+/** The system has no IPv6, or the process may not use it. Native modules report the text instead of the code. */
 const withoutIpv6 =
-  /EAFNOSUPPORT|EPROTONOSUPPORT|EADDRNOTAVAIL|EPERM|EACCES|ENOTSUP|EINVAL|os error (?:1|13|93|97|99)\b/;
+  /EAFNOSUPPORT|EPROTONOSUPPORT|EADDRNOTAVAIL|EPERM|EACCES|ENOTSUP|EINVAL|not supported|not available|cannot assign/i;
 
 /**
  * Calls `bind` with the address that `host` stands for. For "", `0.0.0.0` and `::` that is `::`, which also accepts
