@@ -58,7 +58,7 @@ test("an auth port with one method for each request is asked", () => {
   const leases = { keysOf: () => [] };
   const port = toAuthPort({
     ...noAuth,
-    refusePut: (_, { key }) => (key[0] === 0x78 ? "permissionDenied" : undefined),
+    refusePut: (_: unknown, { key }: { key: Uint8Array }) => (key[0] === 0x78 ? "permissionDenied" : undefined),
     refuseLeaseRevoke: () => "permissionDenied",
   });
   expect(port.refusePut(sender, "x", { prevKv: false, lease: 0n }, leases)).toBe("permissionDenied");

@@ -200,7 +200,7 @@ test("a sender is shown signs of life while it waits, and may give up", async ()
   await withServer(
     (request) => {
       requests.push(request);
-      request.showLife();
+      request.showLife?.();
     },
     async (port, network) => {
       const controller = new AbortController();
