@@ -1,5 +1,6 @@
 /** One member of three holds other data than the others: it is found out. */
 
+import { request } from "node:http";
 import { join } from "node:path";
 import { BufferedBackend, createNodeEnv, currentDatabase } from "@etcd-ts/server/internal";
 import { afterEach, expect, test } from "vitest";
@@ -78,6 +79,23 @@ test("started first, it does not keep the others from starting, and leaves the s
   await cluster!.leader([second, third]);
   await third.client.kv.put("still", "writable");
   expect((await second.client.kv.get("key19")).kvs[0]?.value).toEqual(new TextEncoder().encode("value19"));
+});
+
+test("a member gives its peers no hash that depends on how far its compaction has come", async () => {
+  cluster = await Cluster.start({ kinds: ["ours"], flags: ["--compaction-sleep-interval", "1h"] });
+  const { client, peerUrl } = cluster.members[0]!;
+  const askHash = () =>
+    new Promise<number | undefined>((resolve, reject) => {
+      const options = { method: "GET", headers: { "content-length": 2 }, agent: false };
+      request(`${peerUrl}/members/hashkv`, options, (response) => resolve(response.resume().statusCode))
+        .on("error", reject)
+        .end("{}");
+    });
+  await client.kv.put("key", "value");
+  const { header } = await client.kv.delete("key");
+  expect(await askHash()).toBe(200);
+  await client.kv.compact(header.revision);
+  expect(await askHash()).toBe(400);
 });
 
 test("the hashes of a compaction tell the leader which member it is, and nobody may write any more", async () => {

@@ -13,6 +13,7 @@ let connected: bigint[];
 let finding: string | undefined;
 let alarmed: bigint[];
 let isLeader: boolean;
+let isCompacting: boolean;
 let timers: (() => void)[];
 let time: number;
 let monitor: CorruptionMonitor;
@@ -35,6 +36,7 @@ beforeEach(() => {
   finding = undefined;
   alarmed = [];
   isLeader = true;
+  isCompacting = false;
   timers = [];
   time = 0;
   const member = {
@@ -56,6 +58,7 @@ beforeEach(() => {
     mvcc: {
       currentRevision: () => 10,
       compactionHashes: () => compactions,
+      hasStableHash: () => !isCompacting,
     },
     membership: { members: () => memberIds.map((id) => ({ id, isLearner: learnerIds.includes(id) })) },
     connections: { isActive: (id: bigint) => connected.includes(id) },
@@ -120,6 +123,18 @@ describe("before serving", () => {
   test.each(["88", "888-", "7888", "88+77"])("a member is outvoted by %s", async (others) => {
     setCluster(others, 10);
     expect(await monitor.checkInitially()).toMatch(/^1 found data inconsistency with peers.*etcdctl member replace/);
+  });
+
+  test("a member with an unfinished compaction starts, and is compared when that has ended", async () => {
+    setCluster("88", 10);
+    isCompacting = true;
+    expect(await monitor.checkInitially()).toBeUndefined();
+    monitor.start();
+    await runTimers(40);
+    expect(finding).toBeUndefined();
+    isCompacting = false;
+    await runTimers(12);
+    expect(finding).toMatch("differ from those of the majority");
   });
 
   test("a learner is outvoted by the only voter", async () => {

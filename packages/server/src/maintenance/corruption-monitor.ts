@@ -32,7 +32,7 @@ export interface CheckedMember {
   readonly isLeader: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly mvcc: Pick<Mvcc, "currentRevision" | "compactionHashes">;
+  readonly mvcc: Pick<Mvcc, "currentRevision" | "compactionHashes" | "hasStableHash">;
   readonly membership: { members(): readonly { readonly id: bigint; readonly isLearner: boolean }[] };
   readonly connections: { isActive(id: bigint): boolean };
   readonly quarantine: { readonly finding: string | undefined; outvoted(finding: string): void };
@@ -187,7 +187,7 @@ export class CorruptionMonitor {
       await this.#sleep(askAgainMs);
       const { connections } = this.#member;
       const reachable = this.#voters().filter((id) => id !== memberId && connections.isActive(id));
-      if (reachable.every((id) => compared.has(id)) || !(await this.#caughtUp())) continue;
+      if (!mvcc.hasStableHash(0) || reachable.every((id) => compared.has(id)) || !(await this.#caughtUp())) continue;
       const revision = mvcc.currentRevision();
       await this.#sleep(applyLagMs);
       const opinions = await this.#compareSelf(revision, reachable);
@@ -266,6 +266,7 @@ export class CorruptionMonitor {
 
   /** Undefined when the store cannot be hashed now. */
   #hash(revision: number): Promise<KeyValueHash | undefined> {
+    if (!this.#member.mvcc.hasStableHash(revision)) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       this.#member.hashKv(revision, (result) => {
         resolve(typeof result === "string" ? undefined : result);

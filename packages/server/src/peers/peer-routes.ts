@@ -149,6 +149,7 @@ export class PeerRoutes {
       (body) => {
         const revision = requestedRevision(body);
         if (revision === undefined) return request.respond(400, plain, "error unmarshalling request\n");
+        if (!this.#member.mvcc.hasStableHash(revision)) return request.respond(400, plain, "compaction in progress\n");
         const current = this.#member.mvcc.currentRevision();
         this.#member.hashKv(revision, (result) => {
           if (typeof result === "string")

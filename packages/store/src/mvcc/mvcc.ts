@@ -268,6 +268,14 @@ export class Mvcc implements WatchSource {
     };
   }
 
+  /**
+   * Whether the hash at `revision` may be compared with another member's now. When no key exists at that revision, etcd's
+   * hash includes the rows that an unfinished compaction has not deleted yet, so healthy members would differ.
+   */
+  hasStableHash(revision: number): boolean {
+    return !this.#compactor.pending || this.#hashes.at(revision) !== undefined;
+  }
+
   /** The hashes that compactions left behind, newest revision first. */
   compactionHashes(): readonly KeyValueHash[] {
     return this.#hashes.list();
