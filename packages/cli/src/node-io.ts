@@ -8,10 +8,8 @@ import { buffer } from "node:stream/consumers";
 import type { Io, ProgramFailure } from "./command.js";
 import { ExitError, fileErrorText } from "./exit.js";
 import { quote } from "./go-text.js";
-import { ignoreUnusedSignals } from "./signals.js";
 
 export function nodeIo(): Io {
-  ignoreUnusedSignals();
   let lines: AsyncIterableIterator<string> | undefined;
   // One reader for all who read lines: what it has read ahead would be lost with it.
   const inputLines = (): AsyncIterableIterator<string> => {

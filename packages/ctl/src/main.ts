@@ -1,8 +1,10 @@
 /** Entry of `bin/etcdctl`. */
 
 import { nodeIo } from "@etcd-ts/cli";
+import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { run } from "./program.js";
 
+ignoreUnusedSignals();
 // Not awaited here, since what is bundled for `require` cannot wait at its top level.
 void run(process.argv.slice(2), nodeIo()).then((exitCode) => {
   // Standard input or a child may still hold the loop.

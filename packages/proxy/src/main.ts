@@ -5,6 +5,7 @@
  */
 
 import { type Command, type Invocation, nodeIo, runProgram } from "@etcd-ts/cli";
+import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { createNodeLogger } from "@etcd-ts/server/internal";
 import { consoleCommand } from "./console/command.js";
 import { grpcProxyCommand } from "./grpc/command.js";
@@ -23,4 +24,5 @@ const root: Command<Invocation> = {
 };
 
 const program = { root, execute: (run: (invocation: Invocation) => Promise<void>, made: Invocation) => run(made) };
+ignoreUnusedSignals();
 void runProgram(program, process.argv.slice(2), nodeIo()).then((exitCode) => process.exit(exitCode));

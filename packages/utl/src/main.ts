@@ -14,6 +14,7 @@ import {
   runProgram,
   stringFlag,
 } from "@etcd-ts/cli";
+import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { createNodeEnv, serverVersion } from "@etcd-ts/server/internal";
 import { convertCommand } from "./convert.js";
 import { defragCommand } from "./defrag.js";
@@ -71,6 +72,7 @@ const program: Program<Invocation> = {
   execute: (run, invocation) => keeper.run(run, invocation),
 };
 
+ignoreUnusedSignals();
 void runProgram(program, process.argv.slice(2), nodeIo()).then((exitCode) => {
   process.exitCode = exitCode;
 });
