@@ -63,21 +63,10 @@ const replaced: Readonly<Record<string, string>> = {
 /** Reads lmdb's keys that are text, which no table here has: code that is made at run time, within reach of all of a bundle. */
 const textReader = "eval(makeStringBuilder())";
 
-/** Where the thread that commits finds lmdb: bundled as well, or it would open as many files as a member did. */
-const lmdbPlace = `createRequire(import.meta.url).resolve("lmdb")`;
-
-/** Where a member finds the files of the console: beside the bundle instead of beside the compiled modules. */
-const consolePlace = `fileURLToPath(new URL("../../bundle/console/", import.meta.url))`;
-
 export const nativeParts: Plugin = {
   name: "native-parts",
-  transform(code, id) {
-    if (id.includes("/ordered-binary/")) return { code: code.replace(textReader, "undefined"), map: null };
-    if (code.includes(consolePlace))
-      return { code: code.replace(consolePlace, `(__dirname + "/console/")`), map: null };
-    if (!code.includes(lmdbPlace)) return undefined;
-    return { code: code.replace(lmdbPlace, `(__dirname + "/lmdb.cjs")`), map: null };
-  },
+  transform: (code, id) =>
+    id.includes("/ordered-binary/") ? { code: code.replace(textReader, "undefined"), map: null } : undefined,
   resolveId: (source) => (source in replaced ? `\0${source}.cjs` : undefined),
   load: (id) => (id.startsWith("\0") ? replaced[id.slice(1, -".cjs".length)] : undefined),
 };

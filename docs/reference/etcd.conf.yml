@@ -16,7 +16,7 @@ snapshot-count: 10000
 # Time between two heartbeats of the leader, in milliseconds (also in the file).
 heartbeat-interval: 100
 
-# Time without a leader before a member stands for election, in milliseconds (also in the file). At least 5 heartbeats, at most 50000.
+# Time without a leader before a member starts an election, in milliseconds (also in the file). At least 5 heartbeats, at most 50000.
 election-timeout: 1000
 
 # Skip most of the first election timeout at boot, so that the first leader is there sooner.
@@ -91,13 +91,13 @@ discovery-srv-name:
 # Refuse membership changes that would lose the quorum.
 strict-reconfig-check: true
 
-# Ask for votes before standing for election, so that a member that was cut off does not disturb the cluster on its return.
+# Hold a pre-vote before an election, so that a member that was partitioned does not disrupt the cluster when it returns.
 pre-vote: true
 
 # History kept by automatic compaction: hours or a duration (periodic), a number of revisions (revision). 0 turns it off. Quoted in the file.
 auto-compaction-retention: "0"
 
-# How the retention is meant: periodic or revision.
+# Unit of the retention: periodic or revision.
 auto-compaction-mode: "periodic"
 
 # Validity of the certificates made at start, in years. 0 means 1.
@@ -142,7 +142,7 @@ log-outputs: ["default"]
 # Lowest level logged: debug, info, warn (or warning), error, panic or fatal.
 log-level: "info"
 
-# Form of the log: json or console.
+# Log format: json or console.
 log-format: "json"
 
 # Rotate the one log file of --log-outputs.
@@ -181,7 +181,7 @@ compaction-batch-limit: 0
 # Pause between two steps of a compaction. 0 means 10ms.
 compaction-sleep-interval: 0
 
-# Time without events after which a watcher that asked for it is told the revision. 0 means 10m.
+# Time without events after which a watcher that requested it gets a progress notification. 0 means 10m.
 watch-progress-notify-interval: 0
 
 # An entry whose apply takes longer, or a read, is logged with where the time went.
@@ -235,7 +235,7 @@ scrub-interval: 21600000000000
 # During a run of quick writes, send entries every 10 ms to a follower that has no clients and that the quorum does not need.
 follower-pacing: true
 
-# Serve the console, a page to look after the cluster with, at /console/ of the client URLs. It needs the JSON gateway.
+# Serve the console, a web page for managing the cluster, at /console/ of the client URLs. It needs the JSON gateway.
 enable-console: true
 
 client-transport-security:

@@ -94,7 +94,7 @@ the last, and --history=ID which of its histories, if "etcdctl backup list" show
       {
         name: "save",
         usage: "<filename> --data-dir {data dir}",
-        short: "Stores what a member has that does not run; a running one is asked with etcdctl",
+        short: "Saves a snapshot of a stopped member; use etcdctl for a running one",
         flags: [
           ...directoryFlags,
           flag(

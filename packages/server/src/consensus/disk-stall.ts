@@ -66,7 +66,7 @@ export class DiskStall {
     this.#unsyncedMs = undefined;
     if (!this.#isSuspended) return;
     this.#isSuspended = false;
-    this.#logger.log("info", "the log is written again");
+    this.#logger.log("info", "WAL writes have resumed");
   }
 
   /** To be called before each tick of raft; false when the tick must be left out. */
@@ -95,7 +95,7 @@ export class DiskStall {
 
   #suspend(unsyncedMs: number): void {
     this.#isSuspended = true;
-    this.#logger.log("warn", "the log could not be written for too long: not leading and not standing for election", {
+    this.#logger.log("warn", "a WAL write is still stalled; neither leading nor campaigning", {
       "unsynced-for-ms": Math.round(unsyncedMs),
     });
   }
@@ -108,7 +108,7 @@ export class DiskStall {
       if (best === undefined || match > best.match) best = { id, match };
     }
     if (best === undefined) return;
-    this.#logger.log("warn", "the log could not be written for an election timeout: leadership is handed over", {
+    this.#logger.log("warn", "a WAL write has stalled for an election timeout; transferring leadership", {
       "unsynced-for-ms": Math.round(unsyncedMs),
       "transferee-member-id": best.id.toString(16),
     });

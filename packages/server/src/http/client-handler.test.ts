@@ -251,7 +251,7 @@ describe("other paths", () => {
     const answer = await ask(createClientHandler(failing), "/health");
     expect(answer).toMatchObject({ status: 500, body: '{"code":13,"message":"etcdserver: internal error"}' });
     const fields = { method: "GET", path: "/health", error: expect.stringMatching(/^Error: boom\n {4}at /) };
-    expect(lines).toEqual([["error", "failed to answer an HTTP request", fields]]);
+    expect(lines).toEqual([["error", "failed to serve an HTTP request", fields]]);
   });
 
   test("targets that are no plain path", async () => {

@@ -63,7 +63,7 @@ class GuardedExchange implements MemberExchange {
 
   fail(error: unknown): void {
     const { method, ended } = this.#exchange;
-    this.#logger.log("error", "failed to answer an HTTP request", {
+    this.#logger.log("error", "failed to serve an HTTP request", {
       method,
       // Without the query, in which there may be anything.
       path: pathOf(this),

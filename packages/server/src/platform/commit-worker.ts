@@ -9,6 +9,7 @@
 import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 import type { Batch, Committed } from "../storage/backend/database.js";
+import { bundledFile } from "./bundled-file.js";
 
 export interface CommitOptions {
   readonly directory: string;
@@ -48,7 +49,8 @@ type CommitTimes = NonNullable<Committed["took"]>;
 export function startCommitWorker(options: CommitOptions): Worker {
   const gate = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
   holdExitFor(gate);
-  const workerData: WorkerData = { ...options, lmdb: createRequire(import.meta.url).resolve("lmdb"), gate };
+  const lmdb = bundledFile("lmdb.cjs") ?? createRequire(import.meta.url).resolve("lmdb");
+  const workerData: WorkerData = { ...options, lmdb, gate };
   const partTexts = Object.entries(parts).map(([name, part]) => `${name}: ${part}`);
   const worker = new Worker(`(${runCommitWorker})({ ${partTexts.join(", ")} })`, { eval: true, workerData });
   worker.once("exit", () => releaseExit(gate));

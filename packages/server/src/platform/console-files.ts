@@ -6,9 +6,10 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import type { ConsoleFile } from "../http/console.js";
+import { bundledFile } from "./bundled-file.js";
 
-/** Beside the bundled programs, whichever way this one was started; the bundle puts its own place here. */
-const directory = fileURLToPath(new URL("../../bundle/console/", import.meta.url));
+/** Beside the bundled programs, whichever way this one was started. */
+const directory = bundledFile("console/") ?? fileURLToPath(new URL("../../bundle/console/", import.meta.url));
 
 export async function readConsoleFile(name: string): Promise<ConsoleFile | undefined> {
   let plain: Uint8Array;
