@@ -244,6 +244,23 @@ describe("histories", () => {
     await expect(backUp({ newHistory: "refuse" })).rejects.toThrow("the keys at revision 2 differ");
   });
 
+  test("a member that is behind the last backup, and cannot catch up, adds nothing", async () => {
+    await put("a", "1");
+    const earlier = [];
+    for await (const piece of subject.client.maintenance.snapshot()) earlier.push(piece);
+    await put("a", "2");
+    await backUp();
+    const status = await subject.client.maintenance.status();
+    const learner = {
+      maintenance: {
+        status: async () => ({ ...status, isLearner: true, header: { ...status.header, memberId: 2n } }),
+        snapshot: () => earlier,
+        journal: (options) => subject.client.maintenance.journal(options),
+      },
+    };
+    expect(await backUp({ newHistory: "refuse" }, learner)).toMatchObject({ file: undefined, revision: 3 });
+  });
+
   test("the schedule of a member that starts empty neither replaces nor expires what it had", async () => {
     await put("precious", "1");
     const good = await backUp();
@@ -444,6 +461,22 @@ describe("the copy command", () => {
       return (point?.isAuthEnabled && backup.lastSuccessSeconds > 0) || undefined;
     });
   });
+});
+
+test("a member whose database is damaged fails the backup, full or not, and the directory stays as it was", async () => {
+  await put("victim", "the value that will be damaged");
+  await subject.stop();
+  await subject.start();
+  await backUp();
+  const before = namesIn(directory);
+  await put("a", "1");
+  await subject.client.maintenance.hash();
+  const member = join(subject.dataDirectory, "member");
+  const path = join(member, readFileSync(join(member, "CURRENT"), "utf8").trim(), "data.mdb");
+  const bytes = readFileSync(path, "latin1").replaceAll("will be damaged", "WILL be damaged");
+  writeFileSync(path, bytes, { encoding: "latin1", flag: "r+" });
+  for (const isFull of [false, true]) await expect(backUp({ isFull })).rejects.toMatchObject({ code: 15 });
+  expect(readdirSync(directory)).toEqual(before);
 });
 
 test("a member that stops sending its snapshot fails the backup in time", async () => {

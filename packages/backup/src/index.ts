@@ -15,6 +15,14 @@ export {
   type RestorableRange,
   verifyBackups,
 } from "./inspect.js";
+export {
+  applyPrefixRestore,
+  type KeyAction,
+  type PlannedKey,
+  type PrefixOptions,
+  type PrefixPlan,
+  planPrefixRestore,
+} from "./prefix-restore.js";
 export { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
 export {
   eachRow,

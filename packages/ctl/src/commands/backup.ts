@@ -8,6 +8,7 @@ import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
 import { backupListCommand, backupVerifyCommand, uncertaintyText } from "./backup-catalogue.js";
+import { backupRestoreCommand } from "./backup-restore.js";
 import { groups } from "./groups.js";
 
 export const backupCommand: Command = {
@@ -31,7 +32,7 @@ users, roles and alarms of that revision. A member without a quorum and a learne
   # What can be restored
   etcdctl backup list /var/backups/etcd`,
   group: groups.maintenance,
-  commands: [backupListCommand, backupVerifyCommand],
+  commands: [backupListCommand, backupRestoreCommand, backupVerifyCommand],
   flags: [
     stringFlag(
       "copy-command",
