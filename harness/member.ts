@@ -268,7 +268,7 @@ export class Member {
   }
 
   async #isReady(): Promise<boolean> {
-    return (await this.get("/health?exclude=CORRUPT"))?.status === 200;
+    return (await this.get("/health?exclude=CORRUPT&exclude=NOSPACE"))?.status === 200;
   }
 }
 

@@ -132,7 +132,7 @@ class Run {
       // Go etcd has no journal, so an empty store that is followed by another cannot always be told from it.
       if (this.#subject.kind === "ours") assert.ok(!this.#recorded.has(history), "a new life is a new history");
     } else if (history !== life.history) {
-      assert.match(reason ?? "", /no key of the last backup is left/, "one life is one history");
+      assert.match(reason ?? "", /no key of the last backup is left/, `one life is one history, but: ${reason}`);
       life.backedUpTo = 1;
     }
     life.history = history;
