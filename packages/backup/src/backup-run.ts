@@ -170,6 +170,8 @@ export class BackupRun {
       if (lineage.kind === "continues") return this.#continue(target, taken);
       if (lineage.kind === "behind") return unchanged(history);
       first ??= lineage;
+      // The member is probably of this history, so an older one that also fits proves nothing.
+      if (lineage.kind === "unknown") break;
     }
     const { directory, histories, newHistory, isFull } = this.#options;
     if (first?.kind === "differs" && newHistory === "refuse") {
