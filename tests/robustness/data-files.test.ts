@@ -93,7 +93,9 @@ describe("a restored member that is alone", () => {
       mkdirSync(`${member}/lmdb-3`);
       renameSync(`${foreign}-database`, `${member}/lmdb-4`);
       cpSync(`${member}/lmdb-2`, `${member}/lmdb-5`, { recursive: true });
-      truncateSync(`${member}/lmdb-5/data.mdb`, 9000);
+      truncateSync(`${member}/lmdb-5/data.mdb`, 20_000);
+      mkdirSync(`${member}/lmdb-6`);
+      writeFileSync(`${member}/lmdb-6/data.mdb`, "");
       writeFileSync(`${member}/RECEIVED`, "lmdb-9 21\n");
     });
     expect(outcome).toEqual({ kind: "serves" });

@@ -5,7 +5,7 @@
  */
 
 import { bytesFromLatin1, compareBytes } from "@etcd-ts/api";
-import { DiskError, type Env } from "../env.js";
+import { type Disk, DiskError, type Env } from "../env.js";
 import { tableNames } from "../storage/backend/database.js";
 import {
   listDatabases,
@@ -16,6 +16,9 @@ import {
 } from "../storage/backend/directory.js";
 import { readOwner } from "../storage/backend/owner.js";
 import { readUint64 } from "../uint64.js";
+
+/** Two meta pages and the list of tables, in the smallest pages. */
+const emptyDatabaseBytes = 3 * 4096;
 
 export interface LiveState {
   readonly memberDirectory: string;
@@ -35,16 +38,29 @@ export async function retireOtherDatabases(env: Omit<Env, "network">, live: Live
   for (const name of await listDatabases(disk, memberDirectory)) {
     const path = `${memberDirectory}/${name}`;
     if (path === live.directory) continue;
-    const reason = await reasonToKeep(env, path, live);
-    if (reason === undefined) {
-      await disk.remove(path);
-      logger.log("info", "removed an obsolete database", { path });
-    } else {
-      const message = "kept a database that is not the live one; remove it if it is not needed";
-      logger.log("warn", message, { path: await setAside(disk, path), reason });
+    try {
+      await retire(env, path, live);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      // The member does not need it, and the next start tries again.
+      logger.log("warn", "failed to examine or remove a database that is not the live one", {
+        path,
+        error: error.message,
+      });
     }
   }
   await removeLeftovers(disk, memberDirectory);
+}
+
+async function retire(env: Omit<Env, "network">, path: string, live: LiveState): Promise<void> {
+  const reason = await reasonToKeep(env, path, live);
+  if (reason === undefined) {
+    await env.disk.remove(path);
+    env.logger.log("info", "removed an obsolete database", { path });
+  } else {
+    const message = "kept a database that is not the live one; remove it if it is not needed";
+    env.logger.log("warn", message, { path: await setAside(env.disk, path), reason });
+  }
 }
 
 async function reasonToKeep(env: Omit<Env, "network">, path: string, live: LiveState): Promise<string | undefined> {
@@ -52,8 +68,8 @@ async function reasonToKeep(env: Omit<Env, "network">, path: string, live: LiveS
   // A snapshot that the log has not recorded: the leader sends it again.
   if ((await receivedDatabase(disk, live.memberDirectory))?.directory === path) return undefined;
   const found = await inspect(env, path);
-  if (found instanceof DiskError) return found.message;
-  if (found instanceof Error) return (await disk.exists(`${path}/data.mdb`)) ? findingOf(found) : undefined;
+  if (found instanceof DiskError) throw found;
+  if (found instanceof Error) return (await mayHoldRows(disk, `${path}/data.mdb`)) ? findingOf(found) : undefined;
   // The applied index is among the last rows that a copy gets.
   if (found.index === 0) return undefined;
   const isOurs = found.owner === undefined ? !live.hadOwner : compareBytes(found.owner, live.metadata) === 0;
@@ -76,6 +92,17 @@ async function inspect(
     }
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
+  }
+}
+
+/** False for what a crash leaves of a file that was being created or removed. */
+async function mayHoldRows(disk: Disk, path: string): Promise<boolean> {
+  if (!(await disk.exists(path))) return false;
+  const file = await disk.open(path, "read");
+  try {
+    return (await file.size()) > emptyDatabaseBytes;
+  } finally {
+    await file.close();
   }
 }
 
