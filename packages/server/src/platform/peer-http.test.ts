@@ -317,3 +317,19 @@ test("over TLS nothing is lost of what is decrypted together with the head of an
     server.close();
   }
 });
+
+test("a peer's refusal of our certificate is reported in Go's words", async () => {
+  const own = selfSigned();
+  const network = createNetwork({ ...own, guard: { ...own.guard, refuses: () => "badCertificate" } });
+  const free = createServer().listen(0, "127.0.0.1");
+  await once(free, "listening");
+  const url = `https://127.0.0.1:${(free.address() as AddressInfo).port}`;
+  await new Promise((resolve) => free.close(resolve));
+  const listener = await network.serve(url, (request) => request.respond(204, {}, new Uint8Array(0)));
+  try {
+    await expect(open(network, url)).rejects.toThrow("remote error: tls: bad certificate");
+    await expect(post(network, url)).rejects.toThrow("remote error: tls: bad certificate");
+  } finally {
+    await listener.close();
+  }
+});

@@ -12,6 +12,7 @@ import { type BoundPort, enableKeepAlive, inTurn, TlsAcceptor, type TlsGuard } f
 import { canonicalAddress, type DialTls, httpDialer, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
+import { handshakeFault } from "../tls/handshake-faults.js";
 import { connectTo, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";
 
@@ -236,14 +237,14 @@ export function createNetwork(
     https: Object.assign(new TlsAgent(agentOptions), { createConnection: httpDialer(() => tls?.client() ?? {}) }),
   };
   return {
-    post: (options) => sendPost(options, agents),
+    post: (options) => sendPost(options, agents).catch(throwInGoWords),
 
     async openStream(options): Promise<PeerStream> {
       const { url, isSecure, socketPath } = placeOf(options.url);
       const place = { url: new URL(url), tls: isSecure ? (tls?.client() ?? {}) : undefined, socketPath };
       const connection = connectTo(place);
       const letGo = limited(connection.socket, options);
-      return openStream(connection, place, options.headers).finally(letGo);
+      return openStream(connection, place, options.headers).catch(throwInGoWords).finally(letGo);
     },
 
     serve: async (text, handler) => {
@@ -253,6 +254,14 @@ export function createNetwork(
       return servePort(port, handler, { tls: isOverTls(url.url) ? tls : undefined, limits });
     },
   };
+}
+
+/** A peer's TLS alert is logged as `remote error: tls: ...`, which operators search for. */
+function throwInGoWords(error: unknown): never {
+  const reason = error instanceof Error ? /:([^:]* alert [^:]*):/.exec(error.message)?.[1] : undefined;
+  throw reason === undefined
+    ? error
+    : new Error(handshakeFault(Object.assign(new Error(), { reason })), { cause: error });
 }
 
 async function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
