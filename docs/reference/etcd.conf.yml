@@ -217,8 +217,11 @@ audit-log:
 # Directory that the member backs up the cluster's data into, as etcdctl backup does. Empty: none.
 backup-dir:
 
-# Shell command that gets each new backup on its standard input, its name in ETCD_BACKUP_NAME. One that fails makes the backup fail.
+# Shell command that gets each new backup on its standard input, its name in ETCD_BACKUP_NAME. If it fails, the local backup is kept and the copy is repeated with the next one.
 backup-copy-command:
+
+# Time after which --backup-copy-command is killed. 0 means a minute plus a second for each MiB of the file.
+backup-copy-timeout: 0
 
 # Time between two backups into --backup-dir.
 backup-interval: 3600000000000

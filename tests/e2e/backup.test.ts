@@ -444,6 +444,15 @@ describe("the copy command", () => {
     expect(kindsIn(directory)).toEqual(["full-1.db", "state-1.pb"]);
   });
 
+  test("that hangs is killed after a member's --backup-copy-timeout, and counted", async () => {
+    const flags = { "backup-dir": directory, "backup-copy-command": "sleep 600", "backup-copy-timeout": "50ms" };
+    const etcd = await startEtcd({ memory: true, "log-level": "fatal", ...flags });
+    await subject.stop();
+    subject = { stop: () => etcd.close() };
+    await until("a failure", 20_000, async () => etcd.member.metrics.backup.failures > 0 || undefined);
+    expect(etcd.member.metrics.backup.lastSuccessSeconds).toBe(0);
+  });
+
   test("that fails is counted by the member's schedule, which goes on backing up with authentication on", async () => {
     writeFileSync(join(root, "down"), "");
     const flags = { "backup-dir": directory, "backup-interval": "20ms", "backup-copy-command": copyCommand };

@@ -121,6 +121,8 @@ export interface MemberConfig {
   readonly backupDir: string;
   /** "" = none. */
   readonly backupCopyCommand: string;
+  /** 0 or absent: a limit by the size of the file. */
+  readonly backupCopyTimeoutMs?: number;
   readonly backupIntervalMs: number;
   /** 0 = all are kept. */
   readonly backupRetentionMs: number;

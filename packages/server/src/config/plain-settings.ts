@@ -42,6 +42,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     auditLog: values.get("audit-log"),
     backupDir: values.get("backup-dir"),
     backupCopyCommand: values.get("backup-copy-command"),
+    backupCopyTimeoutMs: values.get("backup-copy-timeout"),
     backupIntervalMs: values.get("backup-interval"),
     backupRetentionMs: values.get("backup-retention"),
     dataDir: values.get("data-dir") || `${values.get("name")}.etcd`,

@@ -188,7 +188,8 @@ function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule 
   const client = trustedOwnClient(member, config);
   // A member in memory is another cluster at each start.
   const newHistory = config.memory ? "allow" : "same-cluster";
-  const options = { fullIntervalMs, keptMs, copyCommand, newHistory } as const;
+  const copyTimeoutMs = config.backupCopyTimeoutMs || undefined;
+  const options = { fullIntervalMs, keptMs, copyCommand, copyTimeoutMs, newHistory } as const;
   const take = async (signal: AbortSignal): Promise<BackupReport> => {
     const { takeBackup } = await import("@etcd-ts/backup");
     return takeBackup(client, backupDir, { ...options, signal });
