@@ -1,6 +1,6 @@
 /**
  * Takes the pictures in docs/console: each page of the console, wide and on a phone, light and dark, of three members that
- * have been in use for a while.
+ * have been in use for a while; and the Cluster page after two of them are killed.
  *
  *   node build/scripts/console-pictures.js [--minutes 20]
  */
@@ -8,7 +8,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type Etcd } from "@etcd-ts/client";
-import type { Browser } from "playwright-core";
+import type { Browser, Page } from "playwright-core";
 import { startChromium } from "../harness/chromium.js";
 import { ourServer } from "../harness/comparison.js";
 import { splitCommand } from "../harness/member.js";
@@ -22,6 +22,14 @@ const pages = {
   leases: "#/leases",
   cluster: "#/cluster",
   access: "#/access",
+} as const;
+/** What is there once a page has loaded. */
+const pageContent = {
+  keys: ".value-text",
+  live: ".beating",
+  leases: ".table",
+  cluster: ".chart",
+  access: ".table",
 } as const;
 const sizes = { "": { width: 1440, height: 900 }, "-narrow": { width: 360, height: 740 } } as const;
 const colours = { "": "light", "-dark": "dark" } as const;
@@ -74,14 +82,15 @@ async function takePictures(browser: Browser, origin: string, etcd: Etcd): Promi
       for (const [name, address] of Object.entries(pages)) {
         const page = await context.newPage();
         await page.goto(`${origin}/console/${address}`);
-        await page.waitForLoadState("networkidle", { timeout: 2000 }).catch(() => undefined);
+        await page
+          .locator(pageContent[name as keyof typeof pages])
+          .first()
+          .waitFor();
         if (name === "live") {
           await etcd.keyspace("/config/web/").put("level", colorScheme === "light" ? "debug" : "info");
           await page.locator(".change-head").first().click();
         }
-        const session = await context.newCDPSession(page);
-        const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 80 });
-        writeFileSync(join(repository, "docs/console", `${name}${size}${colour}.webp`), data, "base64");
+        await savePicture(page, `${name}${size}${colour}`);
         await page.close();
       }
       await context.close();
@@ -89,13 +98,29 @@ async function takePictures(browser: Browser, origin: string, etcd: Etcd): Promi
   }
 }
 
-const trio = await Trio.start({ name: "etcd", command: splitCommand(ourServer) });
+async function savePicture(page: Page, name: string): Promise<void> {
+  const session = await page.context().newCDPSession(page);
+  const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 80 });
+  writeFileSync(join(repository, "docs/console", `${name}.webp`), data, "base64");
+}
+
+async function takeOutagePicture(browser: Browser, { leader, followers: [survivor, other] }: Trio): Promise<void> {
+  const page = await browser.newPage({ viewport: sizes[""] });
+  await page.goto(`http://${survivor?.endpoint}/console/${pages.cluster}`);
+  await page.getByRole("heading", { name: "Members" }).waitFor();
+  await Promise.all([leader.stop({ force: true }), other?.stop({ force: true })]);
+  await page.getByRole("heading", { name: "The cluster has lost quorum" }).waitFor();
+  await savePicture(page, "outage");
+}
+
+const trio = await Trio.start({ name: "shop-etcd", command: splitCommand(ourServer) });
 const etcd = connect(trio.members.map(({ endpoint }) => endpoint));
 const browser = await startChromium();
 try {
   await fill(etcd);
   await use(etcd, option(process.argv, "--minutes", 20));
   await takePictures(browser, `http://${trio.leader.endpoint}`, etcd);
+  await takeOutagePicture(browser, trio);
 } finally {
   etcd.close();
   await browser.close();

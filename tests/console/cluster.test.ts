@@ -73,7 +73,7 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
   await page.getByRole("row", { name: "/app/" }).waitFor();
 });
 
-test("three members of Go etcd: who is behind, the lead moved, and a member that dies", async () => {
+test("three members of Go etcd: who is behind, the lead moved, and a leader that dies", async () => {
   desk = await Desk.startGo(3);
   await desk.other.keyspace("").put("level", "info");
   const [, follower] = desk.members;
@@ -84,6 +84,9 @@ test("three members of Go etcd: who is behind, the lead moved, and a member that
   await page.getByRole("dialog").getByRole("button", { name: "Make leader" }).click();
   await row.getByText("Leader", { exact: true }).waitFor();
   await follower?.stop({ force: true });
+  await row.getByText("Unreachable", { exact: true }).waitFor();
+  await page.getByRole("cell", { name: "Leader", exact: true }).waitFor();
+  await page.getByRole("heading", { name: "The cluster is degraded" }).waitFor();
   await page.getByRole("link", { name: "Keys" }).click();
   await page.getByRole("treeitem", { name: "level" }).waitFor();
 });

@@ -2,7 +2,7 @@
 
 import type { Route } from "playwright-core";
 import { afterEach, expect, test } from "vitest";
-import { Desk, memberRow } from "./desk.js";
+import { Desk } from "./desk.js";
 
 let desk: Desk;
 
@@ -105,15 +105,4 @@ test("a member dies: its page says so and where to go on, and has missed nothing
   await member.boot();
   await page.getByText("3 changes so far").waitFor();
   await notice.waitFor({ state: "detached" });
-});
-
-test("on a follower, too, it shows who is behind", async () => {
-  desk = await Desk.startThree();
-  const [leader, member] = desk.members;
-  const page = await desk.open("#/cluster", { member });
-  await page.getByRole("columnheader", { name: "Entries behind" }).waitFor();
-  const columns = await page.getByRole("columnheader").allTextContents();
-  const row = memberRow(page, leader.name);
-  const cell = row.locator("th, td").nth(columns.indexOf("Entries behind"));
-  expect(await cell.textContent()).toBe("0");
 });

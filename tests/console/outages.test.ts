@@ -44,6 +44,9 @@ describe.each(["ours", "Go"])("%s", (kind) => {
   test("NOSPACE is in the header, and the commands that are shown end it", async () => {
     await heading(page, "The cluster is healthy");
     expect(await page.locator(".cluster-name").textContent()).toBe("console");
+    await expect
+      .poll(() => page.locator('[data-label="Entries behind"]').allTextContents(), patience)
+      .toEqual(["0", "0", "0"]);
     await screenshot(page, `${kind}-healthy`);
     const { header } = JSON.parse((await third.post("/v3/maintenance/status", "{}"))?.body ?? "");
     await third.post(
@@ -97,7 +100,7 @@ describe.each(["ours", "Go"])("%s", (kind) => {
     await role(page, third, "Unreachable");
     await heading(page, "The cluster is degraded");
     expect(await row(page, leader).locator(".links .down").allTextContents()).toEqual([`${third.name} disconnected`]);
-    await page.getByText(`-- ${third.name}`).waitFor();
+    await page.getByText(new RegExp(`member add --peer-urls=\\S+ ${third.name}$`)).waitFor();
     await screenshot(page, `${kind}-follower`);
 
     await leader.stop({ force: true });

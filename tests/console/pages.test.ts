@@ -45,7 +45,9 @@ test.each([
     const page = await desk.open(address, options);
     await isDrawn(page);
     expect({ address, found: await hindrances(page) }).toEqual({ address, found: [] });
-    const hidden = await page.evaluate<number>("main.scrollWidth - main.clientWidth");
+    const hidden = await page.evaluate<number>(
+      "main.scrollWidth - main.clientWidth + document.documentElement.scrollWidth - innerWidth",
+    );
     expect({ address, hidden }).toEqual({ address, hidden: 0 });
     await page.context().close();
     if (address === "") await putSome();

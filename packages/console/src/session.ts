@@ -3,6 +3,7 @@
 import { allRights, type Rights, rightsOf } from "./access/rights.js";
 import { Cell } from "./basics/cell.js";
 import { pause } from "./basics/pause.js";
+import { isCurrent } from "./cluster/findings.js";
 import { Health } from "./cluster/health.js";
 import type { Api, WithHeader } from "./gateway/api.js";
 import { Code, isCode, messageOf } from "./gateway/gateway.js";
@@ -17,6 +18,8 @@ export type Access =
   | { readonly kind: "signed-in"; readonly user: string };
 
 const pollIntervalMs = 2000;
+/** While something is wrong, the user is waiting for a change. */
+const outagePollIntervalMs = 750;
 
 export class Session {
   readonly access: Cell<Access> = new Cell<Access>({ kind: "unknown" });
@@ -36,7 +39,8 @@ export class Session {
     while (!signal.aborted) {
       if (document.hidden) this.health.markOutdated();
       else await this.refresh();
-      await pause(pollIntervalMs, signal);
+      const { findings, error } = this.health.state.value;
+      await pause(error !== undefined || findings.some(isCurrent) ? outagePollIntervalMs : pollIntervalMs, signal);
     }
   }
 

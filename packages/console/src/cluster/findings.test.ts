@@ -108,7 +108,7 @@ test("a new cluster is started from the voter with the highest commit index", ()
 test("a member's name stays one word in a command", () => {
   expect(commands([up("1", "2"), up("2", "1"), { ...down("255"), name: "it's $(x)" }]).slice(1)).toEqual([
     "etcdctl --endpoints=http://c1,http://c2 member remove ff",
-    "etcdctl --endpoints=http://c1,http://c2 member add --peer-urls=http://p255 -- 'it'\\''s $(x)'",
+    "etcdctl --endpoints=http://c1,http://c2 member add --peer-urls=http://p255 'it'\\''s $(x)'",
   ]);
 });
 

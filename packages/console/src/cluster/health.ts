@@ -52,7 +52,7 @@ export class Health {
     try {
       report = await this.#api.gateway.read<ClusterReport>("console/cluster.json", options);
       if (report === undefined) throw new GatewayError(Code.notFound, "console/cluster.json was not found");
-      if (viewsIn(report).length === 0) throw new GatewayError(Code.unavailable, "no endpoint responds");
+
       const isOpen = await mayRead();
       const [status, listed, lastHour] = await Promise.all([
         isOpen ? readStatus(this.#api, options).catch(unlessUnavailable) : undefined,

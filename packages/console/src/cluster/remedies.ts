@@ -67,7 +67,7 @@ function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   const name = survivor.name === "" ? variable("NAME") : shellWord(survivor.name);
   const directory = variable("DATA_DIR");
   const commands = [
-    `cp -a ${directory} "$DATA_DIR.backup"`,
+    `cp -a ${directory} "\${DATA_DIR%/}.backup"`,
     `etcd --force-new-cluster --name=${name} --data-dir=${directory}`,
   ];
   return [restart, { text: words.forceNewCluster(nameOf(survivor)), commands }];
@@ -86,7 +86,7 @@ function replacement(context: RemedyContext, member: ReportedMember): readonly s
   const urls = member.peerUrls.length === 0 ? variable("PEER_URLS") : shellWord(member.peerUrls.join(","));
   const commands = [
     `member remove ${formatId(member.id)}`,
-    `member add --peer-urls=${urls} ${member.isLearner ? "--learner " : ""}-- ${name}`,
+    `member add --peer-urls=${urls} ${member.isLearner ? "--learner " : ""}${name.startsWith("-") ? "-- " : ""}${name}`,
   ];
   return commands.map((command) => etcdctl(context, command, member));
 }

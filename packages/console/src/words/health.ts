@@ -76,8 +76,8 @@ export const healthWords = {
   ),
 
   foundNoMember: both(
-    "No endpoint responds. Check that the members are running, and check the --endpoints and certificates given to etcd console.",
-    "所有端点都没有响应。请检查成员是否在运行，以及 etcd console 的 --endpoints 和证书是否正确。",
+    "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
+    "所有端点的 /debug/vars 和 /metrics 都没有响应，错误详情见日志。请检查成员是否在运行，以及 etcd console 的 --endpoints 和证书是否正确。",
   ),
   foundNoQuorum: both(
     (up: number, voters: number, quorum: number) =>

@@ -7,8 +7,8 @@ export const transferWords = {
   exporting: both("Exporting", "正在导出"),
   importKeys: both("Import", "导入"),
   importHow: both(
-    "Choose a file exported here, or the output of etcdctl get --write-out=json. You see a preview before anything is written.",
-    "选择从这里导出的文件，或 etcdctl get --write-out=json 的输出。写入前会先显示将要更改的内容。",
+    "Choose a file exported here, or the output of etcdctl get --write-out=json. Keys keep their full names, whichever folder is open. You see a preview before anything is written.",
+    "选择从这里导出的文件，或 etcdctl get --write-out=json 的输出。键按完整名称写入，与当前目录无关。写入前会先显示将要更改的内容。",
   ),
   importFirst: both("Or import keys from a file.", "也可以从文件导入键。"),
   chooseFile: both("File of keys", "键文件"),

@@ -47,14 +47,15 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
         insecureSkipVerify: flags.bool("insecure-skip-tls-verify"),
         requireSubjectAltName: true,
       });
-      const monitor = new ClusterMonitor({ endpoints, send });
+      const onFailure = (endpoint: string, error: string): void =>
+        logger.log("warn", "a member did not respond", { endpoint, error });
+      const monitor = new ClusterMonitor({ endpoints, send, onFailure });
       const cluster: MemberHandler = (exchange) =>
         reportHandler(async () => JSON.stringify(await monitor.report(exchange.headers["authorization"])))(exchange);
       const forward = forwarding({
         monitor,
         send,
-        onFailure: (endpoint, error) =>
-          logger.log("warn", "a member did not respond", { endpoint: endpoint.href, error: error.message }),
+        onFailure: (endpoint, error) => onFailure(endpoint.origin, error.message),
       });
       const routes = createRouter(
         new Map([

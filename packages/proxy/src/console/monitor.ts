@@ -20,6 +20,8 @@ export interface MonitorOptions {
   /** At least one. */
   readonly endpoints: readonly URL[];
   readonly send: MemberRequest;
+  /** Called when an endpoint stops responding to probes, or fails with another error than before. */
+  readonly onFailure?: (endpoint: string, error: string) => void;
 }
 
 interface WireMembers {
@@ -47,6 +49,7 @@ export class ClusterMonitor {
   readonly #switchListeners = new Set<() => void>();
   /** The id that each endpoint gave when it last responded. */
   readonly #endpointIds = new Map<string, string>();
+  readonly #endpointErrors = new Map<string, string | undefined>();
   /** The last member list that could be read; undefined before the first. */
   #members: readonly ListedMember[] | undefined;
   #clusterId = "0";
@@ -96,6 +99,7 @@ export class ClusterMonitor {
       await Promise.all(origins.map(async (origin) => [origin, await probeEndpoint(new URL(origin), send)] as const)),
     );
     for (const { origin } of endpoints) {
+      this.#noteError(origin, probes.get(origin)?.probe);
       const view = viewOf(probes.get(origin));
       if (view === undefined) continue;
       this.#endpointIds.set(origin, view.id);
@@ -106,6 +110,12 @@ export class ClusterMonitor {
     const best = Math.max(...ranks);
     if (ranks[this.#current] !== best) this.#switchTo(ranks.indexOf(best));
     return probes;
+  }
+
+  #noteError(origin: string, probe: Probe | undefined): void {
+    const error = probe?.kind === "failed" ? probe.error : undefined;
+    if (error !== undefined && error !== this.#endpointErrors.get(origin)) this.#options.onFailure?.(origin, error);
+    this.#endpointErrors.set(origin, error);
   }
 
   #switchTo(index: number): void {
@@ -144,7 +154,10 @@ export class ClusterMonitor {
   }
 
   #probeOf(member: ListedMember, probes: ReadonlyMap<string, EndpointProbe>): Probe {
-    const view = [...probes.values()].map(viewOf).find((each) => each?.id === member.id);
+    // Its own URLs come first: behind a load balancer, the two requests of a probe may reach different members.
+    const view = [...originsOf(member), ...probes.keys()]
+      .map((origin) => viewOf(probes.get(origin)))
+      .find((each) => each?.id === member.id);
     if (view !== undefined)
       return { kind: "responded", view: view.leader === "0" ? { ...view, ...this.#lastLeader } : view };
     if (this.#members !== undefined && member.name === "") return { kind: "unstarted" };
