@@ -86,6 +86,7 @@ async function takePictures(browser: Browser, origin: string, etcd: Etcd): Promi
           .locator(pageContent[name as keyof typeof pages])
           .first()
           .waitFor();
+        if (name === "keys") await page.locator(".tree-row.current").waitFor({ state: "attached" });
         if (name === "live") {
           await etcd.keyspace("/config/web/").put("level", colorScheme === "light" ? "debug" : "info");
           await page.locator(".change-head").first().click();

@@ -38,7 +38,7 @@ test("is the cluster healthy? an alarm is told of and disarmed; the last hour is
   await disk.locator("path").first().waitFor({ state: "attached" });
 });
 
-test("is the cluster healthy? a leader that dies is missed, and another one found", async () => {
+test("is the cluster healthy? a dead leader is replaced, and a quarantined member is shown", async () => {
   desk = await Desk.startThree();
   const [leader, follower] = desk.members;
   const page = await desk.open("#/cluster", { member: follower });
@@ -47,6 +47,17 @@ test("is the cluster healthy? a leader that dies is missed, and another one foun
   await page.getByText(`${leader.name} is unreachable.`).waitFor();
   await page.getByRole("cell", { name: "Leader", exact: true }).waitFor();
   expect(await memberRow(page, leader.name).textContent()).toContain("Unreachable");
+
+  const { header } = JSON.parse((await follower?.post("/v3/maintenance/status", "{}"))?.body ?? "");
+  await follower?.post(
+    "/v3/maintenance/alarm",
+    JSON.stringify({ action: "ACTIVATE", memberID: header.member_id, alarm: "CORRUPT" }),
+  );
+  await page.reload();
+  await memberRow(page, follower?.name ?? "")
+    .getByText("Quarantined")
+    .waitFor();
+  await page.locator(".health").getByText("CORRUPT").waitFor();
 });
 
 test("a member of Go etcd is looked after as well, through `etcd console`", async () => {

@@ -58,8 +58,13 @@ export class Session {
   /** `auth/status` needs a quorum. A serializable read does not, and fails without a token if authentication is enabled. */
   async #findAccess(): Promise<void> {
     const request = { key: btoa("\0"), count_only: true, serializable: true };
+    const options = { timeoutMs: 5000 };
     try {
-      await this.#api.gateway.call("kv/range", request, { timeoutMs: 5000 });
+      // A quarantined member refuses all reads, but still gives its status.
+      await this.#api.gateway.call("kv/range", request, options).catch((error: unknown) => {
+        if (!isCode(error, Code.dataLoss)) throw error;
+        return this.#api.gateway.call("maintenance/status", {}, options);
+      });
       this.access.value = { kind: "open" };
     } catch (error) {
       if (isCode(error, Code.unavailable)) throw error;

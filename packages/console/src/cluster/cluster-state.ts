@@ -21,6 +21,7 @@ export interface MemberView {
   readonly lastLeaderTerm: number;
   readonly committedIndex: number;
   readonly appliedIndex: number;
+  readonly isQuarantined: boolean;
   readonly connected: readonly string[];
   readonly alarms: readonly Alarm[];
 }

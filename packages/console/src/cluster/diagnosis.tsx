@@ -125,6 +125,8 @@ function sentence(finding: Finding, state: ClusterState, words: Words): string {
       return words.foundNoSpace(nameOfId(state, finding.memberId));
     case "unreachable":
       return words.foundUnreachable(name);
+    case "quarantined":
+      return words.foundQuarantined(name);
     case "unstarted":
       return words.foundUnstarted(name);
     case "unresponsive":

@@ -62,6 +62,7 @@ test.each([
   ["a broken link", [up("1", "2"), up("2", "13"), up("3", "2")], "disconnected"],
   ["a partition", [up("1", "", leaderless), up("2", "3"), up("3", "2")], "isolated disconnected disconnected"],
   ["a lagging member", [up("1", "2", { appliedIndex: 3 }), up("2", "1")], "behind"],
+  ["a quarantined member", [up("1", "2", { isQuarantined: true }), up("2", "1")], "quarantined"],
   ["no response at all", [down("1")], "noMember"],
 ])("%s", (_, members, expected) => {
   expect(kinds(stateOf(members))).toBe(expected);

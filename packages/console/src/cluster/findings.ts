@@ -12,7 +12,7 @@ export type Finding =
   /** The cluster has a leader, but the member that serves the page does not. */
   | { readonly kind: "isolated" }
   | { readonly kind: "corrupt" | "noSpace"; readonly memberId: string }
-  | { readonly kind: "unreachable" | "unstarted"; readonly member: ReportedMember }
+  | { readonly kind: "unreachable" | "unstarted" | "quarantined"; readonly member: ReportedMember }
   /** It does not respond to the console's probe, but other members are connected to it. */
   | { readonly kind: "unresponsive"; readonly member: ReportedMember; readonly witnesses: readonly ReportedMember[] }
   | { readonly kind: "disconnected"; readonly member: ReportedMember; readonly peer: ReportedMember }
@@ -77,7 +77,9 @@ function memberFindings(state: ClusterState, member: ReportedMember): readonly F
   if (!isUp(state, member)) return [{ kind: "unreachable", member }];
   if (kind === "failed") return [{ kind: "unresponsive", member, witnesses: witnessesOf(state, member) }];
   if (view === undefined) return [];
-  const findings: Finding[] = [];
+  // An alarm that names the member is a finding of its own.
+  const hasAlarm = state.alarms.some((alarm) => alarm.kind === "CORRUPT" && alarm.memberId === member.id);
+  const findings: Finding[] = view.isQuarantined && !hasAlarm ? [{ kind: "quarantined", member }] : [];
   for (const peer of state.members) {
     if (peer === member || peer.probe.kind !== "responded" || view.connected.includes(peer.id)) continue;
     // A connection that both ends miss is reported once.

@@ -35,13 +35,16 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     case "nearQuota":
       return reclaimSteps(context);
     case "corrupt": {
+      if (state.members.length === 1) return [{ text: steps.restoreBackup, commands: [] }];
       const member = state.members.find(({ id }) => id === finding.memberId);
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
         { text: steps.replaceCorrupt, commands: member === undefined ? [] : replacement(context, member) },
-        { text: steps.disarm, commands: [run("alarm disarm")] },
+        { text: steps.disarm, commands: [etcdctl(context, "alarm disarm", member)] },
       ];
     }
+    case "quarantined":
+      return [{ text: steps.replaceQuarantined, commands: replacement(context, finding.member) }];
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },

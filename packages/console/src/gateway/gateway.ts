@@ -16,6 +16,7 @@ export const Code = {
   outOfRange: 11,
   unimplemented: 12,
   unavailable: 14,
+  dataLoss: 15,
   unauthenticated: 16,
 } as const;
 

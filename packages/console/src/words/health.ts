@@ -116,6 +116,11 @@ export const healthWords = {
     (member: string) => `${member} is unreachable.`,
     (member) => `${member} 不可达。`,
   ),
+  foundQuarantined: both(
+    (member: string) =>
+      `${member} is quarantined: its data is damaged, and it refuses reads and writes. Clients must use other members.`,
+    (member) => `${member} 已被隔离：其数据已损坏，不再处理读写。客户端需要改用其他成员。`,
+  ),
   foundUnstarted: both(
     (member: string) => `${member} was added but has never started.`,
     (member) => `${member} 已添加，但从未启动。`,
@@ -170,6 +175,10 @@ export const healthWords = {
       reclaim:
         "Delete keys that you do not need, or raise --quota-backend-bytes. Then discard all history and reclaim the space:",
       disarm: "Disarm the alarm:",
+      replaceQuarantined:
+        "Stop it, move its data directory aside and check its disk. Then replace it, and start it with the settings that the second command prints:",
+      restoreBackup:
+        "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot.",
       compareHashes: "Compare the members' hashes:",
       replaceCorrupt:
         "If the alarm stays, replace the member whose hash differs, and start it with an empty data directory:",
@@ -184,6 +193,8 @@ export const healthWords = {
       checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
       reclaim: "删除不需要的键，或调大 --quota-backend-bytes。然后清除全部历史并回收空间：",
       disarm: "解除警报：",
+      replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
+      restoreBackup: "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。",
       compareHashes: "比较各成员的哈希：",
       replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
       restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
@@ -204,6 +215,7 @@ export const healthWords = {
       learner: "Learner",
       leaderless: "Has no leader",
       unstarted: "Not started yet",
+      quarantined: "Quarantined",
       unreachable: "Unreachable",
       unresponsive: "Not responding",
     },
@@ -213,6 +225,7 @@ export const healthWords = {
       learner: "Learner",
       leaderless: "没有 leader",
       unstarted: "尚未启动",
+      quarantined: "数据损坏，已隔离",
       unreachable: "不可达",
       unresponsive: "无响应",
     },

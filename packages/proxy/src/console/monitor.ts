@@ -172,11 +172,11 @@ function viewOf(result: EndpointProbe | undefined): MemberView | undefined {
   return result?.probe.kind === "responded" ? result.probe.view : undefined;
 }
 
-/** The leader is best, because only it can transfer leadership. A learner refuses most requests. */
+/** The leader is best, because only it can transfer leadership. A learner or a quarantined member refuses most requests. */
 function rankOf(result: EndpointProbe | undefined): number {
   const view = viewOf(result);
   if (view === undefined) return 0;
-  if (result?.isLearner) return 1;
+  if (result?.isLearner || view.isQuarantined) return 1;
   return view.leader === "0" ? 2 : view.leader === view.id ? 4 : 3;
 }
 

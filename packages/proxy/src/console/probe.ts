@@ -54,6 +54,7 @@ function viewIn(variables: string, metrics: string): MemberView {
     lastLeaderTerm: leader === "0" ? 0 : raft.term,
     committedIndex: raft.commit,
     appliedIndex: raft.applied,
+    isQuarantined: samples(metrics, "etcd_ts_quarantined").length > 0,
     connected: samples(metrics, "etcd_network_active_peers").map((label) => decimal(label("Remote"))),
     alarms: samples(metrics, "etcd_debugging_server_alarms").map((label) => ({
       memberId: decimal(label("server_id")),

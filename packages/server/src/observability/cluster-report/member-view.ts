@@ -29,6 +29,7 @@ export function trackMemberView(member: Member): () => MemberView {
       leader: String(member.leader),
       committedIndex: member.committedIndex,
       appliedIndex: member.appliedIndex,
+      isQuarantined: member.quarantine.isActive,
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({
         memberId: String(memberId),

@@ -50,6 +50,8 @@ export interface MemberView {
   readonly lastLeaderTerm: number;
   readonly committedIndex: number;
   readonly appliedIndex: number;
+  /** It has found its data to be damaged. That raises no alarm while other members are healthy. */
+  readonly isQuarantined: boolean;
   /** The peers with which it has a working connection. */
   readonly connected: readonly string[];
   readonly alarms: readonly { readonly memberId: string; readonly kind: string }[];
