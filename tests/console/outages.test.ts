@@ -12,6 +12,9 @@ import { Desk, hindrances, memberRow } from "./desk.js";
 const patience = { timeout: 60_000 };
 const heading = (page: Page, name: string) => page.getByRole("heading", { name }).waitFor(patience);
 const badge = (page: Page, text: string) => page.locator(".health").getByText(text, { exact: true }).waitFor(patience);
+/** If it fails, the message has the findings. */
+const healthy = (page: Page) =>
+  expect.poll(() => page.locator(".verdict").textContent(), patience).toContain("The cluster is healthy");
 const row = (page: Page, member: Member) => memberRow(page, member.name);
 const role = (page: Page, member: Member, text: string | RegExp) =>
   row(page, member).locator(".role", { hasText: text }).waitFor(patience);
@@ -42,7 +45,7 @@ describe.each(["ours", "Go"])("%s", (kind) => {
   afterAll(() => desk.close());
 
   test("NOSPACE is in the header, and the commands that are shown end it", async () => {
-    await heading(page, "The cluster is healthy");
+    await healthy(page);
     expect(await page.locator(".cluster-name").textContent()).toBe("console");
     await expect
       .poll(() => page.locator('[data-label="Entries behind"]').allTextContents(), patience)
@@ -60,7 +63,7 @@ describe.each(["ours", "Go"])("%s", (kind) => {
     expect(commands).toHaveLength(3);
     const env = { PATH: `${foreignPrograms}:/usr/bin:/bin` };
     await promisify(execFile)("sh", ["-ec", commands.join("\n")], { env });
-    await badge(page, "Healthy");
+    await healthy(page);
   });
 
   test("a frozen member is noticed, even the one that handles the page's requests", async () => {
@@ -84,7 +87,7 @@ describe.each(["ours", "Go"])("%s", (kind) => {
       process.kill(frozen.pid, "SIGCONT");
     }
     await page.getByRole("link", { name: "Cluster", exact: true }).click();
-    await badge(page, "Healthy");
+    await healthy(page);
   });
 
   test("a dead follower, then a dead leader", async () => {

@@ -80,8 +80,9 @@ test("alarms are read from a status, and replace the quota warning", () => {
 
 test("a disk is slow when it mostly is; one recent stall counts", () => {
   const withHour = (part: Partial<LastHour>) => kinds(stateOf(healthy, { lastHour: part as LastHour }));
-  expect(withHour({ logSync: [0.002, 0.002, 3] })).toBe("");
-  expect(withHour({ logSync: [0.2, null, 0.002, 0.3] })).toBe("slowDisk");
+  expect(withHour({ logSync: [0.002, 0.002, 0.002, 0.002, 0.002, 3] })).toBe("");
+  expect(withHour({ logSync: [3, null, null, null, null, null] })).toBe("");
+  expect(withHour({ logSync: [0.2, null, 0.002, 0.3, 0.2, 0.2, 0.2] })).toBe("slowDisk");
   expect(withHour({ loopDelay: [0, 3, 0] })).toBe("stalled");
   expect(withHour({ loopDelay: [3, ...new Array<number>(30).fill(0)] })).toBe("");
 });

@@ -44,6 +44,8 @@ const syncSecondsMax = 0.1;
 const delaySecondsMax = 1;
 /** Samples of the last minutes, of ten seconds each. */
 const recentSamples = 18;
+/** An idle member has samples only for the intervals in which it wrote. */
+const syncSamplesMin = 6;
 
 export function findingsIn(state: ClusterState, status: MemberStatus | undefined): readonly Finding[] {
   if (viewsIn(state).length === 0) return [{ kind: "noMember" }];
@@ -110,5 +112,5 @@ function recent(figures: Figures): readonly number[] {
 /** A single slow write is not a finding. */
 function median(figures: Figures): number {
   const sorted = [...recent(figures)].sort((a, b) => a - b);
-  return sorted[Math.floor(sorted.length / 2)] ?? 0;
+  return sorted.length < syncSamplesMin ? 0 : (sorted[Math.floor(sorted.length / 2)] ?? 0);
 }
