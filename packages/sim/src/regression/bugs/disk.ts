@@ -80,14 +80,14 @@ export const diskBugs: readonly Bug[] = [
     find: "(sectorEnd(offset, 0) === frameAlignment || !isOneFlipFromZero)",
     replace: "!isOneFlipFromZero",
     replay: {
-      seed: 243,
+      seed: 719,
       // Values that make the length of most records a power of two.
       overrides: {
         ...alone,
         faults: ["power-loss"],
-        faultIntervalMs: 400,
+        faultIntervalMs: 150,
         clients: 8,
-        requestsPerSecond: 20,
+        requestsPerSecond: 60,
         valueBytes: 15,
       },
     },
