@@ -10,7 +10,7 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse as WireWatchResponse,
 } from "@etcd-ts/api/etcdserverpb";
-import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
+import type { Event } from "@etcd-ts/api/mvccpb";
 import { AsyncQueue, type Taker, Takers } from "./async-queue.js";
 import { SeenHistory } from "./history-check.js";
 import type { Loop } from "./leavable.js";
@@ -204,7 +204,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     }
     const lastEvent = all.at(-1);
     this.history.sawHeader(header);
-    if (lastEvent?.kv !== undefined && lastEvent.type === Event_EventType.PUT) this.history.sawPut(lastEvent.kv);
+    this.history.sawEvents(all);
     const last = lastEvent?.kv?.modRevision ?? header.revision;
     this.#nextRevision = Math.max(this.#nextRevision, last + 1);
     this.#queue.push({ header, events: all });
