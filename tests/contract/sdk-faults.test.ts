@@ -12,6 +12,7 @@ import {
   Etcd,
   EtcdClient,
   type EtcdClientOptions,
+  json,
   type Loop,
   Mutex,
   Session,
@@ -193,6 +194,30 @@ describe(`the client with ${subject.name}`, () => {
     await client.kv.get("a");
     await etcd[Symbol.asyncDispose]();
     expect(seen).toEqual(["idle", "connected", `disconnected 127.0.0.1:${proxy.port}`, "connected", "closed"]);
+  });
+
+  it("does not suspect TLS when a working connection is lost", async () => {
+    const { proxy, client } = await throughProxy();
+    await client.kv.get("a");
+    const detail = new Promise((resolve) => client.on("status", (_status, why) => resolve(why)));
+    proxy.cut();
+    expect(await detail).toMatch(/(closed the connection|ECONNRESET)$/);
+  });
+
+  it("takes Infinity for no limit", async () => {
+    const never = Number.POSITIVE_INFINITY;
+    const patient = open(server.endpoint, { timeoutMs: never, dialTimeoutMs: never, keepaliveTimeMs: never });
+    const { id } = await patient.lease.grant(60);
+    expect((await patient.lease.keepAliveOnce(id)).ttl).toBeGreaterThan(0);
+    await client.kv.put("faults/patient", "v", { timeoutMs: never });
+    expect(await patient.kv.getText("faults/patient")).toBe("v");
+  });
+
+  it("keeps a byte order mark in keys and text, and accepts one before JSON", async () => {
+    const etcd = new Etcd(client);
+    await etcd.keyspace("\ufeffmark/").put("key", "\ufeff[1]");
+    expect(await etcd.keyspace("\ufeffmark/").get("key")).toMatchObject({ key: "key", value: "\ufeff[1]" });
+    expect((await etcd.keyspace("\ufeffmark/", json()).get("key"))?.value).toEqual([1]);
   });
 
   it("lets go of loops that wait", async () => {

@@ -306,7 +306,7 @@ export class Caller {
   #remainingMs({ deadline, signal }: Pick<RetryState, "deadline" | "signal">): number | undefined {
     if (this.closing.aborted) throw closedError();
     if (signal?.aborted === true) throw abortReason(signal);
-    if (deadline === undefined) return undefined;
+    if (deadline === undefined || deadline === Number.POSITIVE_INFINITY) return undefined;
     const remainingMs = deadline - this.clock.now();
     if (remainingMs <= 0) throw deadlineError();
     return remainingMs;

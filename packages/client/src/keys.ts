@@ -7,7 +7,8 @@ import { check, is } from "./options.js";
 export type Bytes = string | Uint8Array;
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+// By default a leading U+FEFF would be dropped, and a key or value would not read back as it was written.
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Text as UTF-8; bytes as they are, a Buffer as a plain view of them. Throws TypeError for anything else. */
 export function toBytes(bytes: Bytes): Uint8Array {

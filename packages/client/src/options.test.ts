@@ -45,6 +45,26 @@ describe("a mistake in the arguments", () => {
     ["schema.parse", () => js.json({ parse() {} })],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).put("a", -1)],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).op.put("a", Number.NaN)],
+    [
+      "must not be asynchronous",
+      () =>
+        etcd
+          .keyspace(
+            "n/",
+            json(async (value) => value),
+          )
+          .put("a", 1),
+    ],
+    [
+      "must not be asynchronous",
+      () =>
+        etcd
+          .keyspace(
+            "n/",
+            json(() => Promise.reject(new Error("bad"))),
+          )
+          .put("a", 1),
+    ],
   ])("is a TypeError before anything is sent: %s", async (message, call) => {
     const error = (await (async () => call())().catch((thrown) => thrown)) as Error;
     expect(error).toBeInstanceOf(TypeError);

@@ -296,6 +296,7 @@ class Server {
       this.#options;
     const tls = this.#isSecure ? this.#owner.tls() : undefined;
     const { target } = this.endpoint;
+    let wasReady = false;
     const channel: GrpcChannel = new GrpcChannel({
       target,
       ...("path" in target ? { authority: socketAuthority(target.path) } : {}),
@@ -304,8 +305,9 @@ class Server {
       background: true,
       limits: {
         keepalive: {
-          intervalMs: keepaliveTimeMs,
-          timeoutMs: keepaliveTimeoutMs,
+          // The channel's timers need finite delays.
+          intervalMs: Math.min(keepaliveTimeMs, Number.MAX_SAFE_INTEGER),
+          timeoutMs: Math.min(keepaliveTimeoutMs, Number.MAX_SAFE_INTEGER),
           permitWithoutStream: false,
           minClientIntervalMs: 0,
         },
@@ -315,10 +317,11 @@ class Server {
       onState: (state, why) => {
         if (this.#channel !== channel) return;
         if (state === "ready") {
+          wasReady = true;
           this.#failures = 0;
           this.why = "";
           this.#owner.onReady();
-        } else if (state === "draining" || state === "closed") this.#lost(why);
+        } else if (state === "draining" || state === "closed") this.#lost(why, wasReady);
       },
     });
     this.#channel = channel;
@@ -326,10 +329,11 @@ class Server {
     channel.connect().catch(() => {});
   }
 
-  #lost(why: string): void {
+  #lost(why: string, wasReady: boolean): void {
     this.socketError = this.#channel?.socketError;
     this.#channel = undefined;
-    this.why = explained(why, { isSecure: this.#isSecure });
+    // A connection that has worked was configured correctly, so advice on TLS would mislead.
+    this.why = wasReady ? withoutOpensslPlaces(why) : explained(why, { isSecure: this.#isSecure });
     if (this.#over) return;
     const { clock } = this.#options;
     const delayMs =
@@ -375,9 +379,13 @@ const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; read
 ];
 
 function explained(why: string, { isSecure }: { readonly isSecure: boolean }): string {
-  const text = why.replace(opensslPlaces, "$1");
+  const text = withoutOpensslPlaces(why);
   const known = advice.find((row) => row.isSecure === isSecure && row.sign.test(text));
   return known === undefined ? text : `${text} (${known.text})`;
+}
+
+function withoutOpensslPlaces(why: string): string {
+  return why.replace(opensslPlaces, "$1");
 }
 
 /** OpenSSL puts numbers and places in its own source around its words. */

@@ -44,12 +44,20 @@ export function json<T>(validate?: (value: unknown) => T): Codec<T> {
     encode: (value) => {
       const encoded = JSON.stringify(value);
       if (encoded === undefined) throw new TypeError(`${typeof value} has no JSON form`);
-      validate?.(JSON.parse(encoded));
+      if (validate !== undefined) refusePromise(validate(JSON.parse(encoded)));
       return toBytes(encoded);
     },
     decode: (bytes) => {
-      const value: unknown = JSON.parse(toText(bytes));
+      // Some editors start a file with a byte order mark, which JSON.parse refuses.
+      const value: unknown = JSON.parse(toText(bytes).replace(/^\ufeff/, ""));
       return validate === undefined ? (value as T) : validate(value);
     },
   };
+}
+
+/** An asynchronous check would fail only after the value was written, and with an unhandled rejection. */
+function refusePromise(result: unknown): void {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return;
+  Promise.resolve(result).catch(() => {});
+  throw new TypeError("the function given to json must not be asynchronous");
 }
