@@ -188,3 +188,16 @@ it("knows the other proxies of its prefix", async () => {
   const listed = async () => (await client.cluster.memberList()).members.flatMap(({ clientUrls }) => clientUrls).sort();
   await expect.poll(listed, { timeout: 30_000 }).toEqual(proxies.sort());
 });
+
+it("starts with serializable ordering before a cluster that requires authentication", async () => {
+  const member = await startMember();
+  const { auth, kv } = clientOf(member.endpoint);
+  await kv.put("k", "v");
+  await auth.userAdd("root", "secret");
+  await auth.userGrantRole("root", "root");
+  await auth.enable();
+  const proxy = await startProxy(member, "--experimental-serializable-ordering");
+  const root = clientOf(proxy, { credentials: { username: "root", password: "secret" } });
+  expect(await root.kv.getText("k", { serializable: true })).toBe("v");
+  await expect(clientOf(proxy).kv.get("k")).rejects.toMatchObject({ reason: "userEmpty" });
+});

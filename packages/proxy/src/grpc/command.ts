@@ -8,7 +8,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { cluster, watch } from "@etcd-ts/api";
+import { cluster, isEtcdError, watch } from "@etcd-ts/api";
 import { type Command, ExitCode, ExitError, endpointUrl, type FlagValues, type Invocation, textOf } from "@etcd-ts/cli";
 import {
   EtcdClient,
@@ -134,7 +134,10 @@ function clusterTls(flags: FlagValues): TlsOptions | undefined {
   return { ...(areFiles ? { certFile, keyFile } : { cert, key }), ca, insecureSkipVerify, requireSubjectAltName: true };
 }
 
-/** Begins at what the cluster has committed: clients may have seen that from another proxy. */
+/**
+ * Begins at what the cluster has committed: clients may have seen that from another proxy. With authentication on, the
+ * proxy has no user to read that with, so it begins at the first response that it forwards.
+ */
 async function recoveredOrder(client: EtcdClient, logger: Logger): Promise<RevisionOrder> {
   const order = new RevisionOrder();
   logger.log("info", "waiting for linearized read from cluster to recover ordering");
@@ -143,6 +146,10 @@ async function recoveredOrder(client: EtcdClient, logger: Logger): Promise<Revis
       order.revision = (await client.kv.get("_", { keysOnly: true })).header.revision;
       return order;
     } catch (error) {
+      if (isEtcdError(error) && (error.reason === "userEmpty" || error.reason === "permissionDenied")) {
+        logger.log("warn", "the cluster requires authentication; ordering begins at the first response", { error });
+        return order;
+      }
       logger.log("warn", "ordering recovery failed, retrying in 1s", { error });
       await new Promise((resolve) => setTimeout(resolve, retryMs));
     }
