@@ -90,6 +90,25 @@ test("a directory in format 1 goes on in format 2 for the same data, and for no 
   }
 });
 
+test("changes that an earlier release adds in format 1 after a backup in format 2 are not passed over", async () => {
+  const states = unpack("format-1");
+  const name = readdirSync(directory).find((file) => file.includes("changes-10"));
+  renameSync(join(directory, name), join(root, name));
+  const subject = await Subject.start("ours", join(root, "data"));
+  try {
+    await subject.restore(directory);
+    await takeBackup(subject.client, directory, { fullIntervalMs: 1e12, keptMs: 1e15, newHistory: "refuse" });
+  } finally {
+    await subject.stop();
+  }
+  expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision: 9, approximate: [] });
+  renameSync(join(root, name), join(directory, name));
+  await expect(findRestorePoint(directory, undefined)).rejects.toThrow(/revision 9, .* revision 10; choose one/);
+  expect(await findRestorePoint(directory, 9)).toMatchObject({ approximate: [] });
+  expect(await restoredStateOf(await findRestorePoint(directory, 10))).toEqual(states.at(-1));
+  await expect(findRestorePoint(directory, 11)).rejects.toThrow("the last is 10");
+});
+
 test("a file in an encoding of a later version is not passed over", async () => {
   unpack("format-2");
   const last = readdirSync(directory).sort().at(-1);

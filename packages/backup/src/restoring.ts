@@ -64,11 +64,20 @@ export async function findRestorePoint(
   const history = chooseHistory(directory, await historiesIn(directory), choice.history);
   if (wanted !== undefined && choice.time !== undefined) throw new BackupError("choose a revision or a time, not both");
   const moment = choice.time === undefined ? undefined : await momentAtTime(history, choice.time);
-  const revision = moment?.revision ?? wanted ?? history.newest.last;
+  // After a downgrade, an earlier release continues the chain in format 1 past the newest file in format 2. That chain has
+  // later keys but may have older users and roles, so neither is the default.
+  const last = history.files.reduce((highest, file) => Math.max(highest, file.last), 0);
+  if (wanted === undefined && moment === undefined && last > history.newest.last) {
+    throw new BackupError(
+      `${directory} has backups in format 2 up to revision ${history.newest.last}, and in format 1, where only keys are ` +
+        `exact, up to revision ${last}; choose one with --revision`,
+    );
+  }
+  const revision = moment?.revision ?? wanted ?? last;
   const target = { revision, index: moment?.index, history };
   const needsAll = wanted === undefined && (moment === undefined || moment.index !== undefined);
-  if (!Number.isSafeInteger(revision) || revision < 1 || revision > history.newest.last) {
-    throw new BackupError(`${directory} has no backup of revision ${revision}; the last is ${history.newest.last}`);
+  if (!Number.isSafeInteger(revision) || revision < 1 || revision > last) {
+    throw new BackupError(`${directory} has no backup of revision ${revision}; the last is ${last}`);
   }
   const causes = new Set<string>();
   let best: FoundRestorePoint | undefined;
