@@ -83,6 +83,15 @@ test("a database whose log is lost can still be saved as a snapshot", () => {
   expect(JSON.parse(stdout)).toMatchObject({ revision: 2, totalKey: 1 });
 });
 
+test("etcdutl does not call an intact LMDB file damaged when it is given in place of a snapshot", () => {
+  const directory = intactDirectory();
+  const path = `${directory}/member/lmdb-1/data.mdb`;
+  const refusal = { status: 1, stderr: expect.stringMatching(/not a snapshot.*member\/snap\/db/) };
+  expect(etcdutl("hashkv", path)).toMatchObject(refusal);
+  expect(etcdutl("snapshot", "restore", path, "--data-dir", `${member.directory}/restored`)).toMatchObject(refusal);
+  expect(etcdutl("hashkv", `${directory}/member/snap/db`).status).toBe(0);
+});
+
 test("etcdutl defrag deletes no database but the one that it has copied", () => {
   const directory = intactDirectory();
   cpSync(`${directory}/member/lmdb-1`, `${directory}/member/lmdb-5`, { recursive: true });

@@ -25,6 +25,7 @@ export async function withFile<Result>(
   use: (file: string) => Promise<Result>,
 ): Promise<Result> {
   const { disk } = env;
+  refuseLmdbFile(path);
   const [, dataDir] = /^(.*)\/member\/snap\/db$/.exec(path) ?? [];
   if (dataDir !== undefined) {
     const passing = `${dataDir}/member/etcdutl.db`;
@@ -36,6 +37,15 @@ export async function withFile<Result>(
     }
   }
   return use(path);
+}
+
+/** Read as a snapshot, an intact database of a member would be reported as damaged. */
+function refuseLmdbFile(path: string): void {
+  if (!/(^|\/)lmdb-\d+(\.kept)?\/data\.mdb$/.test(path)) return;
+  throw new Error(
+    `${path} is a member's LMDB database, not a snapshot. To read the database of a stopped member, ` +
+      'name DATA_DIR/member/snap/db, or run "etcdutl snapshot save FILE --data-dir DATA_DIR" first',
+  );
 }
 
 async function useImage<Result>(
