@@ -38,11 +38,11 @@ export async function lineageOf(capture: Capture, history: History, end: Readabl
   const { last, origin } = history.newest;
   if (position.revision < last || position.index < (origin?.index ?? 0)) {
     if (end !== undefined && (await isBehind(capture, end))) return { kind: "behind" };
-    return differs(position.revision < last ? "the cluster's revisions have gone back" : "the Raft log has begun anew");
+    return differs(position.revision < last ? "the cluster's revisions have gone back" : "the Raft log has been reset");
   }
   // Each revision takes an entry.
   if (origin !== undefined && position.index - origin.index < position.revision - last) {
-    return differs("the Raft log has begun anew");
+    return differs("the Raft log has been reset");
   }
   if (end === undefined) return continues;
   if (journal !== undefined && journal.id === end.header?.journalId) return continues;
