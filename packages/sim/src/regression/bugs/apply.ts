@@ -42,7 +42,7 @@ export const applyBugs: readonly Bug[] = [
     file: "server/src/member/snapshot-installer.ts",
     find: "applier.jumpTo(index, term, confState);",
     replace: "applier.jumpTo(applier.index, term, confState);",
-    replay: { seed: 9, overrides: { ...lagging, faults: ["isolate"] } },
+    replay: { seed: 16, overrides: { ...lagging, faults: ["isolate"] } },
   },
   {
     name: "tombstone-dropped",

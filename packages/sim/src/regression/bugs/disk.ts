@@ -69,7 +69,7 @@ export const diskBugs: readonly Bug[] = [
     find: "await file.writeAndSync(end.batchOffset, [lastBatch]);",
     replace: "await file.write(end.batchOffset, [lastBatch]);",
     replay: {
-      seed: 16,
+      seed: 23,
       overrides: { ...small, faults: ["sync-error", "power-loss"], faultIntervalMs: 300, clients: 10 },
     },
   },
@@ -127,7 +127,7 @@ export const diskBugs: readonly Bug[] = [
     find: "`); await disk.syncDirectory(directory); }",
     replace: "`); }",
     replay: {
-      seed: 121,
+      seed: 132,
       overrides: { ...lagging, faults: ["isolate", "power-loss", "disk-slow"], faultIntervalMs: 300 },
     },
   },

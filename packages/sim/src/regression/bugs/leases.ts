@@ -30,7 +30,7 @@ export const leasesBugs: readonly Bug[] = [
     find: "confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),",
     replace: "confirmLeadership: (done) => done(this.isLeader),",
     replay: {
-      seed: 41,
+      seed: 53,
       overrides: {
         ...small,
         faults: ["pause"],

@@ -27,7 +27,7 @@ export const membershipBugs: readonly Bug[] = [
     find: 'this.#backend.delete("members", memberKey(id));',
     replace: "",
     replay: {
-      seed: 19,
+      seed: 20,
       overrides: {
         ...small,
         seconds: 20,

@@ -63,7 +63,7 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/auth-table.ts",
     find: "this.#rows = new AuthRows(backend); this.#grants.clear();",
     replace: "this.#rows = new AuthRows(backend);",
-    replay: { seed: 363, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
+    replay: { seed: 377, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
   },
   {
     name: "auth-revision-not-stored",
@@ -72,6 +72,6 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/auth-table.ts",
     find: "this.#revision++; this.#rows.revision = this.#revision;",
     replace: "this.#revision++;",
-    replay: { seed: 1, overrides: { ...small, ...changing, faults: ["kill"] } },
+    replay: { seed: 2, overrides: { ...small, ...changing, faults: ["kill"] } },
   },
 ];

@@ -67,7 +67,7 @@ export const watchBugs: readonly Bug[] = [
     find: "if (watcher.minRevision > current) continue;",
     replace: "continue;",
     replay: {
-      seed: 10,
+      seed: 18,
       overrides: { ...lagging, faults: ["isolate"] },
     },
   },
@@ -78,7 +78,7 @@ export const watchBugs: readonly Bug[] = [
     find: "watcher.minRevision = Math.max(watcher.minRevision, this.#revision + 1);",
     replace: "watcher.minRevision = Math.max(watcher.startRevision, this.#source.compactRevision(), 1);",
     replay: {
-      seed: 10,
+      seed: 18,
       overrides: { ...lagging, faults: ["isolate"] },
     },
   },
