@@ -10,6 +10,7 @@ import { basename, join } from "node:path";
 import { repository } from "../harness/repository.js";
 
 interface Manifest {
+  readonly dependencies?: Readonly<Record<string, string>>;
   readonly bundleDependencies?: readonly string[];
 }
 
@@ -24,7 +25,12 @@ function manifestOf(path: string): Manifest {
 /** The packages that one is made of, and those that these are made of. */
 function partsOf(path: string): ReadonlySet<string> {
   const names = new Set<string>();
-  for (const name of manifestOf(path).bundleDependencies ?? []) {
+  const { dependencies = {}, bundleDependencies = [] } = manifestOf(path);
+  const missing = Object.keys(dependencies).find(
+    (name) => name.startsWith("@etcd-ts/") && !bundleDependencies.includes(name),
+  );
+  if (missing !== undefined) throw new Error(`${path} would not install alone: add ${missing} to bundleDependencies`);
+  for (const name of bundleDependencies) {
     const part = join(repository, "packages", basename(name));
     for (const each of [part, ...partsOf(part)]) names.add(each);
   }

@@ -4,7 +4,9 @@
  * embedded, etcdctl and the SDK talk to it. A release of somebody else that breaks new installs is found here and not by their
  * owners.
  *
- *   npm run build && node build/tests/e2e/fresh-install.js [--npx]
+ * Without `--all` it installs the packages that users import or run, and from git into a project only.
+ *
+ *   npm run build && node build/tests/e2e/fresh-install.js [--all]
  */
 
 import { strictEqual } from "node:assert";
@@ -101,10 +103,12 @@ function checkTypes(project: string): void {
   run(project, process.execPath, compiler, ...options, "typed.ts");
 }
 
+const isAll = process.argv.includes("--all");
 const parent = mkdtempSync(join(tmpdir(), "etcd-fresh-install-"));
 try {
   const tarballs = pack(parent, published);
-  const projects = new Map([...tarballs].map(([name, file]) => [name, installLibrary(parent, name, file)]));
+  const installed = [...tarballs].filter(([name]) => isAll || ["server", "client", "ctl"].includes(name));
+  const projects = new Map(installed.map(([name, file]) => [name, installLibrary(parent, name, file)]));
   console.log(`with ${releases(projects.get("server") ?? "").join(", ")}`);
   strictEqual(runScript(projects.get("server") ?? "", embedding), "green\n");
   await checkPrograms(projects);
@@ -113,10 +117,10 @@ try {
   await lintTarballs(
     parent,
     [tarball, ...tarballs.values()],
-    [tarball, tarballs.get("client") ?? "", tarballs.get("server") ?? ""],
+    isAll ? [tarball, tarballs.get("client") ?? "", tarballs.get("server") ?? ""] : [tarball],
   );
-  const fromGit = await checkGitInstalls(parent, { withNpx: process.argv.includes("--npx") });
-  console.log(`${published.length + 5 + fromGit} passed, 0 failed`);
+  const fromGit = await checkGitInstalls(parent, { isAll });
+  console.log(`${projects.size + 5 + fromGit} passed, 0 failed`);
 } finally {
   rmSync(parent, { recursive: true, force: true });
 }

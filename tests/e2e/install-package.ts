@@ -91,11 +91,11 @@ async function byNpx(parent: string, url: string): Promise<void> {
   await checkPrograms(join(cache, "_npx", installed, "node_modules/.bin"), parent);
 }
 
-/** Returns how many ways were checked. Each builds the project anew; `npx` does so just as a project's install does. */
-export async function checkGitInstalls(parent: string, { withNpx }: { readonly withNpx: boolean }): Promise<number> {
+/** Returns how many ways were checked. Each builds the project again, which takes about a minute. */
+export async function checkGitInstalls(parent: string, { isAll }: { readonly isAll: boolean }): Promise<number> {
   const url = gitUrl(parent);
   const results = await Promise.allSettled(
-    [intoProject, globally, ...(withNpx ? [byNpx] : [])].map((way) => way(parent, url)),
+    [intoProject, ...(isAll ? [globally, byNpx] : [])].map((way) => way(parent, url)),
   );
   for (const result of results) if (result.status === "rejected") throw result.reason;
   return results.length;
