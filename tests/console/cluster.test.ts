@@ -149,6 +149,9 @@ test("put it right, on a phone: the lead moved, a member removed, another one ad
   expect(await page.evaluate<number>(cutOff)).toBe(0);
   await page.getByRole("dialog").getByRole("button", { name: "Remove" }).click();
   await row.waitFor({ state: "detached" });
+  // A proposal that is forwarded to the removed leader is lost, as in etcd.
+  const remaining = memberRow(page, leader.name).or(memberRow(page, desk.members[2]?.name ?? ""));
+  await remaining.getByText("Leader", { exact: true }).waitFor();
 
   await page.getByRole("button", { name: "Add a member" }).click();
   const peerUrl = `http://127.0.0.1:${await freePort()}`;
