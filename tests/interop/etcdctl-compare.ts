@@ -320,7 +320,7 @@ function withoutHeader(bytes: Buffer): string {
 
 /** What our tools have besides: in help and in completions. */
 const ownCommands =
-  /^ *(?:(?:backup|replace|space)|(?:backup|convert|dump|replace|restore|save|space|status|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|asked with etcdctl|backup in a directory|keeps the quorum|history apart|against its checksums))\n/gm;
+  /^ *(?:(?:backup|replace|space)|(?:backup|convert|dump|replace|restore|save|space|status|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|etcdctl for a running one|backup in a directory|keeps the quorum|history apart|against its checksums))\n/gm;
 
 /** `--debug` lets the gRPC library speak, below the settings. */
 function withoutGrpcLog(text: string): string {
@@ -360,6 +360,7 @@ function dropLogs(text: string): string {
 function normalizeText(text: string, step: Omit<Step, "args">): string {
   let result = text
     .replace(ownCommands, "")
+    .replace(addedFlags, "")
     // Addresses in the trace of a panicking etcdctl.
     .replace(/goroutine 1 \[running\][\s\S]*/, "TRACE")
     .replace(/"ts":("[^"]*"|[0-9.]+)/g, '"ts":TIME')
