@@ -78,7 +78,9 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
   await page.getByText("1 change so far").waitFor();
 
   await page.getByRole("link", { name: "Cluster", exact: true }).click();
-  await page.getByRole("heading", { name: "The cluster is healthy" }).waitFor();
+  await expect
+    .poll(() => page.locator(".verdict").textContent(), { timeout: 15_000 })
+    .toContain("The cluster is healthy");
   await page.getByText("This member keeps no metrics history").waitFor();
   await page.getByRole("button", { name: "Usage by prefix" }).click();
   await page.getByRole("row", { name: "/app/" }).waitFor();
@@ -180,4 +182,18 @@ test("what is happening now? leases with their keys, and who waits for a lock", 
   await next;
   await row.getByText("nobody").waitFor();
   expect(await row.getByRole("link").textContent()).toBe(waiting);
+});
+
+test("the live page's filter does not bring back a user who has just left the page", async () => {
+  desk = await Desk.start();
+  const page = await desk.open("#/live");
+  await page.getByText("No changes so far").waitFor();
+  await page.clock.install();
+  await page.clock.pauseAt(Date.now() + 60_000);
+  await page.getByRole("textbox").fill("app/");
+  await page.clock.runFor(200);
+  // After a click on a link, the address changes before the page hears of it.
+  await page.evaluate("history.pushState(null, '', '#/cluster')");
+  await page.clock.runFor(1000);
+  expect(await page.evaluate("location.hash")).toBe("#/cluster");
 });

@@ -30,12 +30,12 @@ export class Cell<Value> {
 /** The cell's value; the component is drawn again whenever it changes. */
 export function useCell<Value>(cell: Cell<Value>): Value {
   const [, redraw] = useState<object>();
+  const seen = cell.value;
   useEffect(() => {
-    const seen = cell.value;
     const end = cell.subscribe(() => redraw({}));
     // Between drawing and now it may have changed already.
     if (!Object.is(seen, cell.value)) redraw({});
     return end;
   }, [cell]);
-  return cell.value;
+  return seen;
 }

@@ -10,7 +10,7 @@ import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { type Change, follow } from "../gateway/watch.js";
 import { Failure, Notice } from "../parts/notice.js";
-import { addressOf } from "../place.js";
+import { addressOf, placeOf } from "../place.js";
 import { DiffView } from "../values/diff-view.js";
 import { hasControls } from "../values/value-kind.js";
 
@@ -91,6 +91,8 @@ function PrefixField({ prefix }: { readonly prefix: ByteText }): JSX.Element {
   }, [prefix]);
   useEffect(() => {
     const timer = setTimeout(() => {
+      // A link may have changed the address already, before this page is removed.
+      if (placeOf(location.hash).page !== "live") return;
       applied.current = parseKey(text);
       whereabouts.go({ page: "live", prefix: applied.current }, { replace: true });
     }, settleMs);
