@@ -7,7 +7,7 @@ import { useConsole, useWords } from "../context.js";
 import { Icon } from "../parts/icon.js";
 import { Failure } from "../parts/notice.js";
 import { VirtualRows } from "../parts/virtual-rows.js";
-import type { Place } from "../place.js";
+import { type Place, placeOf } from "../place.js";
 import type { KeyTree, Row } from "./key-tree.js";
 
 const rowHeight = 28;
@@ -36,6 +36,8 @@ export function TreeView({ tree, place, at }: TreeViewProps): JSX.Element {
     const to = placeOfRow(row, at);
     if (to === undefined) return;
     timer.current = setTimeout(() => {
+      // The user may have opened another page meanwhile.
+      if (!["key", "folder", "new"].includes(placeOf(location.hash).page)) return;
       if (row.id !== placeId) leadsTo(row.id);
       whereabouts.go(to, { replace: delayMs > 0 });
     }, delayMs);
