@@ -1,5 +1,5 @@
 /**
- * Bundles the programs for their launchers, `packages/{server,ctl}/bundle/`: of a start's processor time, half went
+ * Bundles the programs for their launchers, `packages/{server,ctl}/bundle/`: of a start's CPU time, half went
  * into finding and opening hundreds of modules. Made from the compiled files, so that what tests and the simulator run
  * is what is bundled; who embeds a member imports those. Not minified: names in stack traces stay, and with
  * `NODE_OPTIONS=--enable-source-maps` they name the compiled files.
@@ -20,7 +20,10 @@ interface Bundle {
   readonly directory: string;
   /** Program to its first module. */
   readonly programs: Readonly<Record<string, string>>;
-  /** What a program loads by `require`, in a thread of its own. */
+  /**
+   * Libraries with a file of their own, which programs and worker threads load by `require`. lmdb calls `eval`, which
+   * would keep V8 from optimising access to every variable in its file.
+   */
   readonly libraries: Readonly<Record<string, string>>;
 }
 
@@ -54,13 +57,16 @@ for (const { directory, programs, libraries } of bundles) {
       input: { [name]: input },
       platform: "node",
       plugins: [nativeParts],
+      // msgpackr, which lmdb imports, works with or without its native module.
+      external: name in programs ? Object.values(libraries) : ["msgpackr-extract"],
       logLevel: "warn",
       // One file for the program: a member that only prints its version loads it whole, most of it unread.
-      checks: { ineffectiveDynamicImport: false },
+      checks: { ineffectiveDynamicImport: false, eval: name in programs },
       write: false,
       output: {
         format: "cjs",
         exports: "named",
+        paths: Object.fromEntries(Object.entries(libraries).map(([file, library]) => [library, `./${file}.cjs`])),
         strict: true,
         // One file has one code cache; what is imported later is still run later.
         codeSplitting: name === "etcd" ? { groups: [{ name, test: (id) => !neededLater.test(id) }] } : false,

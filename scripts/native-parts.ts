@@ -53,20 +53,10 @@ const replaced: Readonly<Record<string, string>> = {
     const library = () => needed("node-unix-socket", () => load("node-unix-socket"));
     exports.createReuseportFd = (...given) => library().createReuseportFd(...given);
     Object.defineProperty(exports, "DgramSocket", { get: () => library().DgramSocket });`,
-  // lmdb's default encoding, which no table here has.
-  msgpackr: "exports.Encoder = undefined;",
-  // pino's own outputs: it is always given one of ours.
-  "sonic-boom": "module.exports = class {};",
-  "thread-stream": "module.exports = class {};",
 };
-
-/** Reads lmdb's keys that are text, which no table here has: code that is made at run time, within reach of all of a bundle. */
-const textReader = "eval(makeStringBuilder())";
 
 export const nativeParts: Plugin = {
   name: "native-parts",
-  transform: (code, id) =>
-    id.includes("/ordered-binary/") ? { code: code.replace(textReader, "undefined"), map: null } : undefined,
   resolveId: (source) => (source in replaced ? `\0${source}.cjs` : undefined),
   load: (id) => (id.startsWith("\0") ? replaced[id.slice(1, -".cjs".length)] : undefined),
 };

@@ -8,12 +8,14 @@
 
 import { execFileSync } from "node:child_process";
 import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 
 const checkout = process.cwd();
 const manifest = JSON.parse(readFileSync("package.json", "utf8"));
-/** npm sets this variable for the nested install. */
-const isGitInstall = process.env._PACOTE_NO_PREPARE_ !== undefined && /[/\\]git-clone[^/\\]*$/.test(checkout);
+const cache = process.env.npm_config_cache;
+/** npm clones a git dependency into its cache. */
+const isGitInstall =
+  cache !== undefined && existsSync(cache) && realpathSync(checkout).startsWith(realpathSync(cache) + sep);
 const builtMarker = "build/built-for-install";
 
 function node(...args) {

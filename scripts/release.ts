@@ -11,7 +11,8 @@ import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeF
 import { basename, dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { repository } from "../harness/repository.js";
-import { nodeDistribution, packageDirectory } from "./release/binaries.js";
+import { packageDirectory } from "./release/binaries.js";
+import { condaNode, officialNode } from "./release/node.js";
 
 const { values } = parseArgs({
   options: { arch: { type: "string", default: process.arch }, node: { type: "string" } },
@@ -19,7 +20,7 @@ const { values } = parseArgs({
 const { arch } = values;
 if (arch !== "x64" && arch !== "arm64") throw new Error(`--arch is x64 or arm64, not ${arch}`);
 const system = `linux-${arch}`;
-const node = values.node ?? nodeDistribution(arch);
+const node = values.node === undefined ? condaNode(arch) : officialNode(values.node);
 const programs = ["etcd", "etcdctl", "etcdutl"];
 const bundles = ["packages/server/bundle", "packages/ctl/bundle"];
 
@@ -55,6 +56,8 @@ const launcher = (program: string): string => `#!/bin/sh
 file=$0
 [ ! -L "$file" ] || file=$(readlink -f "$file")
 library=\${file%/*}/../lib
+# Where /proc is not mounted, the dynamic loader needs this to find the libraries beside Node.
+export LD_ORIGIN_PATH="$library"
 exec "$library/node" "$library/bin/${program}" "$@"
 `;
 
@@ -90,10 +93,6 @@ function bundledPackages(): ReadonlySet<string> {
   return names;
 }
 
-function nodeLicense(): string {
-  return `== Node.js\n\n${readFileSync(join(node, "LICENSE"), "utf8")}`;
-}
-
 /** Without source maps, which name files that are not there, and code caches, which are for the Node that built. */
 function copy(path: string, target: string): void {
   cpSync(join(repository, path), target, { recursive: true, filter: (source) => !/\.(map|cache)$/.test(source) });
@@ -115,12 +114,12 @@ function fill(directory: string): void {
       cpSync(join(source, file), target);
     }
   }
-  cpSync(join(node, "bin/node"), join(library, "node"), { dereference: true });
+  for (const file of node.files) cpSync(file, join(library, basename(file)), { dereference: true });
   chmodSync(join(library, "node"), 0o755);
   copy("deploy", join(directory, "deploy"));
   copy("LICENSE", join(directory, "LICENSE"));
   const packages = [...new Set([...bundledPackages(), ...available.map(([name]) => name)])].sort();
-  writeFileSync(join(directory, "THIRD-PARTY-LICENSES"), [...packages.map(licensesOf), nodeLicense()].join("\n\n"));
+  writeFileSync(join(directory, "THIRD-PARTY-LICENSES"), [...packages.map(licensesOf), ...node.licenses].join("\n\n"));
 }
 
 const { version } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { readonly version: string };

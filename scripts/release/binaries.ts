@@ -1,4 +1,4 @@
-/** The binaries of an archive, for any architecture: Node and the native parts of libraries. Downloads are verified. */
+/** The native modules of an archive, for any architecture. Downloads are verified against the lock file. */
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -6,24 +6,9 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs
 import { join } from "node:path";
 import { repository } from "../../harness/repository.js";
 
-export type Architecture = "x64" | "arm64";
-
 interface Locked {
   readonly version: string;
   readonly integrity?: string;
-}
-
-const nodeVersion = "24.23.0";
-
-/** Of the npm packages `node-linux-ARCH`, which repackage the builds of nodejs.org. */
-const nodeIntegrity: Readonly<Record<Architecture, string>> = {
-  x64: "sha512-BNunewhA+DHFQc/rmP+ZPwut5kK7Pqq+z7j/TOA9jaWQSC6IKsI0UTlHQ7IQd6pPPaV0yM7GktjlU+SQ2R3dLg==",
-  arm64: "sha512-euCt+PpVaiZapyRTTZ7ehk/ZXW87OXFwa+Of9vUYGZd2gln5Pk2mm71ZSAi3kSEvXcHS2LA7GlwVhe4Z8k4VPA==",
-};
-
-/** A directory laid out as the archives of nodejs.org are: `bin/node`, `LICENSE`. */
-export function nodeDistribution(architecture: Architecture): string {
-  return download(`node-linux-${architecture}`, { version: nodeVersion, integrity: nodeIntegrity[architecture] });
 }
 
 /** The directory of a package in the version of the lock file. Throws if it is neither installed nor to be had. */

@@ -82,6 +82,7 @@ function fillRoot(): void {
   for (const tool of tools) copyFileSync(tool, join(root, "bin", tool.replace(/^.*\//, "")));
   const needed = execFileSync("ldd", [join(root, "opt/etcd-ts/lib/node"), ...tools], { encoding: "utf8" });
   for (const [path] of needed.matchAll(/\/\S+\.so\S*/g)) {
+    if (path.startsWith(root)) continue;
     mkdirSync(dirname(join(root, path)), { recursive: true });
     copyFileSync(path, join(root, path));
   }

@@ -1,0 +1,74 @@
+/** The Node.js that an archive embeds: an unpacked archive of nodejs.org, or conda-forge's build. */
+
+import { execFileSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { repository } from "../../harness/repository.js";
+
+export interface NodeRuntime {
+  /** The program and the shared libraries that go beside it. */
+  readonly files: readonly string[];
+  readonly licenses: readonly string[];
+}
+
+/** A file in `conda-meta/`. */
+interface CondaPackage {
+  readonly name: string;
+  readonly version: string;
+  readonly license: string;
+  readonly files: readonly string[];
+  readonly extracted_package_dir: string;
+}
+
+const condaPlatforms = { x64: "linux-64", arm64: "linux-aarch64" } as const;
+
+export function officialNode(directory: string): NodeRuntime {
+  return {
+    files: [join(directory, "bin/node")],
+    licenses: [`== Node.js\n\n${readFileSync(join(directory, "LICENSE"), "utf8")}`],
+  };
+}
+
+/** It looks for its libraries in `../lib`, so it finds them when all of them lie in the archive's `lib`. */
+export function condaNode(architecture: keyof typeof condaPlatforms): NodeRuntime {
+  const prefix = install(condaPlatforms[architecture]);
+  const paths = new Set(["bin/node"]);
+  for (const path of paths) {
+    const dynamicSection = execFileSync("readelf", ["--dynamic", join(prefix, path)], { encoding: "utf8" });
+    for (const [, name] of dynamicSection.matchAll(/\(NEEDED\).*\[(.+)\]/g)) {
+      if (existsSync(join(prefix, `lib/${name}`))) paths.add(`lib/${name}`);
+    }
+  }
+  const packages = readdirSync(join(prefix, "conda-meta"))
+    .filter((file) => file.endsWith(".json"))
+    .map((file) => JSON.parse(readFileSync(join(prefix, "conda-meta", file), "utf8")) as CondaPackage)
+    .filter(({ files }) => files.some((file) => paths.has(file)));
+  return { files: [...paths].map((path) => join(prefix, path)), licenses: packages.map(licensesOf) };
+}
+
+function install(platform: string): string {
+  const prefix = join(repository, "build/downloads", `node-24-${platform}`);
+  if (existsSync(prefix)) return prefix;
+  const unfinished = `${prefix}.new`;
+  rmSync(unfinished, { recursive: true, force: true });
+  const source = ["--override-channels", "--channel=conda-forge", `--platform=${platform}`, "nodejs=24"];
+  // The binaries name their installation directory, which must not be that of the machine that builds.
+  const place = [`--prefix=${unfinished}`, "--relocate-prefix=/opt/etcd-ts"];
+  try {
+    execFileSync("micromamba", ["create", "--quiet", "--yes", ...place, ...source], { stdio: ["ignore", 2, 2] });
+  } catch (cause) {
+    const advice = "unpack a Node.js 24 archive from nodejs.org and name its directory with --node";
+    throw new Error(`micromamba is missing or could not fetch Node.js 24 for ${platform}: ${advice}`, { cause });
+  }
+  renameSync(unfinished, prefix);
+  return prefix;
+}
+
+function licensesOf({ name, version, license, extracted_package_dir }: CondaPackage): string {
+  const directory = join(extracted_package_dir, "info/licenses");
+  const texts = (existsSync(directory) ? readdirSync(directory, { recursive: true, encoding: "utf8" }) : [])
+    .map((file) => join(directory, file))
+    .filter((path) => statSync(path).isFile())
+    .map((path) => readFileSync(path, "utf8").trim());
+  return `== ${name} ${version} (conda-forge)\n\n${texts.length === 0 ? license : texts.join("\n\n")}\n`;
+}
