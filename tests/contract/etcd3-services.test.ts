@@ -102,7 +102,7 @@ it("cluster: members come, move and go", async () => {
 it("maintenance", async () => {
   const { maintenance } = client;
   const status = await maintenance.status();
-  expect(status).toMatchObject({ header, version: "3.7.3", dbSize: text, leader: text, raftTerm: text, errors: [] });
+  expect(status).toMatchObject({ header, version: "3.7.5", dbSize: text, leader: text, raftTerm: text, errors: [] });
   const memberID = status.leader;
   const alarm = { alarm: "Nospace", memberID } as const;
   expect(await maintenance.alarm({ action: "Activate", ...alarm })).toEqual({ header, alarms: [alarm] });

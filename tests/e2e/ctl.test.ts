@@ -158,6 +158,6 @@ describe("etcdctl", () => {
     const { stdout, status } = spawnSync(process.execPath, [join(root, "bin", "etcdctl"), "version"], {
       timeout: 60_000,
     });
-    expect([status, stdout.toString()]).toEqual([0, "etcdctl version: 3.7.3\nAPI version: 3.7\n"]);
+    expect([status, stdout.toString()]).toEqual([0, "etcdctl version: 3.7.5\nAPI version: 3.7\n"]);
   });
 });

@@ -54,7 +54,7 @@ test("the log is JSON from its first line, which has the version and all setting
   expect(first).toMatchObject({
     level: "info",
     msg: "starting an etcd server",
-    "etcd-version": "3.7.3",
+    "etcd-version": "3.7.5",
     name: "seen",
     "heartbeat-interval": "100ms",
     "discovery-password": "xxxxx",

@@ -181,7 +181,7 @@ test.each([
   [
     "cluster",
     "clusterVersion",
-    "invalid downgrade; server version is lower than determined cluster version (server 3.7.3, cluster 3.8.0)",
+    "invalid downgrade; server version is lower than determined cluster version (server 3.7.5, cluster 3.8.0)",
   ],
 ] as const)("data of a newer version is refused: %s/%s", async (bucket, key, error) => {
   await withMember(async ({ process, client }) => {

@@ -133,7 +133,7 @@ async function runCluster(containers: Containers): Promise<void> {
 function checkVersions(): void {
   match(call("etcd", "--version"), /^etcd Version: 3\.7\.3\n/);
   for (const tool of ["etcdctl", "etcdutl"])
-    strictEqual(call(tool, "version"), `${tool} version: 3.7.3\nAPI version: 3.7\n`);
+    strictEqual(call(tool, "version"), `${tool} version: 3.7.5\nAPI version: 3.7\n`);
 }
 
 try {

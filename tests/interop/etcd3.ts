@@ -213,7 +213,7 @@ const checks: Readonly<Record<string, Check>> = {
   },
 
   "maintenance: status and cluster": async ({ client }) => {
-    strictEqual((await client.maintenance.status()).version, "3.7.3");
+    strictEqual((await client.maintenance.status()).version, "3.7.5");
     strictEqual((await client.cluster.memberList({})).members.length, 1);
     strictEqual((await client.maintenance.alarm({ action: "Get" })).alarms.length, 0);
   },

@@ -103,6 +103,8 @@ const keyValue: readonly Question[] = [
   post("/v3/kv/put", { key: a, value: base64("v".repeat(1_600_000)) }),
   post("/v3/kv/range", { key: a }),
   post("/v3/kv/range", { key: a, range_end: z }),
+  post("/v3/kv/range", { key: a, range_end: "" }),
+  post("/v3/kv/deleterange", { key: "AQ==", range_end: "" }),
   post("/v3/kv/range", { key: a, rangeEnd: z, limit: "1" }),
   post("/v3/kv/range", { key: a, range_end: z, limit: 1, sort_order: "DESCEND", sort_target: "VALUE" }),
   post("/v3/kv/range", { key: a, range_end: z, sort_order: 1, sort_target: 3 }),

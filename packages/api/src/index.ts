@@ -74,6 +74,7 @@ export {
   watch,
 } from "./services.js";
 export { decodeUtf8, encodeUtf8, sizeUtf8, writeUtf8 } from "./utf8.js";
+export { isV2MetadataRequest } from "./v2-request.js";
 export { emptyBytes, nestingDepthMax, wasCanonical } from "./wire-reader.js";
 export {
   sizeBigInt,

@@ -1,6 +1,6 @@
-/** The version this server reports and speaks. Source: etcd api/version/version.go at 3.7.3. */
+/** The version this server reports and speaks. Source: etcd api/version/version.go at 3.7.5. */
 
-export const serverVersion = "3.7.3";
+export const serverVersion = "3.7.5";
 /** Lowest version of a cluster this server can be a member of. */
 export const minClusterVersion = "3.0.0";
 

@@ -4,7 +4,7 @@
  * Source: etcd etcdutl/etcdutl/migrate_command.go, server/storage/schema/schema.go, server/storage/wal/version.go.
  */
 
-import { bytesFromLatin1, encodeUtf8, latin1FromBytes } from "@etcd-ts/api";
+import { bytesFromLatin1, encodeUtf8, isV2MetadataRequest, latin1FromBytes } from "@etcd-ts/api";
 import { decodeInternalRaftRequest } from "@etcd-ts/api/etcdserverpb";
 import { badArguments, type Command, flag, type Invocation, stringFlag, textOf } from "@etcd-ts/cli";
 import { EntryType } from "@etcd-ts/raft";
@@ -122,7 +122,7 @@ async function neededByLog({ disk, digest }: OfflineEnv, walDirectory: string): 
   const { entries } = await readLog(disk, digest, walDirectory, segments, mark);
   let needed: number = oldest;
   for (const { type, data } of entries) {
-    if (type !== EntryType.normal || data === undefined || data.length === 0) continue;
+    if (type !== EntryType.normal || data === undefined || data.length === 0 || isV2MetadataRequest(data)) continue;
     const trial = decodeInternalRaftRequest(data).downgradeVersionTest;
     if (trial === undefined) continue;
     needed = Math.max(needed, firstMarked, Number(trial.ver.split(".")[1] ?? 0));

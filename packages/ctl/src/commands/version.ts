@@ -2,7 +2,7 @@ import type { Command } from "../context.js";
 import { groups } from "./groups.js";
 
 /** The release of etcd whose etcdctl this is. */
-const etcdVersion = "3.7.3";
+const etcdVersion = "3.7.5";
 
 export const versionCommand: Command = {
   name: "version",

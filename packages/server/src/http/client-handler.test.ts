@@ -171,10 +171,10 @@ describe("other paths", () => {
     expect(await get("/version")).toMatchObject({
       status: 200,
       answerHeaders: { "content-type": "application/json" },
-      body: '{"etcdserver":"3.7.3","etcdcluster":"3.7.0","storage":"3.7.0"}',
+      body: '{"etcdserver":"3.7.5","etcdcluster":"3.7.0","storage":"3.7.0"}',
     });
     state.clusterVersion = undefined;
-    expect((await get("/version")).body).toBe('{"etcdserver":"3.7.3","etcdcluster":"not_decided","storage":"unknown"}');
+    expect((await get("/version")).body).toBe('{"etcdserver":"3.7.5","etcdcluster":"not_decided","storage":"unknown"}');
   });
 
   test.each(["/version", "/health", "/livez", "/readyz?verbose"])("POST %s is not allowed", async (target) => {

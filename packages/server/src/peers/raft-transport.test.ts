@@ -145,7 +145,7 @@ describe("a dialled stream", () => {
     transport.addPeer(2n, ["http://two:2380"]);
     const { status, headers, open } = await ask("GET", "/raft/stream/message/2", dial);
     expect(status).toBe(200);
-    expect(headers).toMatchObject({ "x-etcd-cluster-id": "c1", "x-server-version": "3.7.3" });
+    expect(headers).toMatchObject({ "x-etcd-cluster-id": "c1", "x-server-version": "3.7.5" });
     expect(transport.activeSince(2n)).toBe(0);
     transport.send([createMessage({ type: MessageType.heartbeat, from: 1n, to: 2n, term: 4, commit: 8 })]);
     await settle();

@@ -6,7 +6,13 @@
  * entries need not come that far: see plain-request.ts.
  */
 
-import { DecodeError, InternalField, InternalRequestSpan, scanInternalRequest } from "@etcd-ts/api";
+import {
+  DecodeError,
+  InternalField,
+  InternalRequestSpan,
+  isV2MetadataRequest,
+  scanInternalRequest,
+} from "@etcd-ts/api";
 import * as pb from "@etcd-ts/api/etcdserverpb";
 import {
   decodeClusterMemberAttrSetRequest,
@@ -60,6 +66,7 @@ export function faultOfRequest(data: Uint8Array): string | undefined {
     scanInternalRequest(data, 0, data.length, span);
     if (span.id === 0n) return "a request without an id";
     if (span.field === undefined) return "a request that this version does not know";
+    if (span.field === InternalField.range && isV2MetadataRequest(data)) return undefined;
     decoders[span.field](data, span.start, span.end);
     return undefined;
   } catch (error) {

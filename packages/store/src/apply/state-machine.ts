@@ -14,6 +14,7 @@ import {
   emptyBytes,
   InternalField,
   InternalRequestSpan,
+  isV2MetadataRequest,
   latin1FromBytes,
   type Reason,
   scanInternalRequest,
@@ -254,7 +255,8 @@ export class StateMachine {
       case InternalField.put:
         return this.#put(data, start, end);
       case InternalField.range:
-        if (!options.wantsResult(this.#span.id)) return skipped;
+        // The path of a v2 request has the field number of a range.
+        if (!options.wantsResult(this.#span.id) || isV2MetadataRequest(data)) return skipped;
         return this.#rangeTask(data, start, end);
       case InternalField.deleteRange:
         return this.#deleteRange(data, start, end);
