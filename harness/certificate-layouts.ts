@@ -4,7 +4,7 @@
  */
 
 import { generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
-import { der, derInteger, derName, derObjectId, derTag, derTime } from "@etcd-ts/server/internal";
+import { der, derInteger, derName, derObjectId, derTag, derTime } from "./der.js";
 
 export interface Layout {
   readonly name: string;

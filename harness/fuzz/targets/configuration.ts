@@ -1,19 +1,8 @@
 /** Flags, variables, the configuration file, URLs and revocation lists: what operators write, and those they copy from. */
 
-import {
-  der,
-  derInteger,
-  derName,
-  derTag,
-  derTime,
-  ecdsaWithSha512,
-  flagNames,
-  flagTable,
-  loadConfig,
-  readConfigFile,
-  revokedSerials,
-} from "@etcd-ts/server/internal";
+import { flagNames, flagTable, loadConfig, readConfigFile, revokedSerials } from "@etcd-ts/server/internal";
 import { parseInitialCluster, parseUrl } from "@etcd-ts/store";
+import { der, derInteger, derName, derTag, derTime, ecdsaWithSha512 } from "../../der.js";
 import type { SeededRandom } from "../../random-messages.js";
 import { expectRefusal, type FuzzTarget } from "../target.js";
 

@@ -105,8 +105,6 @@ export { readEntry, readHardState } from "./storage/wal/messages.js";
 export { RecordType } from "./storage/wal/record.js";
 export { Replay } from "./storage/wal/replay.js";
 export { type OpenedWal, type OpenOptions, Wal, type WalEnv, type WalOptions } from "./storage/wal/wal.js";
-export { derName, derSigned, derTime, ecdsaWithSha512 } from "./tls/certificate.js";
 export { cipherSuiteFault } from "./tls/cipher-suites.js";
-export { der, derInteger, derObjectId, derTag } from "./tls/der.js";
 export { revokedSerials } from "./tls/revocation-list.js";
 export { serverVersion } from "./version.js";

@@ -5,7 +5,6 @@ import { join, resolve } from "node:path";
 import type { MemberConfig, TlsFiles } from "../config/member-config.js";
 import type { Logger } from "../env.js";
 import { makeDirectories } from "./disk.js";
-import { issueCertificate } from "./issue-certificate.js";
 
 const yearMs = 365 * 24 * 60 * 60 * 1000;
 
@@ -58,6 +57,7 @@ export async function selfSignedFiles(
     const notAfter = now + years * yearMs;
     const date = new Date(notAfter).toISOString();
     logger.log("warn", "automatically generate certificates", { "certificate-validity-bound-not-after": date });
+    const { issueCertificate } = await import("./issue-certificate.js");
     const { certificate, key } = issueCertificate({
       issuer: { organization: "etcd" },
       subject: { organization: "etcd" },

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { der, derInteger, derTag } from "../../../../harness/der.js";
 import { disallowed, misplaced, revoked, type ShownCertificate } from "./certificate-rules.js";
-import { der, derInteger, derTag } from "./der.js";
 
 function certificate(facts: Partial<ShownCertificate>): ShownCertificate {
   const { ipAddresses = [] } = facts;

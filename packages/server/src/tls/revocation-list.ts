@@ -3,7 +3,8 @@
  */
 
 import { derElements, derValue } from "@etcd-ts/grpc/internal";
-import { derTag, withoutLeadingZeros } from "./der.js";
+
+const derTag = { integer: 0x02, sequence: 0x30 } as const;
 
 /**
  * Serial numbers on a list in DER, of version 2 as Go demands, as lower-case hex without leading zeros; undefined for
@@ -22,5 +23,7 @@ export function revokedSerials(list: Uint8Array): ReadonlySet<string> | undefine
 
 /** A serial number's bytes as lower-case hex without leading zeros. */
 export function serialText(bigEndian: Uint8Array): string {
-  return Array.from(withoutLeadingZeros(bigEndian), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return Array.from(bigEndian, (byte) => byte.toString(16).padStart(2, "0"))
+    .join("")
+    .replace(/^(00)+/, "");
 }

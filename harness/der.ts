@@ -1,8 +1,10 @@
 /**
- * Writes DER, as far as the certificates that are issued here need it.
+ * Writes DER, for the unusual and malformed certificates and revocation lists of tests.
  *
- * Source: ITU-T X.690.
+ * Source: ITU-T X.690; RFC 5280 §4.
  */
+
+import { encodeUtf8 } from "@etcd-ts/api";
 
 export const derTag = {
   boolean: 0x01,
@@ -53,7 +55,7 @@ export function derObjectId(dotted: string): Uint8Array {
   return der(derTag.objectId, Uint8Array.from(bytes));
 }
 
-export function withoutLeadingZeros(bytes: Uint8Array): Uint8Array {
+function withoutLeadingZeros(bytes: Uint8Array): Uint8Array {
   let at = 0;
   while (bytes[at] === 0) at++;
   return bytes.subarray(at);
@@ -63,4 +65,32 @@ function bytesOf(length: number): number[] {
   const bytes: number[] = [];
   for (let left = length; left > 0; left = Math.floor(left / 256)) bytes.unshift(left % 256);
   return bytes;
+}
+
+export const ecdsaWithSha512: Uint8Array = der(derTag.sequence, derObjectId("1.2.840.10045.4.3.4"));
+
+/** The body with its signature, as certificates and revocation lists are signed. */
+export function derSigned(body: Uint8Array, sign: (bytes: Uint8Array) => Uint8Array): Uint8Array {
+  return der(derTag.sequence, body, ecdsaWithSha512, der(derTag.bitString, new Uint8Array(1), sign(body)));
+}
+
+export function derName({ organization, commonName }: { organization?: string; commonName?: string }): Uint8Array {
+  return der(
+    derTag.sequence,
+    ...(organization === undefined ? [] : [nameAttribute("2.5.4.10", organization)]),
+    ...(commonName === undefined ? [] : [nameAttribute("2.5.4.3", commonName)]),
+  );
+}
+
+function nameAttribute(id: string, text: string): Uint8Array {
+  return der(derTag.set, der(derTag.sequence, derObjectId(id), der(derTag.utf8String, encodeUtf8(text))));
+}
+
+/**
+ * Milliseconds since the Unix epoch: two digits of the year until 2049, four from then on. Source: RFC 5280 §4.1.2.5.
+ */
+export function derTime(ms: number): Uint8Array {
+  const digits = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, "");
+  const isUtcTime = Number(digits.slice(0, 4)) < 2050;
+  return der(isUtcTime ? derTag.utcTime : derTag.generalizedTime, encodeUtf8(isUtcTime ? digits.slice(2) : digits));
 }
