@@ -111,7 +111,7 @@ type Verdict = string | { readonly asClient?: string; readonly asServer?: string
 
 /** New keys and certificates at each call. */
 export function certificateLayouts(): readonly Layout[] {
-  return [...chainLayouts(), ...rotationLayouts(), ...fieldLayouts()];
+  return [...chainLayouts(), ...rotationLayouts(), ...fieldLayouts(), ...craftedLayouts()];
 }
 
 function layout(name: string, trusted: Issued[], chain: [Issued, ...Issued[]], verdict: Verdict = {}): Layout {
@@ -261,4 +261,61 @@ function* fieldLayouts(): Iterable<Layout> {
     spiffe("b.example"),
     constrained,
   );
+}
+
+function* craftedLayouts(): Iterable<Layout> {
+  {
+    const root = authority();
+    const embedded = extension("1.2.3.4", Buffer.from(`\n${leaf(root).pem}`));
+    const forged = issue({ name: "root", extensions: [embedded, local] });
+    yield layout("a self-signed leaf that contains a trusted one as PEM text", [root], [forged], unknown);
+  }
+  const under = (name: string, middle: Partial<Request>, verdict?: Verdict): Layout => {
+    const top = authority({ issuer: authority() });
+    const issuer = authority({ issuer: top, ...middle });
+    return layout(`below an intermediate anchor: ${name}`, [top], [leaf(issuer), issuer], verdict);
+  };
+  const zero = derInteger(Uint8Array.of(0));
+  yield under("any policy is inhibited", { extensions: [isCa(), extension("2.5.29.54", zero, yes)] });
+  const noMapping = extension("2.5.29.36", sequence(der(0x81, Uint8Array.of(0))), yes);
+  yield under("policy mapping is inhibited", { extensions: [isCa(), noMapping] });
+  const directory = (name: string): Uint8Array =>
+    extension("2.5.29.30", sequence(der(0xa0, sequence(der(0xa4, derName({ commonName: name }))))));
+  yield anchored("subject permitted", { extensions: [isCa(), directory("permitted")] }, { name: "permitted" });
+}
+
+/** Layouts that our programs refuse as a server's, with another reason than Go or where Go is more lenient. */
+export function refusedLayouts(): readonly Layout[] {
+  const mail = roles("mail");
+  const issuer = (keys: Issued["keys"]): Partial<Request> => ({ keys });
+  const subtree = sequence(der(0xa4, derName({ commonName: "permitted" })));
+  const explicitPolicy = extension("2.5.29.36", sequence(der(0x80, Uint8Array.of(0))));
+  const negativeLength = extension("2.5.29.19", sequence(yes, der(0x02, Uint8Array.of(0xff))), yes);
+  return [
+    anchored("a repeated extension", {}, { extensions: [mail, mail, local] }),
+    anchored("malformed extended key usages", {}, { extensions: [extension("2.5.29.37", der(derTag.null)), local] }),
+    anchored("a negative path length", { extensions: [negativeLength] }, {}),
+    anchored("a weak curve", issuer(generateKeyPairSync("ec", { namedCurve: "prime192v1" })), {}),
+    anchored(
+      "an RSA exponent above 31 bits",
+      issuer(generateKeyPairSync("rsa", { modulusLength: 1024, publicExponent: 2 ** 32 - 1 })),
+      {},
+    ),
+    anchored(
+      "subject not permitted",
+      { extensions: [isCa(), extension("2.5.29.30", sequence(der(0xa0, subtree)))] },
+      {},
+    ),
+    anchored("an explicit policy is required", {}, { extensions: [explicitPolicy, local] }),
+    anchored(
+      "address excluded, and written as IPv6",
+      { extensions: [isCa(), excludes(ip(127, 0, 0, 0, 255, 0, 0, 0))] },
+      { extensions: [names(dns("localhost"), ip(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, 127, 0, 0, 1))] },
+    ),
+  ];
+}
+
+/** A leaf that has `host` only as its common name, under a root that may sign for names in `domain`. */
+export function commonNameLayout(host: string, domain: string): Layout {
+  return direct(host, { extensions: [isCa(), permits(dns(domain))] }, { name: host, extensions: [notCa] });
 }

@@ -5,7 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { clientTlsSource, dial } from "@etcd-ts/grpc/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { certificateLayouts, type Layout } from "../../harness/certificate-layouts.js";
+import {
+  certificateLayouts,
+  commonNameLayout,
+  type Layout,
+  refusedLayouts,
+} from "../../harness/certificate-layouts.js";
 import { alertFor, goClientVerdict, presentingServer, VerifyingMember } from "../../harness/certificate-matrix.js";
 
 const root = new URL("../..", import.meta.url).pathname;
@@ -43,9 +48,12 @@ test.each([
 });
 
 /** Through the function that all our programs connect with. A refused server must get no byte of a request. */
-async function ourClientVerdict(layout: Layout) {
+async function ourClientVerdict(layout: Layout, settings = {}) {
   const { server, port } = await presentingServer(layout);
-  const socket = dial({ host: "localhost", port }, clientTlsSource({ ca: layout.ca, requireSubjectAltName: true })());
+  const socket = dial(
+    { host: "localhost", port },
+    clientTlsSource({ ca: layout.ca, requireSubjectAltName: true, ...settings })(),
+  );
   let received = "";
   let reason: string | undefined;
   server.on("secureConnection", (accepted) => accepted.on("data", (chunk) => (received += chunk)));
@@ -62,4 +70,14 @@ test("servers' certificates", async () => {
     const reason = await (isGo ? goClientVerdict(etcdctl, layout, directory) : ourClientVerdict(layout));
     expect.soft([layout.name, beginning(reason, layout.asServer)]).toEqual([layout.name, layout.asServer]);
   }
+});
+
+test.skipIf(isGo)("malformed and weak chains are refused", async () => {
+  for (const layout of refusedLayouts()) expect.soft(await ourClientVerdict(layout), layout.name).toBeDefined();
+});
+
+test.skipIf(isGo)("name constraints bind a common name that stands for the host", async () => {
+  const settings = { requireSubjectAltName: false, serverName: "db.a.example" };
+  expect(await ourClientVerdict(commonNameLayout("db.a.example", "a.example"), settings)).toBeUndefined();
+  expect(await ourClientVerdict(commonNameLayout("db.a.example", "b.example"), settings)).toMatch(/Common Name/);
 });

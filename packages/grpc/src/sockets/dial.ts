@@ -78,7 +78,9 @@ function serverError(socket: TLSSocket, host: string, tls: DialTls): Error | und
     const presented = socket.getPeerCertificate();
     if (tls.checkServerIdentity !== undefined) return tls.checkServerIdentity(host, socket.getPeerCertificate(true));
     const certificate = parseCertificate(presented.raw);
-    const byCommonName = tls.acceptsCommonName === true && certificate.dnsNames.length === 0 && isIP(host) === 0;
+    // Only OpenSSL applies name constraints to a common name, and `authorized` is still its verdict.
+    const byCommonName =
+      tls.acceptsCommonName === true && socket.authorized && certificate.dnsNames.length === 0 && isIP(host) === 0;
     const isNamed = byCommonName && certificate.x509.checkHost(host) !== undefined;
     return (isNamed ? undefined : hostnameError(certificate, host)) ?? tls.checkCertificate?.(certificate);
   } catch (error) {

@@ -38,7 +38,8 @@ function urlForm(ipv6: string): string {
   return new URL(`http://[${ipv6}]`).hostname.slice(1, -1);
 }
 
-function unmapped(bytes: Uint8Array): Uint8Array {
+/** The 4 bytes of an IPv4-mapped address; any other as it is. */
+export function unmapped(bytes: Uint8Array): Uint8Array {
   const isMapped = bytes.length === 16 && bytes.subarray(0, 12).every((byte, i) => byte === (i < 10 ? 0 : 0xff));
   return isMapped ? bytes.subarray(12) : bytes;
 }

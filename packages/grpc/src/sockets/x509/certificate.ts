@@ -17,18 +17,22 @@ export interface Certificate {
   readonly pathLengthMax: number;
   /** Its key usage, if it has one, allows signing certificates. */
   readonly maySignCertificates: boolean;
+  /** Its extended key usages: encoded object ids, in hex. */
+  readonly roleIds: readonly string[];
   /** The subject alternative names. */
   readonly names: readonly DerElement[];
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
   readonly permittedNames: readonly DerElement[];
   readonly excludedNames: readonly DerElement[];
+  /** An extension occurs twice or has a value of the wrong form. */
+  readonly hasMalformedExtension: boolean;
   /** It has an extension that must be obeyed and that `chainError` does not implement. */
   readonly hasUnhandledExtension: boolean;
 }
 
 /** Tags of a GeneralName. */
-export const nameTag = { email: 0x81, dns: 0x82, uri: 0x86, ip: 0x87 } as const;
+export const nameTag = { email: 0x81, dns: 0x82, uri: 0x86, ip: 0x87, directory: 0xa4 } as const;
 
 /** Encoded object ids, in hex. */
 const extensionId = {
@@ -38,10 +42,16 @@ const extensionId = {
   nameConstraints: "551d1e",
   crlDistributionPoints: "551d1f",
   policies: "551d20",
+  policyMappings: "551d21",
+  policyConstraints: "551d24",
   extendedKeyUsage: "551d25",
+  inhibitAnyPolicy: "551d36",
 } as const;
 const handledIds: ReadonlySet<string> = new Set(Object.values(extensionId));
-const policyConstraintsId = "551d24";
+/** Without this field of the policy constraints, policies never invalidate a chain. Source: RFC 5280 §6.1.5. */
+const explicitPolicyTag = 0x80;
+/** The kinds of names that Go can constrain. */
+const constrainedTags: ReadonlySet<number> = new Set([nameTag.email, nameTag.dns, nameTag.uri, nameTag.ip]);
 /** RSA with SHA-256, -384 and -512, RSA-PSS, ECDSA with the same three, and Ed25519. */
 const strongSignatureId = /^(?:2a864886f70d01010[abcd]|2a8648ce3d04030[234]|2b6570)$/;
 const rsaPssId = "2a864886f70d01010a";
@@ -50,26 +60,36 @@ const versionTag = 0xa0;
 const extensionsTag = 0xa3;
 const certificateSignBit = 0x04;
 
-/** Throws when `encoded`, DER or PEM, is no certificate. */
+/** Throws when `encoded`, DER bytes or PEM text, is no certificate. */
 export function parseCertificate(encoded: Uint8Array | string): Certificate {
-  const x509 = new X509Certificate(encoded);
+  const x509 = new X509Certificate(typeof encoded === "string" ? encoded : pemOf(encoded));
   const [body, algorithm] = derElements(derValue(x509.raw, derTag.sequence));
   const fields = children(body);
   const version = fields[0]?.tag === versionTag ? children(fields.shift())[0]?.content[0] : 0;
   const [, , issuer, , subject] = fields;
   const extensions = children(children(fields.find(({ tag }) => tag === extensionsTag))[0]).map(readExtension);
-  const extension = (id: string): DerElement | undefined => {
+  let isMalformed = new Set(extensions.map(({ id }) => id)).size < extensions.length;
+  const extension = (id: string, tag: number = derTag.sequence): DerElement | undefined => {
     const value = extensions.find((found) => found.id === id)?.value;
-    return value && derElements(value)[0];
+    const element = value && derElements(value)[0];
+    if (value !== undefined && element?.tag !== tag) isMalformed = true;
+    return element?.tag === tag ? element : undefined;
   };
   const basic = extension(extensionId.basicConstraints);
   const pathLength = children(basic).find(({ tag }) => tag === derTag.integer);
-  const keyUsage = extension(extensionId.keyUsage)?.content.subarray(1) ?? new Uint8Array(0);
+  const keyUsage = extension(extensionId.keyUsage, derTag.bitString)?.content.subarray(1) ?? new Uint8Array(0);
+  const roleIds = children(extension(extensionId.extendedKeyUsage)).map(hex);
+  const policyConstraints = children(extension(extensionId.policyConstraints));
   const names = children(extension(extensionId.alternativeNames));
   const subtrees = (tag: number): DerElement[] =>
     children(children(extension(extensionId.nameConstraints)).find((list) => list.tag === tag)).flatMap((subtree) =>
       children(subtree).slice(0, 1),
     );
+  const [permittedNames, excludedNames] = [subtrees(0xa0), subtrees(0xa1)];
+  const isHandled = (id: string): boolean =>
+    id === extensionId.nameConstraints
+      ? [...permittedNames, ...excludedNames].every(({ tag }) => constrainedTags.has(tag))
+      : handledIds.has(id);
   return {
     x509,
     issuer: hex(issuer),
@@ -82,11 +102,13 @@ export function parseCertificate(encoded: Uint8Array | string): Certificate {
     names,
     dnsNames: names.filter(({ tag }) => tag === nameTag.dns).map(nameText),
     ipAddresses: names.filter(({ tag }) => tag === nameTag.ip).map(nameText),
-    permittedNames: subtrees(0xa0),
-    excludedNames: subtrees(0xa1),
-    hasUnhandledExtension: extensions.some(
-      ({ id, isCritical }) => id === policyConstraintsId || (isCritical && !handledIds.has(id)),
-    ),
+    permittedNames,
+    excludedNames,
+    roleIds,
+    hasMalformedExtension: isMalformed || (pathLength?.content[0] ?? 0) >= 0x80,
+    hasUnhandledExtension:
+      policyConstraints.some(({ tag }) => tag === explicitPolicyTag) ||
+      extensions.some(({ id, isCritical }) => isCritical && !isHandled(id)),
   };
 }
 
@@ -106,6 +128,17 @@ export function parseCertificates(pem: string): readonly Certificate[] {
 export function nameText({ tag, content }: DerElement): string {
   const isAddress = tag === nameTag.ip && (content.length === 4 || content.length === 16);
   return isAddress ? addressText(content) : Buffer.from(content).toString(tag === nameTag.ip ? "hex" : "latin1");
+}
+
+/**
+ * `X509Certificate` searches its input for PEM text before it tries DER. Given DER, it would return a certificate that the
+ * presenter has embedded in a field of its own, in place of the one whose key the handshake has proved.
+ */
+function pemOf(der: Uint8Array): string {
+  const lines = Buffer.from(der)
+    .toString("base64")
+    .replace(/.{64}(?=.)/g, "$&\n");
+  return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
 }
 
 function readExtension(extension: DerElement): { id: string; isCritical: boolean; value: Uint8Array | undefined } {

@@ -3,6 +3,7 @@
  * self-signed or not; all issuers with a matching name are tried; and of a leaf's key usages only the extended ones count.
  * Signatures are checked by `node:crypto`. Source: Go crypto/x509 Certificate.Verify.
  */
+import type { KeyObject } from "node:crypto";
 import type { Certificate } from "./certificate.js";
 import { CertificateError } from "./errors.js";
 import { commonNameOf, constraintError } from "./names.js";
@@ -17,11 +18,13 @@ export interface ChainOptions {
   readonly nowMs: number;
 }
 
-const roleIds = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
-const anyRoleId = "2.5.29.37.0";
+/** Encoded object ids of extended key usages, in hex. */
+const roleIds = { server: "2b06010505070301", client: "2b06010505070302" } as const;
+const anyRoleId = "551d2500";
 /** Bounds the work that a peer can cause with a crafted chain. */
 const signatureChecksMax = 100;
-const rsaBitsMin = 1024;
+const rsa = { bitsMin: 1024, bitsMax: 8192, exponentMax: 2n ** 31n - 1n } as const;
+const curves: ReadonlySet<string> = new Set(["secp224r1", "prime256v1", "secp384r1", "secp521r1"]);
 
 /** Why there is no valid chain from `leaf` to an anchor; undefined when there is one. */
 export function chainError(leaf: Certificate, options: ChainOptions): CertificateError | undefined {
@@ -72,7 +75,9 @@ class ChainSearch {
   }
 }
 
-function validityError({ x509, hasUnhandledExtension }: Certificate, nowMs: number): CertificateError | undefined {
+function validityError(certificate: Certificate, nowMs: number): CertificateError | undefined {
+  const { x509, hasMalformedExtension, hasUnhandledExtension } = certificate;
+  if (hasMalformedExtension) return new CertificateError("CERT_REJECTED", "malformed or duplicate extension");
   if (hasUnhandledExtension) return new CertificateError("CERT_REJECTED", "unhandled critical extension");
   const [fromMs, toMs] = [Date.parse(x509.validFrom), Date.parse(x509.validTo)];
   if (nowMs >= fromMs && nowMs <= toMs) return undefined;
@@ -90,10 +95,17 @@ function signatureError(child: Certificate, issuer: Certificate): CertificateErr
     return new CertificateError("INVALID_CA", reason);
   }
   const key = issuer.x509.publicKey;
-  if (child.hasWeakSignature || (key.asymmetricKeyDetails?.modulusLength ?? rsaBitsMin) < rsaBitsMin) {
+  if (child.hasWeakSignature || !isSupportedKey(key)) {
     return new CertificateError("CERT_REJECTED", "cannot verify signature: insecure algorithm");
   }
   return child.x509.verify(key) ? undefined : new CertificateError("CERT_REJECTED", "verification failure");
+}
+
+/** The keys that Go verifies with. Others are weak, or so slow that a crafted chain would block the event loop. */
+function isSupportedKey({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): boolean {
+  const { namedCurve = "", modulusLength: bits = 0, publicExponent = 0n } = details ?? {};
+  if (type === "rsa") return bits >= rsa.bitsMin && bits <= rsa.bitsMax && publicExponent <= rsa.exponentMax;
+  return type === "ed25519" || (type === "ec" && curves.has(namedCurve));
 }
 
 function placeError(
@@ -101,7 +113,7 @@ function placeError(
   chain: readonly Certificate[],
   isAnchor: boolean,
 ): CertificateError | undefined {
-  if (!isAnchor && issuer.isAuthority !== true) {
+  if (!isAnchor && !(issuer.isVersion3 && issuer.isAuthority === true)) {
     return new CertificateError("INVALID_CA", "certificate is not authorized to sign other certificates");
   }
   if (chain.length - 1 <= issuer.pathLengthMax) return undefined;
@@ -111,9 +123,8 @@ function placeError(
 /** Extended key usages and name constraints bind everything below them in a complete chain. */
 function usageError(chain: readonly Certificate[], { role }: ChainOptions): CertificateError | undefined {
   for (const [i, certificate] of chain.entries()) {
-    // Node's `keyUsage` holds the extended key usages, and is undefined without any.
-    const usages: readonly string[] | undefined = certificate.x509.keyUsage;
-    if (usages !== undefined && !usages.includes(roleIds[role]) && !usages.includes(anyRoleId)) {
+    const usages = certificate.roleIds;
+    if (usages.length > 0 && !usages.includes(roleIds[role]) && !usages.includes(anyRoleId)) {
       return new CertificateError("INVALID_PURPOSE", "certificate specifies an incompatible key usage");
     }
     for (const below of chain.slice(0, i)) {

@@ -1,6 +1,6 @@
 /** Splits DER into its elements, for the fields that `node:crypto` does not expose. Source: ITU-T X.690. */
 
-export const derTag = { boolean: 0x01, integer: 0x02, sequence: 0x30 } as const;
+export const derTag = { boolean: 0x01, integer: 0x02, bitString: 0x03, sequence: 0x30 } as const;
 
 export interface DerElement {
   readonly tag: number;

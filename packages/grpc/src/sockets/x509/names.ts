@@ -1,8 +1,8 @@
 /** The names in a certificate: which hosts they match, and which of them an authority may vouch for. */
 import { isIP } from "node:net";
-import { canonicalAddress } from "../ip-address.js";
+import { canonicalAddress, unmapped } from "../ip-address.js";
 import { type Certificate, nameTag, nameText } from "./certificate.js";
-import type { DerElement } from "./der.js";
+import { type DerElement, derTag, derValue } from "./der.js";
 import { CertificateError } from "./errors.js";
 
 /**
@@ -54,31 +54,45 @@ const kinds: Readonly<Record<number, string>> = {
 /** Why the name constraints of `authority` forbid a name of `certificate`. Source: RFC 5280 §4.2.1.10. */
 export function constraintError(authority: Certificate, certificate: Certificate): CertificateError | undefined {
   const { permittedNames, excludedNames } = authority;
-  if ([...permittedNames, ...excludedNames].some(({ tag }) => kinds[tag] === undefined)) {
-    return new CertificateError("CERT_REJECTED", "unhandled critical extension");
-  }
-  for (const name of certificate.names) {
+  if (!permitsSubject(authority, certificate)) return unauthorized("its subject is not permitted by the constraints");
+  for (const name of certificate.names.filter(({ tag }) => kinds[tag] !== undefined)) {
     const permitted = permittedNames.filter(({ tag }) => tag === name.tag);
     const excluded = excludedNames.filter(({ tag }) => tag === name.tag);
     // A name that cannot be interpreted is within every excluded subtree and within no permitted one.
     const isExcluded = excluded.some((subtree) => (isWithin(name, subtree) ?? true) || isWildcardFor(name, subtree));
     if (!isExcluded && (permitted.length === 0 || permitted.some((subtree) => isWithin(name, subtree)))) continue;
     const verdict = isExcluded ? "is excluded by a constraint" : "is not permitted by any constraint";
-    const detail = `${kinds[name.tag]} ${JSON.stringify(nameText(name))} ${verdict}`;
-    const reason = `a root or intermediate certificate is not authorized to sign for this name: ${detail}`;
-    return new CertificateError("CERT_REJECTED", reason);
+    return unauthorized(`${kinds[name.tag]} ${JSON.stringify(nameText(name))} ${verdict}`);
   }
   return undefined;
+}
+
+function unauthorized(detail: string): CertificateError {
+  const reason = `a root or intermediate certificate is not authorized to sign for this name: ${detail}`;
+  return new CertificateError("CERT_REJECTED", reason);
+}
+
+/**
+ * Go ignores constraints on the subject, but its common name is an etcd user. Names are compared as encoded, which cannot
+ * prove that a subject is outside an excluded subtree.
+ */
+function permitsSubject({ permittedNames, excludedNames }: Certificate, { subject }: Certificate): boolean {
+  const isDirectory = ({ tag }: DerElement): boolean => tag === nameTag.directory;
+  const prefixes = permittedNames
+    .filter(isDirectory)
+    .map(({ content }) => Buffer.from(derValue(content, derTag.sequence)).toString("hex"));
+  if (excludedNames.some(isDirectory)) return false;
+  return prefixes.length === 0 || prefixes.some((prefix) => subject.startsWith(prefix));
 }
 
 /** Undefined when the name is malformed. */
 function isWithin(name: DerElement, subtree: DerElement): boolean | undefined {
   if (name.tag === nameTag.ip) {
-    const { length } = name.content;
+    // As `hostnameError` reads it.
+    const address = unmapped(name.content);
+    const { length } = address;
     const [network, mask] = [subtree.content, subtree.content.subarray(length)];
-    return (
-      mask.length === length && name.content.every((byte, i) => ((byte ^ (network[i] ?? 0)) & (mask[i] ?? 0)) === 0)
-    );
+    return mask.length === length && address.every((byte, i) => ((byte ^ (network[i] ?? 0)) & (mask[i] ?? 0)) === 0);
   }
   const text = nameText(name).toLowerCase();
   const domain = nameText(subtree).toLowerCase();
