@@ -75,7 +75,7 @@ test("an answer larger than the budget passes, and who comes then waits until it
 test("readers that take long are let go over several turns, and hold up no others meanwhile", () => {
   const bench = new Bench();
   bench.gate.add(1000);
-  for (const name of "abc") bench.read(name, { ms: 6 });
+  for (const name of "abc") bench.read(name, { ms: 1.5 });
   bench.gate.add(-1000);
   expect(bench.turn()).toEqual(["a", "b"]);
   bench.read("d");

@@ -53,8 +53,8 @@ export type GateClock = InProcessScheduler;
 
 /** While somebody waits for the others' bytes, `onStuck` is called this often. */
 const stuckLookMs = 1000;
-/** Readers that have waited are let go for this long in a turn: each may take milliseconds, and there may be a thousand. */
-const turnMs = 10;
+/** Waiting reads are resumed in slices of this length: each may take a millisecond, and there may be a thousand. */
+const sliceMs = 2;
 
 export class AnswerGate {
   /** To end what is not taken: otherwise one client that reads nothing could keep all others from reading. */
@@ -150,7 +150,7 @@ export class AnswerGate {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#crowded = false;
-    const untilMs = this.#clock.now() + turnMs;
+    const untilMs = this.#clock.now() + sliceMs;
     for (const waiter of waiting) {
       const { reader, read } = waiter;
       if (reader.ended) this.#waitingBytes -= waiter.requestBytes;

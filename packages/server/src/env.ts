@@ -21,6 +21,8 @@ export interface Clock {
   setTimer(delayMs: number, callback: () => void): Timer;
   /** Runs `callback` after the events of this loop turn, before timers. A peer's message may be a turn by itself. */
   defer(callback: () => void): void;
+  /** As `defer`, but after all that is deferred in the iteration has run and its responses have been written. */
+  deferLast?(callback: () => void): void;
 }
 
 export interface Random {

@@ -19,5 +19,6 @@ export function supervisedClock(clock: Clock, failed: (error: Error) => void): C
     wallTime: () => clock.wallTime(),
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, supervised(callback)),
     defer: (callback) => clock.defer(supervised(callback)),
+    deferLast: (callback) => (clock.deferLast ?? clock.defer).call(clock, supervised(callback)),
   };
 }

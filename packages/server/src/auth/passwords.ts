@@ -6,13 +6,12 @@
 import { encodeBase64, encodeUtf8 } from "@etcd-ts/api";
 import type { Bcrypt } from "../env.js";
 import type { Refusal } from "../refusal.js";
+import { FairQueue } from "../scheduler/fair-queue.js";
+import { quantumMs } from "../scheduler/limits.js";
 
 /** Source: golang.org/x/crypto/bcrypt, whose text etcd passes on. */
 const passwordTooLong: Refusal = { code: 2, message: "bcrypt: password length exceeds 72 bytes" };
 const passwordBytesMax = 72;
-/** Jobs that may wait; one more is refused. After a restart all clients log in at once, often as one user. */
-const waitingMax = 10_000;
-const waitingPerNameMax = 2000;
 const abandoned: Refused = { refusal: { code: 1, message: "context canceled" } };
 
 export type Refused = { readonly refusal: Refusal };
@@ -20,15 +19,15 @@ export type Refused = { readonly refusal: Refusal };
 export class Passwords {
   readonly #bcrypt: Bcrypt;
   readonly #cost: number;
-  /** What starts the jobs that wait, by name; the first name is the next. */
-  readonly #waiting = new Map<string, (() => void)[]>();
-  #waitingCount = 0;
+  /** What starts the jobs that wait. Each user name is a flow. */
+  readonly #waiting: FairQueue<() => void>;
   #running = 0;
   /** Compared with where there is no hash, so that the time taken does not tell. */
   #nobodysHash: Uint8Array | undefined;
 
   /** `cost` as `--bcrypt-cost`. */
-  constructor(bcrypt: Bcrypt, cost: number) {
+  constructor(bcrypt: Bcrypt, cost: number, waiting: FairQueue<() => void> = new FairQueue("passwords")) {
+    this.#waiting = waiting;
     this.#bcrypt = bcrypt;
     this.#cost = cost;
   }
@@ -37,7 +36,7 @@ export class Passwords {
   async hash(name: string, password: string): Promise<{ readonly hashedPassword: string } | Refused> {
     const bytes = encodeUtf8(password);
     if (bytes.length > passwordBytesMax) return { refusal: passwordTooLong };
-    return this.#inTurn(name, async () => {
+    return this.#queued(name, async () => {
       const hash = await this.#bcrypt.hash(bytes, this.#cost);
       return { hashedPassword: encodeBase64(encodeUtf8(hash)) };
     });
@@ -54,7 +53,7 @@ export class Passwords {
     request?: { readonly ended: boolean },
   ): Promise<{ readonly matches: boolean } | Refused> {
     const isHash = hash !== undefined && hash.length > 0;
-    return this.#inTurn(name, async () => {
+    return this.#queued(name, async () => {
       if (request?.ended === true) return abandoned;
       const matches = await this.#bcrypt.verify(encodeUtf8(password), isHash ? hash : await this.#hashOfNobody());
       return { matches: isHash && matches };
@@ -66,17 +65,10 @@ export class Passwords {
     return this.#nobodysHash;
   }
 
-  async #inTurn<Result>(name: string, job: () => Promise<Result>): Promise<Result | Refused> {
+  async #queued<Result>(name: string, job: () => Promise<Result>): Promise<Result | Refused> {
     if (this.#running >= this.#bcrypt.parallelMax) {
-      const queue = this.#waiting.get(name) ?? [];
-      if (this.#waitingCount >= waitingMax || queue.length >= waitingPerNameMax) {
-        return { refusal: "requestTooManyRequests" };
-      }
-      this.#waitingCount++;
-      await new Promise<void>((start) => {
-        queue.push(start);
-        this.#waiting.set(name, queue);
-      });
+      if (this.#waiting.rejects(name)) return { refusal: "requestTooManyRequests" };
+      await new Promise<void>((start) => this.#waiting.push(name, start));
     } else this.#running++;
     try {
       return await job();
@@ -85,18 +77,13 @@ export class Passwords {
     }
   }
 
-  /** The place of a job that has ended goes to the next name, which goes to the end of the line. */
   #handOver(): void {
-    const [next] = this.#waiting;
+    const next = this.#waiting.shift();
     if (next === undefined) {
       this.#running--;
       return;
     }
-    const [name, queue] = next;
-    const start = queue.shift();
-    this.#waiting.delete(name);
-    if (queue.length > 0) this.#waiting.set(name, queue);
-    this.#waitingCount--;
-    start?.();
+    this.#waiting.charge(next.flow, quantumMs);
+    next.item();
   }
 }

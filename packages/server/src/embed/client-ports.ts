@@ -9,7 +9,7 @@ import { createClientHandler, createMetricsHandler, type HandlerParts } from "..
 import { createConsole, reportHandler } from "../http/console.js";
 import { createGateway } from "../http/gateway.js";
 import { hostRule } from "../http/hosts.js";
-import { oneAtATime } from "../http/one-at-a-time.js";
+import { scheduled } from "../http/scheduled.js";
 import { withWebSockets } from "../http/websocket.js";
 import type { Member } from "../member/member.js";
 import { memberProbe } from "../member/probe.js";
@@ -36,6 +36,7 @@ import { ClientPressure } from "../rpc/client-pressure.js";
 import { HealthService } from "../rpc/health.js";
 import { reflectionServices } from "../rpc/reflection.js";
 import { memberServices } from "../rpc/services.js";
+import type { WorkQueue } from "../scheduler/scheduler.js";
 
 /** Scrapers and probes need few. */
 const metricsConnectionsMax = 1024;
@@ -76,7 +77,7 @@ export class ClientPorts {
       listeners: this.#listeners(member),
     });
     const registry = new MetricsRegistry(member.metrics, {
-      turns: member.clock,
+      queue: member.share.scheduler.queues.scrapes,
       refresh: () => {
         member.refreshMetrics();
         pressure.refreshMetrics();
@@ -98,6 +99,7 @@ export class ClientPorts {
       parts: { ...parts, refusesCommonName },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
       cluster: clusterSurvey(member, env.network),
+      consoleQueue: member.share.scheduler.queues.console,
     });
     this.#metricsServer = new GrpcServer({
       services: new Map(),
@@ -181,13 +183,14 @@ interface ClientServerParts {
   /** For the console, as JSON. */
   readonly lastHour: () => string;
   readonly cluster: () => Promise<ClusterReport>;
+  readonly consoleQueue: WorkQueue;
 }
 
 function clientServer(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour, cluster }: ClientServerParts,
+  { services, parts, lastHour, cluster, consoleQueue }: ClientServerParts,
 ): GrpcServer {
   const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
   const http = createClientHandler({
@@ -212,8 +215,8 @@ function clientServer(
     // Without the gateway there is nothing that the page could ask.
     console:
       config.enableConsole && config.enableGrpcGateway
-        ? oneAtATime(
-            env.clock,
+        ? scheduled(
+            consoleQueue,
             () => pressure.answers.admits({ ended: false }),
             createConsole({
               read: readConsoleFile,

@@ -2,16 +2,17 @@
 
 import { concatBytes, isJsonError, JsonReader } from "@etcd-ts/api";
 import { type HttpBodyReceiver, type Status, StatusCode, type StreamReceiver } from "@etcd-ts/grpc";
+import type { WorkQueue } from "../scheduler/scheduler.js";
 import type { GatewayCall } from "./gateway-call.js";
 import type { MemberExchange } from "./guarded-exchange.js";
 import { JsonValueSplitter } from "./json-values.js";
-import type { Turns } from "./turns.js";
+import { scheduleStep } from "./scheduled.js";
 
 export interface RequestReaderOptions {
   /** Full name of the requests' type. */
   readonly typeName: string;
   readonly exchange: MemberExchange;
-  readonly turns: Turns;
+  readonly queue: WorkQueue;
   /** Largest request message. */
   readonly requestBytesMax: number;
 }
@@ -32,11 +33,11 @@ export class RequestReader {
    * later turn. The text must not change until then. Nothing is handed on once the exchange has ended.
    */
   read(json: Uint8Array, done: (request: Uint8Array | Status) => void): void {
-    const { typeName, exchange, turns } = this.#options;
+    const { typeName, exchange, queue } = this.#options;
     const reader = new JsonReader(typeName, json);
     const step = (): void => {
       const isRead = stepOf(reader);
-      if (isRead === false) turns.take(exchange, step);
+      if (isRead === false) scheduleStep(queue, exchange, step);
       else done(isRead === true ? this.#message(reader) : isRead);
     };
     step();

@@ -9,6 +9,7 @@
 import { type AnyMethod, type Base64Writer, methodsByHttpPath } from "@etcd-ts/api";
 import { type MethodHandler, type ServiceTable, StatusCode } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
+import { Scheduler, schedulerOf } from "../scheduler/scheduler.js";
 import { answering } from "./answer.js";
 import { RequestReader, StreamBody, WholeBody } from "./gateway-body.js";
 import { deadlineExceeded, GatewayCall, refuseExchange } from "./gateway-call.js";
@@ -16,7 +17,6 @@ import { readCallHead } from "./gateway-metadata.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
 import type { AnswerTools } from "./json-answer.js";
 import { pathOf } from "./target.js";
-import { Turns } from "./turns.js";
 
 export interface GatewayOptions {
   /** The handlers; a method that is not among them is answered Unimplemented, as over gRPC. */
@@ -35,7 +35,10 @@ function jsonError(status: number, code: StatusCode, message: string) {
 }
 
 export function createGateway(options: GatewayOptions): MemberHandler {
-  const tools = { turns: new Turns(options.clock), writeBase64: options.writeBase64 };
+  const tools = {
+    queue: (schedulerOf(options.clock) ?? new Scheduler(options.clock)).queues.json,
+    writeBase64: options.writeBase64,
+  };
   return (exchange) => {
     const method = methodsByHttpPath.get(pathOf(exchange));
     if (method === undefined) return notFound(exchange);
@@ -74,7 +77,7 @@ function startCall(
   const reader = new RequestReader({
     typeName: method.request.typeName,
     exchange,
-    turns: tools.turns,
+    queue: tools.queue,
     requestBytesMax,
   });
   if (handler.kind === "stream") {

@@ -8,12 +8,13 @@
 
 import { type Base64Writer, JsonStream } from "@etcd-ts/api";
 import type { HttpHeaders } from "@etcd-ts/grpc";
+import type { WorkQueue } from "../scheduler/scheduler.js";
 import type { MemberExchange } from "./guarded-exchange.js";
-import type { Turns } from "./turns.js";
+import { scheduleStep } from "./scheduled.js";
 
 /** What all answers of a gateway share. */
 export interface AnswerTools {
-  readonly turns: Turns;
+  readonly queue: WorkQueue;
   readonly writeBase64: Base64Writer;
 }
 
@@ -51,7 +52,7 @@ export class JsonAnswer {
   #isOpen = false;
   /** The exchange takes no more for now. */
   #isChoked = false;
-  #isTurnDue = false;
+  #isStepDue = false;
   /** `send` has returned false, and `onDrain` has not been called since. */
   #owesDrain = false;
   /** What comes behind the last message; undefined while there may be more. */
@@ -109,9 +110,9 @@ export class JsonAnswer {
   }
 
   #goOn(): void {
-    if (this.#isTurnDue || this.#exchange.ended) return;
+    if (this.#isStepDue || this.#exchange.ended) return;
     if (this.#messages.length > 0) {
-      if (!this.#isChoked) this.#takeTurn();
+      if (!this.#isChoked) this.#scheduleWrite();
     } else if (this.#lastText !== undefined) {
       if (this.#lastText !== "") this.#exchange.send(new TextEncoder().encode(this.#lastText));
       this.#exchange.end();
@@ -121,10 +122,10 @@ export class JsonAnswer {
     }
   }
 
-  #takeTurn(): void {
-    this.#isTurnDue = true;
-    this.#tools.turns.take(this.#exchange, () => {
-      this.#isTurnDue = false;
+  #scheduleWrite(): void {
+    this.#isStepDue = true;
+    scheduleStep(this.#tools.queue, this.#exchange, () => {
+      this.#isStepDue = false;
       this.#write();
       this.#goOn();
     });

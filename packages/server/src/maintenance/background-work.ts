@@ -3,6 +3,7 @@
 import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { schedulerOf } from "../scheduler/scheduler.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface BackgroundParts {
@@ -39,7 +40,8 @@ export class BackgroundWork {
   syncWatchers(): void {
     if (this.#syncing || this.#stopped) return;
     this.#syncing = true;
-    this.#parts.clock.defer(() => {
+    const { clock } = this.#parts;
+    (schedulerOf(clock)?.queues["watch-sync"] ?? clock).defer(() => {
       this.#syncing = false;
       if (!this.#stopped && untilDamage(() => this.#parts.watchHub.syncStep()) === true) this.syncWatchers();
     });

@@ -1,6 +1,7 @@
 import type { SlicedRead } from "@etcd-ts/store";
 import { beforeEach, expect, test } from "vitest";
-import type { Clock } from "../env.js";
+import { FairQueue } from "../scheduler/fair-queue.js";
+import type { WorkQueue } from "../scheduler/scheduler.js";
 import { LongReads } from "./long-reads.js";
 
 let deferred: (() => void)[];
@@ -13,7 +14,7 @@ beforeEach(() => {
   deferred = [];
   worked = [];
   unitsGiven = [];
-  reads = new LongReads({ defer: (callback: () => void) => void deferred.push(callback) } as Clock);
+  reads = new LongReads({ defer: (work) => void deferred.push(work) } as WorkQueue, new FairQueue("long-reads"));
 });
 
 /** A read that gives its name after `slices` slices. */
@@ -57,7 +58,7 @@ test("four go on at once, and what waits begins when one ends or is given up", (
   turn();
   worked.length = 0;
   turn();
-  expect(worked).toEqual(["a", "c", "d", "f"]);
+  expect(worked.sort()).toEqual(["a", "c", "d", "f"]);
 });
 
 test("one that is given up when its turn has come is not begun, and holds no place", () => {
@@ -70,6 +71,17 @@ test("one that is given up when its turn has come is not begun, and holds no pla
   worked.length = 0;
   turn();
   expect(worked.sort()).toEqual(["b", "c", "d", "e"]);
+});
+
+test("a flow does not wait for the four reads of another, nor behind those that wait", () => {
+  const done: unknown[] = [];
+  const run = (name: string, slices: number, flow: string) =>
+    reads.run(readOf(name, slices), (result) => done.push(result), undefined, flow);
+  for (let i = 0; i < 32; i++) run("large", 100, "greedy");
+  for (const name of "ab") run(name, 3, "careful");
+  finish();
+  expect(done.slice(0, 3)).toEqual(["a", "b", "large"]);
+  expect(done).toHaveLength(34);
 });
 
 test("the many that come in one turn get little work each", () => {

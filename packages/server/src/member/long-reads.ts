@@ -1,23 +1,15 @@
 /**
- * Reads that take more than one slice. What they gather is in memory until it is answered, and how much that will be
- * nobody knows before: so a few go on at once, and the others wait for their turn. One that ends in its first slice, as
- * most do, never waits.
+ * Reads that take more than one slice. What they gather stays in memory until they respond, and its size is unknown
+ * beforehand, so a few run at once and the others wait. A read that ends in its first slice, as most do, never waits.
  */
 
 import type { SlicedRead } from "@etcd-ts/store";
-import type { Clock } from "../env.js";
-import { runSlices, sliceUnits } from "../scheduler/slices.js";
+import { type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
+import { longReads, quantumMs } from "../scheduler/limits.js";
+import type { WorkQueue } from "../scheduler/scheduler.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
-const underWayMax = 4;
-const waitingMax = 10_000;
-/** Only so many waiting reads keep the results of their first slice; the others start over. */
-const keepingMax = 100;
-/**
- * Units of the first slice while others wait: hundreds of requests may arrive in one turn, and a whole slice for each
- * would hold the loop up for seconds. Enough for a page of keys.
- */
-const contendedUnits = 128;
+const { runningMax, keepingMax, sliceUnits, contendedUnits } = longReads;
 
 /** The response budget, as one request sees it. */
 export interface ReadBudget {
@@ -27,13 +19,14 @@ export interface ReadBudget {
 }
 
 export class LongReads {
-  readonly #clock: Clock;
-  #underWay = 0;
-  /** In the order in which they came. */
-  readonly #waiting = new Set<() => void>();
+  readonly #slices: WorkQueue;
+  readonly #waiting: FairQueue<() => void>;
+  /** The flow of each running read. */
+  readonly #running: Flow[] = [];
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(slices: WorkQueue, waiting: FairQueue<() => void>) {
+    this.#slices = slices;
+    this.#waiting = waiting;
   }
 
   /**
@@ -45,62 +38,62 @@ export class LongReads {
     read: SlicedRead<Result>,
     done: (result: Result | "corrupt" | undefined) => void,
     budget?: ReadBudget,
+    flow: Flow = memberFlow,
   ): () => void {
-    const first = stepOf(read, this.#waiting.size === 0 ? sliceUnits : contendedUnits);
-    if (first !== undefined || this.#waiting.size >= waitingMax) {
+    const first = stepOf(read, this.#waiting.depthOf(flow) === 0 ? sliceUnits : contendedUnits);
+    if (first !== undefined || this.#waiting.rejects(flow)) {
       if (first === undefined) read.cancel();
       done(first);
       return () => {};
     }
     let isOver = false;
-    let hasBegun = false;
-    let stop = (): void => {};
+    const step = (): void => {
+      if (isOver) return this.#end(flow);
+      const result = stepOf(read, sliceUnits);
+      this.#waiting.charge(flow, quantumMs);
+      if (result === undefined) return this.#slices.defer(step, flow);
+      isOver = true;
+      done(result);
+      // The next read checks the response budget once this response is counted in it.
+      this.#end(flow);
+    };
     const begin = (): void => {
-      // Given up between its turn's announcement and its beginning.
-      if (isOver) return this.#end();
-      if (budget?.isAvailable() === false) {
-        // A slow client must not hold back compaction, nor the reads of other clients.
-        read.suspend();
-        budget.wait(enqueue);
-        return this.#end();
-      }
-      hasBegun = true;
-      const step = (): Result | "corrupt" | undefined => stepOf(read, sliceUnits);
-      stop = runSlices(this.#clock, step, (result) => {
-        isOver = true;
-        done(result);
-        // What waits looks whether there is room for its answer once this one's is counted.
-        this.#end();
-      });
+      if (isOver || budget?.isAvailable() !== false) return step();
+      // A slow client must not hold back compaction, nor the reads of other clients.
+      read.suspend();
+      budget.wait(enqueue);
+      this.#end(flow);
     };
     const enqueue = (): void => {
-      if (this.#waiting.size >= keepingMax) read.suspend();
-      this.#waiting.add(begin);
+      if (this.#waiting.depth >= keepingMax) read.suspend();
+      this.#waiting.push(flow, () => (isOver ? this.#release(flow) : this.#slices.defer(begin, flow)));
       this.#beginNext();
     };
     enqueue();
     return () => {
-      if (isOver) return;
+      if (!isOver) read.cancel();
       isOver = true;
-      stop();
-      read.cancel();
-      this.#waiting.delete(begin);
-      if (hasBegun) this.#end();
     };
   }
 
-  #end(): void {
-    this.#underWay--;
+  #end(flow: Flow): void {
+    this.#release(flow);
     this.#beginNext();
   }
 
-  /** In a later turn: whoever has ended may be in the midst of its answer. */
+  #release(flow: Flow): void {
+    this.#running.splice(this.#running.indexOf(flow), 1);
+  }
+
   #beginNext(): void {
-    const [begin] = this.#waiting;
-    if (begin === undefined || this.#underWay >= underWayMax) return;
-    this.#waiting.delete(begin);
-    this.#underWay++;
-    this.#clock.defer(begin);
+    while (this.#running.length <= runningMax) {
+      const isLastPlace = this.#running.length === runningMax;
+      const next = this.#waiting.shift((flow) => !isLastPlace || !this.#running.includes(flow));
+      if (next === undefined) return;
+      this.#running.push(next.flow);
+      this.#waiting.charge(next.flow, quantumMs);
+      next.item();
+    }
   }
 }
 

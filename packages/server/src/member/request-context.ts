@@ -2,6 +2,7 @@
 
 import type { Sender } from "@etcd-ts/store";
 import type { Refusal } from "../refusal.js";
+import type { Flow } from "../scheduler/fair-queue.js";
 
 /** Who asks, as admission found out. What is written says so in its entry, so that all members judge it alike. */
 export type Caller = Sender;
@@ -13,6 +14,8 @@ export interface RequestContext {
   readonly arrivedMs: number;
   /** At present: whom a token stands for may change while a call waits. Undefined: its token is not valid. */
   readonly caller: Caller | undefined;
+  /** Who is charged for it; the member itself when absent. */
+  readonly flow?: Flow;
   /** True once nobody waits for the answer any more. */
   readonly ended: boolean;
   /** Whether what clients have asked for and not yet taken leaves room for one more answer. */

@@ -5,7 +5,7 @@ import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
-import { TurnShare } from "../scheduler/iteration-budget.js";
+import { Scheduler, type WorkQueue } from "../scheduler/scheduler.js";
 import type { Caller, RequestContext } from "./request-context.js";
 import { type RequestPorts, Requests } from "./requests.js";
 import { noAuth } from "./testing/no-auth.js";
@@ -49,7 +49,7 @@ let proposed: {
 let confirming: ReadDone[];
 let auth: { -readonly [Key in keyof AuthPort]: AuthPort[Key] };
 let requests: Requests;
-let share: TurnShare;
+let reads: WorkQueue;
 let nowMs: number;
 let deferred: (() => void)[];
 
@@ -62,13 +62,14 @@ beforeEach(() => {
   nowMs = 0;
   deferred = [];
   const clock = { now: () => nowMs, defer: (callback: () => void) => void deferred.push(callback) } as Clock;
-  share = new TurnShare(clock);
+  const scheduler = new Scheduler(clock);
+  reads = scheduler.queues.reads;
   const ports: RequestPorts = {
     auth,
     quota: { allows: () => hasRoom } as unknown as Quota,
     backend: () => ({}) as never,
     clock,
-    share,
+    share: { scheduler },
     ...unseen(clock),
     lessor: {} as Lessor,
     propose: (field, request, sender, done) => void proposed.push({ field, request, sender, done }),
@@ -194,7 +195,7 @@ describe("read", () => {
     function ask(name: string, keptBytes = 0): void {
       auth.revision = requester.caller.authRevision;
       const step = (): string => {
-        nowMs += 4;
+        nowMs += 0.75;
         if (name === "bug") throw new Error(name);
         return name;
       };
@@ -232,7 +233,7 @@ describe("read", () => {
     ])("are refused behind %d of %d bytes, until those are done", (count, keptBytes) => {
       for (let i = 0; i < 3 + count + 1; i++) ask("a", keptBytes);
       expect(turns()[0]).toBe("a,a,a,requestTooManyRequests");
-      expect(share.isFull).toBe(false);
+      expect(reads.isFull).toBe(false);
     });
 
     test("hashes wait among them, and let go of their revision when they are given up", () => {
@@ -244,8 +245,8 @@ describe("read", () => {
     });
 
     test("do not wait again for what they begin themselves", () => {
-      for (const name of "abcd") share.run(() => ask(name));
-      share.defer(() => ask("e"));
+      for (const name of "abcd") reads.run(() => ask(name));
+      reads.defer(() => ask("e"));
       expect(turns()).toEqual(["a,b,c", "d,e"]);
     });
   });

@@ -25,9 +25,11 @@ import type {
 import type { ProposalDone, ProposalOutcome } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
+import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
 import type { ReadTimes, ReadType } from "../observability/metrics/read-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
-import type { TurnShare } from "../scheduler/iteration-budget.js";
+import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
+import type { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import { LongReads } from "./long-reads.js";
 import type { Caller, RequestContext } from "./request-context.js";
@@ -99,7 +101,8 @@ export interface RequestPorts {
   readonly slow: Pick<SlowRequests, "msMax" | "read" | "write">;
   linearizableRead(done: ReadDone): void;
   readonly clock: Clock;
-  readonly share: TurnShare;
+  readonly share: { readonly scheduler: Scheduler };
+  readonly metrics?: QueueMetrics;
   readonly lessor: Pick<Lessor, "keysTask">;
   /** Tells the cluster that this member's database is full; `done` when all know it. */
   raiseNoSpace(done: () => void): void;
@@ -112,7 +115,8 @@ export class Requests {
 
   constructor(ports: RequestPorts) {
     this.#ports = ports;
-    this.#longReads = new LongReads(ports.clock);
+    const { share, clock, metrics } = ports;
+    this.#longReads = new LongReads(share.scheduler.queues.bulk, new FairQueue("long-reads", clock, metrics));
   }
 
   /** When the read that was timed last began, its confirmation behind it. */
@@ -165,17 +169,19 @@ export class Requests {
     else this.confirm(requester, begin, read.type);
   }
 
-  /** Calls `begin`, which may take a slice's time, in a turn that has time for it; refuses when too many wait for one. */
+  /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */
   withinShare(requester: RequestContext, keptBytes: number, begin: () => void): void {
-    const { share } = this.#ports;
-    if (share.isFull) return requester.refuse("requestTooManyRequests");
-    share.run(() => {
+    const { reads } = this.#ports.share.scheduler.queues;
+    const { flow = memberFlow } = requester;
+    if (reads.rejects(flow)) return requester.refuse("requestTooManyRequests");
+    const work = (): void => {
       try {
         if (!requester.ended) begin();
       } catch (error) {
         requester.failed(error);
       }
-    }, keptBytes);
+    };
+    reads.run(work, keptBytes, flow);
   }
 
   /**
@@ -183,17 +189,17 @@ export class Requests {
    * too many wait. Returns a function that gives it up.
    */
   inSlices<Result>(read: SlicedRead<Result>, done: (result: Result | "corrupt" | undefined) => void): () => void {
-    const { share } = this.#ports;
+    const { reads } = this.#ports.share.scheduler.queues;
     let isGivenUp = false;
     let giveUp = (): void => {
       isGivenUp = true;
       read.cancel();
     };
-    if (share.isFull) {
+    if (reads.rejects(memberFlow)) {
       giveUp();
       done(undefined);
     } else {
-      share.run(() => {
+      reads.run(() => {
         if (!isGivenUp) giveUp = this.#longReads.run(read, done);
       });
     }
@@ -247,7 +253,7 @@ export class Requests {
       }
       return { refusal: auth.revision === revision ? undefined : "authOldRevision" };
     });
-    runSlices(share, judge, ({ refusal }) => {
+    runSlices(share.scheduler.queues.bulk.of(requester.flow ?? memberFlow), judge, ({ refusal }) => {
       if (requester.ended) return;
       if (refusal === undefined) done();
       else requester.refuse(refusal);
@@ -330,7 +336,7 @@ export class Requests {
         requester.failed(error);
       }
     };
-    requester.onCancel(this.#longReads.run(read.start(), finish, budget));
+    requester.onCancel(this.#longReads.run(read.start(), finish, budget, requester.flow));
   }
 
   #longReadEnded(requester: RequestContext, read: LongRead<unknown>, beganMs: number, success: boolean): void {

@@ -17,6 +17,13 @@ export const nodeClock: Clock = {
   defer(callback: () => void): void {
     if (deferred.push(callback) === 1 && !isTurnOpen) setImmediate(runTurn);
   },
+  deferLast(callback: () => void): void {
+    setImmediate(() => {
+      // Their own immediate may be behind this one.
+      if (deferred.length > 0) runTurn();
+      flushAnswersAfter(callback);
+    });
+  },
 };
 
 /**

@@ -6,6 +6,7 @@
 import {
   AnswerGate,
   answerBudget,
+  type GateClock,
   type GrpcServerOptions,
   type LimitName,
   type PlacesObserver,
@@ -14,6 +15,7 @@ import {
 import type { Env, LogFields } from "../env.js";
 import { LabelledNumbers } from "../observability/metrics/labelled.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { schedulerOf } from "../scheduler/scheduler.js";
 import type { ResponseBudget } from "./context.js";
 
 const quietMs = 60_000;
@@ -67,7 +69,14 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
   constructor(env: Pick<Env, "clock" | "logger">, metrics: PressureMetrics, memoryBytes: number) {
     this.#env = env;
     this.#metrics = metrics;
-    this.answers = new AnswerGate(env.clock, answerBudget(memoryBytes), this.onError);
+    const { clock } = env;
+    const queue = schedulerOf(clock)?.queues.bulk ?? clock;
+    const gateClock: GateClock = {
+      now: () => clock.now(),
+      setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+      defer: (callback) => queue.defer(callback),
+    };
+    this.answers = new AnswerGate(gateClock, answerBudget(memoryBytes), this.onError);
     // A series that begins at 1 shows no increase.
     for (const limit of Object.keys(limitMessages)) metrics.clientLimitsReached.with(limit);
   }

@@ -8,6 +8,7 @@ import { AnswerHeaders } from "../member/answer-headers.js";
 import { Requests } from "../member/requests.js";
 import { noAuth } from "../member/testing/no-auth.js";
 import { unseen } from "../member/testing/unseen.js";
+import { Scheduler } from "../scheduler/scheduler.js";
 import { type KvMember, kvServices } from "./kv.js";
 import { contextOf, FakeCall } from "./testing/fake-call.js";
 
@@ -24,7 +25,7 @@ beforeEach(() => {
     backend: () => ({}) as never,
     clock: {} as never,
     lessor: {} as never,
-    share: {} as never,
+    share: { scheduler: new Scheduler({} as Clock) },
     ...unseen({ now: () => 0 } as Clock),
     propose: (field, request, _sender, done) => void proposed.push({ field, request: request.slice(), done }),
     linearizableRead: (done) => done(undefined),

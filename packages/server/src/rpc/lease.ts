@@ -6,6 +6,7 @@ import { type Budget, costOfLeaseGrant, type Task } from "@etcd-ts/store";
 import type { RenewAnswer } from "../member/leases.js";
 import type { Member } from "../member/member.js";
 import { deadlineExceeded } from "../refusal.js";
+import { memberFlow } from "../scheduler/fair-queue.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers, sendWith, unary } from "./method.js";
 import { respondList } from "./respond-list.js";
@@ -44,7 +45,9 @@ export function leaseServices(member: LeaseMember): Handlers {
     }),
 
     unary(lease.leaseTimeToLive, (context, request, respond) => {
-      if (request.keys && member.share.isFull) return context.refuse("requestTooManyRequests");
+      if (request.keys && member.share.scheduler.queues.reads.rejects(memberFlow)) {
+        return context.refuse("requestTooManyRequests");
+      }
       member.leases.timeToLive(request.id, request.keys, (result) => {
         const header = member.headerFields(member.mvcc.currentRevision());
         if ("refusal" in result) {
@@ -54,7 +57,7 @@ export function leaseServices(member: LeaseMember): Handlers {
         const { ttl, grantedTtl, keys } = result;
         // Whoever may not read a key must not learn its name.
         member.requests.whenKeysAllowed(context, "read", { keys }, () => {
-          respondList(member.share, context.call, lease.leaseTimeToLive.response, {
+          respondList(member.share.scheduler.queues.bulk, context.call, lease.leaseTimeToLive.response, {
             head: { header, id: request.id, ttl, grantedTtl },
             items: keys,
             partOf: (part) => ({ keys: part.map(bytesFromLatin1) }),
@@ -72,7 +75,7 @@ export function leaseServices(member: LeaseMember): Handlers {
 function listLeases(member: LeaseMember, context: Context): void {
   const leases = (budget: Budget): Task<bigint[]> => member.lessor.listTask(budget);
   member.requests.whenKeysAllowed(context, "read", { leases }, () => {
-    respondList(member.share, context.call, lease.leaseLeases.response, {
+    respondList(member.share.scheduler.queues.bulk, context.call, lease.leaseLeases.response, {
       head: { header: member.headerFields(member.mvcc.currentRevision()) },
       items: leases,
       partOf: (ids) => ({ leases: ids.map((id) => ({ id })) }),

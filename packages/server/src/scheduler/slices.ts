@@ -1,20 +1,23 @@
 /**
  * Long work done in slices on the loop, so that ticks, heartbeats and requests come in between. A slice ends after some
- * units of the store's work (alike on every run), or, where one row may cost a thousand times another, by the clock.
+ * units of the store's work (alike on every run), or, where one row may cost a thousand times another, by the clock. Given a
+ * member's clock, the slices wait in the background queue of its scheduler.
  */
 
 import { Budget, type Task } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
+import { iterationBudgetMs } from "./limits.js";
+import { schedulerOf } from "./scheduler.js";
 
 /** Units (about a microsecond each) of one slice. */
 export const sliceUnits = 4000;
 /** Milliseconds of one slice. */
-const sliceMs = 3;
+const sliceMs = iterationBudgetMs;
 
 /** Works for one slice: the result, once there is one, undefined before. Not called after that. */
 export type Slice<Result> = () => Result | undefined;
 
-/** What puts a slice off to a later turn. */
+/** What postpones a slice: a clock, or a queue of the scheduler. */
 export type Turns = Pick<Clock, "defer">;
 
 /** Carries work to its end, its first slice at once. Returns a function that gives it up; `slice` must not throw. */
@@ -23,7 +26,7 @@ export function runSlices<Result>(turns: Turns, slice: Slice<Result>, done: (res
   const step = (): void => {
     if (isGivenUp) return;
     const result = slice();
-    if (result === undefined) turns.defer(step);
+    if (result === undefined) postpone(turns, step);
     else done(result);
   };
   step();
@@ -78,7 +81,7 @@ export class Slices {
     return this.#clock.now() - this.#startedAt >= sliceMs;
   }
 
-  /** Resolves in a later loop turn, when the next slice begins. */
+  /** Resolves in a later iteration, when the next slice begins. */
   async next(): Promise<void> {
     await deferred(this.#clock);
     this.begin();
@@ -90,7 +93,11 @@ export class Slices {
   }
 }
 
-/** Resolves in a later turn. */
+/** Resolves in a later iteration. */
 export function deferred(turns: Turns): Promise<void> {
-  return new Promise((resolve) => turns.defer(resolve));
+  return new Promise((resolve) => postpone(turns, resolve));
+}
+
+function postpone(turns: Turns, work: () => void): void {
+  (schedulerOf(turns)?.queues.background ?? turns).defer(work);
 }

@@ -1,14 +1,15 @@
 import { expect, test } from "vitest";
+import { Scheduler } from "../../scheduler/scheduler.js";
 import { families } from "./families.js";
 import { exponentialBounds, formatBound, Histogram } from "./histogram.js";
 import { MemberMetrics } from "./member-metrics.js";
 import { MetricsRegistry } from "./registry.js";
 
-const turns = { defer: setImmediate };
+const queue = new Scheduler({ now: () => 0, defer: setImmediate }).queues.scrapes;
 
 async function expose(change: (metrics: MemberMetrics) => void, extensive = false): Promise<readonly string[]> {
   const metrics = new MemberMetrics({ extensive });
-  const registry = new MetricsRegistry(metrics, { turns, refresh: () => change(metrics) });
+  const registry = new MetricsRegistry(metrics, { queue, refresh: () => change(metrics) });
   return (await registry.exposition())?.split("\n") ?? [];
 }
 
@@ -109,7 +110,7 @@ test("a scrape that fails while it loads does not fail the next one", async () =
     if (isFull) throw new Error("too many open files");
   };
   const registry = new MetricsRegistry(new MemberMetrics({ extensive: false }), {
-    turns,
+    queue,
     refresh: () => {},
     registerProcess,
   });
@@ -118,10 +119,10 @@ test("a scrape that fails while it loads does not fail the next one", async () =
   expect(await registry.exposition()).toContain("etcd_server_has_leader 0");
 });
 
-test("scrapes get a turn each, and are refused behind a thousand", async () => {
+test("scrapes get an iteration each, and are refused behind a thousand", async () => {
   const deferred: (() => void)[] = [];
   const registry = new MetricsRegistry(new MemberMetrics({ extensive: false }), {
-    turns: { defer: (callback) => void deferred.push(callback) },
+    queue: new Scheduler({ now: () => 0, defer: (callback) => void deferred.push(callback) }).queues.scrapes,
     refresh: () => {},
   });
   const scrapes = Array.from({ length: 1001 }, () => registry.exposition());

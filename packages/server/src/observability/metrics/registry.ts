@@ -4,15 +4,15 @@
  */
 
 import type { Registry } from "prom-client";
-import { deferred, type Turns } from "../../scheduler/slices.js";
+import { memberFlow } from "../../scheduler/fair-queue.js";
+import type { WorkQueue } from "../../scheduler/scheduler.js";
+import { deferred } from "../../scheduler/slices.js";
 import { type Family, families, type Series } from "./families.js";
 import { formatBound, type Histogram } from "./histogram.js";
 import type { MemberMetrics } from "./member-metrics.js";
 
-const scrapesUnderWayMax = 1000;
-
 export interface MetricsRegistryOptions {
-  readonly turns: Turns;
+  readonly queue: WorkQueue;
   /** Called before each exposition, so that fields which mirror a state can be brought up to date. */
   readonly refresh: () => void;
   /** Adds the families of the process, which only the real zone can read. */
@@ -28,29 +28,23 @@ export class MetricsRegistry {
   #scrapes = 0;
   #scrapesUnderWay = 0;
   #scrapesRefused = 0;
-  #lastScrape: Promise<unknown> = Promise.resolve();
 
   constructor(metrics: MemberMetrics, options: MetricsRegistryOptions) {
     this.#metrics = metrics;
     this.#options = options;
   }
 
-  /** Takes milliseconds, so one is made in a turn, however many are asked for. Undefined when too many wait. */
+  /** Takes milliseconds, so it waits for the scheduler. Undefined when too many wait. */
   async exposition(): Promise<string | undefined> {
-    if (this.#scrapesUnderWay >= scrapesUnderWayMax) {
-      this.#scrapesRefused++;
-      return undefined;
-    }
+    const { queue } = this.#options;
     this.#scrapesUnderWay++;
-    const scrape = this.#lastScrape.then(() => this.#scrape());
-    this.#lastScrape = Promise.allSettled([scrape]);
-    return await scrape;
-  }
-
-  async #scrape(): Promise<string> {
     try {
-      await deferred(this.#options.turns);
       const registry = await this.#loaded();
+      if (queue.rejects(memberFlow)) {
+        this.#scrapesRefused++;
+        return undefined;
+      }
+      await deferred(queue);
       this.#options.refresh();
       const text = await registry.metrics();
       this.#scrapes++;

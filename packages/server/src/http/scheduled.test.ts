@@ -1,17 +1,18 @@
 import { expect, test } from "vitest";
+import { Scheduler } from "../scheduler/scheduler.js";
 import { guarding } from "./guarded-exchange.js";
-import { oneAtATime } from "./one-at-a-time.js";
+import { scheduled } from "./scheduled.js";
 import { ask } from "./testing/fake-exchange.js";
 
-test("each request has a turn of its own; too many, and those without room, are refused", async () => {
+test("each request has an iteration of its own; too many, and those without room, are refused", async () => {
   let turn = 0;
   const defer = (callback: () => void): unknown =>
     setImmediate(() => {
       turn++;
       callback();
     });
-  const paced = oneAtATime(
-    { defer },
+  const paced = scheduled(
+    new Scheduler({ now: () => 0, defer }).queues.console,
     () => turn !== 2,
     (exchange) => {
       if (turn === 3) throw new Error("a bug");

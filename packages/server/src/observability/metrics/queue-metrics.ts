@@ -1,0 +1,9 @@
+import { exponentialBounds } from "./histogram.js";
+import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
+
+/** By the name of the queue; see scheduler/limits.ts. */
+export class QueueMetrics {
+  readonly depth: LabelledNumbers = new LabelledNumbers();
+  readonly rejections: LabelledNumbers = new LabelledNumbers();
+  readonly waitSeconds: LabelledHistograms = new LabelledHistograms(exponentialBounds(0.001, 4, 8));
+}

@@ -1,0 +1,60 @@
+/** The limits of the scheduler and of every queue in which requests wait. docs/reference/limits.md lists them for users. */
+
+const mebibyte = 1024 * 1024;
+
+/** Milliseconds of one event-loop iteration that all scheduled work may take together. */
+export const iterationBudgetMs = 2;
+/** Milliseconds of work that a flow gets before the next flow of the same queue is served. */
+export const quantumMs = 0.25;
+
+export interface QueueLimits {
+  /** Waiting requests at which the queue is full. */
+  readonly depthMax?: number;
+  /** The same in bytes that they keep in memory. */
+  readonly bytesMax?: number;
+  /** Waiting requests of one flow. */
+  readonly flowDepthMax?: number;
+}
+
+export interface WorkLimits extends QueueLimits {
+  /** Its share of the budget while other queues have work too. */
+  readonly weight: number;
+  /** The least that one piece of work is charged. Work that is done in promises cannot be timed and is charged this. */
+  readonly costMsMin: number;
+}
+
+/** Queues whose requests wait for time on the event loop, in the order of priority. */
+export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
+  reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
+  json: { weight: 4, costMsMin: 0.01 },
+  bulk: { weight: 2, costMsMin: 0.5 },
+  "watch-sync": { weight: 2, costMsMin: 1 },
+  scrapes: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 1000 },
+  console: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 256 },
+  background: { weight: 1, costMsMin: iterationBudgetMs },
+};
+export type WorkQueueName = "reads" | "json" | "bulk" | "watch-sync" | "scrapes" | "console" | "background";
+
+/** All queues. Those added here wait for something other than time: memory or a thread. */
+export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {
+  ...workQueues,
+  "long-reads": { depthMax: 10_000 },
+  // After a restart all clients log in at once, often as one user.
+  passwords: { depthMax: 10_000, flowDepthMax: 2000 },
+};
+export type QueueName = WorkQueueName | "long-reads" | "passwords";
+
+/** A full queue still takes requests of flows that hold less than `flowShare` of it, up to `overflow` times its limit. */
+export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;
+
+/** Reads of more than one slice. Their responses are gathered in memory, and their size is unknown beforehand. */
+export const longReads = {
+  /** One more may run for a flow that has none running. */
+  runningMax: 4,
+  /** Only so many waiting reads keep the results of their first slice; the others start over. */
+  keepingMax: 100,
+  /** Units of the store's work in one slice. */
+  sliceUnits: 1000,
+  /** The same for the first slice while other reads of the flow wait. Enough for a page of keys. */
+  contendedUnits: 128,
+} as const;

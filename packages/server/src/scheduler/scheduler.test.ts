@@ -1,0 +1,132 @@
+import { beforeEach, describe, expect, test } from "vitest";
+import { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import { FairQueue } from "./fair-queue.js";
+import type { WorkQueueName } from "./limits.js";
+import { Scheduler, type SchedulerClock } from "./scheduler.js";
+import { runSlices } from "./slices.js";
+
+let nowMs: number;
+let deferred: (() => void)[];
+let clock: SchedulerClock;
+let metrics: QueueMetrics;
+let scheduler: Scheduler;
+let usedMs: Record<string, number>;
+
+beforeEach(() => {
+  nowMs = 0;
+  deferred = [];
+  usedMs = {};
+  clock = { now: () => nowMs, defer: (callback) => void deferred.push(callback) };
+  metrics = new QueueMetrics();
+  scheduler = new Scheduler(clock, metrics);
+});
+
+/** Returns how long the iteration took. */
+function iterate(): number {
+  const beganMs = nowMs;
+  for (const callback of deferred.splice(0)) callback();
+  return nowMs - beganMs;
+}
+
+function spend(name: string, ms: number): void {
+  nowMs += ms;
+  usedMs[name] = (usedMs[name] ?? 0) + ms;
+}
+
+/** Work that never ends. */
+function keepBusy(queue: WorkQueueName, flow: string, sliceMs: number): void {
+  const step = (): void => {
+    spend(flow, sliceMs);
+    scheduler.queues[queue].defer(step, flow);
+  };
+  scheduler.queues[queue].defer(step, flow);
+}
+
+describe("the scheduler", () => {
+  test("runs work at once, and schedules nothing, while the budget lasts", () => {
+    scheduler.queues.reads.run(() => spend("a", 1));
+    expect([usedMs, deferred]).toEqual([{ a: 1 }, []]);
+  });
+
+  test("gives all queues one budget, by weight, and starves none", () => {
+    for (const queue of ["reads", "json", "bulk"] as const) for (let i = 0; i < 50; i++) keepBusy(queue, queue, 0.5);
+    keepBusy("background", "background", 2);
+    for (let i = 0; i < 1000; i++) expect(iterate()).toBeLessThan(4);
+    const shares = ["reads", "json", "bulk", "background"].map((name) =>
+      Math.round((15 * (usedMs[name] ?? 0)) / nowMs),
+    );
+    expect(shares).toEqual([8, 4, 2, 1]);
+  });
+
+  test("gives flows equal time, whatever the number and size of their requests", () => {
+    for (let i = 0; i < 1000; i++) keepBusy("reads", "many", 0.125);
+    keepBusy("reads", "large", 2);
+    keepBusy("reads", "small", 0.125);
+    while (nowMs < 3000) iterate();
+    for (const ms of Object.values(usedMs)) expect(ms / 1000).toBeCloseTo(1, 1);
+  });
+
+  test("serves a small read in the next iteration, behind any backlog", () => {
+    for (let i = 0; i < 10_000; i++) keepBusy("reads", "greedy", 1);
+    keepBusy("bulk", "greedy", 1);
+    for (let i = 0; i < 100; i++) iterate();
+    scheduler.queues.reads.run(() => spend("careful", 0.125), 0, "careful");
+    iterate();
+    expect(usedMs).toHaveProperty("careful");
+  });
+
+  test("lets an idle queue save up nothing", () => {
+    keepBusy("bulk", "bulk", 1);
+    for (let i = 0; i < 1000; i++) iterate();
+    keepBusy("watch-sync", "sync", 1);
+    usedMs = {};
+    for (let i = 0; i < 10; i++) iterate();
+    expect(usedMs).toEqual({ bulk: 10, sync: 10 });
+  });
+
+  test("takes the slices of whoever uses its clock, one in an iteration although the clock stands still", () => {
+    let slices = 0;
+    for (let i = 0; i < 3; i++) runSlices(clock, () => void slices++, expect.unreachable);
+    iterate();
+    iterate();
+    expect([slices, metrics.depth.with("background").value]).toEqual([5, 3]);
+  });
+
+  test("goes on after work has thrown", () => {
+    scheduler.queues.bulk.defer(() => expect.unreachable("a bug"));
+    scheduler.queues.bulk.defer(() => spend("next", 1));
+    expect(iterate).toThrow("a bug");
+    expect(iterate()).toBe(1);
+  });
+});
+
+describe("a fair queue", () => {
+  test("refuses the flow that filled it, and others only beyond its overflow", () => {
+    const queue = new FairQueue<number>("long-reads", clock, metrics);
+    while (!queue.rejects("greedy")) queue.push("greedy", 0);
+    expect(queue.depth).toBe(10_000);
+    for (let i = 0; !queue.rejects(`flow ${i}`); i++) queue.push(`flow ${i}`, 0);
+    expect(queue.depth).toBe(12_500);
+    expect(metrics.rejections.with("long-reads").value).toBe(2);
+  });
+
+  test("keeps the order within a flow, and reports depth and waits", () => {
+    const queue = new FairQueue<number>("long-reads", clock, metrics);
+    const items = Array.from({ length: 500 }, (_, i) => i);
+    for (const item of items) queue.push("a", item);
+    expect(metrics.depth.with("long-reads").value).toBe(500);
+    nowMs = 2000;
+    expect(items.map(() => queue.shift()?.item)).toEqual(items);
+    expect([queue.shift(), metrics.depth.with("long-reads").value]).toEqual([undefined, 0]);
+    expect(metrics.waitSeconds.with("long-reads")).toMatchObject({ count: 500, sum: 1000 });
+  });
+
+  test("passes over flows that are not eligible", () => {
+    const queue = new FairQueue<string>("long-reads");
+    for (const flow of "abc") queue.push(flow, flow);
+    queue.shift();
+    queue.charge("c", 10);
+    expect(queue.shift(() => false)).toBeUndefined();
+    expect(queue.shift((flow) => flow === "c")?.item).toBe("c");
+  });
+});

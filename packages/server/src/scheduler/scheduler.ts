@@ -1,0 +1,129 @@
+/**
+ * Shares one time budget per event-loop iteration among all work that can be postponed. Queues get the budget by weight, so
+ * none starves, and the flows of a queue get equal shares of it.
+ *
+ * Raft, apply, lease renewals and requests for single keys are not scheduled: they run as they arrive, ahead of the queues.
+ */
+
+import type { Clock } from "../env.js";
+import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import { FairQueue, type Flow, memberFlow } from "./fair-queue.js";
+import { iterationBudgetMs, type WorkLimits, type WorkQueueName, workQueues } from "./limits.js";
+
+/** Work should take about a millisecond at most. If it throws, the member fails. */
+export interface WorkQueue {
+  readonly isFull: boolean;
+  /** Whether a new request of the flow must be refused. Work that has begun is never refused. */
+  rejects(flow: Flow): boolean;
+  /** Does the work at once if the budget allows, and else queues it; it keeps `keptBytes` in memory meanwhile. */
+  run(work: () => void, keptBytes?: number, flow?: Flow): void;
+  /** Queues the work. */
+  defer(work: () => void, flow?: Flow): void;
+  /** The queue as one flow uses it, for `runSlices`. */
+  of(flow: Flow): Pick<Clock, "defer">;
+}
+
+export type SchedulerClock = Pick<Clock, "now" | "defer" | "deferLast">;
+
+interface Lane extends WorkLimits {
+  readonly waiting: FairQueue<() => void>;
+  /** Time used, divided by the weight. The lane with the least goes next. */
+  virtualMs: number;
+}
+
+const schedulers = new WeakMap<object, Scheduler>();
+
+/** The scheduler of the member that owns this clock, if any: code that works in slices is given only a clock. */
+export function schedulerOf(clock: object): Scheduler | undefined {
+  return schedulers.get(clock);
+}
+
+export class Scheduler {
+  readonly queues: Readonly<Record<WorkQueueName, WorkQueue>>;
+  readonly #clock: SchedulerClock;
+  readonly #lanes: Lane[] = [];
+  /** Since the queues were last served, which may be many iterations ago: a callback for each would slow short reads. */
+  #usedMs = 0;
+  #virtualMs = 0;
+  #isWorking = false;
+  #isDue = false;
+
+  constructor(clock: SchedulerClock, metrics?: QueueMetrics) {
+    this.#clock = clock;
+    const names = Object.keys(workQueues) as WorkQueueName[];
+    const queues = names.map((name) => [name, this.#addQueue(name, new FairQueue(name, clock, metrics))]);
+    this.queues = Object.fromEntries(queues);
+    schedulers.set(clock, this);
+  }
+
+  #addQueue(name: WorkQueueName, waiting: FairQueue<() => void>): WorkQueue {
+    const lane = { ...workQueues[name], waiting, virtualMs: 0 };
+    this.#lanes.push(lane);
+    const enqueue = (work: () => void, flow: Flow, keptBytes: number): void => {
+      // An idle queue saves up nothing.
+      if (waiting.depth === 0) lane.virtualMs = Math.max(lane.virtualMs, this.#virtualMs);
+      waiting.push(flow, work, keptBytes);
+      this.#wake();
+    };
+    return {
+      get isFull() {
+        return waiting.isFull;
+      },
+      rejects: (flow) => waiting.rejects(flow),
+      run: (work, keptBytes = 0, flow = memberFlow) => {
+        // What other work begins is a part of that.
+        if (this.#isWorking) return work();
+        if (this.#usedMs >= iterationBudgetMs) return enqueue(work, flow, keptBytes);
+        this.#timed(lane, work);
+        if (this.#usedMs >= iterationBudgetMs) this.#wake();
+      },
+      defer: (work, flow = memberFlow) => enqueue(work, flow, 0),
+      of: (flow) => ({ defer: (work) => enqueue(work, flow, 0) }),
+    };
+  }
+
+  #wake(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    if (this.#clock.deferLast === undefined) this.#clock.defer(this.#serve);
+    else this.#clock.deferLast(this.#serve);
+  }
+
+  readonly #serve = (): void => {
+    this.#usedMs = 0;
+    try {
+      for (let lane = this.#next(); lane !== undefined && this.#usedMs < iterationBudgetMs; lane = this.#next()) {
+        const queued = lane.waiting.shift();
+        if (queued === undefined) break;
+        this.#virtualMs = lane.virtualMs;
+        const costMs = this.#timed(lane, queued.item);
+        lane.waiting.charge(queued.flow, costMs);
+        lane.virtualMs += costMs / lane.weight;
+      }
+    } finally {
+      this.#isDue = false;
+      if (this.#usedMs >= iterationBudgetMs || this.#next() !== undefined) this.#wake();
+    }
+  };
+
+  #next(): Lane | undefined {
+    let next: Lane | undefined;
+    for (const lane of this.#lanes) {
+      if (lane.waiting.depth > 0 && (next === undefined || lane.virtualMs < next.virtualMs)) next = lane;
+    }
+    return next;
+  }
+
+  #timed(lane: Lane, work: () => void): number {
+    const beganMs = this.#clock.now();
+    this.#isWorking = true;
+    try {
+      work();
+    } finally {
+      this.#isWorking = false;
+    }
+    const costMs = Math.max(this.#clock.now() - beganMs, lane.costMsMin);
+    this.#usedMs += costMs;
+    return costMs;
+  }
+}
