@@ -45,7 +45,7 @@ const bundles: readonly Bundle[] = [
  * they import would have to be run on demand too, its constants would be variables, and a put would cost a sixth more.
  */
 const neededLater =
-  /node_modules.(?:jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry)|packages.backup|config-file|issue-certificate/;
+  /node_modules.(?:jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry|@grpc|@js-sdsl|@?protobufjs|long\b|lodash.camelcase)|span-exporter|packages.backup|config-file|issue-certificate/;
 
 for (const { directory, programs, libraries } of bundles) {
   // Renamed when whole: a launcher meets no part of a bundle.

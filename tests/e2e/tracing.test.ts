@@ -5,7 +5,7 @@
 
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
-import { Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData } from "@grpc/grpc-js";
+import { Metadata, Server, ServerCredentials, type ServerUnaryCall, type sendUnaryData } from "@grpc/grpc-js";
 import protobuf from "protobufjs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Member } from "../../harness/member.js";
@@ -27,6 +27,10 @@ const { root } = protobuf.parse(`
   }
   message ScopeSpans { Scope scope = 1; repeated Span spans = 2; }
   message ResourceSpans { Resource resource = 1; repeated ScopeSpans scope_spans = 2; }
+  message Duration { int64 seconds = 1; int32 nanos = 2; }
+  message RetryInfo { Duration retry_delay = 1; }
+  message Any { string type_url = 1; bytes value = 2; }
+  message CallStatus { int32 code = 1; repeated Any details = 3; }
   message Request { repeated ResourceSpans resource_spans = 1; }
 `);
 
@@ -46,10 +50,19 @@ const collector = new Server();
 const resources: unknown[] = [];
 const spans: Span[] = [];
 let member: Member;
+let collectorPort: number;
+/** Calls with the header `tenant` are recorded here instead, and get these errors in turn. */
+const attempts: { readonly atMs: number; readonly request: string }[] = [];
+const errors: { readonly code: number; readonly metadata?: Metadata }[] = [];
 
 function take(call: ServerUnaryCall<Buffer, Buffer>, done: sendUnaryData<Buffer>): void {
   const type = root.lookupType("Request");
   const request = type.toObject(type.decode(call.request), { bytes: String, longs: String, defaults: true });
+  if (call.metadata.get("tenant")[0] === "a b") {
+    attempts.push({ atMs: performance.now(), request: JSON.stringify(request) });
+    done(errors.shift() ?? null, Buffer.alloc(0));
+    return;
+  }
   for (const { resource, scopeSpans } of request["resourceSpans"]) {
     resources.push(resource);
     for (const { spans: some } of scopeSpans) spans.push(...some);
@@ -76,6 +89,7 @@ beforeAll(async () => {
       else reject(error);
     });
   });
+  collectorPort = port;
   member = await Member.start({
     name: "traced",
     command: ["node", join(repository, "bin/etcd")],
@@ -141,3 +155,47 @@ test("a read has its confirmation and the reading itself", () => {
   ]);
   expect(spans.filter(({ parentSpanId }) => parentSpanId === range.spanId)).toHaveLength(2);
 });
+
+function retryAfter(nanos: number): Metadata {
+  const encoded = (name: string, message: object) => Buffer.from(root.lookupType(name).encode(message).finish());
+  const value = encoded("RetryInfo", { retryDelay: { seconds: 1, nanos } });
+  const details = [{ typeUrl: "type.googleapis.com/google.rpc.RetryInfo", value }];
+  const metadata = new Metadata();
+  metadata.set("grpc-status-details-bin", encoded("CallStatus", { code: 8, details }));
+  return metadata;
+}
+
+test("the OTEL variables apply, and only transient failures are retried, as late as the collector asks", async () => {
+  // RESOURCE_EXHAUSTED is transient only with a delay; 14 is UNAVAILABLE.
+  errors.push({ code: 8 }, { code: 8, metadata: retryAfter(100_000_000) }, { code: 14 });
+  const other = await Member.start({
+    name: "retrying",
+    command: ["node", join(repository, "bin/etcd")],
+    flags: ["--enable-distributed-tracing"],
+    environment: {
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collectorPort}`,
+      OTEL_EXPORTER_OTLP_HEADERS: "tenant=a%20b",
+      OTEL_EXPORTER_OTLP_COMPRESSION: "gzip",
+      OTEL_SERVICE_NAME: "named-by-variable",
+      OTEL_RESOURCE_ATTRIBUTES: "zone=west",
+      OTEL_BSP_SCHEDULE_DELAY: "1",
+    },
+  });
+  const client = new EtcdClient({ endpoints: [`http://${other.endpoint}`] });
+  try {
+    const sampled = { metadata: [["traceparent", `00-${traceId}-${callerSpanId}-01`]] } as const;
+    await client.kv.put("dropped", "", sampled);
+    await expect.poll(() => attempts.length, { timeout: 30_000 }).toBe(1);
+    await client.kv.put("retried", "", sampled);
+    await expect.poll(() => attempts.length, { timeout: 30_000 }).toBe(4);
+  } finally {
+    client.close();
+    await other.close();
+  }
+  expect(attempts.map(({ request }) => /"(dropped|retried)"/.exec(request)?.[1])).toEqual([
+    ...["dropped", "retried", "retried", "retried"],
+  ]);
+  expect((attempts[2]?.atMs ?? 0) - (attempts[1]?.atMs ?? 0)).toBeGreaterThan(1090);
+  expect(attempts[0]?.request).toMatch(/named-by-variable/);
+  expect(attempts[0]?.request).toMatch(/"zone".*"west"/);
+}, 90_000);

@@ -9,9 +9,7 @@ export interface Exception {
 }
 
 const database = "reads or damages the live database as a bbolt file";
-const alerts = "waits for the words in which Go's TLS library tells of a refused certificate";
 const corruption: Exception = { reason: database, instead: "tests/e2e/corruption.test.ts" };
-const certificates: Exception = { reason: alerts, instead: "tests/interop/tls-rules.test.ts" };
 
 export const exceptions: Readonly<Record<string, Exception>> = {
   TestAuthority: {
@@ -27,8 +25,10 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   TestBreakConsistentIndexNewerThanSnapshot: { reason: database, instead: "packages/server/src/start" },
   TestForceNewCluster_MemberCount: { reason: `${database}, at its end`, instead: "TestForceNewCluster" },
   TestEtctlutlMigrate: { reason: `${database}, by Go's etcdutl`, instead: "tests/e2e/etcdutl.test.ts" },
-  TestEtcdPeerCNAuth: certificates,
-  TestEtcdPeerMultiCNAuth: certificates,
+  TestEtcdPeerCNAuth: {
+    reason: "waits for the TLS alert of a member that refuses the certificate of a server it has dialled",
+    instead: "TestEtcdPeerMultiCNAuth, tests/interop/tls-rules.test.ts",
+  },
   TestNoMetricsMissing: {
     reason: "wants the metrics of Go's runtime, go_*; it misses no others",
     instead: "tests/interop/metrics.test.ts",

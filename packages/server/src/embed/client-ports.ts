@@ -28,7 +28,7 @@ import type { LineWriter } from "../platform/line-writer.js";
 import type { ClientPort, MemberPorts } from "../platform/ports.js";
 import { processFacts } from "../platform/process-facts.js";
 import { registerProcessMetrics } from "../platform/process-metrics.js";
-import { SpanExporter } from "../platform/span-exporter.js";
+import type { SpanExporter } from "../platform/span-exporter.js";
 import { tlsGuard } from "../platform/tls.js";
 import { webSocketAcceptor } from "../platform/websocket.js";
 import { connectionBacklogBytesMax, connectionsMax } from "../rpc/client-capacity.js";
@@ -59,7 +59,8 @@ export class ClientPorts {
   readonly #ports: MemberPorts;
   readonly #tls: TlsSource | undefined;
   readonly #auditLines: LineWriter | undefined;
-  #spans: SpanExporter | undefined;
+  /** Loaded only when tracing is on; undefined when that has failed. */
+  #spans: Promise<SpanExporter | undefined> | undefined;
 
   constructor(env: Env, config: MemberConfig, member: Member, { ports, tls, auditLines }: ClientAccess) {
     this.#env = env;
@@ -136,7 +137,7 @@ export class ClientPorts {
     this.#health.setServing(false);
     await Promise.all([this.#server.close(graceMs), this.#metricsServer.close(0)]);
     await this.#auditLines?.close();
-    await this.#spans?.close();
+    await (await this.#spans)?.close();
   }
 
   /** Who tells of each call. */
@@ -148,14 +149,15 @@ export class ClientPorts {
     ];
   }
 
-  #tracing(member: Member, { address, serviceName, instanceId, samplesPerMillion }: TracingConfig): Tracing {
+  #tracing(member: Member, config: TracingConfig): Tracing {
     const { clock, random, logger, slow, requests } = member;
-    const instance = instanceId === "" ? {} : { "service.instance.id": instanceId };
-    const spans = new SpanExporter({ address, logger, resource: { "service.name": serviceName, ...instance } });
+    const spans = import("../platform/span-exporter.js")
+      .then(({ SpanExporter }) => new SpanExporter(config, logger))
+      .catch((error: unknown) => void logger.log("error", "failed to set up the export of traces", { error }));
     this.#spans = spans;
     return new Tracing({
-      ...{ clock, random, samplesPerMillion },
-      export: (finished) => spans.add(finished),
+      ...{ clock, random, samplesPerMillion: config.samplesPerMillion },
+      export: (finished) => void spans.then((exporter) => exporter?.add(finished)),
       writeSteps: (endedMs) => slow.writeSteps(endedMs),
       readSteps: (endedMs) => readSteps(requests.readBeganMs, endedMs),
     });

@@ -13,8 +13,8 @@ import type {
   WatchRequest,
 } from "@etcd-ts/api/etcdserverpb";
 import { isReadOnlyTxn } from "@etcd-ts/store";
-import type { Attributes } from "./otlp.js";
 import { keyText } from "./shown-request.js";
+import type { Attributes } from "./span.js";
 
 export interface TracedOperation {
   readonly name: string;

@@ -12,8 +12,8 @@ import type { AnyMethod } from "@etcd-ts/api";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
 import type { Clock, Random } from "../../env.js";
 import type { CallListener, CallRecord } from "./call-listeners.js";
-import { type Attributes, type Span, SpanKind } from "./otlp.js";
 import type { Step } from "./slow-requests.js";
+import { type Attributes, type Span, SpanKind } from "./span.js";
 import { readTraceParent, type TraceContext } from "./trace-context.js";
 import { type TracedOperation, tracedOperation } from "./traced-operations.js";
 

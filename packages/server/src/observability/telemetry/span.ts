@@ -1,0 +1,30 @@
+/** A finished span, as `platform/span-exporter.ts` takes it. Source: opentelemetry-proto, trace/v1/trace.proto. */
+
+export type AttributeValue = string | number | bigint | boolean;
+export type Attributes = Readonly<Record<string, AttributeValue>>;
+
+export const SpanKind = { internal: 1, server: 2 } as const;
+
+export interface SpanEvent {
+  readonly name: string;
+  readonly unixMs: number;
+}
+
+/** Times are milliseconds since the Unix epoch, fractional. */
+export interface Span {
+  /** 16 bytes. */
+  readonly traceId: Uint8Array;
+  /** 8 bytes. */
+  readonly spanId: Uint8Array;
+  /** 8 bytes, or none. */
+  readonly parentSpanId: Uint8Array;
+  readonly traceState: string;
+  readonly name: string;
+  readonly kind: (typeof SpanKind)[keyof typeof SpanKind];
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly attributes: Attributes;
+  readonly events: readonly SpanEvent[];
+  /** "" = it went well, or nobody can tell. */
+  readonly error: string;
+}
