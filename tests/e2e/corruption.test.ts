@@ -1,12 +1,10 @@
-/** One member of three holds other data than the others: it is found out. */
+/** One member of three holds other data than the others: it is found out and repaired. */
 
 import { request } from "node:http";
 import { join } from "node:path";
 import { BufferedBackend, createNodeEnv, currentDatabase } from "@etcd-ts/server/internal";
 import { afterEach, expect, test } from "vitest";
 import { Cluster, type ClusterMember, until } from "../../harness/cluster/cluster.js";
-
-const corruptAlarm = 2;
 
 let cluster: Cluster | undefined;
 
@@ -51,22 +49,23 @@ async function startWithOneCorrupt(flags: readonly string[]): Promise<ClusterMem
   return victim;
 }
 
-async function alarmedMembers(): Promise<bigint[]> {
-  const client = cluster!.members[0]!.client;
-  return until("the alarm", 30_000, async () => {
-    const { alarms } = await client.maintenance.alarmList();
-    const ids = alarms.filter(({ alarm }) => alarm === corruptAlarm).map(({ memberId }) => memberId);
-    return ids.length > 0 ? ids : undefined;
+async function expectRepaired({ client, process }: ClusterMember): Promise<void> {
+  await until("the repair", 60_000, async () => {
+    return (await process.get("/metrics"))?.body.includes("\netcd_ts_repairs_total 1\n") || undefined;
   });
+  expect((await client.kv.get("key19")).kvs[0]?.value).toEqual(new TextEncoder().encode("value19"));
+  expect((await client.maintenance.alarmList()).alarms).toEqual([]);
+  await client.kv.put("still", "writable");
 }
 
-test("it is refused when it starts", async () => {
+test("it is repaired before it serves when it starts", async () => {
   const victim = await startWithOneCorrupt([]);
-  await expect(victim.process.boot()).rejects.toThrow(/found data inconsistency with peers/);
-  expect((await cluster!.others(victim)[0]!.client.maintenance.alarmList()).alarms).toEqual([]);
+  await victim.process.boot();
+  expect((await victim.client.kv.get("key19")).kvs[0]?.value).toEqual(new TextEncoder().encode("value19"));
+  await expectRepaired(victim);
 });
 
-test("started first, it does not keep the others from starting, and leaves the service once they outvote it", async () => {
+test("started first, it does not keep the others from starting, and is repaired once they outvote it", async () => {
   const victim = await startWithOneCorrupt([]);
   const [second, third] = cluster!.others(victim) as [ClusterMember, ClusterMember];
   await Promise.all([second.process.stop(), third.process.stop()]);
@@ -74,11 +73,7 @@ test("started first, it does not keep the others from starting, and leaves the s
   await until("its peer port", 30_000, () => fetch(`${victim.peerUrl}/version`).catch(() => undefined));
   await Promise.all([victimReady, second.process.boot()]);
   await third.process.boot();
-  await until("the quarantine", 30_000, async () => (await victim.process.get("/readyz"))?.status === 503 || undefined);
-  await expect(victim.client.kv.get("key19")).rejects.toThrow(/corrupt cluster/);
-  await cluster!.leader([second, third]);
-  await third.client.kv.put("still", "writable");
-  expect((await second.client.kv.get("key19")).kvs[0]?.value).toEqual(new TextEncoder().encode("value19"));
+  await expectRepaired(victim);
 });
 
 test("a member gives its peers no hash that depends on how far its compaction has come", async () => {
@@ -98,27 +93,19 @@ test("a member gives its peers no hash that depends on how far its compaction ha
   expect(await askHash()).toBe(400);
 });
 
-test("the hashes of a compaction tell the leader which member it is, and nobody may write any more", async () => {
+test("the hashes of a compaction tell the leader which member it is, and no alarm is raised", async () => {
   const gates = ["--feature-gates", "InitialCorruptCheck=false", "--compact-hash-check-time", "200ms"];
   const victim = await startWithOneCorrupt(gates);
   await victim.process.boot();
   const { client } = cluster!.others(victim)[0]!;
   const { header } = await client.kv.put("another", "put");
   await client.kv.compact(header.revision);
-  expect(await alarmedMembers()).toEqual([victim.id]);
-  await expect(client.kv.put("x", "y")).rejects.toThrow(/corrupt cluster/);
+  await expectRepaired(victim);
 });
 
-test("so does the comparison of all data; the member serves nothing and does not keep the leadership", async () => {
+test("so does the comparison of all data", async () => {
   const flags = ["--feature-gates", "InitialCorruptCheck=false", "--corrupt-check-time", "200ms"];
   const victim = await startWithOneCorrupt(flags);
-  // It may be quarantined before it is seen to be ready.
-  victim.process.boot().catch(() => {});
-  expect(await alarmedMembers()).toEqual([victim.id]);
-  await until("its client port", 30_000, () => victim.client.maintenance.status().catch(() => undefined));
-  await expect(victim.client.kv.get("key19")).rejects.toThrow(/corrupt cluster/);
-  const healthy = cluster!.others(victim);
-  expect((await healthy[0]!.client.kv.get("key19")).kvs).toHaveLength(1);
-  await (await cluster!.leader(healthy)).client.maintenance.moveLeader(victim.id);
-  await cluster!.leader(healthy);
+  await victim.process.boot();
+  await expectRepaired(victim);
 });

@@ -57,7 +57,7 @@ async function valueAt({ client }: ClusterMember, key: string): Promise<string> 
   return Buffer.from((await client.kv.get(key)).kvs[0]!.value).toString();
 }
 
-test("a stopped member does not start, the offline tools refuse it, and the healthy members start", async () => {
+test("the offline tools refuse a damaged member, and the healthy members start", async () => {
   await start(3);
   const [first, victim, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await Promise.all(cluster.members.map(({ process }) => process.stop()));
@@ -66,7 +66,6 @@ test("a stopped member does not start, the offline tools refuse it, and the heal
   const path = flipBit(victim);
 
   const finding = `database file ${path} is damaged: the row of revision 3.0 does not match its checksum`;
-  await expect(victim.process.boot()).rejects.toThrow(finding);
   for (const tool of ["defrag", "convert"]) {
     expect(etcdutl(tool, ...directory)).toEqual({ status: 1, output: expect.stringContaining(finding) });
   }
@@ -76,7 +75,8 @@ test("a stopped member does not start, the offline tools refuse it, and the heal
 
   // New checksums do not get wrong data past the majority.
   expect(etcdutl("verify", "--accept-damage", ...directory).status).toBe(0);
-  await expect(victim.process.boot()).rejects.toThrow("found data inconsistency with peers");
+  await victim.process.boot();
+  expect(await valueAt(victim, "victim")).toBe(value);
 });
 
 test("a running leader sends no damaged snapshot: it is quarantined, and a healthy member catches the follower up", async () => {
@@ -92,31 +92,14 @@ test("a running leader sends no damaged snapshot: it is quarantined, and a healt
     const { body = "" } = (await victim.process.get("/metrics")) ?? {};
     return /^etcd_debugging_snap_save_total_duration_seconds_count ([3-9]|\d\d)/m.test(body) || undefined;
   });
-  const path = flipBit(victim);
+  flipBit(victim);
   await behind.process.boot();
 
   expect(await valueAt(behind, "victim")).toBe(value);
   await watch;
   expect(await cluster.leader()).not.toBe(victim);
-  const { kv, maintenance } = victim.client;
-  for (const refused of [
-    () => kv.get("good", { serializable: true }),
-    () => kv.txn({ compare: [], success: [], failure: [] }),
-    () => kv.put("new", "value"),
-    () => drain(maintenance.snapshot()),
-    () => maintenance.defragment(),
-  ]) {
-    await expect(refused()).rejects.toMatchObject(dataLoss);
-  }
-  expect((await victim.process.get("/readyz"))?.body).toContain("[-]data_corruption failed");
-  expect((await victim.process.get("/livez"))?.status).toBe(200);
-  expect((await victim.process.get("/metrics"))?.body).toContain("\netcd_ts_quarantined 1\n");
-  expect((await maintenance.status()).errors).toEqual([expect.stringContaining(path)]);
-
-  // It raises no alarm and still counts for the quorum.
-  await behind.process.stop();
-  await cluster.leader([healthy]);
   await healthy.client.kv.put("after", "damage");
+  expect(await until("the repair", 30_000, () => valueAt(victim, "victim").catch(() => undefined))).toBe(value);
 });
 
 test.each<[string, (member: ClusterMember) => Promise<unknown>]>([
@@ -134,6 +117,7 @@ test.each<[string, (member: ClusterMember) => Promise<unknown>]>([
   await until("the alarm", 20_000, async () => (await member.client.maintenance.alarmList()).alarms[0]);
   expect(await valueAt(member, "good")).toBe("intact");
   await expect(member.client.kv.get("victim")).rejects.toMatchObject(dataLoss);
+  expect((await member.process.get("/metrics"))?.body).toContain("\netcd_ts_quarantined 1\n");
 });
 
 test("a compaction that meets the row is given up; the operator can accept the damage", async () => {
@@ -164,15 +148,4 @@ test("the scrubber finds a row that nobody reads", async () => {
   flipBit(member);
   await until("the finding", 20_000, () => metric(/^etcd_ts_checksum_failures_total [1-9]/m));
   expect((await member.process.get("/health?exclude=CORRUPT"))?.body).toContain("DATA CORRUPT");
-});
-
-test("damage that an entry meets stops the member, and is not the entry's result", async () => {
-  await start(3);
-  const [victim, healthy] = cluster.members as [ClusterMember, ClusterMember];
-  await restart(victim);
-  await cluster.moveLeader(healthy);
-  const path = flipBit(victim);
-  await healthy.client.kv.put("victim", "", { ignoreValue: true });
-  expect(await victim.process.ended()).toContain(`database file ${path} is damaged`);
-  expect(await valueAt(healthy, "victim")).toBe(value);
 });

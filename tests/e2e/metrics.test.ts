@@ -17,6 +17,7 @@ import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 
 const damagedRows = "../../../tests/e2e/damaged-rows.test.ts";
+const repair = "../../../tests/e2e/repair.test.ts";
 
 /** What rare failures count is driven by the tests of the parts that fail. */
 const drivenByParts: Readonly<Record<string, readonly [file: string, text: string]>> = {
@@ -28,6 +29,11 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_network_snapshot_receive_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
   etcd_network_snapshot_send_failures: ["peers/snapshot-transfer.test.ts", "successes: 0, failures: 1"],
   etcd_network_snapshot_send_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
+  etcd_ts_repairs_total: [repair, "etcd_ts_repairs_total"],
+  etcd_ts_repair_failures_total: [repair, "etcd_ts_repair_failures_total"],
+  etcd_ts_repair_blocked: [repair, "etcd_ts_repair_blocked"],
+  etcd_ts_repair_received_bytes_total: [repair, "etcd_ts_repair_received_bytes_total"],
+  etcd_ts_repair_sent_bytes_total: [repair, "etcd_ts_repair_sent_bytes_total"],
   etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],

@@ -40,6 +40,8 @@ const transferContext = Uint8Array.from("CampaignTransfer", (letter) => letter.c
 
 /** Bytes of entries read at once when looking for configuration changes. */
 const scanPageSize = 1 << 20;
+/** Election timeouts without a leader after which a node that avoids leadership campaigns all the same. */
+const lastResortTimeouts = 10;
 
 /**
  * The Raft state machine of one node: what it knows, and what it does in every role (the roles' own steps are in
@@ -85,6 +87,10 @@ export class Raft {
   #heartbeatElapsed = 0;
   /** Drawn anew at every change of role, so that nodes do not campaign in step. Source: paper §5.2. */
   randomizedElectionTimeout = 0;
+  /** See `RawNode.avoidLeadership`. */
+  avoidsLeadership = false;
+  /** Ticks since any leader was heard of; unlike `electionElapsed`, failed elections do not reset it. */
+  #leaderlessTicks = 0;
 
   constructor(config: CompleteConfig) {
     this.id = config.id;
@@ -314,6 +320,7 @@ export class Raft {
   }
 
   #tickElection(): void {
+    this.#leaderlessTicks = this.lead !== none && this.electionElapsed === 0 ? 0 : this.#leaderlessTicks + 1;
     this.electionElapsed++;
     if (!this.promotable() || this.electionElapsed < this.randomizedElectionTimeout) return;
     this.electionElapsed = 0;
@@ -321,6 +328,7 @@ export class Raft {
   }
 
   #tickLeader(): void {
+    this.#leaderlessTicks = 0;
     this.#heartbeatElapsed++;
     this.electionElapsed++;
     if (this.electionElapsed >= this.config.electionTick) {
@@ -340,6 +348,7 @@ export class Raft {
 
   /** Whether the node may become leader: it is a voter, and not about to replace its log by a snapshot. */
   promotable(): boolean {
+    if (this.avoidsLeadership && this.#leaderlessTicks < lastResortTimeouts * this.config.electionTick) return false;
     const own = this.tracker.get(this.id);
     return own !== undefined && !own.isLearner && !this.log.hasPendingSnapshot();
   }

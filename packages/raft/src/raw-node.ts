@@ -401,6 +401,15 @@ export class RawNode {
     }
   }
 
+  /**
+   * While set, the node votes and appends as before, but refuses leadership transfers and does not campaign. The exception
+   * is a group that has had no leader for ten election timeouts, since this node's log may be the only one that can win.
+   * Not in etcd-io/raft.
+   */
+  avoidLeadership(avoids: boolean): void {
+    this.#raft.avoidsLeadership = avoids;
+  }
+
   /** Overrides the election timeout drawn last, in ticks; for tests and simulators. */
   setElectionTimeout(ticks: number): void {
     this.#raft.randomizedElectionTimeout = ticks;

@@ -17,8 +17,10 @@ import { Member } from "../member/member.js";
 import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
 import { syncedWrites } from "../observability/metrics/measured.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { RepairFiles } from "../repair/repair-files.js";
 import type { Database } from "../storage/backend/database.js";
 import { withOwner } from "../storage/backend/owner.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
@@ -26,7 +28,8 @@ import { recordLogEnd, recordLoss } from "./lost-records.js";
 import { claimDirectory, liveDatabase } from "./open-database.js";
 import type { ConnectDiscovery, Identity, OpenedLog } from "./open-log.js";
 import { openLogin } from "./open-login.js";
-import { openStorage } from "./open-storage.js";
+import { type OpenedStorage, openStorage, type StorageOptions } from "./open-storage.js";
+import { openWithPlaceholder, type Placeholder } from "./placeholder.js";
 import { electionTicksOf } from "./restore-state.js";
 
 export interface OpenedMember {
@@ -35,6 +38,8 @@ export interface OpenedMember {
   readonly peers: ReadonlyMap<bigint, readonly string[]>;
   /** Raft's log as far as it is durable, for those who look on. */
   readonly log: Pick<MemoryStorage, "firstIndex" | "lastIndex" | "entries" | "term">;
+  /** Set when the database could not be opened, and has to be repaired. */
+  readonly placeholder?: Placeholder | undefined;
   /** To be released last. */
   readonly lock: DiskLock;
 }
@@ -63,6 +68,8 @@ export interface BootstrapOptions {
   readonly limits?: MemberLimits;
   /** Reaches the discovery service; a configuration without discovery needs none. */
   readonly connectDiscovery?: ConnectDiscovery;
+  /** Called under the directory's lock before the database is opened; rejects as opening a damaged one does. */
+  checkDatabase?(memberDirectory: string): Promise<void>;
   /** Sends the answers that are ready; called when the loop is about to be held up. */
   flushAnswers?(): void;
   failed(error: Error): void;
@@ -80,7 +87,8 @@ export async function openMember(env: Env, config: MemberConfig, options: Bootst
     const release = async (): Promise<void> => {
       const end = wal.endAtClose;
       // A member that is alone has promised nothing that its database does not hold.
-      if (!isReleased && end !== undefined && opened.member.membership.members().length > 1) {
+      const hasPeers = opened.member.membership.members().length > 1 || opened.member.quarantine.isWithoutDatabase;
+      if (!isReleased && end !== undefined && hasPeers) {
         await recordLogEnd(env, memberDirectory, { ...end, metadata: wal.metadata });
       }
       isReleased = true;
@@ -102,32 +110,44 @@ async function openUnderLock(
   const { segmentSizeBytes, watch } = options.limits ?? {};
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   env.disk.onSynced = syncedWrites(options.metrics);
-  const makeLive = (database: Database): ReturnType<typeof liveDatabase> =>
-    liveDatabase(env, config, database, options);
+  let member: Member | undefined;
+  const makeLive = (database: Database): ReturnType<typeof liveDatabase> => {
+    const commitFailed = (error: Error): void => {
+      // Damage in a database that was replaced meanwhile does not matter any more.
+      const survives =
+        isDamage(error) && member !== undefined && (member.backend !== made.backend || member.halt(error));
+      if (!survives) options.failed(error);
+    };
+    const made = liveDatabase(env, config, database, { metrics: options.metrics, failed: commitFailed });
+    return made;
+  };
   const login = await openLogin(env, config);
-  const { live, state, log } = await openStorage(
-    env,
-    config,
-    { memberDirectory, walDirectory },
-    {
-      makeLive,
-      assigned: login.assigned,
-      recordRing: options.limits?.recordRing,
-      log: {
-        connectDiscovery: options.connectDiscovery,
-        ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }),
-      },
+  const directories = { memberDirectory, walDirectory };
+  const storage: StorageOptions = {
+    makeLive,
+    assigned: login.assigned,
+    recordRing: options.limits?.recordRing,
+    log: {
+      connectDiscovery: options.connectDiscovery,
+      ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }),
     },
-  );
+  };
+  const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(
+    options.checkDatabase?.(memberDirectory),
+  )
+    .then(() => openStorage(env, config, directories, storage))
+    .catch((cause: unknown) => openWithPlaceholder(env, config, directories, storage, cause));
+  const { live, state, log, placeholder } = opened;
   const ownedEnv = withOwner(env, log.wal.metadata);
   const failed = (error: Error): void => {
-    const isVoter = state.membership.member(log.memberId)?.isLearner === false;
+    const isLearner = state.membership.member(log.memberId)?.isLearner;
+    const isVoter = isLearner === false || member?.quarantine.isWithoutDatabase === true;
     if (!(error instanceof LogLostError && isVoter)) return options.failed(error);
     void recordLoss(env, memberDirectory, error.message).then(() =>
       options.failed(new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, replaceOrForce))),
     );
   };
-  const member = new Member({
+  member = new Member({
     ...env,
     ...state,
     ...log,
@@ -139,13 +159,16 @@ async function openUnderLock(
     watch: watch ?? {},
     received: new ReceivedSnapshots(ownedEnv, memberDirectory),
     defragmentation: new Defragmentation(ownedEnv, memberDirectory),
+    repairFiles: new RepairFiles(ownedEnv, memberDirectory),
+    forgetTokens: () => login.assigned?.forgetAll(),
     metrics: options.metrics,
     transport: options.makeTransport?.(log),
     flushAnswers: options.flushAnswers ?? (() => {}),
     failed,
   });
+  if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
-  return { member, peers, log: log.log, wal: log.wal };
+  return { member, peers, log: log.log, wal: log.wal, placeholder };
 }
 
 function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): MemberSettings {

@@ -37,6 +37,9 @@ export interface DatabaseFacts {
   knowsMember(id: bigint): boolean;
 }
 
+/** The database is missing, or is an old state of this member's own. The log may be intact. */
+export class DatabaseBehindLogError extends BootstrapError {}
+
 export interface MatchingRecord {
   readonly mark: SnapshotMark;
   /** The segments that were read to find it. */
@@ -66,7 +69,8 @@ export async function findMatchingRecord(
   if (otherOwner !== undefined) throw mismatch(otherOwner);
   const mark = last.index <= index ? last : await earlierRecord(env, directory, { index, last, read });
   if (mark === undefined) {
-    throw mismatch(`the database has applied index ${index}, the log begins after index ${last.index}`);
+    const error = mismatch(`the database has applied index ${index}, the log begins after index ${last.index}`);
+    throw index === 0 || database.owner !== undefined ? new DatabaseBehindLogError(error.message) : error;
   }
   const check = (log: LogContents): void => {
     if (log.lastIndex < index) {

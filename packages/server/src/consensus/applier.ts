@@ -67,6 +67,8 @@ export const applyUnitsPerTurn = 3000;
 const entryUnits = 3;
 
 export class Applier {
+  /** Told what an entry has thrown. True: the state will be replaced, so apply halts until then and nothing is thrown. */
+  onFailure: (error: unknown) => boolean = () => false;
   readonly #ports: ApplierPorts;
   /** One object for all entries: `shouldApply` is an entry's, `nowMs` of the turn. */
   readonly #options: { -readonly [Key in keyof ApplyOptions]: ApplyOptions[Key] };
@@ -79,6 +81,7 @@ export class Applier {
   #beganMs = 0;
   #scheduled = false;
   #paused = false;
+  #halted = false;
   #stopped = false;
 
   /** `index` and `term`: the last entry that needs not come again, with the configuration there. */
@@ -127,15 +130,37 @@ export class Applier {
     this.#index = index;
     this.#term = term;
     this.#confState = confState;
+    this.#halted = false;
+    this.resume();
   }
 
-  /** Between entries; nothing is applied until `resume`. */
+  /** Whether `pause` or `halt` is in force. */
+  get isPaused(): boolean {
+    return this.#paused;
+  }
+
+  get isHalted(): boolean {
+    return this.#halted;
+  }
+
+  /** The state cannot be used: nothing is applied until `jumpTo`. */
+  halt(): void {
+    this.#halted = true;
+    this.#paused = true;
+  }
+
+  /** Reports the waiting entries to Raft as applied, since a snapshot that includes them is being installed. */
+  dropWaiting(): void {
+    for (const { applied } of this.#batches.splice(0)) applied();
+  }
+
+  /** Nothing is applied until `resume`; an entry may be left under way. */
   pause(): void {
     this.#paused = true;
   }
 
   resume(): void {
-    this.#paused = false;
+    this.#paused = this.#halted;
     this.#schedule();
   }
 
@@ -201,6 +226,10 @@ export class Applier {
     try {
       return this.#apply(entry, units);
     } catch (error) {
+      if (this.onFailure(error)) {
+        this.halt();
+        return false;
+      }
       this.#stopped = true;
       throw error;
     }

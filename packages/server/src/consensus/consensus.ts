@@ -29,6 +29,7 @@ import type { Refusal } from "../refusal.js";
 import type { Wal } from "../storage/wal/wal.js";
 import { AppliedWaits } from "./applied-waits.js";
 import { type AppliedBackend, Applier, type ConfChangeOutcome } from "./applier.js";
+import { confChangesBetween } from "./conf-difference.js";
 import { HeadStart } from "./head-start.js";
 import { Leadership } from "./leadership.js";
 import { LogKeeper } from "./log-keeper.js";
@@ -282,6 +283,30 @@ export class Consensus {
     this.#logKeeper.installed(index);
     this.#reads.applied(index);
     this.#appliedWaits.applied(index);
+  }
+
+  /**
+   * Whether the durable log has the entry that another member has applied, for good. Only a leader of an earlier term
+   * than that member's could replace it.
+   */
+  holdsForGood(applied: { readonly index: number; readonly term: number; readonly senderTerm: number }): boolean {
+    const { log } = this.#parts;
+    const { term, commit } = log.initialState().hardState;
+    return log.term(applied.index) === applied.term && (term >= applied.senderTerm || commit >= applied.index);
+  }
+
+  /**
+   * A copy has replaced the state and may be ahead of the applier. As after a restart, Raft takes the configuration of
+   * the member table, and the entries up to the copy's index are skipped.
+   */
+  repaired(): void {
+    const confState = this.#parts.membership.confState();
+    for (const change of confChangesBetween(this.status().confState, confState)) this.#loop.applyConfChange(change);
+    this.#lookForPeers();
+    this.applier.jumpTo(this.applier.index, this.applier.term, confState);
+    // A skipped entry has no result, so whoever waits for one times out now. The first call notes the term.
+    this.#proposals.tick(this.#parts.clock.now());
+    this.#proposals.tick(Number.POSITIVE_INFINITY);
   }
 
   // Wiring.

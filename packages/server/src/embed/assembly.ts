@@ -15,6 +15,8 @@ import { memberProbe } from "../member/probe.js";
 import { promoteHere } from "../member/promotion.js";
 import { corruptionOptions } from "../peers/peer-hashes.js";
 import { PeerNetwork } from "../peers/peer-network.js";
+import { RepairService } from "../repair/repair-service.js";
+import type { Repairer } from "../repair/repairer.js";
 
 export interface AssemblyOptions extends Omit<BootstrapOptions, "makeTransport"> {
   /** This member was removed from the cluster: it must stop. */
@@ -27,6 +29,8 @@ export interface AssembledMember extends Omit<OpenedMember, "peers"> {
   readonly hasPeers: boolean;
   readonly versions: VersionMonitor;
   readonly corruption: CorruptionMonitor;
+  /** To be started after the member, and stopped before it. */
+  readonly repairer: Repairer;
   /** Connects to the other members and serves them at `listenUrls`. The member itself is started after that. */
   connect(listenUrls: readonly string[]): Promise<void>;
 }
@@ -44,13 +48,28 @@ export async function assembleMember(
   const { peers: firstPeers, ...opened } = await openMember(env, config, { ...options, makeTransport });
   const peers = network;
   assert(peers !== undefined, "a member is opened with its transport");
-  const { member } = opened;
+  const { member, placeholder } = opened;
+  const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.text);
+  const repair = new RepairService({
+    ...env,
+    member,
+    local: { memberId: member.memberId, clusterId: member.clusterId, peerUrls: () => peerUrls },
+    silenceMsMax: config.raftReadTimeoutMs,
+    peerIds: placeholder?.peerIds,
+    connect: (peer) => peers.addPeer(peer.id, peer.peerUrls),
+    failed: options.failed,
+  });
+  peers.firstRoutes = repair;
   return {
     ...opened,
     peers,
-    hasPeers: firstPeers.size > 1 || member.membership.members().length > 1,
+    hasPeers: placeholder !== undefined || firstPeers.size > 1 || member.membership.members().length > 1,
     versions: new VersionMonitor(member, () => peers.versions()),
-    corruption: new CorruptionMonitor(corruptionOptions(env, member, config)),
+    corruption: new CorruptionMonitor({
+      ...corruptionOptions(env, member, config),
+      reportOutvoted: (id, revision) => repair.reportOutvoted(id, revision),
+    }),
+    repairer: repair.repairer,
     connect: (listenUrls) => peers.start(member, firstPeers, listenUrls),
   };
 }

@@ -91,6 +91,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       await backups?.stop();
       assembled.versions.stop();
       assembled.corruption.stop();
+      await assembled.repairer.stop();
       await clients.close(requestTimeoutMs(config));
       await member.stop();
       if (!config.memory) await saveJournal(env, config.dataDir, member);
@@ -102,6 +103,9 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await defragmentAtStart(member, config);
     await takePart(assembled, config);
     clients.serveMetrics();
+    // Clients wait: a member without its database knows neither keys nor users.
+    await assembled.repairer.whenWhole();
+    assembled.versions.start();
     const clientUrls = clients.advertisedUrls;
     await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
     clients.serve();
@@ -165,7 +169,7 @@ async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surr
 
 /** Source: etcd server/etcdserver/bootstrap.go maybeDefragBackend. */
 async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes }: MemberConfig): Promise<void> {
-  if (bootstrapDefragThresholdBytes === 0) return;
+  if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined) return;
   const size = member.backend.sizeBytes();
   const inUse = member.backend.sizeInUseBytes();
   if (size - inUse < bootstrapDefragThresholdBytes) {
@@ -199,13 +203,13 @@ function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule 
 
 /** Compares the data with the others' and joins them; from then on the member votes, applies and watches over itself. */
 async function takePart(assembled: AssembledMember, config: MemberConfig): Promise<void> {
-  const { member, versions, corruption } = assembled;
+  const { member, corruption, repairer } = assembled;
   const inconsistency = config.featureGates.InitialCorruptCheck ? await corruption.checkInitially() : undefined;
-  if (inconsistency !== undefined) throw new BootstrapError(inconsistency);
+  if (inconsistency !== undefined) member.quarantine.outvoted(inconsistency);
   await assembled.connect(config.listenPeerUrls.map((url) => url.text));
   member.start();
-  versions.start();
   corruption.start();
+  repairer.start();
 }
 
 function createMetrics(config: MemberConfig): MemberMetrics {

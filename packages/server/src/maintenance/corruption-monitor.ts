@@ -4,8 +4,9 @@
  *
  * - Every member checks itself before it starts. If too few peers can be compared then, it starts, and checks again once
  *   they are there. A member that is outvoted takes itself out of service; the others are not affected.
- * - The leader compares the hashes that compactions leave behind, and all data if configured. As in etcd, it raises the
- *   CORRUPT alarm for those who are wrong, and the cluster takes no writes until an operator has cleared it.
+ * - The leader compares the hashes that compactions leave behind, and all data if configured. A member that is wrong
+ *   is told to repair itself. For one that cannot, the leader raises the CORRUPT alarm as in etcd, and the cluster takes
+ *   no writes until an operator has cleared it.
  *
  * Source: etcd server/etcdserver/corrupt.go.
  */
@@ -45,6 +46,8 @@ export interface CorruptionMonitorOptions {
   readonly member: CheckedMember;
   /** The hashes at a revision of those among the members `ids` that respond. */
   readonly peerHashes: (revision: number, ids: readonly bigint[]) => Promise<readonly PeerHash[]>;
+  /** Tells a member that the majority has other data at a revision; false when it cannot repair itself. */
+  readonly reportOutvoted?: (id: bigint, revision: number) => Promise<boolean>;
   /** Milliseconds between two comparisons of all data; 0 = never. */
   readonly allEveryMs: number;
   /** Milliseconds between two comparisons of the hashes of compactions; 0 = never. */
@@ -93,7 +96,7 @@ export class CorruptionMonitor {
   }
 
   /**
-   * To be called before the member serves anybody and applies entries: why it must not start, or undefined. A member
+   * To be called before the member serves anybody and applies entries: why its data is wrong, or undefined. A member
    * that does not respond, or has compacted at another revision, has no vote.
    */
   async checkInitially(): Promise<string | undefined> {
@@ -101,7 +104,7 @@ export class CorruptionMonitor {
     const id = memberId.toString(16);
     // Nothing was ever stored, or nobody is there to compare with.
     const revision = this.#member.mvcc.currentRevision();
-    if (revision <= 1 || this.#peers().length === 0) return undefined;
+    if (revision <= 1 || this.#peers().length === 0 || this.#member.quarantine.finding !== undefined) return undefined;
     logger.log("info", "starting initial corruption check", { "local-member-id": id });
     const opinions = await this.#compareSelf(revision, this.#peers());
     const { wrong } = judge(opinions, this.#voters());
@@ -132,7 +135,7 @@ export class CorruptionMonitor {
     const blamed = await this.#blame(first, opinions);
     if (blamed.length === 0) return;
     logger.log("error", "found corruption", mismatchFields(first, blamed));
-    for (const id of blamed) this.#raise(id);
+    await this.#actOn(blamed, first.hashRevision);
   }
 
   /** Compares the hashes that compactions left behind, newest first, down to what was compared before. */
@@ -151,8 +154,7 @@ export class CorruptionMonitor {
       if (!this.#leads) return;
       if (blamed.length > 0) {
         this.#member.logger.log("error", "Detected compaction hash mismatch", mismatchFields(own, blamed));
-        for (const id of blamed) this.#raise(id);
-        return;
+        return this.#actOn(blamed, own.hashRevision);
       }
       if (this.#peers().every((id) => opinions.get(id) === own.hash)) {
         this.#checkedRevision = own.hashRevision;
@@ -162,7 +164,7 @@ export class CorruptionMonitor {
   }
 
   /**
-   * The members that the leader raises the alarm for. A voter may be restarting or still compacting while the others
+   * The members that the leader finds to be wrong. A voter may be restarting or still compacting while the others
    * differ without a majority: its hash will decide, so it is waited for, and added to `opinions`.
    */
   async #blame(own: KeyValueHash, opinions: Opinions): Promise<readonly bigint[]> {
@@ -230,6 +232,17 @@ export class CorruptionMonitor {
       logger.log("warn", "found different hash values from remote peer", describe(memberId.toString(16), own, peer));
     }
     return opinions;
+  }
+
+  /** A member that takes itself out of service needs no alarm. */
+  async #actOn(blamed: readonly bigint[], revision: number): Promise<void> {
+    const { memberId, quarantine } = this.#member;
+    const { reportOutvoted } = this.#options;
+    for (const id of blamed) {
+      if (id === unknownMember || reportOutvoted === undefined) this.#raise(id);
+      else if (id === memberId) quarantine.outvoted(outvoted(revision));
+      else if (!(await reportOutvoted(id, revision))) this.#raise(id);
+    }
   }
 
   #raise(memberId: bigint): void {
@@ -305,10 +318,7 @@ export class CorruptionMonitor {
 }
 
 function outvoted(revision: number): string {
-  return (
-    `its data at revision ${revision} differ from those of the majority of the cluster; ` +
-    "replace this member with `etcdctl member replace` (docs/operations/corruption.md)"
-  );
+  return `its data at revision ${revision} differ from those of the majority of the cluster`;
 }
 
 function mismatchFields(own: KeyValueHash, blamed: readonly bigint[]): Record<string, unknown> {

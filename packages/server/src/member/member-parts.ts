@@ -19,6 +19,7 @@ import type { ConsensusSettings } from "../consensus/consensus.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
+import type { RepairFiles } from "../repair/repair-files.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Database } from "../storage/backend/database.js";
 import type { LiveDatabase } from "../storage/backend/live-database.js";
@@ -97,6 +98,9 @@ export interface MemberParts extends MemberState {
   readonly watch: Omit<WatchHubOptions, "onWork">;
   readonly received: ReceivedSnapshots;
   readonly defragmentation: Defragmentation;
+  readonly repairFiles?: RepairFiles;
+  /** Revokes the tokens that are kept in memory. */
+  forgetTokens?(): void;
   /** What serves a database that a snapshot brought. */
   makeLive(database: Database): Live;
   readonly metrics: MemberMetrics;

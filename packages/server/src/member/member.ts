@@ -42,6 +42,7 @@ import type { Refusal } from "../refusal.js";
 import { TurnShare } from "../scheduler/iteration-budget.js";
 import { runSlices, sliceUnits } from "../scheduler/slices.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import { StateJournal } from "../storage/state-journal.js";
@@ -97,6 +98,7 @@ export class Member {
   readonly #leaseLoop: LeaseLoop;
   readonly #installer: SnapshotInstaller;
   readonly #autoCompactor: AutoCompactor | undefined;
+  readonly #whenReplaced: (() => void)[] = [];
   #stopped = false;
 
   constructor(parts: MemberParts) {
@@ -146,6 +148,7 @@ export class Member {
     this.#leaseLoop = this.#makeLeaseLoop();
     this.#installer = this.#makeInstaller();
     this.#autoCompactor = this.#makeAutoCompactor();
+    this.#consensus.applier.onFailure = (error) => isDamage(error) && this.halt(error);
   }
 
   // What earlier releases offered.
@@ -212,7 +215,26 @@ export class Member {
     await this.backend.close();
   }
 
+  /** Before `start`: the database is a placeholder, to which nothing is applied. */
+  startWithoutDatabase(cause: Error): void {
+    this.#consensus.applier.halt();
+    this.quarantine.startedWithoutDatabase(cause);
+  }
+
+  /** An entry or a commit has met damage: apply waits for a repair. False for the only voter, which cannot go on. */
+  halt(error: DatabaseDamagedError): boolean {
+    if (this.quarantine.isOnlyVoter) return false;
+    this.#consensus.applier.halt();
+    this.quarantine.halted(error);
+    return true;
+  }
+
   // What this member knows.
+
+  /** Replaces the database. */
+  get installer(): SnapshotInstaller {
+    return this.#installer;
+  }
 
   /** The live database; a received snapshot replaces it. */
   get backend(): BufferedBackend {
@@ -364,6 +386,11 @@ export class Member {
     this.#consensus.waitApplied(timeoutMs, done);
   }
 
+  /** Waits until the entry at `index` is applied; false when that takes longer. */
+  waitForIndex(index: number, timeoutMs: number, done: (reached: boolean) => void): void {
+    this.#consensus.waitForIndex(index, timeoutMs, done);
+  }
+
   /**
    * Hashes the keys at a revision, 0 = the current one, in slices between other work; or says why it cannot. Returns a
    * function that gives it up.
@@ -388,6 +415,8 @@ export class Member {
 
   /** Writes a row of `meta` that is this member's own and no entry's. */
   putMeta(key: Uint8Array, value: Uint8Array): void {
+    // Sealing would commit the part of an entry that has met damage.
+    if (this.#consensus.applier.isHalted) return;
     this.backend.put("meta", key, value);
     const { machine } = this.#parts;
     const { index, term } = machine.applied;
@@ -449,7 +478,7 @@ export class Member {
     const { transport, failed } = this.#parts;
     return {
       backend: () => this.backend,
-      commitBackend: () => this.commitBackend(),
+      commitBackend: () => this.#commitDespiteDamage(),
       send: (messages) => transport?.send(messages),
       activeSince: (id) => transport?.activeSince(id),
       membershipChanged: (effect) => {
@@ -515,6 +544,7 @@ export class Member {
       isConnected: (id) => this.connections.isActive(id),
       moveLeader: (to, done) => this.moveLeader(to, done),
       raiseCorrupt: (done) => this.raiseCorrupt(memberId, done),
+      avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),
     });
     live.database.onDamage = (error) => quarantine.damaged(error);
     quarantine.onChange(() => {
@@ -597,7 +627,11 @@ export class Member {
       applier: this.#consensus.applier,
       counts: metrics,
       makeLive,
-      installed: (live, index) => this.#snapshotInstalled(live, index),
+      installed: (live, index) => this.#replaced(live, () => this.#consensus.installed(index)),
+      repaired: (live) => this.#replaced(live, () => this.#consensus.repaired()),
+      files: this.#parts.repairFiles,
+      isDamaged: () => this.quarantine.finding !== undefined,
+      logHolds: (copy) => this.#consensus.holdsForGood(copy),
       failed,
     });
   }
@@ -643,8 +677,21 @@ export class Member {
     this.#background.refreshLeases();
   }
 
-  /** A snapshot has replaced the state: returns the database of before. */
-  #snapshotInstalled(live: Live, index: number): Live {
+  /** If the commit meets damage, this waits for the repair, whose database holds at least as much. */
+  async #commitDespiteDamage(): Promise<void> {
+    const { backend } = this;
+    try {
+      await this.commitBackend();
+    } catch (error) {
+      if (!isDamage(error) || this.quarantine.isOnlyVoter) throw error;
+      if (this.backend === backend) await new Promise<void>((resolve) => this.#whenReplaced.push(resolve));
+    }
+  }
+
+  /** A snapshot or a copy has replaced the state: returns the database of before. */
+  #replaced(live: Live, tellConsensus: () => void): Live {
+    // The entries that are skipped may have changed a password or deleted a user.
+    if (this.quarantine.finding !== undefined) this.#parts.forgetTokens?.();
     const previous = this.#live;
     this.#live = live;
     previous.database.onDamage = () => {};
@@ -655,7 +702,8 @@ export class Member {
     this.watchHub.restored();
     this.syncWatchersSoon();
     this.#parts.transport?.membershipReplaced(this.membership.members());
-    this.#consensus.installed(index);
+    tellConsensus();
+    for (const resolve of this.#whenReplaced.splice(0)) resolve();
     if (this.mvcc.compactionPending) this.#background.compact();
     this.images.abort();
     return previous;

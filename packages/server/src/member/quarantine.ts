@@ -3,16 +3,17 @@
  * checksum, when the majority of the cluster has other data, or while a CORRUPT alarm names this member.
  *
  * A quarantined member refuses requests for its data (rpc/rules.ts), sends no snapshots, is not ready, and hands
- * leadership to another voter. It still votes, appends and applies, so the cluster keeps its quorum. What it finds
- * itself raises no alarm, which would stop the writes of the healthy members.
+ * leadership to another voter. It still votes and appends, so the cluster keeps its quorum. What it finds itself raises
+ * no alarm, which would stop the writes of the healthy members, and starts a repair (repair/repairer.ts).
  *
- * The only voter has no healthy peer. It raises the alarm and serves the rows that pass their checksums.
+ * A member with no healthy peer raises the alarm and serves the rows that pass their checksums, unless apply has halted.
  */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { Status } from "@etcd-ts/raft";
 import type { AlarmStore, Membership } from "@etcd-ts/store";
 import type { Clock, Logger, Timer } from "../env.js";
+import type { RepairState } from "../observability/cluster-report/report.js";
 import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 
 export interface QuarantinePorts {
@@ -28,16 +29,24 @@ export interface QuarantinePorts {
   /** Calls `done` when the transfer has succeeded or failed. */
   moveLeader(to: bigint, done: () => void): void;
   raiseCorrupt(done: () => void): void;
+  /** See `RawNode.avoidLeadership`. */
+  avoidLeadership?(avoids: boolean): void;
 }
 
 /** How often a quarantined member looks whether it leads. */
 const checkEveryMs = 250;
 
 export class Quarantine {
+  /** Called when this member has found its data to be wrong, perhaps within a read. */
+  onFinding: () => void = () => {};
   readonly #ports: QuarantinePorts;
   readonly #listeners = new Set<() => void>();
   #finding: string | undefined;
   #hasFailedChecksum = false;
+  /** Rows that pass their checksums cannot be served either: they differ from the majority's, or apply has halted. */
+  #isUnusable = false;
+  #isWithoutDatabase = false;
+  #repairState: RepairState | undefined;
   #checksumFailures = 0;
   #isActive = false;
   #timer: Timer | undefined;
@@ -57,7 +66,27 @@ export class Quarantine {
 
   /** Whether reads of keys are refused even where the rows pass their checksums. */
   get refusesReads(): boolean {
-    return this.#isActive && !(this.#hasFailedChecksum && this.#isOnlyVoter());
+    return this.#isActive && !this.#servesIntactRows;
+  }
+
+  /** The member has started on a placeholder (bootstrap/placeholder.ts). */
+  get isWithoutDatabase(): boolean {
+    return this.#isWithoutDatabase;
+  }
+
+  get isOnlyVoter(): boolean {
+    const { membership, memberId } = this.#ports;
+    return !this.#isWithoutDatabase && membership.voters().every(({ id }) => id === memberId);
+  }
+
+  /** Undefined while there is nothing to repair. */
+  get repairState(): RepairState | undefined {
+    return this.#repairState;
+  }
+
+  set repairState(state: RepairState | undefined) {
+    this.#repairState = this.#finding === undefined ? undefined : state;
+    this.update();
   }
 
   /** What this member itself has found to be wrong with its data. */
@@ -85,24 +114,44 @@ export class Quarantine {
   damaged(error: DatabaseDamagedError): void {
     this.#checksumFailures++;
     this.#hasFailedChecksum = true;
-    this.#found(error.message);
+    this.#found(this.isOnlyVoter ? error.message : withoutAdvice(error));
+  }
+
+  /** An entry or a commit has met damage, so the state in memory is incomplete. */
+  halted(error: DatabaseDamagedError): void {
+    if (!this.#hasFailedChecksum) this.damaged(error);
+    this.#isUnusable = true;
+    this.#ports.logger.log("error", "apply has halted until the database is repaired", { error: withoutAdvice(error) });
+    this.update();
+  }
+
+  /** The database could not be opened. */
+  startedWithoutDatabase(cause: Error): void {
+    this.#isWithoutDatabase = true;
+    this.#isUnusable = true;
+    this.#found(withoutAdvice(cause));
   }
 
   /** The majority of the cluster has other data. */
   outvoted(finding: string): void {
+    this.#isUnusable = true;
     this.#found(finding);
   }
 
-  /** A snapshot of the leader has replaced all data, the alarms included. */
+  /** A snapshot of the leader or a repair has replaced all data, the alarms included. */
   databaseReplaced(): void {
     this.#finding = undefined;
     this.#hasFailedChecksum = false;
+    this.#isUnusable = false;
+    this.#isWithoutDatabase = false;
+    this.#repairState = undefined;
     this.update();
   }
 
   /** To be called at the start, and whenever the alarms may have changed. */
   update(): void {
     const { memberId, clock, logger } = this.#ports;
+    this.#ports.avoidLeadership?.(this.#finding !== undefined && !this.isOnlyVoter && !this.#servesIntactRows);
     const isActive = this.#finding !== undefined || this.#alarmed().includes(memberId);
     if (isActive === this.#isActive) return;
     this.#isActive = isActive;
@@ -126,6 +175,7 @@ export class Quarantine {
     this.#finding = finding;
     this.#ports.logger.log("error", quarantined, { error: finding });
     this.update();
+    this.onFinding();
   }
 
   #check(): void {
@@ -137,11 +187,11 @@ export class Quarantine {
     const done = (): void => {
       this.#isBusy = false;
     };
-    const successor = this.#nextSuccessor();
+    const successor = this.#servesIntactRows ? undefined : this.#nextSuccessor();
     if (successor !== undefined) {
       this.#isBusy = true;
       moveLeader(successor, done);
-    } else if (this.#isOnlyVoter() && !this.#alarmed().includes(memberId)) {
+    } else if (this.#hasNoHealthyPeer && !this.#isWithoutDatabase && !this.#alarmed().includes(memberId)) {
       this.#isBusy = true;
       raiseCorrupt(done);
     }
@@ -164,9 +214,18 @@ export class Quarantine {
     return this.#ports.alarms.get(AlarmType.CORRUPT).map(({ memberId }) => memberId);
   }
 
-  #isOnlyVoter(): boolean {
-    return this.#ports.membership.voters().every(({ id }) => id === this.#ports.memberId);
+  get #hasNoHealthyPeer(): boolean {
+    return this.#repairState === "no-healthy-peer" || this.isOnlyVoter;
   }
+
+  get #servesIntactRows(): boolean {
+    return this.#hasFailedChecksum && !this.#isUnusable && this.#hasNoHealthyPeer;
+  }
+}
+
+/** The advice is for a member that cannot repair itself. */
+function withoutAdvice({ message }: Error): string {
+  return message.split(". No data was deleted.")[0] ?? message;
 }
 
 const quarantined = "this member's data is corrupt; it is quarantined";

@@ -44,6 +44,8 @@ const versionBytesMax = 64 * 1024;
 
 export class PeerNetwork implements PeerTransport {
   readonly leases: LeaseForwarding;
+  /** Sees each request before the other routes; true when it has responded. */
+  firstRoutes: { handle(request: ServedRequest): boolean } | undefined;
   readonly #options: PeerNetworkOptions;
   readonly #transport: RaftTransport;
   readonly #lookup: LeaderLookup;
@@ -125,6 +127,11 @@ export class PeerNetwork implements PeerTransport {
     }
   }
 
+  /** Connects to a member that the member table does not give an address for. */
+  addPeer(id: bigint, peerUrls: readonly string[]): void {
+    this.#transport.addPeer(id, peerUrls);
+  }
+
   send(messages: readonly Message[]): void {
     this.#transport.send(messages);
   }
@@ -178,7 +185,7 @@ export class PeerNetwork implements PeerTransport {
   #serve(request: ServedRequest): void {
     // No member is a browser: a page that is shown on this machine must not promote a learner or write to the log.
     if (request.headers["origin"] !== undefined) return request.respond(403, plainText, "not for web pages\n");
-    if (this.#transport.handle(request)) return;
+    if (this.firstRoutes?.handle(request) === true || this.#transport.handle(request)) return;
     if (this.#routes?.handle(request) === true) return;
     request.respond(404, plainText, "404 page not found\n");
   }

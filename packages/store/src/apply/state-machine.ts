@@ -168,6 +168,13 @@ export class StateMachine {
     this.#applied = readApplied(backend);
   }
 
+  /** The database is wrong and `restoreTask` follows: drops an entry that is under way or that has thrown. */
+  abandon(): void {
+    this.#running = undefined;
+    this.#txn = undefined;
+    this.#mvcc.abandon();
+  }
+
   /**
    * Applies the next entry. Undefined: it touches much and was begun; call `resume` until there is an outcome, and
    * apply nothing else before. `budget` is in keys touched, about a microsecond each.

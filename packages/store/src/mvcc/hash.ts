@@ -115,6 +115,10 @@ export class HashCache {
     if (this.#hashes.length > cachedHashesMax) this.#hashes.shift();
   }
 
+  clear(): void {
+    this.#hashes.length = 0;
+  }
+
   at(revision: number): KeyValueHash | undefined {
     return this.#hashes.find((hash) => hash.hashRevision === revision);
   }

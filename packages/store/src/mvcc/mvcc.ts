@@ -170,6 +170,13 @@ export class Mvcc implements WatchSource {
     if (restored.unfinishedCompactRevision !== undefined) this.compact(restored.unfinishedCompactRevision);
   }
 
+  /** The database is wrong and `replaceTask` follows: drops the open transaction and the hashes of compactions. */
+  abandon(): void {
+    this.#txn = undefined;
+    this.#compactor.abort();
+    this.#hashes.clear();
+  }
+
   #newCompactor(): Compactor {
     return new Compactor({
       backend: this.#backend,

@@ -30,6 +30,7 @@ export function trackMemberView(member: Member): () => MemberView {
       committedIndex: member.committedIndex,
       appliedIndex: member.appliedIndex,
       isQuarantined: member.quarantine.isActive,
+      repair: member.quarantine.repairState,
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({
         memberId: String(memberId),

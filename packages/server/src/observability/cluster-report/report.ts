@@ -52,10 +52,18 @@ export interface MemberView {
   readonly appliedIndex: number;
   /** It has found its data to be damaged. That raises no alarm while other members are healthy. */
   readonly isQuarantined: boolean;
+  /** Absent unless it is trying to replace its damaged database. */
+  readonly repair?: RepairState | undefined;
   /** The peers with which it has a working connection. */
   readonly connected: readonly string[];
   readonly alarms: readonly { readonly memberId: string; readonly kind: string }[];
 }
+
+/**
+ * `waiting`: no peer has sent a copy yet. `unsupported`: the healthy peers are Go etcd or an earlier release. That and
+ * `no-healthy-peer` need an operator.
+ */
+export type RepairState = "waiting" | "copying" | "unsupported" | "no-healthy-peer";
 
 /** How long a member has to respond. The page waits longer for the whole report. */
 export const probeTimeoutMs = 2000;

@@ -285,6 +285,15 @@ export const families: readonly Family[] = [
   ),
   gauge("etcd_ts_quarantined", "1 while this member refuses to serve its data as corrupt.", (m) => m.quarantined),
   counter("etcd_ts_checksum_failures_total", "Reads of the database that found damage.", (m) => m.checksumFailures),
+  counter(
+    "etcd_ts_repairs_total",
+    "Times that a peer's copy replaced the damaged database.",
+    (m) => m.repair.completed,
+  ),
+  counter("etcd_ts_repair_failures_total", "Copies that arrived but were not installed.", (m) => m.repair.failures),
+  gauge("etcd_ts_repair_blocked", "1 while the damaged database needs an operator.", (m) => m.repair.blocked),
+  counter("etcd_ts_repair_received_bytes_total", "Bytes of copies received.", (m) => m.repair.receivedBytes),
+  counter("etcd_ts_repair_sent_bytes_total", "Bytes of copies sent to damaged members.", (m) => m.repair.sentBytes),
   counter("etcd_ts_scrubbed_bytes_total", "Bytes of rows checked in the background.", (m) => m.scrub.bytes),
   gauge(
     "etcd_ts_scrub_last_completed_timestamp_seconds",

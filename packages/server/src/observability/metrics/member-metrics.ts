@@ -138,6 +138,8 @@ export class MemberMetrics {
   /** 1 while this member's data is known to be wrong. */
   quarantined = 0;
   checksumFailures = 0;
+  /** `blocked` is 1 while no peer is able to send a copy. */
+  readonly repair = { completed: 0, failures: 0, blocked: 0, receivedBytes: 0, sentBytes: 0 };
   /** Of the background check of all rows. Unix time in seconds. */
   readonly scrub = { bytes: 0, lastCompletedSeconds: 0 };
   /** Of the backups that the member takes. Unix time in seconds; what the directory has. */

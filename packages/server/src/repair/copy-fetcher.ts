@@ -1,0 +1,135 @@
+/** The damaged side of a transfer: asks one peer for a copy of its database and takes it in (protocol.ts). */
+
+import type { ServedRequest } from "../env.js";
+import { checkedBody } from "../peers/body-digest.js";
+import { Patience, unlessSilent } from "../peers/silence.js";
+import {
+  connectTimeoutMs,
+  describeResponse,
+  headersTo,
+  indexHeader,
+  numberIn,
+  type ProtocolPorts,
+  type RepairPeer,
+  refuse,
+  requestPath,
+  responseBytesMax,
+  Status,
+  senderTermHeader,
+  showingLife,
+  termHeader,
+  textOf,
+  tokenHeader,
+} from "./protocol.js";
+
+/** Where a copy stands in the log. */
+export interface CopyPosition {
+  readonly index: number;
+  readonly term: number;
+  /** See `senderTermHeader`. */
+  readonly senderTerm: number;
+}
+
+export type Fetched =
+  | ({ readonly kind: "copy" } & CopyPosition)
+  /** `unsupported`: Go etcd or an earlier release. `unavailable`: no byte of a copy came. `failed`: the copy was bad. */
+  | { readonly kind: "unsupported" | "damaged" | "unavailable" | "failed"; readonly error: string };
+
+/** Stores the image at `index`; rejects when `body` does, or when the image is not valid. */
+export type SaveCopy = (body: AsyncIterable<Uint8Array>, index: number) => Promise<void>;
+
+interface Awaited {
+  readonly from: bigint;
+  readonly token: string;
+  readonly indexMin: number;
+  readonly save: SaveCopy;
+  readonly patience: Patience;
+  /** Set when the copy begins to arrive; never rejects. */
+  result: Promise<Fetched> | undefined;
+}
+
+export class CopyFetcher {
+  readonly #ports: ProtocolPorts;
+  #awaited: Awaited | undefined;
+
+  constructor(ports: ProtocolPorts) {
+    this.#ports = ports;
+  }
+
+  /** Tries the peer's URLs until one responds. One fetch at a time; never rejects. */
+  async fetch(peer: RepairPeer, indexMin: number, save: SaveCopy): Promise<Fetched> {
+    let fetched: Fetched = { kind: "unavailable", error: "its URL is not known" };
+    for (const url of peer.peerUrls) {
+      fetched = await this.#fetchAt(url, { from: peer.id, indexMin, save });
+      if (fetched.kind !== "unavailable") break;
+    }
+    return fetched;
+  }
+
+  /** Gives up the request that is open. */
+  abort(): void {
+    this.#awaited?.patience.end();
+  }
+
+  /** A request to `copyPath` from the member `from`. */
+  handle(request: ServedRequest, from: bigint): void {
+    const awaited = this.#awaited;
+    if (awaited?.from !== from || awaited.token !== request.headers[tokenHeader] || awaited.result !== undefined) {
+      return refuse(request, 403, "this copy was not requested");
+    }
+    const [index, term, senderTerm] = [indexHeader, termHeader, senderTermHeader].map((name) =>
+      numberIn(request, name),
+    );
+    if (index === undefined || term === undefined || senderTerm === undefined || index < awaited.indexMin) {
+      return refuse(request, 400, "the copy has no position, or is older than requested");
+    }
+    awaited.result = showingLife(this.#ports, request, awaited.save(this.#verifiedBody(request), index)).then(
+      (): Fetched => {
+        request.respond(Status.done, {}, "");
+        return { kind: "copy", index, term, senderTerm };
+      },
+      (error: unknown): Fetched => {
+        refuse(request, 500, textOf(error));
+        return { kind: "failed", error: textOf(error) };
+      },
+    );
+  }
+
+  async #fetchAt(url: string, wanted: Pick<Awaited, "from" | "indexMin" | "save">): Promise<Fetched> {
+    const { clock, local, network, random, silenceMsMax } = this.#ports;
+    const token = [...random.bytes(16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+    const patience = new Patience(clock, { silenceMsMax, bytesPerMsMin: 1 });
+    const awaited: Awaited = { ...wanted, token, patience, result: undefined };
+    this.#awaited = awaited;
+    patience.begin();
+    const refusal = await network
+      .post({
+        url: url + requestPath,
+        method: "POST",
+        headers: { ...headersTo(local, wanted.from), [tokenHeader]: token, [indexHeader]: String(wanted.indexMin) },
+        timeoutMs: 0,
+        connectTimeoutMs,
+        signal: patience.signal,
+        onSign: () => patience.heard(),
+        responseBytesMax,
+      })
+      .then(
+        (response): Fetched => ({ kind: kinds[response.status] ?? "unavailable", error: describeResponse(response) }),
+        (error: unknown): Fetched => ({ kind: "unavailable", error: textOf(error) }),
+      );
+    patience.end();
+    this.#awaited = undefined;
+    return awaited.result ?? refusal;
+  }
+
+  async *#verifiedBody(request: ServedRequest): AsyncGenerator<Uint8Array> {
+    const { clock, digest, silenceMsMax } = this.#ports;
+    yield* unlessSilent(clock, silenceMsMax, checkedBody(digest, request));
+    if (request.trailers()["content-digest"] === undefined) throw new Error("the copy has no digest");
+  }
+}
+
+const kinds: Readonly<Record<number, "unsupported" | "damaged">> = {
+  [Status.unsupported]: "unsupported",
+  [Status.damaged]: "damaged",
+};

@@ -1,0 +1,90 @@
+/**
+ * The files of a repair. The copy is built in `member/repair`, which no start reads. It becomes the live database as
+ * any other does, by the rename of CURRENT, so a crash leaves either the damaged database or the complete copy in
+ * force. Only then do the damaged files move to `member/damaged`, which holds those of the last repair.
+ */
+
+import { assert } from "@etcd-ts/api";
+import type { RestoringIndex } from "@etcd-ts/store";
+import type { Env } from "../env.js";
+import type { Database } from "../storage/backend/database.js";
+import {
+  currentDatabase,
+  listDatabases,
+  nextDatabase,
+  receivedDatabase,
+  switchDatabase,
+} from "../storage/backend/directory.js";
+import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+
+export class RepairFiles {
+  readonly #env: Env;
+  readonly #member: string;
+  readonly #staging: string;
+  #receiving: ReceivedSnapshots | undefined;
+
+  /** Databases that `env` creates must belong to the member's log. */
+  constructor(env: Env, memberDirectory: string) {
+    this.#env = env;
+    this.#member = memberDirectory;
+    this.#staging = `${memberDirectory}/repair`;
+  }
+
+  /** Builds a durable database from the image at `index`. Rejects as `ReceivedSnapshots.receive`. */
+  async receive(body: AsyncIterable<Uint8Array>, index: number, rows: RestoringIndex): Promise<void> {
+    const receiving = new ReceivedSnapshots(this.#env, this.#staging);
+    this.#receiving = receiving;
+    await this.discard();
+    await this.#env.disk.makeDirectory(this.#staging);
+    await receiving.receive(body, { term: 0, index, rows, offer: () => true });
+  }
+
+  /** Removes a copy that will not be used, or what a crash left of one. */
+  async discard(): Promise<void> {
+    if (await this.#env.disk.exists(this.#staging)) await this.#env.disk.remove(this.#staging);
+  }
+
+  /** Makes the received copy the live database and opens it. No other database may be under construction. */
+  async switchToCopy(): Promise<Database> {
+    const { disk, openDatabase } = this.#env;
+    const received = await receivedDatabase(disk, this.#staging);
+    assert(received !== undefined, "a copy was received");
+    const directory = await nextDatabase(disk, this.#member);
+    await disk.rename(received.directory, directory);
+    await disk.syncDirectory(this.#member);
+    await switchDatabase(disk, this.#member, directory);
+    await this.discard();
+    return openDatabase(directory, { mustExist: true });
+  }
+
+  /**
+   * To be called before a damaged database is replaced. Returns what moves it aside once it is closed, together with
+   * any other database that is there now and has not become the live one. A failure of that is only logged.
+   */
+  async prepareToKeep(): Promise<() => Promise<void>> {
+    const names = await listDatabases(this.#env.disk, this.#member);
+    return () =>
+      this.#keep(names).catch((error: unknown) => {
+        this.#env.logger.log("warn", "failed to move the damaged database aside", { error: String(error) });
+      });
+  }
+
+  /** Ends a transfer that is under way. */
+  async stop(): Promise<void> {
+    await this.#receiving?.stop();
+  }
+
+  async #keep(names: readonly string[]): Promise<void> {
+    const { disk, logger } = this.#env;
+    const current = await currentDatabase(disk, this.#member);
+    const damaged = names.filter((name) => `${this.#member}/${name}` !== current);
+    if (damaged.length === 0) return;
+    const path = `${this.#member}/damaged`;
+    await disk.remove(path);
+    await disk.makeDirectory(path);
+    for (const name of damaged) await disk.rename(`${this.#member}/${name}`, `${path}/${name}`);
+    await disk.syncDirectory(path);
+    await disk.syncDirectory(this.#member);
+    logger.log("warn", "kept the damaged database until the next repair; remove it if it is not needed", { path });
+  }
+}
