@@ -27,6 +27,9 @@ interface Bundle {
   readonly libraries: Readonly<Record<string, string>>;
 }
 
+/** Loaded only for S3 and for encryption. */
+const backupLibraries = { s3: "@aws-sdk/client-s3", age: "age-encryption" };
+
 const bundles: readonly Bundle[] = [
   {
     directory: "packages/server/bundle",
@@ -35,9 +38,9 @@ const bundles: readonly Bundle[] = [
       etcdutl: "packages/utl/dist/main.js",
       proxies: "packages/proxy/dist/main.js",
     },
-    libraries: { lmdb: "lmdb" },
+    libraries: { ...backupLibraries, lmdb: "lmdb" },
   },
-  { directory: "packages/ctl/bundle", programs: { etcdctl: "packages/ctl/dist/main.js" }, libraries: {} },
+  { directory: "packages/ctl/bundle", programs: { etcdctl: "packages/ctl/dist/main.js" }, libraries: backupLibraries },
 ];
 
 /**
@@ -68,6 +71,8 @@ for (const { directory, programs, libraries } of bundles) {
         exports: "named",
         paths: Object.fromEntries(Object.entries(libraries).map(([file, library]) => [library, `./${file}.cjs`])),
         strict: true,
+        // `import()` in a script with a code cache makes Node print a warning.
+        dynamicImportInCjs: false,
         // One file has one code cache; what is imported later is still run later.
         codeSplitting: name === "etcd" ? { groups: [{ name, test: (id) => !neededLater.test(id) }] } : false,
         sourcemap: true,

@@ -104,6 +104,7 @@ test("changes that an earlier release adds in format 1 after a backup in format 
   expect(await findRestorePoint(directory, undefined)).toMatchObject({ revision: 9, approximate: [] });
   renameSync(join(root, name), join(directory, name));
   await expect(findRestorePoint(directory, undefined)).rejects.toThrow(/revision 9, .* revision 10; choose one/);
+  await expect(findRestorePoint(directory, undefined, { time: new Date("2100-01-01") })).rejects.toThrow(/in format 1/);
   expect(await findRestorePoint(directory, 9)).toMatchObject({ approximate: [] });
   expect(await restoredStateOf(await findRestorePoint(directory, 10))).toEqual(states.at(-1));
   await expect(findRestorePoint(directory, 11)).rejects.toThrow("the last is 10");

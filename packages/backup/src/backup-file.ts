@@ -10,13 +10,15 @@
  *     20261223T140000.000Z-cdf818194e3a8c32-3f9a01bc-1330-1332-changes-1300.pb      the same, without a new revision
  *
  * Files are linked by their indexes, not by their names or checksums, so one file can replace a run of smaller ones.
- * Further extensions (`.pb.zst.age`) name encodings of the whole file. Such a file has its place in the catalogue, and
+ * They may overlap: all members apply the same entries, so two files of one history agree on what both have.
+ * Further extensions (`.pb.gz.age`) name encodings of the whole file. Such a file has its place in the catalogue, and
  * a version that does not know the encoding says so when the file is needed.
  *
  * Format 1 names neither cluster nor index: `20261223T120000Z-full-1234.db`, `20261223T130000Z-changes-1235-1300.pb`.
  */
 
 import { basename } from "node:path";
+import type { CancelSignal } from "@etcd-ts/client";
 
 export interface BackupFile {
   readonly path: string;
@@ -30,6 +32,17 @@ export interface BackupFile {
   readonly sizeBytes: number;
   /** Undefined in format 1. */
   readonly origin?: FileOrigin | undefined;
+  /** Undefined when `path` is a plain local file. */
+  readonly content?: FileContent | undefined;
+}
+
+/** The decoded content of a file that is remote, compressed or encrypted. */
+export interface FileContent {
+  /** Counts the file among those that will be downloaded. */
+  expect(): void;
+  stream(signal?: CancelSignal): AsyncIterable<Uint8Array>;
+  /** Of a copy, which is made once. */
+  localPath(signal?: CancelSignal): Promise<string>;
 }
 
 /** Where in which cluster's history a file belongs. */

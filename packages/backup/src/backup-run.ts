@@ -13,7 +13,7 @@ import { isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
 import { type History, lastFileOf } from "./catalogue.js";
 import type { RecordVisitor } from "./changes-file.js";
 import { withPart } from "./directory.js";
-import { BackupError } from "./error.js";
+import { BackupError, EncryptedFileError } from "./error.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
 import { type Capture, type Lineage, lineageOf } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
@@ -30,13 +30,20 @@ import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
 export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow";
 
 export interface RunOptions {
+  /** Where new files are written. */
   readonly directory: string;
+  /** Where the histories are, for messages. */
+  readonly location: string;
   readonly histories: readonly History[];
   readonly member: SourceMember;
   readonly pacer: Pacer;
   readonly isFull: boolean;
   readonly fullIntervalMs: number;
   readonly newHistory: NewHistoryPolicy;
+  /** The id of a history that this backup begins. Default: a random one. */
+  readonly newHistoryId?: string | undefined;
+  /** Whether a file is written although only the Raft index has advanced, so that the member's journal continues it. */
+  readonly recordsIndex?: boolean | undefined;
 }
 
 export interface RunResult {
@@ -71,6 +78,9 @@ interface Taken extends Capture {
 /** A snapshot that is taken during a compaction may not have the hash that the member computes a moment later. */
 const snapshotAttemptsMax = 3;
 
+/** Compressed, the full backup of a small database is smaller than a few changes files. */
+export const outgrownBytesMin: number = 16 << 20;
+
 export class BackupRun {
   readonly #options: RunOptions;
   readonly #targets = new Map<History, Target>();
@@ -91,6 +101,11 @@ export class BackupRun {
     } finally {
       for (const { readable } of this.#targets.values()) await readable?.backup.close();
     }
+  }
+
+  /** A full backup of a history that the member is known to continue. Nothing of the history is read. */
+  runFull(history: string): Promise<RunResult> {
+    return this.#withSnapshot(undefined, (taken) => this.#saveFull(history, taken, undefined));
   }
 
   async #targetOf(history: History): Promise<Target> {
@@ -126,17 +141,21 @@ export class BackupRun {
     }
   }
 
-  async #fromSnapshot(candidates: readonly History[]): Promise<RunResult> {
+  #fromSnapshot(candidates: readonly History[]): Promise<RunResult> {
+    return this.#withSnapshot(candidates[0], (taken) => this.#place(taken, candidates));
+  }
+
+  async #withSnapshot(latest: History | undefined, save: (taken: Taken) => Promise<RunResult>): Promise<RunResult> {
     const { directory, member, pacer } = this.#options;
     for (let attempt = 1; attempt <= snapshotAttemptsMax; attempt++) {
       const result = await withPart(directory, async (path) => {
         await member.saveSnapshot(path);
         // Afterwards, so that nothing in the snapshot is later than its time.
-        const takenAt = timeAfter(candidates[0]);
+        const takenAt = timeAfter(latest);
         const chain = { full: { path, takenAt, first: 0, last: 0, sizeBytes: 0 }, changes: [] };
         return OpenChain.use(chain, pacer, async (snapshot) => {
           const taken = await this.#examine(snapshot, takenAt);
-          return taken && this.#place(taken, candidates);
+          return taken && save(taken);
         });
       });
       if (result !== undefined) return result;
@@ -173,14 +192,18 @@ export class BackupRun {
       // The member is probably of this history, so an older one that also fits proves nothing.
       if (lineage.kind === "unknown") break;
     }
-    const { directory, histories, newHistory, isFull } = this.#options;
+    const { location, histories, newHistory, newHistoryId, isFull } = this.#options;
     if (first?.kind === "differs" && newHistory === "refuse") {
-      throw new BackupError(`${directory} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
+      throw new BackupError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
     }
     const isNewHistory = histories.length > 0;
     const reason =
       first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "as asked for" : "the first");
-    return { ...(await this.#saveFull(randomBytes(4).toString("hex"), taken, undefined)), reason, isNewHistory };
+    return {
+      ...(await this.#saveFull(newHistoryId ?? randomBytes(4).toString("hex"), taken, undefined)),
+      reason,
+      isNewHistory,
+    };
   }
 
   async #continue(target: Target, taken: Taken): Promise<RunResult> {
@@ -206,7 +229,9 @@ export class BackupRun {
     const restored = await end.state.copy(pacer);
     await pacer.each(timeline.changes, (change) => restored.apply(change));
     if ((await restored.differencesTo(taken.state, pacer)).length > 0) return undefined;
-    if (position.revision === end.position.revision && timeline.changes.length === 0) return unchanged(history);
+    const isNeeded = this.#options.recordsIndex === true && position.index > end.position.index;
+    if (position.revision === end.position.revision && timeline.changes.length === 0 && !isNeeded)
+      return unchanged(history);
     const eachRecord = (visit: RecordVisitor): Promise<void> =>
       snapshot.eachRecord(position.revision, (record) =>
         record.main > end.position.revision ? visit(record) : undefined,
@@ -234,6 +259,8 @@ export class BackupRun {
   #reasonForFull({ history, readable, unreadable }: Target): string | undefined {
     const { isFull, fullIntervalMs } = this.#options;
     if (isFull) return "as asked for";
+    if (unreadable instanceof EncryptedFileError)
+      return "the last backup is encrypted, so the changes cannot be verified";
     if (unreadable !== undefined) return unreadable.message;
     if (readable === undefined || isLater(history.newest, lastFileOf(readable.backup.chain))) {
       return history.gaps.at(-1)?.message ?? "another backup ran at the same time as the last full one";
@@ -241,16 +268,17 @@ export class BackupRun {
     const { full, changes } = readable.backup.chain;
     if (full.origin === undefined) return "the last backup is in format 1";
     if (Date.now() - full.takenAt.getTime() >= fullIntervalMs) return "the last full one is old";
-    if (totalBytesOf(changes) > full.sizeBytes) return "the changes have outgrown the last full one";
+    if (totalBytesOf(changes) > Math.max(full.sizeBytes, full.content === undefined ? 0 : outgrownBytesMin))
+      return "the changes have outgrown the last full one";
     return undefined;
   }
 
   #refuseOtherCluster(): void {
-    const { directory, histories, member, newHistory } = this.#options;
+    const { location, histories, member, newHistory } = this.#options;
     if (newHistory === "allow") return;
     const others = [...new Set(histories.map(({ clusterId }) => clusterId?.toString(16)))].join(", ");
     const own = member.source.clusterId.toString(16);
-    throw new BackupError(`${directory} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`);
+    throw new BackupError(`${location} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`);
   }
 }
 

@@ -28,6 +28,8 @@ export interface History {
   /** The file with the latest state. */
   readonly newest: NamedFile;
   readonly gaps: readonly Gap[];
+  /** The history that this one's cluster was founded from with `--restore-from`. */
+  readonly predecessor?: string | undefined;
 }
 
 /** Files are missing: `next` is there, but no chain leads to it. */
@@ -76,8 +78,10 @@ export function historiesOf(files: readonly NamedFile[]): readonly History[] {
 }
 
 function historyOf(id: string, format1: readonly NamedFile[], format2: readonly NamedFile[]): History {
-  // The sort is stable, so files with the same index stay in the order of their times.
-  const byIndex = format2.toSorted((left, right) => indexOf(left) - indexOf(right));
+  // The sort is stable, so files with the same indexes stay in the order of their times. A merged file comes before its last part.
+  const byIndex = format2.toSorted(
+    (left, right) => indexOf(left) - indexOf(right) || previousIndexOf(left) - previousIndexOf(right),
+  );
   const files = [...format1, ...byIndex];
   const chains = [...format1Chains(format1), ...format2Chains(byIndex)];
   const newest = files.reduce((latest, file) => (isLater(file, latest) ? file : latest));
@@ -126,27 +130,40 @@ function format2Chains(files: readonly NamedFile[]): readonly Chain[] {
     const next = fulls[i + 1];
     const own = changes.filter((file) => next === undefined || previousIndexOf(file) < indexOf(next));
     const state = states.find((file) => indexOf(file) === indexOf(full) && +file.takenAt === +full.takenAt);
-    return { full, state, changes: longestRun(indexOf(full), own) };
+    return { full, state, changes: longestRun(full, own) };
   });
 }
 
-/** The files that lead furthest from an index. There is a choice where two backups ran at the same time. */
-function longestRun(from: number, files: readonly NamedFile[]): readonly NamedFile[] {
-  const reachedBy = new Map<number, NamedFile | undefined>([[from, undefined]]);
-  let end = from;
+/**
+ * The files that lead furthest from a full backup. There is a choice where two backups ran at the same time, or where
+ * files have been merged but not removed yet. A file that continues exactly is preferred to one that overlaps.
+ */
+function longestRun(full: NamedFile, files: readonly NamedFile[]): readonly NamedFile[] {
+  const reachedBy = new Map<number, NamedFile>([[indexOf(full), full]]);
+  const before = new Map<NamedFile, NamedFile>();
+  let end = full;
   for (const file of files) {
-    if (!reachedBy.has(previousIndexOf(file)) || reachedBy.has(indexOf(file))) continue;
+    if (indexOf(file) <= indexOf(end)) continue;
+    const previous = reachedBy.get(previousIndexOf(file)) ?? end;
+    if (previousIndexOf(file) > indexOf(previous) || file.first > previous.last + 1 || file.last < previous.last)
+      continue;
     reachedBy.set(indexOf(file), file);
-    end = indexOf(file);
+    before.set(file, previous);
+    end = file;
   }
   const run: NamedFile[] = [];
-  for (let file = reachedBy.get(end); file !== undefined; file = reachedBy.get(previousIndexOf(file))) run.push(file);
+  for (let file = end; file !== full; file = before.get(file) ?? full) run.push(file);
   return run.reverse();
+}
+
+/** Whether another file has the state that `file` continues from. */
+function hasPredecessor(file: NamedFile, files: readonly NamedFile[]): boolean {
+  const from = previousIndexOf(file);
+  return files.some((other) => indexOf(other) === from || (previousIndexOf(other) < from && from < indexOf(other)));
 }
 
 function gapsOf(files: readonly NamedFile[], chains: readonly Chain[]): readonly Gap[] {
   const chained = new Set(chains.flatMap(filesOf));
-  const indexes = new Set(files.map(({ origin }) => origin?.index));
   const gaps: Gap[] = [];
   for (const [i, file] of files.entries()) {
     if (chained.has(file)) continue;
@@ -156,7 +173,7 @@ function gapsOf(files: readonly NamedFile[], chains: readonly Chain[]): readonly
       gaps.push({ next: file, message: `the full backup ${name.replace(/state(-\d+)\.pb/, "full$1.db")} is missing` });
     } else if (before === undefined) {
       gaps.push({ next: file, message: `the full backup before ${name} is missing` });
-    } else if (file.origin === undefined ? file.first > before.last + 1 : !indexes.has(previousIndexOf(file))) {
+    } else if (file.origin === undefined ? file.first > before.last + 1 : !hasPredecessor(file, files)) {
       const missing = missingBetween(before.last, file.first - 1);
       gaps.push({ next: file, message: `${missing} is missing between ${nameOf(before)} and ${name}` });
     }

@@ -30,8 +30,9 @@ import {
 } from "@etcd-ts/api/backuppb";
 import { decodeLease, type Lease } from "@etcd-ts/api/leasepb";
 import { decodeEvent, type Event, Event_EventType, encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
+import type { CancelSignal } from "@etcd-ts/client";
 import type { BackupFile } from "./backup-file.js";
-import type { CheckedFile } from "./checksum.js";
+import { type CheckedFile, openUnchecked } from "./checksum.js";
 import { BackupError, UnreadableFileError } from "./error.js";
 import { MessageReader, MessageWriter } from "./message-file.js";
 
@@ -47,6 +48,10 @@ export interface FileState {
   readonly leases: readonly Lease[];
 }
 
+/** The `hashCompactRevision` of a file without a hash. Continuous backup does not have the member hash its keys each second. */
+export const notHashed = -1;
+
+const headerBytesMax = 16 << 20;
 const format1 = "etcd-changes 1";
 const format2 = "etcd-changes 2";
 const headerEncoder = { size: sizeFileHeader, encode: encodeFileHeader };
@@ -54,12 +59,13 @@ const changeEncoder = { size: sizeStateChange, encode: encodeStateChange };
 const recordEncoder = { size: sizeKeyRecord, encode: encodeKeyRecord };
 const keyValueEncoder = { size: sizeKeyValue, encode: encodeKeyValue };
 
-/** The file must not be there yet; it is durable when the promise resolves. */
+/** The file must not be there yet; unless it is a scratch file, it is durable when the promise resolves. */
 export async function writeChangesFile(
   path: string,
   header: FileHeader,
   changes: readonly StateChange[],
   eachRecord?: (visit: RecordVisitor) => Promise<void>,
+  { isDurable = true }: { readonly isDurable?: boolean } = {},
 ): Promise<void> {
   const writer = await MessageWriter.create(path, format2);
   try {
@@ -68,7 +74,7 @@ export async function writeChangesFile(
     for (const change of changes) await writer.add(changeEncoder, change);
     await writer.endSection();
     await eachRecord?.((record) => writer.add(recordEncoder, record));
-    await writer.finish();
+    await writer.finish({ isDurable });
   } finally {
     await writer.close();
   }
@@ -77,6 +83,26 @@ export async function writeChangesFile(
 /** Undefined in format 1. This and the other readers reject with `UnreadableFileError`. */
 export async function readHeader(file: BackupFile, content: CheckedFile): Promise<FileHeader | undefined> {
   return (await begin(file, content)).header;
+}
+
+/** Reads no more of a remote file than it has to, and verifies no checksum. */
+export async function peekHeader(file: BackupFile, signal?: CancelSignal): Promise<FileHeader | undefined> {
+  if (file.content === undefined) {
+    const content = await openUnchecked(file);
+    return readHeader(file, content).finally(() => content.close());
+  }
+  let head = Buffer.alloc(0);
+  const parse = (): Promise<FileHeader | undefined> => {
+    const read = async (offset: number, length: number): Promise<Uint8Array> => head.subarray(offset, offset + length);
+    return readHeader(file, { sizeBytes: head.length, read, close: async () => {} });
+  };
+  for await (const piece of file.content.stream(signal)) {
+    head = Buffer.concat([head, piece]);
+    // A header that is not whole yet cannot be parsed.
+    const [parsed] = await Promise.allSettled([parse()]);
+    if (parsed.status === "fulfilled" || head.length > headerBytesMax) break;
+  }
+  return parse();
 }
 
 export async function readState(file: BackupFile, content: CheckedFile): Promise<FileState> {

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
 import type { ReadableFile } from "@etcd-ts/bbolt";
 import type { CancelSignal } from "@etcd-ts/client";
+import type { BackupFile } from "./backup-file.js";
 import { UnreadableFileError } from "./error.js";
 
 export const checksumBytes = 32;
@@ -15,9 +16,12 @@ export interface CheckedFile extends ReadableFile {
   close(): Promise<void>;
 }
 
+type FileSource = Pick<BackupFile, "path" | "content">;
+
 /** Rejects with `UnreadableFileError` when the file is not what was written, and with the signal's reason. */
-export async function openChecked(path: string, signal?: CancelSignal): Promise<CheckedFile> {
-  const { handle, file } = await openFile(path);
+export async function openChecked(source: FileSource, signal?: CancelSignal): Promise<CheckedFile> {
+  const { path } = source;
+  const { handle, file } = await openFile(source, signal);
   try {
     const { sizeBytes } = file;
     const sum = createHash("sha256");
@@ -35,16 +39,19 @@ export async function openChecked(path: string, signal?: CancelSignal): Promise<
 }
 
 /** For a file that was checked before, or of which only a description is wanted. */
-export async function openUnchecked(path: string): Promise<CheckedFile> {
-  return (await openFile(path)).file;
+export async function openUnchecked(source: FileSource): Promise<CheckedFile> {
+  return (await openFile(source)).file;
 }
 
-async function openFile(path: string): Promise<{ readonly handle: FileHandle; readonly file: CheckedFile }> {
+async function openFile(
+  { path, content }: FileSource,
+  signal?: CancelSignal,
+): Promise<{ readonly handle: FileHandle; readonly file: CheckedFile }> {
   const encoding = /\.[dp]b((?:\.\w+)+)$/.exec(path)?.[1];
-  if (encoding !== undefined) {
-    throw new UnreadableFileError(`${path} is encoded as ${encoding}, which this version cannot read`);
+  if (encoding !== undefined && content === undefined) {
+    throw new UnreadableFileError(`${path} is encoded as ${encoding}, which this version cannot read in place`);
   }
-  const handle = await open(path, "r").catch((error: NodeJS.ErrnoException) => {
+  const handle = await open((await content?.localPath(signal)) ?? path, "r").catch((error: NodeJS.ErrnoException) => {
     throw error.code === "ENOENT" || error.code === "EIO" ? unreadable(path, error) : error;
   });
   try {

@@ -59,9 +59,9 @@ export async function copyNewFiles(
   }
 }
 
-async function damageOf({ path }: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
+async function damageOf(file: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
   try {
-    await (await openChecked(path, signal)).close();
+    await (await openChecked(file, signal)).close();
     return undefined;
   } catch (error) {
     if (isUnreadable(error)) return error;

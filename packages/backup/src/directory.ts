@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type FileDescription, type FileOrigin, fileNameOf, type NamedFile, parseFileName } from "./backup-file.js";
 
 const unfinished = ".part";
@@ -64,8 +64,12 @@ export async function publish(
 ): Promise<NamedFile> {
   const path = join(directory, fileNameOf(description));
   const { size } = await stat(part);
-  await rename(part, path);
-  const handle = await open(directory, "r");
-  await handle.sync().finally(() => handle.close());
+  await renameDurably(part, path);
   return { ...description, path, sizeBytes: size };
+}
+
+export async function renameDurably(from: string, to: string): Promise<void> {
+  await rename(from, to);
+  const handle = await open(dirname(to), "r");
+  await handle.sync().finally(() => handle.close());
 }

@@ -1,12 +1,13 @@
 /**
- * Backups of etcd clusters, ours or Go's, in a directory: full ones, then only the changes since, and any revision of
+ * Backups of etcd clusters, ours or Go's, in a directory or an object store: full ones, then only the changes since, and any revision of
  * theirs back as the rows of a database.
  */
 
 export type { StatePart } from "@etcd-ts/store";
-export type { BackupFile, FileOrigin } from "./backup-file.js";
+export type { BackupFile, FileContent, FileOrigin } from "./backup-file.js";
 export type { NewHistoryPolicy } from "./backup-run.js";
 export { type Chain, chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
+export { ContinuousBackup, type ContinuousListener, type ContinuousOptions } from "./continuous/continuous-backup.js";
 export { BackupError } from "./error.js";
 export {
   type HistoryReport,
@@ -15,6 +16,7 @@ export {
   type RestorableRange,
   verifyBackups,
 } from "./inspect.js";
+export { MissingObjectError, type ObjectStore, type StoredObject } from "./object-store.js";
 export {
   applyPrefixRestore,
   type KeyAction,
@@ -24,6 +26,7 @@ export {
   planPrefixRestore,
 } from "./prefix-restore.js";
 export { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
+export { type Backups, Repository, type RepositoryOptions } from "./repository.js";
 export {
   eachRow,
   type FoundRestorePoint,

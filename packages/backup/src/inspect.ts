@@ -4,14 +4,22 @@ import type { FileHeader, Uncertainty } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { decodeRevisionKey } from "@etcd-ts/store";
 import { type BackupFile, nameOf, totalBytesOf } from "./backup-file.js";
-import { type Chain, filesOf, type History, historiesIn, lastFileOf, missingBetween } from "./catalogue.js";
-import { readHeader } from "./changes-file.js";
+import { type Chain, filesOf, type History, lastFileOf, missingBetween } from "./catalogue.js";
+import { notHashed, peekHeader } from "./changes-file.js";
 import { openChecked, openUnchecked } from "./checksum.js";
-import { isUnreadable, UnreadableFileError } from "./error.js";
+import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
 import { Image } from "./image.js";
 import { hashOf } from "./key-hash.js";
 import { OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
+import {
+  type Backups,
+  eachConcurrently,
+  listHistories,
+  locationOf,
+  prefetch,
+  withStableListing,
+} from "./repository.js";
 import { chooseHistory } from "./restoring.js";
 import { stateParts } from "./unversioned-state.js";
 
@@ -22,6 +30,10 @@ export interface HistoryReport {
   readonly sizeBytes: number;
   /** One for each chain, oldest first. */
   readonly ranges: readonly RestorableRange[];
+  /** The history that this one's cluster was founded from. */
+  readonly predecessor?: string | undefined;
+  /** Files could not be decrypted, so the ranges come from names alone and do not say what is approximate. */
+  readonly isEncrypted?: boolean | undefined;
   /** Files that are missing or damaged, as sentences. */
   readonly problems: readonly string[];
 }
@@ -46,31 +58,33 @@ export interface InspectOptions {
 }
 
 /** From names and headers alone: it finds missing files, but not all damage. Empty when there are no backups. */
-export function listBackups(directory: string, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
-  return inspect(directory, options, () => Promise.resolve());
+export function listBackups(backups: Backups, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
+  return withStableListing(backups, () => inspect(backups, options, () => Promise.resolve()));
 }
 
 /**
  * As `listBackups`, after reading everything: each file must have its checksum, and the keys of each chain the hash that
  * was recorded when its last file was written. Ranges end before the first file that is damaged.
  */
-export function verifyBackups(directory: string, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
-  const check = async ({ path }: BackupFile): Promise<void> => (await openChecked(path, options.signal)).close();
-  return inspect(directory, options, check, (chain, header) => verifyKeys(chain, header, options.signal));
+export function verifyBackups(backups: Backups, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
+  const check = async (file: BackupFile): Promise<void> => (await openChecked(file, options.signal)).close();
+  const checkChain: ChainCheck = (chain, header) => verifyKeys(chain, header, options.signal);
+  return withStableListing(backups, () => inspect(backups, options, check, checkChain));
 }
 
 type FileCheck = (file: BackupFile) => Promise<void>;
 type ChainCheck = (chain: Chain, lastHeader: FileHeader | undefined) => Promise<void>;
 
 async function inspect(
-  directory: string,
-  { history: id }: InspectOptions,
+  backups: Backups,
+  { history: id, signal }: InspectOptions,
   checkFile: FileCheck,
   checkChain?: ChainCheck,
 ): Promise<readonly HistoryReport[]> {
-  const all = await historiesIn(directory);
+  const all = await listHistories(backups, signal);
   const reports: HistoryReport[] = [];
-  for (const history of id === undefined ? all : [chooseHistory(directory, all, id)]) {
+  for (const history of id === undefined ? all : [chooseHistory(locationOf(backups), all, id)]) {
+    if (checkChain !== undefined) await prefetch(history.files, signal);
     reports.push(await new Inspection(history).run(checkFile, checkChain));
   }
   return reports;
@@ -81,6 +95,7 @@ class Inspection {
   readonly #problems: string[];
   readonly #unreadable = new Set<BackupFile>();
   readonly #headers = new Map<BackupFile, FileHeader | undefined>();
+  readonly #encrypted = new Set<BackupFile>();
 
   constructor(history: History) {
     this.#history = history;
@@ -89,12 +104,13 @@ class Inspection {
 
   async run(checkFile: FileCheck, checkChain: ChainCheck | undefined): Promise<HistoryReport> {
     const { id, clusterId, files, chains } = this.#history;
-    for (const file of files) {
-      await this.#attempt(file, async () => {
+    await eachConcurrently(files, (file) =>
+      this.#attempt(file, async () => {
         await checkFile(file);
-        if (file.kind !== "full") this.#headers.set(file, await headerOf(file));
-      });
-    }
+        if (file.kind !== "full") await this.#readHeader(file);
+      }),
+    );
+    this.#problems.sort();
     const ranges: RestorableRange[] = [];
     for (const [i, whole] of chains.entries()) {
       this.#checkStateFile(whole, chains[i - 1]);
@@ -103,17 +119,37 @@ class Inspection {
       if (this.#unreadable.has(chain.full)) continue;
       await this.#attempt(chain.full, async () => {
         await checkChain?.(chain, this.#headers.get(chain.changes.at(-1) ?? chain.state ?? chain.full));
-        ranges.push(this.#rangeOf(chain, await oldestRevisionOf(chain.full), ranges.at(-1)));
+        ranges.push(this.#rangeOf(chain, await this.#oldestRevisionOf(chain), ranges.at(-1)));
       });
     }
-    return { id, clusterId, sizeBytes: totalBytesOf(files), ranges, problems: this.#problems };
+    const { predecessor } = this.#history;
+    return {
+      ...{ id, clusterId, sizeBytes: totalBytesOf(files), ranges, problems: this.#problems },
+      ...(predecessor === undefined ? {} : { predecessor }),
+      ...(this.#encrypted.size === 0 ? {} : { isEncrypted: true }),
+    };
+  }
+
+  async #readHeader(file: BackupFile): Promise<void> {
+    try {
+      this.#headers.set(file, await peekHeader(file));
+    } catch (error) {
+      if (!(error instanceof EncryptedFileError)) throw error;
+      this.#encrypted.add(file);
+    }
+  }
+
+  /** A remote full backup is not downloaded for this: its state file has the revision too. */
+  async #oldestRevisionOf({ full, state }: Chain): Promise<number> {
+    if (full.content === undefined) return oldestRevisionOf(full);
+    return Math.max(1, (state && this.#headers.get(state))?.hashCompactRevision ?? full.last);
   }
 
   async #attempt(file: BackupFile, read: () => Promise<void>): Promise<void> {
     try {
       await read();
     } catch (error) {
-      if (!isUnreadable(error)) throw error;
+      if (!isUnreadable(error) || (error instanceof EncryptedFileError && !error.hasIdentity)) throw error;
       this.#problems.push(error.message);
       this.#unreadable.add(file);
     }
@@ -125,7 +161,12 @@ class Inspection {
     if (state === undefined) this.#problems.push(`the state file of ${nameOf(full)} is missing`);
     const previous = state === undefined ? undefined : this.#headers.get(state)?.previous;
     if (previous === undefined || before === undefined) return;
-    if (this.#history.files.some(({ origin }) => origin?.index === previous.index)) return;
+    if (
+      this.#history.files.some(
+        ({ origin }) => origin && origin.previousIndex <= previous.index && previous.index <= origin.index,
+      )
+    )
+      return;
     const last = this.#history.files.findLast(({ origin }) => (origin?.index ?? 0) < previous.index);
     if (last !== undefined) {
       this.#problems.push(`${missingBetween(last.last, previous.revision)} is missing before ${nameOf(full)}`);
@@ -142,9 +183,9 @@ class Inspection {
     ];
     const recorded = [
       ...((state === undefined ? undefined : this.#headers.get(state))?.uncertainties ?? unknown(1, full.last)),
-      ...chain.changes.flatMap(
-        (file) => this.#headers.get(file)?.uncertainties ?? unknown(file.first - 1, file.last + 1),
-      ),
+      ...chain.changes
+        .filter((file) => !this.#encrypted.has(file))
+        .flatMap((file) => this.#headers.get(file)?.uncertainties ?? unknown(file.first - 1, file.last + 1)),
     ];
     const files = filesOf(chain);
     return {
@@ -170,14 +211,9 @@ function merged(uncertainties: readonly Uncertainty[], from: number): readonly U
   return result;
 }
 
-async function headerOf(file: BackupFile): Promise<FileHeader | undefined> {
-  const content = await openUnchecked(file.path);
-  return readHeader(file, content).finally(() => content.close());
-}
-
 /** The revision at which a full backup was compacted, or 1. */
 async function oldestRevisionOf({ path }: BackupFile): Promise<number> {
-  const file = await openUnchecked(path);
+  const file = await openUnchecked({ path });
   try {
     let oldest = 1;
     await (await Image.open(file)).eachRow("meta", (key, value) => {
@@ -192,16 +228,16 @@ async function oldestRevisionOf({ path }: BackupFile): Promise<number> {
   }
 }
 
-/** Format 1 has recorded no hash; its keys are only read. */
+/** Format 1 and continuous backup record no hash; their keys are only read. */
 async function verifyKeys(
   chain: Chain,
   header: FileHeader | undefined,
   signal: CancelSignal | undefined,
 ): Promise<void> {
   const last = lastFileOf(chain);
-  const bounds = { revision: last.last, compactRevision: header?.hashCompactRevision ?? 0 };
+  const bounds = { revision: last.last, compactRevision: Math.max(0, header?.hashCompactRevision ?? 0) };
   const hash = await OpenChain.use(chain, new Pacer(signal), (backup) => hashOf(backup, bounds));
-  if (header !== undefined && hash !== header.hash) {
+  if (header !== undefined && header.hashCompactRevision !== notHashed && hash !== header.hash) {
     throw new UnreadableFileError(`the keys up to ${last.path} do not have the hash that the cluster gave them`);
   }
 }

@@ -44,13 +44,24 @@ export async function lineageOf(capture: Capture, history: History, end: Readabl
   if (origin !== undefined && position.index - origin.index < position.revision - last) {
     return differs("the Raft log has been reset");
   }
-  if (end === undefined) return continues;
+  if (end === undefined)
+    return beganAfter(journal, history) ? differs("the member began after the last backup") : continues;
   if (journal !== undefined && journal.id === end.header?.journalId) return continues;
   const reason = contradiction(capture, end) ?? (await stateContradiction(capture, end));
   if (reason !== undefined) return differs(reason);
   const { revision } = end.position;
   if (capture.state.compactRevision > revision) return compareSurvivors(capture, end);
   return (await haveSameKeys(capture, end, revision)) ? continues : differs(`the keys at revision ${revision} differ`);
+}
+
+/** Whether the member began empty or restored, at a time after the history's last file. */
+function beganAfter(journal: MemberJournal | undefined, { newest }: History): boolean {
+  return (
+    journal !== undefined &&
+    journal.start.term <= 1 &&
+    (journal.timestamps[0]?.timeMs ?? Number.POSITIVE_INFINITY) > newest.takenAt.getTime() &&
+    journal.start.index < (newest.origin?.index ?? 0)
+  );
 }
 
 function differs(reason: string): Lineage {

@@ -57,11 +57,11 @@ export class MessageWriter {
     await this.add(nothing, undefined);
   }
 
-  /** Ends the file; it is durable when the promise resolves. */
-  async finish(): Promise<void> {
+  /** Ends the file. */
+  async finish({ isDurable }: { readonly isDurable: boolean }): Promise<void> {
     await this.#flush();
     await this.#file.appendFile(this.#sum.digest());
-    await this.#file.sync();
+    if (isDurable) await this.#file.sync();
   }
 
   close(): Promise<void> {

@@ -18,6 +18,7 @@ export interface KnownMoment {
 /** The last known moment that is not after `time`. Rejects when there is none, or a file that may have a later one is lost. */
 export async function momentAtTime(history: History, time: Date): Promise<KnownMoment> {
   const before = history.files.filter(({ takenAt }) => takenAt <= time);
+  refuseLaterFormat1(history, before, time);
   const last = before.reduce<NamedFile | undefined>((a, b) => (a === undefined || isLater(b, a) ? b : a), undefined);
   const known = last && { time: last.takenAt, revision: last.last, index: last.origin?.index };
   const later = history.files.filter((file) => last === undefined || isLater(file, last));
@@ -31,10 +32,24 @@ export async function momentAtTime(history: History, time: Date): Promise<KnownM
     return new BackupError(`cannot restore the state at ${time.toISOString()}: ${cause}${instead}`);
   };
   if (next === undefined) throw fail("there are no backups");
-  const header = await headerOf(next).catch((error: unknown) => {
-    throw isUnreadable(error) ? fail(error.message) : error;
-  });
-  const { timeMs, position } = header?.timestamps.findLast(({ timeMs }) => timeMs <= time.getTime()) ?? {};
+  const read = (file: NamedFile): Promise<FileHeader | undefined> =>
+    headerOf(file).catch((error: unknown) => {
+      throw isUnreadable(error) ? fail(error.message) : error;
+    });
+  const header = await read(next);
+  // Changes are also shipped while a full backup is taken, so a file that spans it may know a later moment.
+  const spanning = later.find(
+    (file) =>
+      file !== next &&
+      file.kind === "changes" &&
+      (file.origin?.previousIndex ?? Number.POSITIVE_INFINITY) < (next.origin?.index ?? 0),
+  );
+  const timestamps = [...(header?.timestamps ?? []), ...((spanning && (await read(spanning)))?.timestamps ?? [])];
+  const { timeMs, position } =
+    timestamps
+      .filter(({ timeMs }) => timeMs <= time.getTime())
+      .sort((left, right) => (left.position?.index ?? 0) - (right.position?.index ?? 0))
+      .at(-1) ?? {};
   if (timeMs !== undefined && position !== undefined && position.index > (known?.index ?? 0)) {
     return { time: new Date(timeMs), revision: position.revision, index: position.index };
   }
@@ -45,6 +60,20 @@ export async function momentAtTime(history: History, time: Date): Promise<KnownM
   const loss = lossBetween(last, next, header, later[0]);
   if (loss !== undefined) throw fail(loss);
   return known;
+}
+
+/**
+ * After a downgrade, an earlier release continues the chain in format 1. Files in format 2 count as later than any in format
+ * 1, so without this check a time in that period would restore the older keys of the last file in format 2.
+ */
+function refuseLaterFormat1(history: History, before: readonly NamedFile[], time: Date): void {
+  const format2 = before.findLast(({ origin }) => origin !== undefined);
+  const format1 = before.findLast(({ origin, last }) => origin === undefined && last > (format2?.last ?? last));
+  if (format1 === undefined) return;
+  throw new BackupError(
+    `cannot restore the state at ${time.toISOString()}: history ${history.id} has backups in format 2 up to revision ` +
+      `${format2?.last} by then, and in format 1, where only keys are exact, up to revision ${format1.last}; choose one with --revision`,
+  );
 }
 
 function lossBetween(
@@ -64,6 +93,6 @@ function lossBetween(
 /** Undefined for a full backup and in format 1. */
 async function headerOf(file: NamedFile): Promise<FileHeader | undefined> {
   if (file.kind === "full" || file.origin === undefined) return undefined;
-  const content = await openChecked(file.path);
+  const content = await openChecked(file);
   return readHeader(file, content).finally(() => content.close());
 }

@@ -32,7 +32,7 @@ export class OpenChain {
   /** This and all reading reject with `UnreadableFileError`, and with the reason of the pacer's signal. */
   static async open(chain: Chain, pacer: Pacer): Promise<OpenChain> {
     const { path, origin } = chain.full;
-    const file = await openChecked(path, pacer.signal);
+    const file = await openChecked(chain.full, pacer.signal);
     const image = await Image.open(file).catch((cause: Error) => {
       throw new UnreadableFileError(`${path} is no snapshot: ${cause.message}`, { cause });
     });
@@ -103,15 +103,17 @@ export class OpenChain {
       last = main;
       return (main > revision ? undefined : visit({ main, sub, isTombstone, value })) ?? this.pacer.step();
     });
+    // A compaction may have removed the last revision's record, which a file that overlaps the full backup still has.
+    last = Math.max(last, this.chain.full.last);
     for (const file of this.chain.changes) {
       if (file.first > revision) return;
-      if (file.first > file.last) continue;
+      if (file.last <= last) continue;
       await this.#eachChange(file, { after: last, upTo: revision }, visit);
       last = file.last;
     }
   }
 
-  /** Files in format 1 may overlap. */
+  /** Files may overlap. */
   async #eachChange(
     file: BackupFile,
     { after, upTo }: { readonly after: number; readonly upTo: number },
@@ -132,9 +134,10 @@ export class OpenChain {
     }
   }
 
-  async #open({ path }: BackupFile): Promise<CheckedFile> {
-    if (this.#checked.has(path)) return openUnchecked(path);
-    const content = await openChecked(path, this.pacer.signal);
+  async #open(file: BackupFile): Promise<CheckedFile> {
+    const { path } = file;
+    if (this.#checked.has(path)) return openUnchecked(file);
+    const content = await openChecked(file, this.pacer.signal);
     this.#checked.add(path);
     return content;
   }

@@ -2,10 +2,11 @@
 
 import type { FileHeader } from "@etcd-ts/api/backuppb";
 import type { BackupFile } from "./backup-file.js";
-import type { Chain } from "./catalogue.js";
+import { type Chain, filesOf } from "./catalogue.js";
 import { isUnreadable, type UnreadableFileError } from "./error.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
+import { prefetch } from "./repository.js";
 import type { Moment } from "./timeline.js";
 
 /** `state` and `position` are those of its end. In format 1 `state` is the full backup's, and the index is 0. */
@@ -34,6 +35,7 @@ export async function openLastReadable(chains: readonly Chain[], pacer: Pacer): 
     return undefined;
   };
   for (const chain of chains.toReversed()) {
+    await prefetch(filesOf(chain), pacer.signal);
     const backup = await OpenChain.open(chain, pacer).catch(note);
     if (backup === undefined) continue;
     try {

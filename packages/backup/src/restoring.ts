@@ -4,12 +4,13 @@ import { latin1FromBytes } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { encodeLeaseRow, encodeRevisionKey, leaseRowKey, type StatePart, statePartOf } from "@etcd-ts/store";
 import { isLater } from "./backup-file.js";
-import { type Chain, type History, historiesIn, lastFileOf, lastRevision } from "./catalogue.js";
-import { BackupError, isUnreadable } from "./error.js";
+import { type Chain, type History, lastFileOf, lastRevision } from "./catalogue.js";
+import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
 import { momentAtTime } from "./moment-at-time.js";
 import { type BucketVisitor, OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
 import { openLastReadable } from "./readable-chain.js";
+import { type Backups, listHistories, locationOf, prefetch, withStableListing } from "./repository.js";
 import { type StateAtRevision, stateAtRevision } from "./state-at-revision.js";
 
 /** What can be restored: a chain up to one of its revisions. */
@@ -56,12 +57,17 @@ const approximationTexts: Readonly<Record<StatePart, string>> = {
  * The backup that has a revision most exactly; undefined = the last one. All files that it needs have the right checksums.
  * Rejects with a `BackupError` that names the cause and the last revision that can be restored instead.
  */
-export async function findRestorePoint(
-  directory: string,
+export function findRestorePoint(
+  backups: Backups,
   wanted: number | undefined,
   choice: RestoreChoice = {},
 ): Promise<FoundRestorePoint> {
-  const history = chooseHistory(directory, await historiesIn(directory), choice.history);
+  return withStableListing(backups, () => search(backups, wanted, choice));
+}
+
+async function search(backups: Backups, wanted: number | undefined, choice: RestoreChoice): Promise<FoundRestorePoint> {
+  const directory = locationOf(backups);
+  const history = chooseHistory(directory, await listHistories(backups), choice.history);
   if (wanted !== undefined && choice.time !== undefined) throw new BackupError("choose a revision or a time, not both");
   const moment = choice.time === undefined ? undefined : await momentAtTime(history, choice.time);
   // After a downgrade, an earlier release continues the chain in format 1 past the newest file in format 2. That chain has
@@ -82,8 +88,11 @@ export async function findRestorePoint(
   const causes = new Set<string>();
   let best: FoundRestorePoint | undefined;
   for (const chain of candidatesFor(history, revision)) {
+    await prefetch([chain.full, ...chain.changes.filter(({ first }) => first <= revision + 1)]);
     const found = await OpenChain.use(chain, new Pacer(), (backup) => stateAtRevision(backup, target)).catch(
       (error: unknown) => {
+        // An older chain that is not encrypted must not take the place of this one.
+        if (error instanceof EncryptedFileError) throw error;
         if (!isUnreadable(error)) throw error;
         causes.add(error.message);
       },
@@ -101,15 +110,22 @@ export async function findRestorePoint(
   throw await failureOf(directory, history, revision, causes);
 }
 
-/** Rejects unless the choice is clear: a newer history must not take the place of an older one unasked. */
+/**
+ * Rejects unless the choice is clear: a newer history takes the place of an older one only if its cluster was founded from it.
+ */
 export function chooseHistory(directory: string, histories: readonly History[], id: string | undefined): History {
-  const [only] = histories;
-  if (only === undefined) throw new BackupError(`${directory} has no full backup`);
-  const chosen = id === undefined && histories.length === 1 ? only : histories.find((history) => history.id === id);
+  const current = histories.filter((history) => !histories.some((other) => isSuccessor(other, history)));
+  if (histories.length === 0) throw new BackupError(`${directory} has no full backup`);
+  const chosen = id === undefined && current.length === 1 ? current[0] : histories.find((history) => history.id === id);
   if (chosen !== undefined) return chosen;
   const list = histories.map(({ id, newest }) => `${id} (revision ${newest.last} at ${newest.takenAt.toISOString()})`);
   const problem = id === undefined ? `${histories.length} histories` : `no history ${JSON.stringify(id)}`;
   throw new BackupError(`${directory} has ${problem}; choose one with --history: ${list.join(", ")}`);
+}
+
+/** Not if the old cluster has gone on: then the new one is a copy, and no replacement. */
+function isSuccessor(successor: History, history: History): boolean {
+  return successor.predecessor === history.id && history.newest.takenAt < (successor.files[0]?.takenAt ?? 0);
 }
 
 /** First the chains that lead up to the revision, newest first; then the full backups after it, nearest first. */

@@ -3,7 +3,7 @@
  * so the state at revision N is defined as the state just before revision N+1, or at the last backup if there is no N+1.
  */
 
-import type { StateChange, Uncertainty } from "@etcd-ts/api/backuppb";
+import type { FileHeader, StateChange } from "@etcd-ts/api/backuppb";
 import { decodeLeaseRow, encodeLeaseRow, leaseRowKey, type StatePart } from "@etcd-ts/store";
 import { type BackupFile, isLater } from "./backup-file.js";
 import type { History } from "./catalogue.js";
@@ -88,7 +88,7 @@ async function goBack(replay: Replay): Promise<void> {
   const { compactRevision } = state;
   const { header, changes = [] } = (await readOptional(replay, backup.chain.state)) ?? {};
   if (header === undefined) for (const part of partsUnknownBefore(state)) approximate.add(part);
-  else noteUncertainties(replay, header.uncertainties);
+  else noteUncertainties(replay, header);
   await backup.pacer.each(changes.filter((change) => isAfter(replay, change)).reverse(), (change) => {
     noteLease(replay, change);
     state.undo(change);
@@ -128,7 +128,7 @@ async function applyFile(replay: Replay, file: BackupFile, { header, changes, le
     else if (change.index > (lastFile.origin?.index ?? 0)) state.apply(change);
   });
   if (header === undefined) for (const part of stateParts) replay.approximate.add(part);
-  else noteUncertainties(replay, header.uncertainties);
+  else noteUncertainties(replay, header);
   for (const { id, ttl } of leases) {
     const key = leaseRowKey(id);
     if (ttl > 0 && !state.has("lease", key)) state.set("lease", key, encodeLeaseRow({ id, ttl, remainingTtl: 0 }));
@@ -147,10 +147,10 @@ async function readOptional(replay: Replay, file: BackupFile | undefined): Promi
   }
 }
 
-function noteUncertainties({ revision, index, approximate }: Replay, uncertainties: readonly Uncertainty[]): void {
-  // Timestamps are of known states only.
-  if (Number.isFinite(index)) return;
+function noteUncertainties({ revision, index, approximate }: Replay, { uncertainties, end }: FileHeader): void {
   for (const { firstRevision, endRevision, parts } of uncertainties) {
+    // Timestamps are of known states, unless not even the state at the end of the file is known.
+    if (Number.isFinite(index) && endRevision <= (end?.revision ?? 0)) continue;
     if (firstRevision <= revision && revision < endRevision) for (const part of parts) approximate.add(part);
   }
 }

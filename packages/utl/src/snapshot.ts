@@ -6,6 +6,7 @@ import {
   flag,
   humanBytes,
   type Invocation,
+  ProgressBar,
   parseTime,
   stringFlag,
 } from "@etcd-ts/cli";
@@ -70,6 +71,7 @@ const restoreFlags: readonly FlagSpec[] = [
     hidden: true,
   },
   stringFlag("history", "Which history of a directory of backups", "", { hidden: true }),
+  stringFlag("identity-file", "The private age key of encrypted backups", "", { hidden: true }),
   stringFlag("time", "Which time of a directory of backups", "", { hidden: true }),
   { ...flag("for-go", "The data directory is for Go etcd"), hidden: true },
 ];
@@ -173,7 +175,13 @@ async function restore(env: OfflineEnv, { args, flags, io }: Invocation): Promis
   const [file] = args;
   if (file === undefined || args.length > 1) throw badArguments("snapshot restore requires exactly one argument");
   const time = timeOf(flags, env.clock.wallTime());
-  const bumpsByDefault = time !== undefined && !flags.has("bump-revision");
+  const isUrl = file.includes("://");
+  let bar: ProgressBar | undefined;
+  const onDownload = (size: number, total: number): void => {
+    bar ??= new ProgressBar(io.terminal, { total, unit: "bytes" });
+    bar.show(size);
+  };
+  const bumpsByDefault = (time !== undefined || isUrl) && !flags.has("bump-revision");
   const bumpRevision = bumpsByDefault ? bumpRevisionDefault : flags.number("bump-revision");
   const markCompacted = bumpsByDefault || flags.bool("mark-compacted");
   if (bumpRevision > 0 !== markCompacted) throw badArguments("--mark-compacted required if --revision-bump > 0");
@@ -183,6 +191,7 @@ async function restore(env: OfflineEnv, { args, flags, io }: Invocation): Promis
     revision: flags.number("revision") || undefined,
     history: flags.string("history") || undefined,
     time,
+    repository: { identityFile: flags.string("identity-file") || undefined, onDownload },
     name,
     initialCluster: flags.string("initial-cluster"),
     initialClusterToken: flags.string("initial-cluster-token"),
@@ -195,8 +204,8 @@ async function restore(env: OfflineEnv, { args, flags, io }: Invocation): Promis
   };
   checkUrls(flags);
   const { revision, backup } = await withFile(env, file, flags, async (path) => {
-    if (!(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
-    return restoreSnapshot(env, { ...options, file: path });
+    if (!isUrl && !(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
+    return restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
   });
   if (flags.bool("for-go")) await convertToGo(env, directoriesOf(dataDir, flags.string("wal-dir")));
   for (const warning of backup?.warnings ?? []) env.logger.log("warn", warning, { revision });

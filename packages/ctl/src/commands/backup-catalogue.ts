@@ -5,6 +5,7 @@ import type { HistoryReport, RestorableRange } from "@etcd-ts/backup";
 import { badArguments, ExitCode, ExitError, humanBytes, stringFlag, table } from "@etcd-ts/cli";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
+import { identityFlag, withRepository } from "./backup-store.js";
 
 const historyFlag = stringFlag("history", "only the history with this id");
 
@@ -13,7 +14,7 @@ export const backupListCommand: Command = {
   needsWholeName: true,
   usage: "<directory> [options]",
   short: "Lists the histories in a directory of backups, with their restorable revisions and gaps",
-  flags: [historyFlag],
+  flags: [historyFlag, identityFlag],
   run: async (context) => {
     await report(context, "list");
   },
@@ -24,7 +25,7 @@ export const backupVerifyCommand: Command = {
   needsWholeName: true,
   usage: "<directory> [options]",
   short: "Reads all backups in a directory, and fails if a file is missing or damaged",
-  flags: [historyFlag],
+  flags: [historyFlag, identityFlag],
   run: async (context) => {
     const count = (await report(context, "verify")).flatMap(({ problems }) => problems).length;
     if (count > 0)
@@ -53,7 +54,9 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
   if (format === undefined) throw badArguments(`backup ${name} writes ${[...formats.keys()].join(", ")}`);
   const { listBackups, verifyBackups } = await import("@etcd-ts/backup");
   const inspect = name === "list" ? listBackups : verifyBackups;
-  const histories = await inspect(directory, { history: flags.string("history") || undefined }).catch((error) => {
+  const histories = await withRepository(directory, { identityFile: flags.string("identity-file") }, (backups) =>
+    inspect(backups, { history: flags.string("history") || undefined }),
+  ).catch((error) => {
     throw new ExitError(ExitCode.error, messageOf(error));
   });
   if (histories.length === 0) throw new ExitError(ExitCode.error, `${directory} has no backups`);
@@ -61,7 +64,7 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
   return histories;
 }
 
-function simpleText({ id, clusterId, sizeBytes, ranges, problems }: HistoryReport): string {
+function simpleText({ id, clusterId, sizeBytes, ranges, problems, isEncrypted }: HistoryReport): string {
   const lines = [`History ${id} of cluster ${clusterText(clusterId)}, ${humanBytes(sizeBytes)}`];
   for (const range of ranges) {
     const { format, firstRevision, lastRevision, fileCount, uncertainties } = range;
@@ -70,6 +73,8 @@ function simpleText({ id, clusterId, sizeBytes, ranges, problems }: HistoryRepor
     lines.push(`  Revisions ${firstRevision} to ${lastRevision}, backed up ${timesText(range)}, ${files}, ${size}`);
     lines.push(...uncertainties.map((uncertainty) => `    ${uncertaintyText(uncertainty)}`));
   }
+  if (isEncrypted === true)
+    lines.push("  Encrypted: listed from names alone; --identity-file shows what is approximate");
   lines.push(...problems.map((problem) => `  Problem: ${problem}`));
   return `${lines.join("\n")}\n`;
 }

@@ -6,6 +6,7 @@ import { argumentBytes } from "../arguments.js";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
+import { identityFlag, withRepository } from "./backup-store.js";
 
 export const backupRestoreCommand: Command = {
   name: "restore",
@@ -25,6 +26,7 @@ and in several transactions. A key whose lease has ended is skipped. To restore 
     flag("apply", "write the keys; without it nothing is changed"),
     flag("delete", "also delete the keys under the prefix that the backup does not have"),
     stringFlag("history", "which history, if the directory has several"),
+    identityFlag,
     stringFlag("prefix", "the keys to restore; empty for all", "", { required: true }),
     intFlag("revision", "the revision to restore; 0 is the last one"),
     stringFlag("time", "the time to restore, such as 2026-12-24T09:30:00Z or -15m"),
@@ -51,12 +53,14 @@ async function restorePrefix({ args, flags, connect, io }: Context): Promise<voi
   const { applyPrefixRestore, findRestorePoint, planPrefixRestore } = await import("@etcd-ts/backup");
   try {
     const history = flags.string("history") || undefined;
-    const point = await findRestorePoint(directory, flags.number("revision") || undefined, { history, time });
-    const options = { ...timed, deletesOthers: flags.bool("delete") };
-    const plan = await planPrefixRestore(client, point, argumentBytes(flags.string("prefix")), options);
-    io.out(planText(point, plan));
-    if (flags.bool("apply")) io.out(`Restored: ${await applyPrefixRestore(client, plan, timed)} keys changed\n`);
-    else io.out(`Nothing was changed. To do this, run the command with --revision=${point.revision} --apply\n`);
+    await withRepository(directory, { identityFile: flags.string("identity-file") }, async (backups) => {
+      const point = await findRestorePoint(backups, flags.number("revision") || undefined, { history, time });
+      const options = { ...timed, deletesOthers: flags.bool("delete") };
+      const plan = await planPrefixRestore(client, point, argumentBytes(flags.string("prefix")), options);
+      io.out(planText(point, plan));
+      if (flags.bool("apply")) io.out(`Restored: ${await applyPrefixRestore(client, plan, timed)} keys changed\n`);
+      else io.out(`Nothing was changed. To do this, run the command with --revision=${point.revision} --apply\n`);
+    });
   } catch (error) {
     explainUnreachable(error, endpoints, io);
     throw new ExitError(ExitCode.error, messageOf(error));

@@ -1,7 +1,7 @@
 /** `etcdctl backup`: into a directory, a full backup or the changes since the last one. */
 
 import { basename } from "node:path";
-import type { TakenBackup } from "@etcd-ts/backup";
+import type { Backups, ContinuousOptions, TakenBackup } from "@etcd-ts/backup";
 import { badArguments, ExitCode, ExitError, flag, humanBytes, ProgressBar, stringFlag } from "@etcd-ts/cli";
 import type { EtcdClient } from "@etcd-ts/client";
 import type { Command, Connected, Context } from "../context.js";
@@ -9,6 +9,7 @@ import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
 import { backupListCommand, backupVerifyCommand, uncertaintyText } from "./backup-catalogue.js";
 import { backupRestoreCommand } from "./backup-restore.js";
+import { identityFlag, withRepository } from "./backup-store.js";
 import { groups } from "./groups.js";
 
 export const backupCommand: Command = {
@@ -19,7 +20,9 @@ export const backupCommand: Command = {
 
 The first backup is a full one, a snapshot; those after it have only the changes since. Each is read back and checked
 before it counts. "etcdutl snapshot restore <directory> --revision=N" brings any of their revisions back, with the leases,
-users, roles and alarms of that revision. A member without a quorum and a learner can be backed up, too.`,
+users, roles and alarms of that revision. A member without a quorum and a learner can be backed up, too.
+
+All backup commands take s3://bucket/prefix or file:///path in place of the directory; files are compressed there.`,
   examples: `  # Every hour, from a timer
   etcdctl backup /var/backups/etcd
 
@@ -44,6 +47,7 @@ users, roles and alarms of that revision. A member without a quorum and a learne
       default: "0s",
       help: "time after which the copy of one file is killed. 0 is a minute, or --command-timeout, plus a second for each MiB",
     },
+    flag("follow", "keep running, and ship the changes every second"),
     flag("full", "take a full backup in any case"),
     {
       name: "full-interval",
@@ -51,10 +55,12 @@ users, roles and alarms of that revision. A member without a quorum and a learne
       default: "24h0m0s",
       help: "time after which a full backup is followed by another",
     },
+    identityFlag,
     flag(
       "new-history",
       "if the directory has backups of another cluster, or of this one before it lost data or was restored, begin a history beside them",
     ),
+    { name: "recipient", type: "strings", default: "", help: "public age key (age1...) to encrypt the files to" },
     {
       name: "retention",
       type: "duration",
@@ -71,11 +77,17 @@ async function backUp({ args, flags, connect, io }: Context): Promise<void> {
   for (const name of ["retention", "copy-timeout"]) {
     if (flags.durationMs(name) < 0) throw badArguments(`--${name} must not be negative`);
   }
+  if (flags.bool("follow") && (flags.bool("full") || flags.string("copy-command") !== "")) {
+    throw badArguments("--follow cannot be combined with --full or --copy-command");
+  }
+  // An unset shell variable must not turn encryption off.
+  if (flags.has("recipient") && flags.strings("recipient").length === 0) throw badArguments("--recipient is empty");
   const connected = await connect();
   const { CopyError, takeBackup } = await import("@etcd-ts/backup");
   let bar: ProgressBar | undefined;
   try {
-    const backup = await takeBackup(await oneMember(connected), directory, {
+    const keys = { identityFile: flags.string("identity-file"), recipients: flags.strings("recipient") };
+    const options = {
       isFull: flags.bool("full"),
       fullIntervalMs: flags.durationMs("full-interval"),
       keptMs: flags.durationMs("retention"),
@@ -85,17 +97,52 @@ async function backUp({ args, flags, connect, io }: Context): Promise<void> {
       timeoutMs: flags.has("command-timeout") ? flags.durationMs("command-timeout") : undefined,
       // The copy command is in a process group of its own, which a terminal's Ctrl-C does not reach.
       signal: io.interruption(),
-      onProgress: (size, total) => {
+      onProgress: (size: number, total: number) => {
         bar ??= new ProgressBar(io.terminal, { total, unit: "bytes" });
         bar.show(size);
       },
-    }).finally(() => bar?.end());
+    } as const;
+    if (flags.bool("follow")) return await follow(connected, directory, keys, options, io);
+    const take = async (backups: Backups): Promise<TakenBackup> =>
+      takeBackup(await oneMember(connected), backups, options);
+    const isPlain = !directory.includes("://") && keys.recipients.length === 0 && keys.identityFile === "";
+    const backup = await (isPlain ? take(directory) : withRepository(directory, keys, take)).finally(() => bar?.end());
     io.out(reportText(backup));
   } catch (error) {
     if (error instanceof CopyError) io.out(reportText(error.backup));
     explainUnreachable(error, connected.endpoints, io);
     throw new ExitError(ExitCode.error, messageOf(error));
   }
+}
+
+/** Ships until it is interrupted. A failure of the first shipment ends it; later ones are reported and retried. */
+async function follow(
+  connected: Connected,
+  location: string,
+  keys: Parameters<typeof withRepository>[1],
+  options: ContinuousOptions & { readonly signal: AbortSignal },
+  io: Context["io"],
+): Promise<void> {
+  const { ContinuousBackup } = await import("@etcd-ts/backup");
+  const client = await oneMember(connected);
+  await withRepository(location, keys, async (repository) => {
+    const backup = new ContinuousBackup(client, repository, {
+      ...options,
+      listener: {
+        started: (history, revision) => io.out(`Following history ${history} from revision ${revision}\n`),
+        failed: (error) => io.error(`Error: ${messageOf(error)}; trying again\n`),
+      },
+    });
+    const interrupted = new Promise((resolve) => options.signal.addEventListener("abort", resolve));
+    try {
+      if (!options.signal.aborted) await Promise.race([backup.ship(), interrupted]);
+      if (options.signal.aborted) return;
+      backup.start();
+      await interrupted;
+    } finally {
+      await backup.close();
+    }
+  });
 }
 
 function reportText(backup: TakenBackup): string {

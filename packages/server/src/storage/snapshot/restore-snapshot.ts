@@ -8,7 +8,7 @@
 
 import { bytesFromLatin1, emptyBytes, encodeUtf8, messageBytes } from "@etcd-ts/api";
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
-import { eachRow, type FoundRestorePoint, findRestorePoint } from "@etcd-ts/backup";
+import { eachRow, type FoundRestorePoint, findRestorePoint, Repository, type RepositoryOptions } from "@etcd-ts/backup";
 import { ImageFile } from "@etcd-ts/bbolt";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import {
@@ -41,6 +41,8 @@ export interface RestoreOptions {
   readonly history?: string | undefined;
   /** In place of a revision: the state at this time. */
   readonly time?: Date | undefined;
+  /** How a directory or a URL of backups is read. */
+  readonly repository?: RepositoryOptions | undefined;
   readonly name: string;
   readonly initialCluster: string;
   readonly initialClusterToken: string;
@@ -116,16 +118,20 @@ interface Source {
 async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Source> {
   const { file: path, revision, history, time, skipHashCheck } = options;
   const { clock, digest, disk } = env;
-  const isDirectory = await disk.exists(`${path}/.`);
+  const isDirectory = path.includes("://") || (await disk.exists(`${path}/.`));
   if (!isDirectory && (revision ?? history ?? time) !== undefined) {
     throw new BootstrapError(`${path} is a file; --revision, --time and --history need a directory of backups`);
   }
   if (isDirectory) {
-    const point = await findRestorePoint(path, revision, { history, time });
+    const backups = await Repository.open(path, options.repository);
+    const point = await findRestorePoint(backups, revision, { history, time }).catch(async (error: unknown) => {
+      await backups.close();
+      throw error;
+    });
     return {
       backup: point,
       fill: (database) => importRows({ digest, database }, (add) => eachRow(point, add)),
-      close: async () => {},
+      close: () => backups.close(),
     };
   }
   const file = await disk.open(path, "read");

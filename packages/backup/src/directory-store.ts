@@ -1,0 +1,71 @@
+/** An object store in a directory. */
+
+import { createReadStream } from "node:fs";
+import { open, readdir, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import type { CancelSignal } from "@etcd-ts/client";
+import { throwIfAborted } from "./checksum.js";
+import { prepareDirectory, renameDurably, unlessMissing, withPart } from "./directory.js";
+import { MissingObjectError, type ObjectStore, type StoredObject } from "./object-store.js";
+
+export class DirectoryStore implements ObjectStore {
+  readonly location: string;
+  readonly directory: string;
+
+  constructor(directory: string) {
+    this.location = directory;
+    this.directory = directory;
+  }
+
+  /** Empty where there is no directory. */
+  async list(): Promise<readonly StoredObject[]> {
+    const objects: StoredObject[] = [];
+    for (const name of (await unlessMissing(readdir(this.directory)))?.sort() ?? []) {
+      const status = await unlessMissing(stat(join(this.directory, name)));
+      if (status !== undefined) objects.push({ name, sizeBytes: status.size });
+    }
+    return objects;
+  }
+
+  async *get(name: string, signal?: CancelSignal): AsyncGenerator<Uint8Array> {
+    const path = join(this.directory, name);
+    try {
+      for await (const piece of createReadStream(path)) {
+        throwIfAborted(signal);
+        yield piece;
+      }
+    } catch (error) {
+      throw (error as NodeJS.ErrnoException).code === "ENOENT" ? new MissingObjectError(`${path} is missing`) : error;
+    }
+  }
+
+  async put(
+    name: string,
+    content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+    signal?: CancelSignal,
+  ): Promise<number> {
+    await prepareDirectory(this.directory);
+    return withPart(this.directory, async (part) => {
+      let sizeBytes = 0;
+      const file = await open(part, "wx", 0o600);
+      try {
+        for await (const piece of content) {
+          throwIfAborted(signal);
+          await file.appendFile(piece);
+          sizeBytes += piece.length;
+        }
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      await renameDurably(part, join(this.directory, name));
+      return sizeBytes;
+    });
+  }
+
+  remove(name: string): Promise<void> {
+    return rm(join(this.directory, name), { force: true });
+  }
+
+  close(): void {}
+}

@@ -1,0 +1,142 @@
+/** Files in a store are compressed with gzip and, on request, encrypted with age: `age --decrypt | gunzip` reads them. */
+
+import { createReadStream } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { pipeline, Readable } from "node:stream";
+import { constants, createGunzip, createGzip } from "node:zlib";
+import type { Decrypter, Encrypter } from "age-encryption";
+import { BackupError, EncryptedFileError, UnreadableFileError } from "./error.js";
+
+type Bytes = AsyncIterable<Uint8Array>;
+
+export interface EncodingOptions {
+  /** Public keys of age (`age1...`) that new files are encrypted to. */
+  readonly recipients?: readonly string[] | undefined;
+  /** The path of a file with private keys of age, as `age-keygen` writes it. */
+  readonly identityFile?: string | undefined;
+}
+
+const chunkSize = 64 << 10;
+
+export class Encoding {
+  readonly #encrypter: Encrypter | undefined;
+  readonly #decrypter: Decrypter | undefined;
+
+  private constructor(encrypter: Encrypter | undefined, decrypter: Decrypter | undefined) {
+    this.#encrypter = encrypter;
+    this.#decrypter = decrypter;
+  }
+
+  /** Rejects with `BackupError` when a key is not valid. */
+  static async open({ recipients = [], identityFile }: EncodingOptions): Promise<Encoding> {
+    return new Encoding(
+      recipients.length === 0 ? undefined : await encrypterOf(recipients),
+      identityFile === undefined ? undefined : await decrypterOf(identityFile),
+    );
+  }
+
+  /** What `encode` adds to a file's name. */
+  get extension(): string {
+    return this.#encrypter === undefined ? ".gz" : ".gz.age";
+  }
+
+  async *encode(path: string): AsyncGenerator<Uint8Array> {
+    // Errors of a pipeline reach the reader of its last stream.
+    const compressed = pipeline(
+      createReadStream(path),
+      createGzip({ level: constants.Z_BEST_SPEED, chunkSize }),
+      ignore,
+    );
+    try {
+      yield* this.#encrypter === undefined ? compressed : await this.#encrypter.encrypt(webStreamOf(compressed));
+    } finally {
+      compressed.destroy();
+    }
+  }
+
+  /** By the extensions of `path`. Throws `UnreadableFileError`, and what `stored` throws. */
+  async *decode(path: string, stored: Bytes): AsyncGenerator<Uint8Array> {
+    const extensions = extensionsOf(path);
+    if (!/^(\.gz)?(\.age)?$/.test(extensions)) {
+      throw new UnreadableFileError(`${path} is encoded as ${extensions}, which this version cannot read`);
+    }
+    let storeFailure: { readonly error: unknown } | undefined;
+    const source = (async function* () {
+      try {
+        yield* stored;
+      } catch (error) {
+        storeFailure = { error };
+        throw error;
+      }
+    })();
+    try {
+      const plain = extensions.endsWith(".age") ? await this.#decrypt(path, source) : source;
+      yield* extensions.startsWith(".gz") ? pipeline(Readable.from(plain), createGunzip({ chunkSize }), ignore) : plain;
+    } catch (cause) {
+      if (storeFailure !== undefined) throw storeFailure.error;
+      if (cause instanceof BackupError) throw cause;
+      throw new UnreadableFileError(`${path} is damaged: ${(cause as Error).message}`, { cause });
+    } finally {
+      await source.return(undefined);
+    }
+  }
+
+  async #decrypt(path: string, source: Bytes): Promise<Bytes> {
+    if (this.#decrypter === undefined) throw new EncryptedFileError(path, { hasIdentity: false });
+    return this.#decrypter.decrypt(webStreamOf(source)).catch((error: Error) => {
+      if (!error.message.includes("no identity matched")) throw error;
+      throw new EncryptedFileError(path, { hasIdentity: true });
+    });
+  }
+}
+
+/** Those after `.db` or `.pb`; empty for a plain file. */
+export function extensionsOf(path: string): string {
+  return /\.[dp]b((?:\.\w+)+)$/.exec(path)?.[1] ?? "";
+}
+
+function ignore(): void {}
+
+/** It reads only on demand, so a slow store holds the reading back. */
+function webStreamOf(bytes: Bytes): ReadableStream<Uint8Array> {
+  const pieces = bytes[Symbol.asyncIterator]();
+  return new ReadableStream<Uint8Array>({
+    pull: async (controller) => {
+      const { done, value } = await pieces.next();
+      if (done === true) controller.close();
+      else controller.enqueue(value);
+    },
+  });
+}
+
+async function encrypterOf(recipients: readonly string[]): Promise<Encrypter> {
+  const encrypter = new (await import("age-encryption")).Encrypter();
+  for (const [i, recipient] of recipients.entries()) {
+    try {
+      encrypter.addRecipient(recipient);
+    } catch {
+      // Neither the text nor the library's message is shown: a private key may have been given by mistake.
+      throw new BackupError(`recipient ${i + 1} is not a public key of age (age1...)`);
+    }
+  }
+  return encrypter;
+}
+
+async function decrypterOf(path: string): Promise<Decrypter> {
+  const decrypter = new (await import("age-encryption")).Decrypter();
+  const text = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+    throw new BackupError(`cannot read the identity file${/AGE-SECRET-KEY/i.test(path) ? "" : ` ${path}`}: ${code}`);
+  });
+  const keys = text
+    .split("\n")
+    .map((line) => line.trim())
+    .filter((line) => line !== "" && !line.startsWith("#"));
+  const invalid = new BackupError(`${path} is not an identity file of age (AGE-SECRET-KEY-1...) without a passphrase`);
+  if (keys.length === 0) throw invalid;
+  try {
+    for (const key of keys) decrypter.addIdentity(key);
+  } catch {
+    throw invalid;
+  }
+  return decrypter;
+}

@@ -1,0 +1,229 @@
+/**
+ * The backups in an object store. A file that is remote or encoded is downloaded and decoded into a scratch directory
+ * when it is first read, so a restore transfers only what it needs.
+ *
+ * Beside backup files a store may hold empty objects named `HISTORY-succeeds-HISTORY`: the first history is that of a
+ * cluster that was founded from the second.
+ */
+
+import { randomBytes } from "node:crypto";
+import { createWriteStream } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import type { CancelSignal } from "@etcd-ts/client";
+import { type BackupFile, type FileContent, type NamedFile, nameOf, parseFileName } from "./backup-file.js";
+import { type History, historiesIn, historiesOf } from "./catalogue.js";
+import { DirectoryStore } from "./directory-store.js";
+import { Encoding, type EncodingOptions, extensionsOf } from "./encoding.js";
+import { isUnreadable, UnreadableFileError } from "./error.js";
+import { MissingObjectError, type ObjectStore, parseStoreUrl } from "./object-store.js";
+
+export interface RepositoryOptions extends EncodingOptions {
+  /** Where the scratch directory is made. Default: the system's directory for temporary files. */
+  readonly scratchParent?: string | undefined;
+  /** Milliseconds that a connection to the store may be silent. Default: 10 seconds. */
+  readonly timeoutMs?: number | undefined;
+  /** Stored bytes that have been downloaded, and all that are known to be needed. */
+  readonly onDownload?: ((sizeBytes: number, totalBytes: number) => void) | undefined;
+}
+
+/** A directory of plain files, or an opened repository. */
+export type Backups = string | Repository;
+
+const timeoutMsDefault = 10_000;
+const successionPattern = /^([0-9a-f]{8})-succeeds-([0-9a-f]{8})$/;
+
+export class Repository {
+  readonly store: ObjectStore;
+  readonly #encoding: Encoding;
+  readonly #options: RepositoryOptions;
+  /** By name. */
+  readonly #downloads = new Map<string, Promise<string>>();
+  readonly #expected = new Set<string>();
+  #scratch: Promise<string> | undefined;
+  #progress = { sizeBytes: 0, totalBytes: 0 };
+  #vanishedCount = 0;
+
+  private constructor(store: ObjectStore, encoding: Encoding, options: RepositoryOptions) {
+    this.store = store;
+    this.#encoding = encoding;
+    this.#options = options;
+  }
+
+  /** Checks the URL and the keys, and does not contact the store yet. The caller closes the repository. */
+  static async open(source: string | ObjectStore, options: RepositoryOptions = {}): Promise<Repository> {
+    const encoding = await Encoding.open(options);
+    const store = typeof source === "string" ? await openStore(source, options.timeoutMs ?? timeoutMsDefault) : source;
+    return new Repository(store, encoding, options);
+  }
+
+  /** Opens a repository for as long as `use` takes. */
+  static async use<Result>(
+    source: string | ObjectStore,
+    options: RepositoryOptions,
+    use: (repository: Repository) => Promise<Result>,
+  ): Promise<Result> {
+    const repository = await Repository.open(source, options);
+    return use(repository).finally(() => repository.close());
+  }
+
+  /** How many listed files were gone when they were read. A cluster that is being backed up merges its files. */
+  get vanishedCount(): number {
+    return this.#vanishedCount;
+  }
+
+  /** The history that was backed up last comes last. */
+  async histories(signal?: CancelSignal): Promise<readonly History[]> {
+    const files: NamedFile[] = [];
+    const predecessors = new Map<string, string>();
+    for (const { name, sizeBytes } of await this.store.list(signal)) {
+      const [, successor, predecessor] = successionPattern.exec(name) ?? [];
+      if (successor !== undefined && predecessor !== undefined) predecessors.set(successor, predecessor);
+      const description = parseFileName(name);
+      if (description !== undefined) files.push({ ...description, ...this.#stored(name, sizeBytes) });
+    }
+    return historiesOf(files).map((history) => ({ ...history, predecessor: predecessors.get(history.id) }));
+  }
+
+  /** Encodes and stores a local file that has its final name. */
+  async upload(file: NamedFile, signal?: CancelSignal): Promise<NamedFile> {
+    const name = nameOf(file) + this.#encoding.extension;
+    const sizeBytes = await this.store.put(name, this.#encoding.encode(file.path), signal);
+    return { ...file, ...this.#stored(name, sizeBytes) };
+  }
+
+  async recordSuccession(history: string, predecessor: string, signal?: CancelSignal): Promise<void> {
+    await this.store.put(`${history}-succeeds-${predecessor}`, [], signal);
+  }
+
+  /** A directory that only the owner can read. It is removed with all its content when the repository is closed. */
+  scratch(): Promise<string> {
+    this.#scratch ??= mkdtemp(join(this.#options.scratchParent ?? tmpdir(), "etcd-backup-")).catch((error: unknown) => {
+      this.#scratch = undefined;
+      throw error;
+    });
+    return this.#scratch;
+  }
+
+  /** Removes all local files. The repository can still be used. */
+  async clearScratch(): Promise<void> {
+    const scratch = this.#scratch;
+    this.#scratch = undefined;
+    await Promise.allSettled(this.#downloads.values());
+    this.#downloads.clear();
+    this.#expected.clear();
+    if (scratch !== undefined) await rm(await scratch, { recursive: true, force: true });
+  }
+
+  async close(): Promise<void> {
+    this.store.close();
+    await this.clearScratch();
+  }
+
+  #stored(name: string, sizeBytes: number): Pick<BackupFile, "path" | "sizeBytes" | "content"> {
+    const { directory, location } = this.store;
+    const path = directory === undefined ? `${location}/${name}` : join(directory, name);
+    if (directory !== undefined && extensionsOf(name) === "") return { path, sizeBytes };
+    const expect = (): void => {
+      if (!this.#expected.has(name)) this.#progress.totalBytes += sizeBytes;
+      this.#expected.add(name);
+    };
+    const content: FileContent = {
+      expect,
+      stream: (signal) => this.#encoding.decode(path, this.#read(name, signal)),
+      localPath: (signal) => {
+        expect();
+        const download = this.#downloads.get(name) ?? this.#download(name, content.stream(signal));
+        this.#downloads.set(name, download);
+        return download;
+      },
+    };
+    return { path, sizeBytes, content };
+  }
+
+  async *#read(name: string, signal: CancelSignal | undefined): AsyncGenerator<Uint8Array> {
+    try {
+      for await (const piece of this.store.get(name, signal)) {
+        if (this.#expected.has(name)) {
+          this.#progress.sizeBytes += piece.length;
+          this.#options.onDownload?.(this.#progress.sizeBytes, this.#progress.totalBytes);
+        }
+        yield piece;
+      }
+    } catch (error) {
+      if (!(error instanceof MissingObjectError)) throw error;
+      this.#vanishedCount++;
+      throw new UnreadableFileError(error.message);
+    }
+  }
+
+  async #download(name: string, content: AsyncIterable<Uint8Array>): Promise<string> {
+    const path = join(await this.scratch(), `download-${randomBytes(8).toString("hex")}`);
+    try {
+      await pipeline(content, createWriteStream(path, { flags: "wx", mode: 0o600 }));
+      return path;
+    } catch (error) {
+      if (!isUnreadable(error)) this.#downloads.delete(name);
+      await rm(path, { force: true });
+      throw error;
+    }
+  }
+}
+
+export function locationOf(backups: Backups): string {
+  return typeof backups === "string" ? backups : backups.store.location;
+}
+
+export function listHistories(backups: Backups, signal?: CancelSignal): Promise<readonly History[]> {
+  return typeof backups === "string" ? historiesIn(backups) : backups.histories(signal);
+}
+
+const listingsMax = 3;
+
+/** Runs `read`, which lists the files, again if one of them was removed before it could be read. */
+export async function withStableListing<Result>(backups: Backups, read: () => Promise<Result>): Promise<Result> {
+  for (let listing = 1; typeof backups !== "string" && listing < listingsMax; listing++) {
+    const before = backups.vanishedCount;
+    const reading = read();
+    await Promise.allSettled([reading]);
+    if (backups.vanishedCount === before) return reading;
+  }
+  return read();
+}
+
+const concurrentDownloadsMax = 8;
+
+/** Downloads files ahead of their use, several at a time. Damage is reported when the file is used. */
+export async function prefetch(files: readonly BackupFile[], signal?: CancelSignal): Promise<void> {
+  for (const { content } of files) content?.expect();
+  // The newest files are the first to be merged and removed.
+  await eachConcurrently(files.toReversed(), async ({ content }) => {
+    await content?.localPath(signal).catch((error: unknown) => {
+      if (!isUnreadable(error)) throw error;
+    });
+  });
+}
+
+/** After a failure no further item is begun; it rejects when those that were begun have ended. */
+export async function eachConcurrently<Item>(
+  items: readonly Item[],
+  use: (item: Item) => Promise<void>,
+): Promise<void> {
+  const left = items.toReversed();
+  const errors: unknown[] = [];
+  const work = async (): Promise<void> => {
+    for (let item = left.pop(); item !== undefined && errors.length === 0; item = left.pop()) {
+      await use(item).catch((error: unknown) => errors.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: concurrentDownloadsMax }, work));
+  if (errors.length > 0) throw errors[0];
+}
+
+async function openStore(url: string, timeoutMs: number): Promise<ObjectStore> {
+  const address = parseStoreUrl(url);
+  if (address.kind === "directory") return new DirectoryStore(address.path);
+  return new (await import("./s3-store.js")).S3Store(address, timeoutMs);
+}

@@ -1,0 +1,15 @@
+/** What the backup commands share: opening a directory or a URL. */
+
+import type { Repository } from "@etcd-ts/backup";
+import { type FlagSpec, stringFlag } from "@etcd-ts/cli";
+
+export const identityFlag: FlagSpec = stringFlag("identity-file", "file with the private age key of encrypted backups");
+
+export async function withRepository<Result>(
+  location: string,
+  keys: { readonly identityFile: string; readonly recipients?: readonly string[] },
+  use: (repository: Repository) => Promise<Result>,
+): Promise<Result> {
+  const { Repository } = await import("@etcd-ts/backup");
+  return Repository.use(location, { ...keys, identityFile: keys.identityFile || undefined }, use);
+}
