@@ -10,7 +10,7 @@ test("a lease whose revocation is committed, but not applied here yet, is not re
   const renew = () => (exists ? { kind: "renewed", ttl: 60 } : { kind: "leaseNotFound" });
   const leases = new Leases({
     clock: { now: () => 0 } as Clock,
-    share: {} as never,
+    scheduler: {} as never,
     counts: new MemberMetrics({ extensive: false }),
     lessor: { exists: () => exists, renew } as unknown as Lessor,
     isLeader: () => true,

@@ -9,7 +9,7 @@ import { compareKeys, type Lessor, sortTask, type TimeToLiveResult } from "@etcd
 import type { Clock } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
-import type { TurnShare } from "../scheduler/iteration-budget.js";
+import type { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 
 /** Source: etcd lease.ErrNotPrimary, which reaches the client unmapped. */
@@ -18,7 +18,7 @@ const appliedWaitMs = 1000;
 
 export interface LeasePorts {
   readonly clock: Clock;
-  readonly share: TurnShare;
+  readonly scheduler: Scheduler;
   readonly counts: Pick<MemberMetrics, "leasesRenewed">;
   readonly lessor: Lessor;
   isLeader(): boolean;
@@ -81,13 +81,13 @@ export class Leases {
   timeToLiveHere(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
     this.#ports.waitApplied(appliedWaitMs, (reached) => {
       if (!reached) return done({ refusal: "timeoutWaitAppliedIndex" });
-      if (keys) this.#ports.share.run(() => this.#lookAt(id, keys, done));
+      if (keys) this.#ports.scheduler.queues.reads.run(() => this.#lookAt(id, keys, done));
       else this.#lookAt(id, keys, done);
     });
   }
 
   #lookAt(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
-    const { lessor, clock, share } = this.#ports;
+    const { lessor, clock, scheduler } = this.#ports;
     const found: TimeToLiveResult = lessor.timeToLive(id, clock.now());
     if (found.kind === "leaseNotFound") return done({ refusal: "leaseNotFound" });
     if (found.kind === "notPrimary") return done({ refusal: "leaderChanged" });
@@ -96,7 +96,7 @@ export class Leases {
     const sort = unitSlices(function* (budget) {
       return yield* sortTask(yield* lessor.keysTask(id, budget), compareKeys, budget);
     });
-    runSlices(share, sort, (sorted) => done({ ttl, grantedTtl, keys: sorted }));
+    runSlices(scheduler.queues.bulk, sort, (sorted) => done({ ttl, grantedTtl, keys: sorted }));
   }
 
   #renewHere(id: bigint, done: (result: RenewAnswer) => void, afterCheckpoint = false): void {

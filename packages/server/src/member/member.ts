@@ -40,7 +40,10 @@ import { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
 import { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Refusal } from "../refusal.js";
 import { TurnShare } from "../scheduler/iteration-budget.js";
+import { writes } from "../scheduler/limits.js";
+import { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, sliceUnits } from "../scheduler/slices.js";
+import { WriteQueue } from "../scheduler/write-queue.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
@@ -88,7 +91,12 @@ export class Member {
   readonly headers: AnswerHeaders;
   /** What calls may ask. */
   readonly requests: Requests;
+  readonly scheduler: Scheduler;
+  /** @deprecated Use `scheduler`. */
   readonly share: TurnShare;
+  readonly #writes: WriteQueue;
+  /** How long the entry applied last took. */
+  #applyMs = 0;
   readonly #parts: MemberParts;
   #live: Live;
   readonly #consensus: Consensus;
@@ -106,7 +114,10 @@ export class Member {
     this.clusterId = parts.clusterId;
     this.memberId = parts.memberId;
     this.clock = parts.clock;
-    this.share = new TurnShare(parts.clock);
+    this.scheduler = new Scheduler(parts.clock, parts.metrics.queues);
+    this.share = new TurnShare(this.scheduler);
+    const isApplyBehind = (): boolean => this.committedIndex - this.appliedIndex > writes.applyLagMax;
+    this.#writes = new WriteQueue(parts.clock, isApplyBehind, parts.metrics.queues);
     this.random = parts.random;
     this.logger = parts.logger;
     this.digest = parts.digest;
@@ -204,6 +215,7 @@ export class Member {
     this.#leaseLoop.stop();
     this.#autoCompactor?.stop();
     this.#consensus.stop();
+    this.#writes.stop();
     this.#installer.stop();
     this.#background.stop();
     this.#parts.transport?.stop();
@@ -485,13 +497,17 @@ export class Member {
         logMembership(this, effect);
         transport?.membershipChanged(effect);
       },
-      entryApplied: (entry, outcome, ms) => this.slow.applied(entry, outcome, ms),
+      entryApplied: (entry, outcome, ms) => {
+        this.#applyMs = ms;
+        this.slow.applied(entry, outcome, ms);
+      },
       applied: (id, outcome) => this.#applied(id, outcome),
       termBegan: () => this.#termBegan(),
       install: (snapshot, installed) => this.#installer.install(snapshot, installed),
       afterTurn: () => this.flushQueue.runNow(),
       flushAnswers: () => this.#parts.flushAnswers(),
       ticked: (now) => {
+        this.#writes.tick(now, this.requestTimeoutMs);
         this.#notifyProgress(now);
         this.lastHour.ticked(now);
         this.journal.noteTime(this.clock.wallTime());
@@ -519,7 +535,10 @@ export class Member {
     return new Requests({
       times: new ReadTimes(clock, metrics),
       slow: this.slow,
-      share: this.share,
+      scheduler: this.scheduler,
+      metrics: metrics.queues,
+      writes: this.#writes,
+      applyMs: () => this.#applyMs,
       appliedAtMs: () => this.#consensus.applier.appliedAtMs,
       auth,
       quota,
@@ -570,7 +589,7 @@ export class Member {
     const { clock, lessor, transport, metrics } = this.#parts;
     return new Leases({
       clock,
-      share: this.share,
+      scheduler: this.scheduler,
       counts: metrics,
       lessor,
       isLeader: () => this.isLeader,
@@ -651,6 +670,9 @@ export class Member {
   // Inside.
 
   #applied(id: bigint, outcome: Outcome): void {
+    if (this.#writes.isLoaded && this.ids.suffixOf(id) === undefined) {
+      this.#writes.sawOtherMember(this.#consensus.applier.appliedAtMs);
+    }
     if (outcome.kind === "alarm") this.quarantine.update();
     // A damaged database is not compacted any more; that it fills up must not stop the writes of the others.
     const refusedForSpace =

@@ -69,7 +69,7 @@ beforeEach(() => {
     quota: { allows: () => hasRoom } as unknown as Quota,
     backend: () => ({}) as never,
     clock,
-    share: { scheduler },
+    scheduler,
     ...unseen(clock),
     lessor: {} as Lessor,
     propose: (field, request, sender, done) => void proposed.push({ field, request, sender, done }),

@@ -29,8 +29,10 @@ import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
 import type { ReadTimes, ReadType } from "../observability/metrics/read-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
+import { writes as writeLimits } from "../scheduler/limits.js";
 import type { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
+import type { WriteQueue, WriteTicket } from "../scheduler/write-queue.js";
 import { LongReads } from "./long-reads.js";
 import type { Caller, RequestContext } from "./request-context.js";
 
@@ -54,6 +56,10 @@ export interface Write<Kind extends Outcome["kind"]> {
   readonly refusal: Reason | undefined;
   /** Its answer may be much larger than itself: it waits until there is room for one, as reads do. */
   readonly returnsKeys?: boolean;
+  /** What applying it is expected to cost beyond its size; see `writes` in scheduler/limits.ts. */
+  readonly workBytes?: number;
+  /** When it had been checked, if that was long after it arrived. */
+  readonly checkedMs?: number | undefined;
 }
 
 /** A read of keys. */
@@ -101,8 +107,11 @@ export interface RequestPorts {
   readonly slow: Pick<SlowRequests, "msMax" | "read" | "write">;
   linearizableRead(done: ReadDone): void;
   readonly clock: Clock;
-  readonly share: { readonly scheduler: Scheduler };
+  readonly scheduler: Scheduler;
   readonly metrics?: QueueMetrics;
+  readonly writes: WriteQueue;
+  /** How long applying the last entry took. */
+  applyMs(): number;
   readonly lessor: Pick<Lessor, "keysTask">;
   /** Tells the cluster that this member's database is full; `done` when all know it. */
   raiseNoSpace(done: () => void): void;
@@ -115,8 +124,8 @@ export class Requests {
 
   constructor(ports: RequestPorts) {
     this.#ports = ports;
-    const { share, clock, metrics } = ports;
-    this.#longReads = new LongReads(share.scheduler.queues.bulk, new FairQueue("long-reads", clock, metrics));
+    const { scheduler, clock, metrics } = ports;
+    this.#longReads = new LongReads(scheduler.queues.bulk, new FairQueue("long-reads", clock, metrics));
   }
 
   /** When the read that was timed last began, its confirmation behind it. */
@@ -134,13 +143,44 @@ export class Requests {
       const kept = { ...write, bytes: write.bytes.slice() };
       return requester.waitForRoom(kept.bytes.length, () => this.write(requester, kept, done));
     }
-    const { quota, backend, propose, raiseNoSpace, appliedAtMs, slow } = this.#ports;
-    const { field, result, bytes, costBytes, refusal } = write;
-    if (!quota.allows(backend(), costBytes)) return raiseNoSpace(() => requester.refuse("noSpace"));
-    if (refusal !== undefined) return requester.refuse(refusal);
-    const { caller } = requester;
-    if (caller === undefined) return requester.refuse("invalidAuthToken");
-    const { arrivedMs } = requester;
+    const { quota, backend, raiseNoSpace, writes } = this.#ports;
+    if (!quota.allows(backend(), write.costBytes)) return raiseNoSpace(() => requester.refuse("noSpace"));
+    if (write.refusal !== undefined) return requester.refuse(write.refusal);
+    if (requester.caller === undefined) return requester.refuse("invalidAuthToken");
+    // Every client's write passes here with its flow and its cost, before anything is queued or proposed.
+    const flow = requester.flow ?? memberFlow;
+    const cost = write.bytes.length + writeLimits.entryBytes + (write.workBytes ?? 0);
+    const ticket = writes.admit(flow, cost, write.checkedMs ?? requester.arrivedMs);
+    if (ticket === undefined) this.#queueWrite(requester, { ...write, bytes: write.bytes.slice() }, cost, done);
+    else this.#propose(requester, write, ticket, done);
+  }
+
+  #queueWrite<Kind extends Outcome["kind"]>(
+    requester: RequestContext,
+    write: Write<Kind>,
+    cost: number,
+    done: (outcome: OutcomeOf<Kind>) => void,
+  ): void {
+    const waiting = {
+      bytes: cost,
+      arrivedMs: requester.arrivedMs,
+      isAbandoned: () => requester.ended,
+      propose: (ticket: WriteTicket) => this.#propose(requester, write, ticket, done),
+      refuse: requester.refuse.bind(requester),
+    };
+    if (!this.#ports.writes.wait(requester.flow ?? memberFlow, waiting, write.bytes.length)) {
+      requester.refuse("requestTooManyRequests");
+    }
+  }
+
+  #propose<Kind extends Outcome["kind"]>(
+    requester: RequestContext,
+    { field, result, bytes }: Write<Kind>,
+    ticket: WriteTicket,
+    done: (outcome: OutcomeOf<Kind>) => void,
+  ): void {
+    const { propose, appliedAtMs, applyMs, slow, writes } = this.#ports;
+    const { arrivedMs, caller } = requester;
     const answer: ProposalDone = (outcome) => {
       try {
         const ms = appliedAtMs() - arrivedMs;
@@ -150,8 +190,12 @@ export class Requests {
       } catch (error) {
         requester.failed(error);
       }
+      if (outcome.kind === "failed") writes.finished(ticket, undefined, 0);
+      else writes.finished(ticket, appliedAtMs(), applyMs());
     };
-    propose(field, bytes, caller, answer, arrivedMs);
+    // The token may have been revoked while the write waited.
+    if (caller === undefined) answer({ kind: "failed", refusal: "invalidAuthToken" });
+    else propose(field, bytes, caller, answer, ticket.timeoutFromMs);
   }
 
   /** `answer` is called at once, or when the read is confirmed; the requester hears of refusals. */
@@ -171,7 +215,7 @@ export class Requests {
 
   /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */
   withinShare(requester: RequestContext, keptBytes: number, begin: () => void): void {
-    const { reads } = this.#ports.share.scheduler.queues;
+    const { reads } = this.#ports.scheduler.queues;
     const { flow = memberFlow } = requester;
     if (reads.rejects(flow)) return requester.refuse("requestTooManyRequests");
     const work = (): void => {
@@ -189,7 +233,7 @@ export class Requests {
    * too many wait. Returns a function that gives it up.
    */
   inSlices<Result>(read: SlicedRead<Result>, done: (result: Result | "corrupt" | undefined) => void): () => void {
-    const { reads } = this.#ports.share.scheduler.queues;
+    const { reads } = this.#ports.scheduler.queues;
     let isGivenUp = false;
     let giveUp = (): void => {
       isGivenUp = true;
@@ -238,7 +282,7 @@ export class Requests {
    * slices: leases may have any number of keys.
    */
   whenKeysAllowed(requester: RequestContext, access: Access, asked: LeasedKeys, done: () => void): void {
-    const { auth, share, lessor } = this.#ports;
+    const { auth, scheduler, lessor } = this.#ports;
     const { caller } = requester;
     if (!auth.isEnabled || (caller !== undefined && auth.refuseAdmin(caller) === undefined)) return done();
     const stranger = this.refusalTo(requester, "user");
@@ -253,7 +297,7 @@ export class Requests {
       }
       return { refusal: auth.revision === revision ? undefined : "authOldRevision" };
     });
-    runSlices(share.scheduler.queues.bulk.of(requester.flow ?? memberFlow), judge, ({ refusal }) => {
+    runSlices(scheduler.queues.bulk.of(requester.flow ?? memberFlow), judge, ({ refusal }) => {
       if (requester.ended) return;
       if (refusal === undefined) done();
       else requester.refuse(refusal);

@@ -5,7 +5,10 @@ import type { Authentication, Credentials } from "../auth/authentication.js";
 import type { Logger } from "../env.js";
 import type { Caller, RequestContext } from "../member/request-context.js";
 import type { Refusal } from "../refusal.js";
+import type { Flow } from "../scheduler/fair-queue.js";
 import { isDamage } from "../storage/checksums/damage.js";
+import { flowOfPeer } from "./flow.js";
+import { flowHeader } from "./own-client.js";
 import { internalError, statusOf } from "./status.js";
 
 export interface ContextMember {
@@ -60,6 +63,13 @@ export class Context implements RequestContext {
     return this.#permissions === authentication.permissions
       ? this.#identified
       : authentication.callerOf(this.#credentials);
+  }
+
+  get flow(): Flow {
+    const username = this.caller?.username ?? "";
+    if (username !== "") return username;
+    // Only the member's own calls have separate credentials, and only they may name a flow.
+    return (this.#credentials === this.call ? undefined : this.call.header(flowHeader)) ?? flowOfPeer(this.call.peer);
   }
 
   get arrivedMs(): number {

@@ -25,7 +25,7 @@ beforeEach(() => {
     backend: () => ({}) as never,
     clock: {} as never,
     lessor: {} as never,
-    share: { scheduler: new Scheduler({} as Clock) },
+    scheduler: new Scheduler({} as Clock),
     ...unseen({ now: () => 0 } as Clock),
     propose: (field, request, _sender, done) => void proposed.push({ field, request: request.slice(), done }),
     linearizableRead: (done) => done(undefined),

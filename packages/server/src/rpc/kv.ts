@@ -36,6 +36,7 @@ import { range } from "./range.js";
 import { rangeStream } from "./range-stream.js";
 import { respondResult } from "./respond-result.js";
 import { malformed } from "./status.js";
+import { workOfKeys, workOfTxn } from "./write-cost.js";
 
 export interface KvServiceOptions {
   readonly maxTxnOps: number;
@@ -64,6 +65,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
         costBytes: 0,
         refusal: checkDeleteRange(request),
         returnsKeys: request.prevKv,
+        workBytes: workOfKeys(request),
       } as const;
       member.requests.write(context, write, (outcome) => {
         const header = member.headers.parts;
@@ -83,6 +85,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
         costBytes: costOfTxn(request),
         refusal,
         returnsKeys: true,
+        workBytes: workOfTxn(request),
       } as const;
       member.requests.write(context, write, (outcome) => respondTxn(member, context, outcome));
     }),

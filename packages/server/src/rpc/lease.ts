@@ -18,7 +18,7 @@ const keepAlivesPendingMax = 1024;
 /** What the lease service needs of the member. */
 export type LeaseMember = Pick<
   Member,
-  "clock" | "headerFields" | "ids" | "leases" | "lessor" | "metrics" | "mvcc" | "requests" | "share"
+  "clock" | "headerFields" | "ids" | "leases" | "lessor" | "metrics" | "mvcc" | "requests" | "scheduler"
 >;
 
 export function leaseServices(member: LeaseMember): Handlers {
@@ -45,7 +45,7 @@ export function leaseServices(member: LeaseMember): Handlers {
     }),
 
     unary(lease.leaseTimeToLive, (context, request, respond) => {
-      if (request.keys && member.share.scheduler.queues.reads.rejects(memberFlow)) {
+      if (request.keys && member.scheduler.queues.reads.rejects(memberFlow)) {
         return context.refuse("requestTooManyRequests");
       }
       member.leases.timeToLive(request.id, request.keys, (result) => {
@@ -57,7 +57,7 @@ export function leaseServices(member: LeaseMember): Handlers {
         const { ttl, grantedTtl, keys } = result;
         // Whoever may not read a key must not learn its name.
         member.requests.whenKeysAllowed(context, "read", { keys }, () => {
-          respondList(member.share.scheduler.queues.bulk, context.call, lease.leaseTimeToLive.response, {
+          respondList(member.scheduler.queues.bulk, context.call, lease.leaseTimeToLive.response, {
             head: { header, id: request.id, ttl, grantedTtl },
             items: keys,
             partOf: (part) => ({ keys: part.map(bytesFromLatin1) }),
@@ -75,7 +75,7 @@ export function leaseServices(member: LeaseMember): Handlers {
 function listLeases(member: LeaseMember, context: Context): void {
   const leases = (budget: Budget): Task<bigint[]> => member.lessor.listTask(budget);
   member.requests.whenKeysAllowed(context, "read", { leases }, () => {
-    respondList(member.share.scheduler.queues.bulk, context.call, lease.leaseLeases.response, {
+    respondList(member.scheduler.queues.bulk, context.call, lease.leaseLeases.response, {
       head: { header: member.headerFields(member.mvcc.currentRevision()) },
       items: leases,
       partOf: (ids) => ({ leases: ids.map((id) => ({ id })) }),

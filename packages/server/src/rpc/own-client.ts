@@ -9,6 +9,7 @@ import { errorSpecs, isEtcdError } from "@etcd-ts/api";
 import { EtcdClient, type LeaseHolder, singleConnection } from "@etcd-ts/client";
 import { connectInProcess, type MetadataEntries, type ServerCall, type ServiceTable, type Status } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
+import { flowOfPeer } from "./flow.js";
 
 /** Nothing is repeated here: failures are the caller's to judge. */
 export function ownClient(services: ServiceTable, clock: Clock): EtcdClient {
@@ -31,6 +32,8 @@ const tokenNames: ReadonlySet<string> = new Set(["token", "authorization"]);
 
 /** Carries the common name of the caller's certificate to `Admission.admitOwn`, which alone believes it. */
 export const commonNameHeader = "caller-common-name";
+/** The same for the flow that is charged for the call. */
+export const flowHeader = "caller-flow";
 
 /**
  * Says to `Admission.admitOwn`, which alone believes it, that the member itself calls: it takes back what a caller has left
@@ -66,6 +69,7 @@ export function serve(call: ServerCall, work: (context: CallerContext) => Promis
   const { commonName } = call.peer;
   const metadata = call.metadata.filter(([name]) => tokenNames.has(name));
   if (commonName !== undefined) metadata.push([commonNameHeader, commonName]);
+  metadata.push([flowHeader, flowOfPeer(call.peer)]);
   work({ signal: controller.signal, metadata }).catch((error: unknown) => call.end(statusOfError(error)));
 }
 

@@ -1,12 +1,12 @@
 import { memberFlow } from "./fair-queue.js";
-import { Scheduler, type SchedulerClock } from "./scheduler.js";
+import type { Scheduler } from "./scheduler.js";
 
 /** The scheduler as `Member.share` offers it. */
 export class TurnShare {
   readonly scheduler: Scheduler;
 
-  constructor(clock: SchedulerClock) {
-    this.scheduler = new Scheduler(clock);
+  constructor(scheduler: Scheduler) {
+    this.scheduler = scheduler;
   }
 
   get isFull(): boolean {

@@ -35,17 +35,39 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
 };
 export type WorkQueueName = "reads" | "json" | "bulk" | "watch-sync" | "scrapes" | "console" | "background";
 
-/** All queues. Those added here wait for something other than time: memory or a thread. */
+/** All queues. Those added here wait for something other than time: memory, a thread or room in the log. */
 export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {
   ...workQueues,
   "long-reads": { depthMax: 10_000 },
+  writes: { depthMax: 20_000, bytesMax: 512 * mebibyte },
   // After a restart all clients log in at once, often as one user.
   passwords: { depthMax: 10_000, flowDepthMax: 2000 },
 };
-export type QueueName = WorkQueueName | "long-reads" | "passwords";
+export type QueueName = WorkQueueName | "long-reads" | "writes" | "passwords";
 
 /** A full queue still takes requests of flows that hold less than `flowShare` of it, up to `overflow` times its limit. */
 export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;
+
+/** Writes in flight: proposed and not yet applied. Sizes are costs, of which `bytesPerMs` take about a millisecond. */
+export const writes = {
+  bytesPerMs: 100_000,
+  /** Added to the size of each write, of each operation in a transaction, and of each that may touch any number of keys. */
+  entryBytes: 1024,
+  operationBytes: 256,
+  rangeBytes: 65_536,
+  windowBytesMin: 262_144,
+  /** It holds fewer entries than `consensus/proposals.ts` takes. */
+  windowBytesMax: 16_777_216,
+  /** A shared window aims at this multiple of the unloaded latency, and at least at `targetMsMin`. */
+  latencyFactor: 4,
+  targetMsMin: 8,
+  /** The window counts as shared for this long after writes of two flows were seen. */
+  sharedForMs: 3000,
+  /** Room beside the window for flows that have nothing waiting. */
+  expressBytesMax: 32_768,
+  /** No write is proposed while more committed entries than this are not applied; etcd refuses from 5000. */
+  applyLagMax: 4000,
+} as const;
 
 /** Reads of more than one slice. Their responses are gathered in memory, and their size is unknown beforehand. */
 export const longReads = {

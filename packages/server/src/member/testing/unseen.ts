@@ -1,12 +1,15 @@
 import type { Clock } from "../../env.js";
 import { MemberMetrics } from "../../observability/metrics/member-metrics.js";
 import { ReadTimes } from "../../observability/metrics/read-times.js";
+import { WriteQueue } from "../../scheduler/write-queue.js";
 import type { RequestPorts } from "../requests.js";
 
 /** For requests whose times nobody looks at. */
-export function unseen(clock: Clock): Pick<RequestPorts, "appliedAtMs" | "slow" | "times"> {
+export function unseen(clock: Clock): Pick<RequestPorts, "appliedAtMs" | "slow" | "times" | "writes" | "applyMs"> {
   return {
     appliedAtMs: () => 0,
+    applyMs: () => 0,
+    writes: new WriteQueue(clock),
     slow: { msMax: Number.POSITIVE_INFINITY, read: () => {}, write: () => {} },
     times: new ReadTimes(clock, new MemberMetrics({ extensive: false })),
   };

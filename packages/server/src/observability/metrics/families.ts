@@ -273,6 +273,14 @@ export const families: readonly Family[] = [
     "Times that a client was slowed down, refused or disconnected, by the limit that it reached.",
     (m) => m.clientLimitsReached,
   ),
+  gauges("etcd_ts_queue_depth", ["queue"], "Work that waits in a queue.", (m) => m.queues.depth),
+  histograms("etcd_ts_queue_wait_seconds", ["queue"], "How long queued work waited.", (m) => m.queues.waitSeconds),
+  counters(
+    "etcd_ts_queue_rejections_total",
+    ["queue"],
+    "Requests refused by a full queue.",
+    (m) => m.queues.rejections,
+  ),
   counter(
     "etcd_ts_client_connections_dismissed_total",
     "Idle connections closed because another client needed the place.",

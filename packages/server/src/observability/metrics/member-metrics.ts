@@ -10,6 +10,7 @@
 import { allMethods } from "@etcd-ts/api";
 import { exponentialBounds, Histogram } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
+import { QueueMetrics } from "./queue-metrics.js";
 
 /** Counts of one gRPC method. */
 export interface GrpcMethodMetrics {
@@ -123,6 +124,7 @@ export class MemberMetrics {
   // Pressure of clients.
   /** By limit. */
   readonly clientLimitsReached: LabelledNumbers = new LabelledNumbers();
+  readonly queues: QueueMetrics = new QueueMetrics();
   connectionsDismissed = 0;
   connectionsRefused = 0;
   answerBytesHeld = 0;

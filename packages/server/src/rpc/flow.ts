@@ -1,0 +1,14 @@
+import type { PeerInfo } from "@etcd-ts/grpc";
+import type { Flow } from "../scheduler/fair-queue.js";
+
+/** Clients of a unix socket have no address, so their connections are numbered. */
+const unnamed = new WeakMap<PeerInfo, Flow>();
+let unnamedCount = 0;
+
+/** The flow of a call without a user: the name in its certificate, else its connection. */
+export function flowOfPeer(peer: PeerInfo): Flow {
+  if (peer.commonName !== undefined) return peer.commonName;
+  if (peer.address !== "@" || peer.isGateway === true) return peer.address;
+  if (!unnamed.has(peer)) unnamed.set(peer, `@${++unnamedCount}`);
+  return unnamed.get(peer) as Flow;
+}

@@ -1,0 +1,131 @@
+import { expect, test } from "vitest";
+import { deadlineExceeded, type Refusal } from "../refusal.js";
+import { WriteQueue, type WriteTicket } from "./write-queue.js";
+
+/** A log in virtual time: an entry is committed after a round trip, and applied in order at 100 MB/s. */
+class Log {
+  nowMs = 0;
+  isBehind = false;
+  readonly queue = new WriteQueue({ now: () => this.nowMs }, () => this.isBehind);
+  readonly bytesOf: Record<string, number> = {};
+  readonly refusals: Refusal[] = [];
+  readonly entries: { readonly atMs: number; readonly ticket: WriteTicket; readonly done: () => void }[] = [];
+  readonly #roundTripMs: number;
+
+  constructor(roundTripMs = 2) {
+    this.#roundTripMs = roundTripMs;
+  }
+
+  write(flow: string, bytes: number, done = () => {}, isAbandoned = () => false): void {
+    const propose = (ticket: WriteTicket): void => {
+      const atMs = Math.max(this.nowMs + this.#roundTripMs, this.entries.at(-1)?.atMs ?? 0) + bytes / 1e5;
+      this.entries.push({ atMs, ticket, done });
+    };
+    const refuse = (refusal: Refusal): void => void this.refusals.push(refusal);
+    const ticket = this.queue.admit(flow, bytes, this.nowMs);
+    if (ticket !== undefined) propose(ticket);
+    else if (!this.queue.wait(flow, { bytes, arrivedMs: this.nowMs, isAbandoned, propose, refuse }, bytes)) {
+      refuse("requestTooManyRequests");
+    }
+  }
+
+  callers(flow: string, count: number, bytes: number): void {
+    const again = (): void => this.write(flow, bytes, again);
+    for (let i = 0; i < count; i++) again();
+  }
+
+  advance(ms: number): void {
+    const untilMs = this.nowMs + ms;
+    for (let entry = this.entries[0]; entry !== undefined && entry.atMs <= untilMs; entry = this.entries[0]) {
+      this.entries.shift();
+      this.nowMs = entry.atMs;
+      this.bytesOf[entry.ticket.flow] = (this.bytesOf[entry.ticket.flow] ?? 0) + entry.ticket.bytes;
+      this.queue.finished(entry.ticket, this.nowMs, 0);
+      entry.done();
+    }
+    this.nowMs = untilMs;
+  }
+
+  /** 20 small writes a second; returns their latencies. */
+  careful(seconds: number): number[] {
+    const latencies: number[] = [];
+    for (let i = 0; i < 20 * seconds; i++) {
+      const beganMs = this.nowMs;
+      this.write("careful", 1300, () => void latencies.push(this.nowMs - beganMs));
+      this.advance(50);
+    }
+    return latencies;
+  }
+}
+
+test.each([
+  [256, 100_000, 2, 12],
+  [2000, 5000, 2, 12],
+  [8, 1_400_000, 2, 32],
+  [256, 100_000, 30, 150],
+])(
+  "beside %d callers of %d bytes, with a round trip of %d ms, a write takes under %d ms",
+  (count, bytes, tripMs, msMax) => {
+    const log = new Log(tripMs);
+    log.careful(3);
+    log.callers("greedy", count, bytes);
+    const latencies = log.careful(3);
+    expect(latencies.length).toBeGreaterThan(55);
+    expect(Math.max(...latencies)).toBeLessThan(msMax);
+    expect(log.bytesOf["greedy"]).toBeGreaterThan(0.7 * 3000 * 1e5);
+    expect(log.refusals).toEqual([]);
+  },
+);
+
+test("a flow that writes alone fills the largest window, unless another member's clients write", () => {
+  const log = new Log();
+  log.callers("greedy", 256, 100_000);
+  expect(log.entries).toHaveLength(168);
+  log.queue.sawOtherMember(0);
+  log.advance(1000);
+  expect(log.entries.length).toBeLessThan(15);
+  log.advance(2100);
+  expect(log.entries).toHaveLength(168);
+});
+
+test("flows with a backlog get equal bytes, whatever their callers and sizes", () => {
+  const log = new Log();
+  log.write("careful", 1300);
+  log.callers("many", 2000, 50_000);
+  log.callers("large", 8, 1_400_000);
+  log.advance(3000);
+  expect((log.bytesOf["many"] ?? 0) / (log.bytesOf["large"] ?? 0)).toBeCloseTo(1, 1);
+});
+
+test("a write waits while apply is behind, and is dropped if its client has gone", () => {
+  const log = new Log();
+  log.isBehind = true;
+  log.write("gone", 1, undefined, () => true);
+  log.write("patient", 1);
+  log.queue.tick(0, 7000);
+  expect(log.entries).toEqual([]);
+  log.isBehind = false;
+  log.queue.tick(0, 7000);
+  expect(log.entries.map(({ ticket }) => ticket.flow)).toEqual(["patient"]);
+});
+
+test("waiting writes time out only when nothing is applied, and end when the member stops", () => {
+  const log = new Log();
+  for (let i = 0; i < 300; i++) log.write("greedy", 1_400_000);
+  log.advance(2000);
+  log.queue.tick(2000, 1000);
+  expect(log.refusals).toEqual([]);
+  log.queue.tick(3000, 1000);
+  expect(new Set(log.refusals.splice(0))).toEqual(new Set([deadlineExceeded]));
+  log.write("greedy", 1_400_000);
+  log.queue.stop();
+  expect(log.refusals).toEqual(["stopped"]);
+});
+
+test("a full queue refuses the flow that filled it, and no other", () => {
+  const log = new Log();
+  for (let i = 0; i < 500; i++) log.write("greedy", 1_400_000);
+  expect(new Set(log.refusals.splice(0))).toEqual(new Set(["requestTooManyRequests"]));
+  log.write("other", 1_400_000);
+  expect(log.refusals).toEqual([]);
+});

@@ -1,0 +1,142 @@
+/**
+ * Clients' writes wait here, fairly, for room in the window before the Raft log. A write queues at the member that received
+ * it, so peer streams are never paused. The member's own proposals, such as lease expiry, do not pass here.
+ *
+ * Sizes are costs in bytes: the request, and an allowance for the time that applying it takes.
+ */
+
+import type { Clock } from "../env.js";
+import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import { deadlineExceeded, type Refusal } from "../refusal.js";
+import { FairQueue, type Flow } from "./fair-queue.js";
+import { writes } from "./limits.js";
+import { WriteWindow } from "./write-window.js";
+
+/** A write's place in the window, to be given to `finished`. */
+export interface WriteTicket {
+  readonly flow: Flow;
+  readonly bytes: number;
+  readonly isExpress: boolean;
+  readonly inFlightBytes: number;
+  readonly proposedMs: number;
+  /** When its timeout begins. Waiting behind writes that make progress does not count. */
+  readonly timeoutFromMs: number;
+}
+
+export interface WaitingWrite {
+  readonly bytes: number;
+  readonly arrivedMs: number;
+  isAbandoned(): boolean;
+  /** Must lead to one call of `finished`, and must not throw. */
+  propose(ticket: WriteTicket): void;
+  /** No write was applied for a whole timeout, or the member has stopped. This one has had no effect. */
+  refuse(refusal: Refusal): void;
+}
+
+export class WriteQueue {
+  readonly #clock: Pick<Clock, "now">;
+  readonly #waiting: FairQueue<WaitingWrite>;
+  #isApplyBehind: () => boolean;
+  readonly #window = new WriteWindow();
+  #inFlightBytes = 0;
+  #expressBytes = 0;
+  #lastFlow: Flow | undefined;
+  #appliedAtMs = Number.NEGATIVE_INFINITY;
+  #isDraining = false;
+
+  constructor(clock: Pick<Clock, "now">, isApplyBehind: () => boolean = () => false, metrics?: QueueMetrics) {
+    this.#clock = clock;
+    this.#isApplyBehind = isApplyBehind;
+    this.#waiting = new FairQueue("writes", clock, metrics);
+  }
+
+  /** Whether the window may be limiting. */
+  get isLoaded(): boolean {
+    return this.#inFlightBytes >= writes.windowBytesMin;
+  }
+
+  /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
+  admit(flow: Flow, bytes: number, arrivedMs: number): WriteTicket | undefined {
+    if (flow !== this.#lastFlow) {
+      if (this.#lastFlow !== undefined) this.#window.shared(arrivedMs);
+      this.#lastFlow = flow;
+    }
+    if (this.#isApplyBehind()) return undefined;
+    if (this.#waiting.depth === 0 && this.#hasRoom(arrivedMs)) {
+      this.#inFlightBytes += bytes;
+      const inFlightBytes = this.#inFlightBytes;
+      return { flow, bytes, isExpress: false, inFlightBytes, proposedMs: arrivedMs, timeoutFromMs: arrivedMs };
+    }
+    // A small write of a flow without a backlog would otherwise wait for one round trip more.
+    if (this.#expressBytes + bytes > writes.expressBytesMax || this.#waiting.depthOf(flow) > 0) return undefined;
+    this.#expressBytes += bytes;
+    return { flow, bytes, isExpress: true, inFlightBytes: 0, proposedMs: arrivedMs, timeoutFromMs: arrivedMs };
+  }
+
+  /** False when the queue is full. `keptBytes`: what the write keeps in memory. */
+  wait(flow: Flow, write: WaitingWrite, keptBytes: number): boolean {
+    if (this.#waiting.rejects(flow)) return false;
+    this.#waiting.push(flow, write, keptBytes);
+    return true;
+  }
+
+  /** `appliedAtMs` is undefined for a write that failed. `applyMs`: how long applying it took. */
+  finished(ticket: WriteTicket, appliedAtMs: number | undefined, applyMs: number): void {
+    if (ticket.isExpress) this.#expressBytes -= ticket.bytes;
+    else this.#inFlightBytes -= ticket.bytes;
+    if (appliedAtMs !== undefined) {
+      this.#appliedAtMs = appliedAtMs;
+      if (!ticket.isExpress) this.#window.applied(ticket.inFlightBytes, ticket.proposedMs, appliedAtMs);
+    }
+    if (this.#waiting.depth === 0) return;
+    this.#waiting.charge(ticket.flow, applyMs);
+    this.#drain();
+  }
+
+  /** An entry of another member was applied: its clients are flows too. */
+  sawOtherMember(nowMs: number): void {
+    this.#window.shared(nowMs);
+  }
+
+  /** To be called at every tick. */
+  tick(nowMs: number, timeoutMs: number): void {
+    const expired = this.#waiting.shiftWhile(({ item }) => this.#timeoutFrom(item) <= nowMs - timeoutMs);
+    for (const { item } of expired) item.refuse(deadlineExceeded);
+    this.#drain();
+  }
+
+  stop(): void {
+    this.#isApplyBehind = () => false;
+    for (const { item } of this.#waiting.shiftWhile(() => true)) item.refuse("stopped");
+  }
+
+  #timeoutFrom({ arrivedMs }: WaitingWrite): number {
+    return Math.max(arrivedMs, this.#appliedAtMs);
+  }
+
+  /** The last write may overshoot the window, so one of any size passes. */
+  #hasRoom(nowMs: number): boolean {
+    return this.#inFlightBytes < this.#window.bytesAt(nowMs);
+  }
+
+  #drain(): void {
+    // A proposal that fails at once finishes within this loop.
+    if (this.#isDraining || this.#waiting.depth === 0) return;
+    this.#isDraining = true;
+    const proposedMs = this.#clock.now();
+    while (this.#hasRoom(proposedMs) && !this.#isApplyBehind()) {
+      const next = this.#waiting.shift();
+      if (next === undefined) break;
+      const { flow, item } = next;
+      if (item.isAbandoned()) continue;
+      const { bytes } = item;
+      if (flow !== this.#lastFlow) this.#window.shared(proposedMs);
+      this.#lastFlow = flow;
+      this.#waiting.charge(flow, bytes / writes.bytesPerMs);
+      this.#inFlightBytes += bytes;
+      const timeoutFromMs = this.#timeoutFrom(item);
+      item.propose({ flow, bytes, isExpress: false, inFlightBytes: this.#inFlightBytes, proposedMs, timeoutFromMs });
+    }
+    this.#isDraining = false;
+  }
+}

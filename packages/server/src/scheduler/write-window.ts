@@ -1,0 +1,46 @@
+/**
+ * How much may be proposed and not yet applied. Nothing overtakes inside the Raft log, so this bounds how long one flow's
+ * writes delay another's. A flow that writes alone gets the largest window. While several write, the window is what the
+ * cluster finishes within a few times the latency of an unloaded write, so it also fits slow disks and distant members.
+ */
+
+import { writes } from "./limits.js";
+
+const { windowBytesMin, windowBytesMax, latencyFactor, targetMsMin, sharedForMs } = writes;
+
+export class WriteWindow {
+  #sharedBytes: number = windowBytesMin;
+  #sharedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The typical latency of a write with little ahead of it. */
+  #unloadedMs = 1;
+  #adjustedAtMs = Number.NEGATIVE_INFINITY;
+
+  bytesAt(nowMs: number): number {
+    return nowMs < this.#sharedUntilMs ? this.#sharedBytes : windowBytesMax;
+  }
+
+  /** More than one flow is writing. */
+  shared(nowMs: number): void {
+    this.#sharedUntilMs = nowMs + sharedForMs;
+  }
+
+  /** A write was applied; `inFlightBytes` were in flight when it was proposed, its own included. */
+  applied(inFlightBytes: number, proposedMs: number, nowMs: number): void {
+    // One sample per round trip: earlier writes do not show the effect of the last adjustment.
+    if (proposedMs < this.#adjustedAtMs) return;
+    const latencyMs = Math.max(nowMs - proposedMs, 0.01);
+    const isUnloaded = inFlightBytes <= windowBytesMin;
+    // An election or a stalled disk must not count as typical.
+    if (isUnloaded) this.#unloadedMs += (Math.min(latencyMs, 2 * this.#unloadedMs) - this.#unloadedMs) / 8;
+    const targetMs = Math.max(targetMsMin, latencyFactor * this.#unloadedMs);
+    const bytes = this.#sharedBytes;
+    // A write that met a mostly empty window says nothing about a full one.
+    if (inFlightBytes < bytes / 2 && latencyMs <= targetMs) {
+      if (isUnloaded) this.#adjustedAtMs = nowMs;
+      return;
+    }
+    this.#adjustedAtMs = nowMs;
+    const fitting = Math.min((inFlightBytes * targetMs) / latencyMs, 2 * bytes);
+    this.#sharedBytes = Math.min(Math.max(bytes + (fitting - bytes) / 4, windowBytesMin), windowBytesMax);
+  }
+}
