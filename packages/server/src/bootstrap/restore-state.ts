@@ -13,12 +13,14 @@ import {
   type MvccOptions,
   minLeaseTtlSeconds,
   Quota,
+  type RestoringIndex,
   runToEnd,
   StateMachine,
 } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
+import { compactionHashing } from "../maintenance/compaction-hashing.js";
 import type { MemberState } from "../member/member-parts.js";
 import { isOlderLine, minClusterVersion, serverVersion } from "../version.js";
 
@@ -29,19 +31,22 @@ export interface RestoreParts {
   /** Where apply puts the tokens that it assigns; undefined when it assigns none. */
   readonly assigned: AssignedTokens | undefined;
   readonly recordRing?: Pick<MvccOptions, "ringSizeBytes" | "ringBufferBytes"> | undefined;
+  /** The index as far as a checkpoint has it. */
+  readonly rows?: RestoringIndex | undefined;
 }
 
 /** Everything that is replicated, as the database has it. */
 export function restoreState(
-  env: Pick<Env, "digest">,
+  env: Pick<Env, "clock" | "digest">,
   config: MemberConfig,
-  { backend, assigned, recordRing }: RestoreParts,
+  { backend, assigned, recordRing, rows }: RestoreParts,
 ): MemberState {
   const lessor = new Lessor(backend, {
     ttlSecondsMin: minLeaseTtlSeconds({ electionTicks: electionTicksOf(config), heartbeatMs: config.heartbeatMs }),
     checkpoints: config.featureGates.LeaseCheckpoint,
   });
-  const mvcc = new Mvcc({ backend, leases: lessor, crc32c: env.digest.crc32c, ...recordRing });
+  const hashesCompaction = compactionHashing(env.clock, () => mvcc.revisionCount);
+  const mvcc: Mvcc = new Mvcc({ backend, leases: lessor, crc32c: env.digest.crc32c, hashesCompaction, ...recordRing });
   const alarms = new AlarmStore(backend);
   const membership = new Membership(backend, { learnersMax: config.maxLearners });
   const quota = new Quota(config.quotaBackendBytes);
@@ -56,7 +61,7 @@ export function restoreState(
     quota,
     persistsCheckpoints: config.featureGates.LeaseCheckpointPersist,
   });
-  runToEnd(machine.restoreTask(backend, new Budget(Number.POSITIVE_INFINITY)));
+  runToEnd(machine.restoreTask(backend, new Budget(Number.POSITIVE_INFINITY), rows));
   return { lessor, mvcc, alarms, membership, quota, auth, machine };
 }
 

@@ -360,7 +360,7 @@ export class StateMachine {
 
   #compaction(data: Uint8Array, start: number, end: number): Outcome {
     const { revision: compactRevision, physical } = decodeCompactionRequest(data, start, end);
-    const { reason, completion } = this.#mvcc.compact(compactRevision);
+    const { reason, completion } = this.#mvcc.compact(compactRevision, { physical });
     const revision = this.#mvcc.currentRevision();
     if (reason !== undefined)
       return { kind: "refused", reason, revision, completion: physical ? completion : undefined };

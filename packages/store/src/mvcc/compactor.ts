@@ -1,19 +1,19 @@
 /**
  * The physical work of compactions, after they were accepted: a first-in first-out queue of jobs, each done in slices
- * between entries. A job first shrinks the index, then deletes the rows that the index no longer names, and hashes the
- * rows on its way. Source: server/storage/mvcc/kvstore_compaction.go.
+ * between entries. The index knows which revisions die, so a job costs what it removes. Only a job that is to leave etcd's
+ * hash behind reads all rows, before it deletes any. Source: server/storage/mvcc/kvstore_compaction.go.
  *
  * A crash or `abort` leaves the job unfinished: `meta/finishedCompactRev` is not written, and boot runs it again.
  */
 
-import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
+import { bytesFromLatin1 } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
-import { recordKey } from "../records/record.js";
-import { type Crc32c, type HashCache, KeyValueHasher } from "./hash.js";
+import { Budget, type Task } from "../budget.js";
+import { type Crc32c, type HashCache, hashRowsTask, type KeyValueHash } from "./hash.js";
 import type { KeyIndex } from "./key-index.js";
 import type { OperationCounts } from "./operation-counts.js";
 import type { Pins } from "./pins.js";
-import { encodeRevisionKey } from "./revision-key.js";
+import { encodeRevisionKey, type RevisionKey } from "./revision-key.js";
 
 /** Row of `meta`: the last accepted compaction. */
 export const scheduledCompactKey: Uint8Array = bytesFromLatin1("scheduledCompactRev");
@@ -52,16 +52,14 @@ interface Job {
 
 interface Work {
   readonly revision: number;
-  readonly previousCompactRevision: number;
-  /** Whether the previous compaction had finished, so that the hash means something to other members. */
-  readonly storesHash: boolean;
-  /** Next key of the index phase; undefined = it has ended. */
-  nextKey: string | undefined;
-  keptCount: number;
-  hasher: KeyValueHasher | undefined;
-  nextMain: number;
-  nextSub: number;
+  /** The hash that is still to be computed. */
+  hashing: Task<KeyValueHash> | undefined;
+  hash: KeyValueHash | undefined;
+  hasBegun: boolean;
 }
+
+/** What a step may hash, for each row that it might delete: by default 1 MiB, or 4000 small rows. */
+const hashUnitsPerRow = 4;
 
 interface CompactorPorts {
   readonly backend: Backend;
@@ -75,6 +73,7 @@ interface CompactorPorts {
 export class Compactor {
   readonly #ports: CompactorPorts;
   readonly #jobs: Job[] = [];
+  readonly #hashBudget = new Budget(0);
   /** Completions of the jobs that have ended since `complete` was last called. */
   #ended: Completion[] = [];
 
@@ -82,21 +81,17 @@ export class Compactor {
     this.#ports = ports;
   }
 
-  /** Queues the work of a compaction. */
-  add(revision: number, previous: { readonly compactRevision: number; readonly finished: boolean }): Completion {
+  /** Queues the work of a compaction. With `hashedFrom`, the compact revision before it, it leaves a hash behind. */
+  add(revision: number, hashedFrom: number | undefined): Completion {
     const completion = new Completion();
-    const work: Work = {
-      revision,
-      previousCompactRevision: previous.compactRevision,
-      storesHash: previous.finished,
-      nextKey: "",
-      keptCount: 0,
-      hasher: undefined,
-      nextMain: 0,
-      nextSub: 0,
-    };
-    this.#jobs.push({ completion, work });
+    const hashing = hashedFrom === undefined ? undefined : this.#hashTask(hashedFrom, revision);
+    this.#jobs.push({ completion, work: { revision, hashing, hash: undefined, hasBegun: false } });
     return completion;
+  }
+
+  /** Gives up the hashes of the queued jobs, so that they end sooner. */
+  skipHashes(): void {
+    for (const { work } of this.#jobs) if (work !== undefined) work.hashing = undefined;
   }
 
   /** Queues nothing: completes after all that is queued now. */
@@ -112,7 +107,7 @@ export class Compactor {
 
   /** What the next step works on. */
   get nextStep(): "index" | "rows" {
-    return this.#jobs[0]?.work?.nextKey === undefined ? "rows" : "index";
+    return this.#jobs[0]?.work?.hasBegun === false ? "index" : "rows";
   }
 
   /**
@@ -145,52 +140,43 @@ export class Compactor {
 
   /** True when the job has ended. */
   #stepWork(work: Work, rowsMax: number): boolean {
-    if (this.#ports.pins.blocks(work.revision)) return false;
-    if (work.nextKey !== undefined) {
-      const { next, kept } = this.#ports.index.compact(work.nextKey, work.revision, rowsMax);
-      work.nextKey = next;
-      work.keptCount += kept;
+    const { backend, hashes, index, pins, counts } = this.#ports;
+    if (pins.blocks(work.revision)) return false;
+    if (index.changes !== undefined && index.changes.compactableRevision < work.revision) return false;
+    const isFirstStep = !work.hasBegun;
+    work.hasBegun = true;
+    if (work.hashing !== undefined) {
+      this.#hashBudget.left = rowsMax * hashUnitsPerRow;
+      const step = work.hashing.next();
+      if (step.done !== true) return false;
+      work.hashing = undefined;
+      work.hash = step.value;
       return false;
     }
-    if (!this.#deleteRows(work, rowsMax)) return false;
-    const { backend, hashes } = this.#ports;
+    // etcd reports the pauses of a job's first step and of its later ones as two metrics, so there are always both.
+    if (this.#deleteRows(work.revision, rowsMax) || isFirstStep) return false;
     backend.put("meta", finishedCompactKey, encodeRevisionKey(work.revision, 0));
-    if (work.storesHash && work.hasher !== undefined) {
-      const { previousCompactRevision: compactRevision, revision: hashRevision } = work;
-      hashes.add({ hash: work.hasher.hash, compactRevision, hashRevision });
-    }
-    this.#ports.counts.compactions++;
-    this.#ports.counts.compactedRevision = work.revision;
+    if (work.hash !== undefined) hashes.add(work.hash);
+    counts.compactions++;
+    counts.compactedRevision = work.revision;
     return true;
   }
 
-  /** True when all rows up to the revision have been looked at. */
-  #deleteRows(work: Work, rowsMax: number): boolean {
-    const { backend, index } = this.#ports;
-    work.hasher ??= this.#newHasher(work);
-    const hasher = work.hasher;
-    const dropped: { main: number; sub: number; tombstone: boolean }[] = [];
-    let visited = 0;
-    backend.scanRecords(work.nextMain, work.nextSub, work.revision + 1, (main, sub, tombstone, value) => {
-      hasher.write(main, sub, tombstone, value);
-      const slot = index.slotOf(latin1FromBytes(recordKey(value)));
-      if (slot < 0 || !index.contains(slot, main, sub)) dropped.push({ main, sub, tombstone });
-      work.nextMain = main;
-      work.nextSub = sub + 1;
-      return ++visited < rowsMax;
-    });
-    for (const { main, sub, tombstone } of dropped) backend.deleteRecord(main, sub, tombstone);
-    this.#ports.counts.compactedRows += dropped.length;
-    return visited < rowsMax;
+  /** True when more remain. */
+  #deleteRows(revision: number, rowsMax: number): boolean {
+    const { backend, index, counts } = this.#ports;
+    const dead: RevisionKey[] = [];
+    const isMoreLeft = index.dropHistory(revision, rowsMax, (main, sub, tombstone) =>
+      dead.push({ main, sub, tombstone }),
+    );
+    dead.sort((left, right) => left.main - right.main || left.sub - right.sub);
+    for (const { main, sub, tombstone } of dead) backend.deleteRecord(main, sub, tombstone);
+    counts.compactedRows += dead.length;
+    return isMoreLeft;
   }
 
-  #newHasher(work: Work): KeyValueHasher {
-    const { index, crc32c } = this.#ports;
-    const isKept = (key: string, main: number, sub: number): boolean => {
-      const slot = index.slotOf(key);
-      return slot >= 0 && index.contains(slot, main, sub);
-    };
-    const bounds = { compactRevision: work.previousCompactRevision, revision: work.revision };
-    return new KeyValueHasher(crc32c, bounds, work.keptCount > 0 ? isKept : undefined);
+  *#hashTask(compactRevision: number, hashRevision: number): Task<KeyValueHash> {
+    const keepsAny = yield* this.#ports.index.keepsAnyTask(hashRevision, this.#hashBudget);
+    return yield* hashRowsTask(this.#ports, { compactRevision, hashRevision, keepsAny }, this.#hashBudget);
   }
 }

@@ -79,13 +79,21 @@ export function* hashTask(
   if (revision > 0 && revision < compactRevision) return "compacted";
   if (revision > bounds.currentRevision) return "futureRev";
   const hashRevision = revision === 0 ? bounds.currentRevision : revision;
-  // etcd hashes everything when nothing would be kept.
-  const kept = yield* index.countTask("", undefined, hashRevision, budget);
+  const keepsAny = (yield* index.countTask("", undefined, hashRevision, budget)) > 0;
+  return yield* hashRowsTask({ backend, index, crc32c }, { compactRevision, hashRevision, keepsAny }, budget);
+}
+
+/** Hashes the rows up to `hashRevision`. Without `keepsAny`, etcd hashes also those that were due to be compacted. */
+export function* hashRowsTask(
+  { backend, index, crc32c }: { readonly backend: Backend; readonly index: KeyIndex; readonly crc32c: Crc32c },
+  { compactRevision, hashRevision, keepsAny }: Omit<KeyValueHash, "hash"> & { readonly keepsAny: boolean },
+  budget: Budget,
+): Task<KeyValueHash> {
   const isKept = (key: string, main: number, sub: number): boolean => {
     const slot = index.slotOf(key);
     return slot >= 0 && index.isKept(slot, main, sub, hashRevision);
   };
-  const hasher = new KeyValueHasher(crc32c, { compactRevision, revision: hashRevision }, kept > 0 ? isKept : undefined);
+  const hasher = new KeyValueHasher(crc32c, { compactRevision, revision: hashRevision }, keepsAny ? isKept : undefined);
   let next: { main: number; sub: number } | undefined = { main: 0, sub: 0 };
   while (next !== undefined) {
     const from: { main: number; sub: number } = next;

@@ -1,42 +1,51 @@
 /**
- * Some hundred neighbouring keys in order: the leaf of the index. A key is kept as its slot; the string lies in the
- * list of all keys, by slot.
+ * Some hundred neighbouring keys: the leaf of the index. Their bytes are in one buffer, which begins with the prefix that
+ * all of them share. The rest of each key, its *suffix*, follows with its length, in the order of insertion:
  *
- * A search that compared strings would wait for memory at each of them. So a chunk knows how many characters all its
- * keys begin with in common, and keeps the next four of each key as a number, its *hint*: hints ascend as their keys
- * do, and only keys with equal hints are compared as strings. With `prefixLength` 2:
+ *     keys   /a  /a/1  /a/20         bytes   "/a"  0 ""  3 "/20"  2 "/1"
  *
- *     key    /a     /a/1   /a/20  /a/3        hint   ""     "/1"   "/20"  "/3"
- *
- * Invariants: the keys ascend; all begin with the first `prefixLength` characters of the first; each hint is its key's.
+ * A second array has the slot and the offset of each key, in key order. Both arrays grow in small steps, so a chunk that is
+ * half full wastes little. The chunk keeps the columns `chunk` and `offset` of its slots up to date.
  */
 
-import { assert } from "@etcd-ts/api";
-import type { PagedList } from "./paged-list.js";
+import { assert, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
+import { copyBytes } from "../records/copy-bytes.js";
+import { columnChunk, columnMain, columnOffset, columnVersion, rowOf, type SlotRows } from "./slot-rows.js";
 
-const hintCharacters = 4;
-/** Longer prefixes are not looked for: keys may have a million characters. */
+/** When a key shortens the prefix, all others get longer by that much: this limits it. */
 const prefixLengthMax = 256;
+/** A length below this takes one byte. Any other is this byte and four more. */
+const longMark = 255;
+const noEntries = new Uint32Array(0);
+/** Where a key is put together before it becomes a string. */
+const scratch = new Uint8Array(1024);
+
+/** The keys at positions [lo, hi) of a chunk. */
+export interface KeyRun {
+  readonly chunk: KeyChunk;
+  readonly lo: number;
+  readonly hi: number;
+}
 
 export class KeyChunk {
   readonly id: number;
-  /** Slots of the keys, in the order of the keys; entries from `length` on mean nothing. */
-  readonly slots: Int32Array;
-  readonly #hints: Int32Array;
-  readonly #keys: PagedList<string>;
-  #length = 0;
+  readonly #rows: SlotRows;
+  #bytes: Uint8Array = emptyBytes;
+  #usedBytes = 0;
+  /** The part of `#usedBytes` that belonged to removed keys. */
+  #removedBytes = 0;
   #prefixLength = 0;
-  /** Keys whose newest revision is not a tombstone. The index counts them. */
+  /** Slot and offset of each key. */
+  #entries: Uint32Array = noEntries;
+  #length = 0;
+  /** Keys whose newest revision is not a tombstone. The index counts changes. */
   live = 0;
   /** No key of the chunk has a newer revision than this main. */
   newestMain = 0;
 
-  /** `keys` are all keys by slot, `capacity` how many the chunk takes. */
-  constructor(id: number, keys: PagedList<string>, capacity: number) {
+  constructor(id: number, rows: SlotRows) {
     this.id = id;
-    this.slots = new Int32Array(capacity);
-    this.#hints = new Int32Array(capacity);
-    this.#keys = keys;
+    this.#rows = rows;
   }
 
   /** How many keys there are. */
@@ -44,114 +53,273 @@ export class KeyChunk {
     return this.#length;
   }
 
-  get isFull(): boolean {
-    return this.#length === this.slots.length;
+  /** What the keys take in the buffer. */
+  get keyBytes(): number {
+    return this.#usedBytes - this.#removedBytes;
   }
 
-  key(at: number): string {
-    return this.#keys.get(this.slots[at] as number);
+  /** What is allocated. */
+  get sizeBytes(): number {
+    return this.#bytes.length + this.#entries.byteLength;
+  }
+
+  /** A view that is valid until the next change. */
+  get prefix(): Uint8Array {
+    return this.#bytes.subarray(0, this.#prefixLength);
+  }
+
+  slot(at: number): number {
+    return this.#entries[at * 2] as number;
+  }
+
+  /** The key at a position, cut after `lengthMax` characters. */
+  key(at: number, lengthMax?: number): string {
+    return this.keyAtOffset(this.#offset(at), lengthMax);
+  }
+
+  keyAtOffset(offset: number, lengthMax: number = Number.MAX_SAFE_INTEGER): string {
+    const bytes = this.#bytes;
+    const prefixLength = Math.min(this.#prefixLength, lengthMax);
+    const start = suffixStart(bytes, offset);
+    const length = Math.min(prefixLength + suffixLength(bytes, offset), lengthMax);
+    const target = length <= scratch.length ? scratch : new Uint8Array(length);
+    for (let at = 0; at < prefixLength; at++) target[at] = bytes[at] as number;
+    copyBytes(bytes, start, start + length - prefixLength, target, prefixLength);
+    return latin1FromBytes(target, 0, length);
+  }
+
+  hasKeyAtOffset(offset: number, key: string): boolean {
+    const bytes = this.#bytes;
+    const prefixLength = this.#prefixLength;
+    const length = key.length;
+    if (length !== prefixLength + suffixLength(bytes, offset)) return false;
+    const shift = suffixStart(bytes, offset) - prefixLength;
+    for (let at = 0; at < prefixLength; at++) if (key.charCodeAt(at) !== bytes[at]) return false;
+    for (let at = prefixLength; at < length; at++) if (key.charCodeAt(at) !== bytes[at + shift]) return false;
+    return true;
   }
 
   /** Position of the first key that is ≥ `key`. */
   lowerBound(key: string): number {
-    const length = this.#length;
-    if (length === 0) return 0;
-    const shared = commonLength(key, this.key(0), this.#prefixLength);
-    // Which of the two ends earlier is less: `NaN` is not.
-    if (shared < this.#prefixLength) return key.charCodeAt(shared) > this.key(0).charCodeAt(shared) ? length : 0;
-    const hint = hintOf(key, shared);
-    const hints = this.#hints;
+    const shared = this.#sharedLength(key);
+    // A key that ends within the prefix gives `NaN`, which is not greater.
+    if (shared < this.#prefixLength) return key.charCodeAt(shared) > (this.#bytes[shared] as number) ? this.#length : 0;
     let lo = 0;
-    let hi = length;
+    let hi = this.#length;
     while (lo < hi) {
       const middle = (lo + hi) >>> 1;
-      const other = hints[middle] as number;
-      if (other === hint ? this.key(middle) < key : other < hint) lo = middle + 1;
+      if (this.#isBelow(this.#offset(middle), key)) lo = middle + 1;
       else hi = middle;
     }
     return lo;
   }
 
-  /** Inserts a key of the list; there is room, and it belongs there. */
-  insert(at: number, slot: number): void {
-    assert(!this.isFull, "a chunk is split before it overflows");
-    const key = this.#keys.get(slot);
-    const length = this.#length++;
-    // A key between others begins as they do.
-    if (at === 0 || at === length) this.#shortenPrefix(key, length);
-    this.slots.copyWithin(at + 1, at, length);
-    this.#hints.copyWithin(at + 1, at, length);
-    this.slots[at] = slot;
-    this.#hints[at] = hintOf(key, this.#prefixLength);
+  /** Whether the first key is ≤ `key`. */
+  beginsAtOrBefore(key: string): boolean {
+    return this.lowerBound(key) > 0 || this.hasKeyAtOffset(this.#offset(0), key);
   }
 
+  /** Inserts a key at the position where it belongs. */
+  insert(at: number, key: string, slot: number): void {
+    const length = this.#length;
+    if (length === 0) this.#beginWith(key);
+    else if (at === 0 || at === length) {
+      // A key between two others begins as they do.
+      const shared = this.#sharedLength(key);
+      if (shared < this.#prefixLength) this.#pack([{ chunk: this, lo: 0, hi: length }], shared);
+    }
+    const prefixLength = this.#prefixLength;
+    const offset = this.#usedBytes;
+    this.#reserve(entrySize(key.length - prefixLength));
+    const bytes = this.#bytes;
+    const shift = writeLength(bytes, offset, key.length - prefixLength) - prefixLength;
+    for (let from = prefixLength; from < key.length; from++) bytes[from + shift] = key.charCodeAt(from);
+    this.#usedBytes = key.length + shift;
+    this.#entries.copyWithin(at * 2 + 2, at * 2, length * 2);
+    this.#length++;
+    this.#place(at, slot, offset);
+  }
+
+  /** Removes a deleted key. */
   remove(at: number): void {
-    this.slots.copyWithin(at, at + 1, this.#length);
-    this.#hints.copyWithin(at, at + 1, this.#length);
+    this.#removedBytes += entrySize(suffixLength(this.#bytes, this.#offset(at)));
+    this.#entries.copyWithin(at * 2, at * 2 + 2, this.#length * 2);
     this.#length--;
+    if (this.#length > 0 && this.#removedBytes * 3 > this.#usedBytes)
+      this.fill([{ chunk: this, lo: 0, hi: this.#length }]);
   }
 
-  /** Adds slots whose keys follow the last one's; there is room. */
-  append(slots: ArrayLike<number>): void {
-    assert(this.#length + slots.length <= this.slots.length, "a chunk has room for what is appended");
-    this.slots.set(slots, this.#length);
-    this.#length += slots.length;
-    this.#refit();
+  /** Replaces the keys by those of `runs`, which ascend, are not empty and may be this chunk's own. */
+  fill(runs: readonly KeyRun[]): void {
+    const first = runs[0] as KeyRun;
+    const last = runs.at(-1) as KeyRun;
+    const lowest = first.chunk.key(first.lo, prefixLengthMax);
+    const highest = last.chunk.key(last.hi - 1, prefixLengthMax);
+    let shared = 0;
+    while (shared < lowest.length && lowest.charCodeAt(shared) === highest.charCodeAt(shared)) shared++;
+    this.#pack(runs, shared);
   }
 
-  /** Removes the keys from `at` on and returns their slots; valid until the next change. */
-  splitOff(at: number): Int32Array {
-    const slots = this.slots.subarray(at, this.#length);
-    this.#length = at;
-    if (at > 0) this.#refit();
-    return slots;
-  }
-
-  /** Throws unless the invariants above hold; for tests. */
-  validate(): void {
-    assert(this.#length > 0, "a chunk is not empty");
-    const prefix = this.key(0).slice(0, this.#prefixLength);
-    for (let at = 0; at < this.#length; at++) {
-      const key = this.key(at);
-      assert(at === 0 || this.key(at - 1) < key, "keys ascend");
-      assert(key.startsWith(prefix), "keys begin with the common prefix");
-      assert(this.#hints[at] === hintOf(key, this.#prefixLength), "a hint is its key's");
+  /** The prefix and the keys at `positions`, in the form that `load` takes. */
+  save(positions: readonly number[]): Uint8Array {
+    const bytes = this.#bytes;
+    const saved = new Uint8Array(this.keyBytes);
+    let end = copyBytes(bytes, 0, this.#prefixLength, saved, 0);
+    for (const at of positions) {
+      const offset = this.#offset(at);
+      end = copyBytes(bytes, offset, suffixStart(bytes, offset) + suffixLength(bytes, offset), saved, end);
     }
+    return saved.subarray(0, end);
   }
 
-  /** Makes the prefix that of `key` too, which is not among the first `length`. */
-  #shortenPrefix(key: string, length: number): void {
-    if (length === 0) this.#prefixLength = Math.min(key.length, prefixLengthMax);
-    else {
-      const shared = commonLength(key, this.key(0), this.#prefixLength);
-      if (shared < this.#prefixLength) this.#makeHints(shared, length);
-    }
-  }
-
-  /** Makes the prefix as long as it can be. */
-  #refit(): void {
-    this.#makeHints(commonLength(this.key(0), this.key(this.#length - 1), prefixLengthMax), this.#length);
-  }
-
-  /** For the first `length` keys. */
-  #makeHints(prefixLength: number, length: number): void {
+  /**
+   * Fills an empty chunk with what `save` made, and keeps `bytes`. `addKey` gets the place of each suffix in `bytes` and
+   * returns the key's slot, whose revision is set.
+   */
+  load(bytes: Uint8Array, prefixLength: number, count: number, addKey: (lo: number, hi: number) => number): void {
+    this.#bytes = bytes;
+    this.#usedBytes = bytes.length;
     this.#prefixLength = prefixLength;
-    for (let at = 0; at < length; at++) this.#hints[at] = hintOf(this.key(at), prefixLength);
+    this.#entries = new Uint32Array(count * 2);
+    this.#length = count;
+    let offset = prefixLength;
+    for (let at = 0; at < count; at++) {
+      const start = suffixStart(bytes, offset);
+      const end = start + suffixLength(bytes, offset);
+      assert(end <= bytes.length, "a saved key ends within its chunk");
+      this.#place(at, addKey(start, end), offset);
+      offset = end;
+    }
+    assert(offset === bytes.length, "a saved chunk holds only its keys");
+  }
+
+  #offset(at: number): number {
+    return this.#entries[at * 2 + 1] as number;
+  }
+
+  /** Enters a key whose revision is set, and counts it. */
+  #place(at: number, slot: number, offset: number): void {
+    this.#entries[at * 2] = slot;
+    this.#entries[at * 2 + 1] = offset;
+    const page = this.#rows.page(slot);
+    const row = rowOf(slot);
+    page[row + columnChunk] = this.id;
+    page[row + columnOffset] = offset;
+    if (page[row + columnVersion] !== 0) this.live++;
+    const main = page[row + columnMain] as number;
+    if (this.newestMain < main) this.newestMain = main;
+  }
+
+  /** How much of the prefix `key` begins with. */
+  #sharedLength(key: string): number {
+    const bytes = this.#bytes;
+    const end = Math.min(key.length, this.#prefixLength);
+    let at = 0;
+    while (at < end && key.charCodeAt(at) === bytes[at]) at++;
+    return at;
+  }
+
+  /** Whether the key at `offset` is less than `key`, which begins with the prefix. */
+  #isBelow(offset: number, key: string): boolean {
+    const bytes = this.#bytes;
+    const prefixLength = this.#prefixLength;
+    const length = prefixLength + suffixLength(bytes, offset);
+    const shift = suffixStart(bytes, offset) - prefixLength;
+    const end = Math.min(length, key.length);
+    for (let at = prefixLength; at < end; at++) {
+      const difference = (bytes[at + shift] as number) - key.charCodeAt(at);
+      if (difference !== 0) return difference < 0;
+    }
+    return length < key.length;
+  }
+
+  #beginWith(key: string): void {
+    const prefixLength = Math.min(key.length, prefixLengthMax);
+    this.#bytes = new Uint8Array(prefixLength);
+    for (let at = 0; at < prefixLength; at++) this.#bytes[at] = key.charCodeAt(at);
+    this.#prefixLength = prefixLength;
+    this.#usedBytes = prefixLength;
+  }
+
+  /** Makes room for one more key. */
+  #reserve(size: number): void {
+    const needed = this.#usedBytes + size;
+    if (needed > this.#bytes.length) {
+      const grown = new Uint8Array(needed + Math.max(256, needed >>> 3));
+      grown.set(this.#bytes);
+      this.#bytes = grown;
+    }
+    if (this.#length * 2 === this.#entries.length) {
+      const grown = new Uint32Array((this.#length + Math.max(32, this.#length >>> 3)) * 2);
+      grown.set(this.#entries);
+      this.#entries = grown;
+    }
+  }
+
+  /** Lays the keys of `runs` out anew, without spare room. They all share `prefixLength` bytes. */
+  #pack(runs: readonly KeyRun[], prefixLength: number): void {
+    let size = prefixLength;
+    let count = 0;
+    const sources = runs.map(({ chunk, lo, hi }) => {
+      const source = {
+        bytes: chunk.#bytes,
+        entries: chunk.#entries,
+        extra: chunk.#prefixLength - prefixLength,
+        lo,
+        hi,
+      };
+      for (let at = lo; at < hi; at++) size += entrySize(suffixLength(source.bytes, chunk.#offset(at)) + source.extra);
+      count += hi - lo;
+      return source;
+    });
+    const first = runs[0] as KeyRun;
+    const prefix = first.chunk.key(first.lo, prefixLength);
+    const target = new Uint8Array(size);
+    for (let at = 0; at < prefixLength; at++) target[at] = prefix.charCodeAt(at);
+    this.#bytes = target;
+    this.#usedBytes = size;
+    this.#removedBytes = 0;
+    this.#prefixLength = prefixLength;
+    this.#entries = new Uint32Array(count * 2);
+    this.#length = 0;
+    this.live = 0;
+    this.newestMain = 0;
+    let end = prefixLength;
+    // `extra` bytes move from the old prefix into each suffix; if it is negative, the other way.
+    for (const { bytes, entries, extra, lo, hi } of sources) {
+      for (let at = lo; at < hi; at++) {
+        const offset = entries[at * 2 + 1] as number;
+        const start = suffixStart(bytes, offset);
+        const length = suffixLength(bytes, offset);
+        this.#place(this.#length++, entries[at * 2] as number, end);
+        end = writeLength(target, end, length + extra);
+        if (extra > 0) end = copyBytes(bytes, prefixLength, prefixLength + extra, target, end);
+        end = copyBytes(bytes, start + Math.max(0, -extra), start + length, target, end);
+      }
+    }
   }
 }
 
-/** How many characters two keys begin with in common, up to `max`. */
-function commonLength(left: string, right: string, max: number): number {
-  const end = Math.min(left.length, right.length, max);
-  let at = 0;
-  while (at < end && left.charCodeAt(at) === right.charCodeAt(at)) at++;
-  return at;
+function entrySize(length: number): number {
+  return length + (length < longMark ? 1 : 5);
 }
 
-/** The characters from `at` on, as a signed number that sorts as they do; absent ones count as 0. */
-function hintOf(key: string, at: number): number {
-  const end = Math.min(at + hintCharacters, key.length);
-  let hint = 0;
-  for (let i = at; i < end; i++) hint = (hint << 8) | key.charCodeAt(i);
-  return (hint << (8 * (at + hintCharacters - end))) ^ 0x8000_0000;
+/** Returns the offset after it. */
+function writeLength(bytes: Uint8Array, offset: number, length: number): number {
+  bytes[offset] = Math.min(length, longMark);
+  if (length < longMark) return offset + 1;
+  for (let at = 0; at < 4; at++) bytes[offset + 1 + at] = length >>> (8 * at);
+  return offset + 5;
+}
+
+function suffixLength(bytes: Uint8Array, offset: number): number {
+  const first = bytes[offset] as number;
+  if (first < longMark) return first;
+  let length = 0;
+  for (let at = 4; at > 0; at--) length = (length << 8) | (bytes[offset + at] as number);
+  return length;
+}
+
+function suffixStart(bytes: Uint8Array, offset: number): number {
+  return offset + ((bytes[offset] as number) < longMark ? 1 : 5);
 }

@@ -82,7 +82,6 @@ describe("the worked example", () => {
     index.restore("foo", 3, 0, true, 0, 0);
     index.restore("foo", 4, 0, false, 4, 1);
     index.restore("foo", 5, 0, true, 0, 0);
-    runToEnd(index.finishRestore(new Budget(Number.POSITIVE_INFINITY)));
     expect(history(index)).toEqual(["-", "2v2c1", "-", "4v1c4", "-", "-"]);
     expect(count(index, "", undefined, 5)).toBe(0);
     expect(count(index, "", undefined, 4)).toBe(1);
@@ -92,7 +91,6 @@ describe("the worked example", () => {
     const index = new KeyIndex();
     index.restore("foo", 3, 0, true, 0, 0);
     index.restore("foo", 4, 0, false, 4, 1);
-    runToEnd(index.finishRestore(new Budget(Number.POSITIVE_INFINITY)));
     expect(history(index)).toEqual(["-", "-", "-", "4v1c4", "4v1c4", "4v1c4"]);
   });
 });
@@ -186,19 +184,15 @@ describe("order", () => {
     expect(slices).toBeGreaterThan(10);
   });
 
-  test("a compaction in slices visits every key once, removing as it goes", () => {
+  test("a compaction in slices names the dead rows and takes steps only for them", () => {
     const index = filled(101);
     for (let at = 0; at < 101; at++)
       if (at % 4 !== 0) index.tombstone(index.slotOf(`k${String(at).padStart(3, "0")}`), 200 + at, 0);
-    let next: string | undefined = "";
-    let kept = 0;
-    while (next !== undefined) {
-      const step: { next: string | undefined; kept: number } = index.compact(next, 400, 7);
-      next = step.next;
-      kept += step.kept;
-    }
+    const dead: boolean[] = [];
+    let steps = 1;
+    while (index.dropHistory(400, 7, (_main, _sub, tombstone) => dead.push(tombstone))) steps++;
     index.validate();
-    expect(kept).toBe(26);
+    expect([steps, dead.length, dead.filter(Boolean).length]).toEqual([11, 150, 75]);
     expect(index.size).toBe(26);
     expect(keysIn(index, "", undefined)).toHaveLength(26);
     expect(count(index, "", undefined, 400)).toBe(26);
@@ -206,4 +200,64 @@ describe("order", () => {
     index.put("new", 500, 0, notInRing);
     expect(keysIn(index, "new", "new\0")).toEqual(["new"]);
   });
+});
+
+test.each([2, 5, 512])("keys of any length and likeness come and go, in chunks of %i", (chunkKeys) => {
+  const stems = ["", "a", "\xff\0", "p".repeat(127), "p".repeat(300), `${"p".repeat(300)}q`, "z".repeat(20_000)];
+  const index = new KeyIndex(chunkKeys);
+  const live = new Set<string>();
+  let state = chunkKeys;
+  const random = (bound: number): number => {
+    state = (Math.imul(state, 1103515245) + 12345) >>> 0;
+    return (state >>> 8) % bound;
+  };
+  for (let main = 2; main < 1500; main++) {
+    const key = `${stems[random(stems.length)]}${random(40).toString(3)}`;
+    if (live.has(key) && random(1500) < main && live.delete(key)) index.tombstone(index.slotOf(key), main, 0);
+    else if (live.add(key)) index.put(key, main, 0, notInRing);
+    if (main % 250 !== 0) continue;
+    index.dropHistory(main + 1, main, () => {});
+    index.validate();
+    const keys: string[] = [];
+    index.visit("", undefined, (slot) => keys.push(index.keyOf(slot)) > 0);
+    expect(keys).toEqual([...live].sort());
+  }
+});
+
+test("every revision of a busy key is found, also beyond 32 bits and after compactions", () => {
+  const index = new KeyIndex();
+  const first = 2 ** 32 - 2000;
+  const wrong: number[] = [];
+  for (let at = 0; at < 5000; at++) {
+    index.put("busy", first + at, 0, notInRing);
+    if (at % 700 === 699) index.dropHistory(first + at - 600, 5000, () => {});
+    if (at % 100 !== 0) continue;
+    for (let old = Math.max(0, at - 600); old <= at; old++) {
+      const isFound = index.locate(0, first + old);
+      const { main, version, created } = index.located;
+      if (!isFound || main !== first + old || version !== old + 1 || created !== first) wrong.push(old);
+    }
+  }
+  expect(wrong).toEqual([]);
+});
+
+test("a position in the ring is exact or absent, however much was written since", () => {
+  const index = new KeyIndex();
+  const step = 2 ** 24;
+  for (let at = 0; at < 600; at++) index.put(`k${at}`, at + 2, 0, at * step + 5);
+  const positions = Array.from({ length: 600 }, (_, at) => index.locate(at, 1000) && index.located.position);
+  expect(positions.filter((position, at) => position !== notInRing && position !== at * step + 5)).toEqual([]);
+  expect(positions.slice(-30)).not.toContain(notInRing);
+});
+
+test("a key of 45 bytes takes at most 80 bytes", () => {
+  const index = new KeyIndex();
+  const count = 60_000;
+  for (let at = 0; at < count; at++) {
+    const number = (at * 7919) % count;
+    const key = `/registry/pods/namespace-${String(number % 50).padStart(4, "0")}/pod-${String(number).padStart(11, "0")}`;
+    index.put(key, at + 2, 0, notInRing);
+  }
+  expect(index.keyOf(0)).toHaveLength(45);
+  expect(index.sizeBytes / count).toBeLessThan(80);
 });

@@ -2,59 +2,38 @@
  * The in-memory index: for every key, the revisions at which it changed. Source: server/storage/mvcc/key_index.go and
  * index.go; the layout is ours.
  *
- * A key's revisions fall into *generations*: one ends with a tombstone, the next begins with the next put. For key foo
- * with put 1, put 2, delete 3, put 4, delete 5:
+ * For key foo with put 1, put 2, delete 3, put 4, delete 5, compactions leave these rows (t marks a tombstone):
  *
- *     [{1, 2, 3t}, {4, 5t}, {}]
- *     compact(2) → [{2, 3t}, {4, 5t}, {}]     compact(4) → [{4, 5t}, {}]
- *     compact(5) → [{5t}, {}]                  compact(6) → the key is gone
+ *     compact(2) → 2, 3t, 4, 5t      compact(4) → 4, 5t
+ *     compact(5) → 5t                compact(6) → the key is gone
  *
- * Layout. A key has a *slot*: a number naming one row of columns in typed arrays, where the newest revision lives.
- * Older revisions are in a list of numbers, if there are any. A tombstone as the newest revision is a negative version.
- * Keys are ordered in chunks of a two-level sorted array; a chunk counts its live keys, so that counting skips whole
- * chunks.
+ * All of it lives in typed arrays, outside V8's heap: the keys in a `KeySet`, each key's newest revision in its row of
+ * `SlotRows`, and all older revisions in the `KeyHistory`. Every tombstone is the end of an entry of the history.
  *
- * Invariants: every key in the table is in exactly one chunk; chunks are not empty, and ascending; a key has at least one
- * revision; revisions of a key ascend.
+ * Revisions are added in ascending order.
  */
 
 import { assert } from "@etcd-ts/api";
-import type { Budget, Task } from "../budget.js";
-import { ShardedMap } from "../sharded-map.js";
-import { KeyChunk } from "./key-chunk.js";
-import { orderKeysTask } from "./order-keys.js";
-import { PagedList } from "./paged-list.js";
+import { Budget, runToEnd, type Task } from "../budget.js";
+import type { ChangeLog } from "./change-log.js";
+import type { KeyChunk } from "./key-chunk.js";
+import { type HistoryEntry, KeyHistory, newHistoryEntry } from "./key-history.js";
+import { KeySet } from "./key-set.js";
 import { notInRing } from "./record-ring.js";
-import { SlotTable } from "./slot-table.js";
+import { noPosition, RingPositions } from "./ring-positions.js";
+import {
+  columnCreated,
+  columnHistory,
+  columnMain,
+  columnPosition,
+  columnSub,
+  columnVersion,
+  rowOf,
+  SlotRows,
+} from "./slot-rows.js";
 
 /** Keys in a chunk at most, by default; a full one is split. */
 const chunkKeysMaxDefault = 512;
-
-const slotsPerPage = 4096;
-const pageShift = 12;
-const pageMask = slotsPerPage - 1;
-
-/** Columns of a slot. */
-const columnMain = 0;
-const columnSub = 1;
-const columnCreated = 2;
-/** Versions of the newest generation, its tombstone included; negative when the newest revision is a tombstone. */
-const columnVersion = 3;
-/** Where the newest revision's record lies in the ring of recent records; may be overwritten by now. */
-const columnPosition = 4;
-const columnChunk = 5;
-const columnCount = 6;
-
-/** A generation that a tombstone has closed and that is not the newest one. */
-interface ClosedGeneration {
-  readonly created: number;
-  /** Versions it ever had, its tombstone included. */
-  readonly version: number;
-  /** main, sub of each revision, ascending; the last one is the tombstone. */
-  revs: number[];
-}
-
-const noGenerations: readonly ClosedGeneration[] = [];
 
 /** A key's revision as a read at some revision finds it. */
 export interface Located {
@@ -72,114 +51,124 @@ export interface Located {
  */
 export type KeyVisitor = (slot: number) => boolean;
 
+/** Gets a row of the database that a compaction has made unreachable. */
+export type DeadRowVisitor = (main: number, sub: number, tombstone: boolean) => void;
+
+/** What an index consists of. Only the index itself and its checkpoint use them. */
+export interface IndexParts {
+  readonly rows: SlotRows;
+  readonly keys: KeySet;
+  readonly history: KeyHistory;
+}
+
 export class KeyIndex {
-  readonly #chunkKeysMax: number;
-  readonly #chunks: KeyChunk[] = [];
-  /** First key of each chunk, for the search. */
-  readonly #firstKeys: string[] = [];
-  #chunkById: (KeyChunk | undefined)[] = [];
-  readonly #freeChunkIds: number[] = [];
-  readonly #pages: Float64Array[] = [];
-  /** By slot. */
-  readonly #keys = new PagedList<string>();
-  readonly #slotByKey = new SlotTable(this.#keys);
-  /** By slot: main, sub of the newest generation's older revisions, ascending; undefined when there is none. */
-  readonly #older = new PagedList<number[] | undefined>();
-  /** By slot: generations older than the newest, ascending; few keys have any. */
-  readonly #closed = new ShardedMap<number, ClosedGeneration[]>((slot) => slot);
-  readonly #freeSlots: number[] = [];
-  /** Where all keys are while the index is being restored. */
-  #scratch: KeyChunk | undefined;
+  readonly #rows = new SlotRows();
+  readonly #keys: KeySet;
+  readonly #history = new KeyHistory();
+  readonly #positions = new RingPositions();
+  readonly #entry = newHistoryEntry();
+  /** The entries of the history before this one have been compacted, though some may be left for their tombstones. */
+  #compactedId = 0;
   /** What the last successful `locate` found; overwritten by the next. */
   readonly located: Located = { main: 0, sub: 0, created: 0, version: 0, position: notInRing };
+  /** Set while the index has a checkpoint. Whoever adds a revision adds it here too. */
+  changes: ChangeLog | undefined;
 
   /** `chunkKeysMax` is for tests. */
   constructor(chunkKeysMax: number = chunkKeysMaxDefault) {
-    this.#chunkKeysMax = chunkKeysMax;
+    this.#keys = new KeySet(this.#rows, chunkKeysMax);
+  }
+
+  static partsOf(index: KeyIndex): IndexParts {
+    return { rows: index.#rows, keys: index.#keys, history: index.#history };
   }
 
   /** How many keys have a revision, deleted ones included. */
   get size(): number {
-    return this.#slotByKey.size;
+    return this.#keys.size;
   }
 
   /** How many keys are not deleted; adds up the chunks' counters. */
   get liveCount(): number {
-    return this.#chunks.reduce((sum, { live }) => sum + live, 0);
+    return this.#keys.chunks.reduce((sum, { live }) => sum + live, 0);
+  }
+
+  /** About as many as the database has rows of keys. */
+  get revisionCount(): number {
+    return this.#keys.size + this.#history.endId - this.#history.firstId;
+  }
+
+  /** The memory in use, without what is allocated for keys that were removed; adds up the chunks. */
+  get sizeBytes(): number {
+    return this.#rows.sizeBytes - this.#rows.freeBytes + this.#keys.sizeBytes + this.#history.sizeBytes;
   }
 
   /** The slot of `key`, or −1. It stays the same until a compaction removes the key. */
   slotOf(key: string): number {
-    return this.#slotByKey.get(key);
+    return this.#keys.slotOf(key);
   }
 
-  /** The key that has the slot. */
+  /** The key that has the slot, as a new string. */
   keyOf(slot: number): string {
-    return this.#keys.get(slot);
+    return this.#keys.keyOf(slot);
   }
 
   // --- reading ---
 
   /** Finds the revision of the slot's key that is live at `atRevision` and puts it in `located`; false when none is. */
   locate(slot: number, atRevision: number): boolean {
-    const page = this.#pages[slot >>> pageShift] as Float64Array;
-    const base = (slot & pageMask) * columnCount;
-    const main = page[base + columnMain] as number;
-    const version = page[base + columnVersion] as number;
-    if (main > atRevision)
-      return this.#locateOlder(slot, atRevision, Math.abs(version), page[base + columnCreated] as number);
-    if (version < 0) return false;
+    const page = this.#rows.page(slot);
+    const row = rowOf(slot);
+    const main = page[row + columnMain] as number;
+    if (main > atRevision) return this.#locateOlder(page[row + columnHistory] as number, atRevision);
+    const version = page[row + columnVersion] as number;
+    if (version === 0) return false;
     const located = this.located;
     located.main = main;
-    located.sub = page[base + columnSub] as number;
-    located.created = page[base + columnCreated] as number;
+    located.sub = page[row + columnSub] as number;
+    located.created = page[row + columnCreated] as number;
     located.version = version;
-    located.position = page[base + columnPosition] as number;
+    located.position = this.#positions.decode(page[row + columnPosition] as number, main);
     return true;
   }
 
-  #locateOlder(slot: number, atRevision: number, newestVersion: number, newestCreated: number): boolean {
-    const older = this.#older.get(slot);
-    if (older !== undefined && (older[0] as number) <= atRevision) {
-      // The newest revision is one more version than `older` holds.
-      return this.#locateIn(older, atRevision, newestCreated, newestVersion - 1);
-    }
-    const closed = this.#closed.get(slot) ?? noGenerations;
-    for (let index = closed.length - 1; index >= 0; index--) {
-      const generation = closed[index] as ClosedGeneration;
-      if ((generation.revs.at(-2) as number) <= atRevision) return false;
-      if ((generation.revs[0] as number) <= atRevision) {
-        return this.#locateIn(generation.revs, atRevision, generation.created, generation.version);
-      }
-    }
-    return false;
-  }
-
-  /** `lastVersion` is the version of the last revision in `revs`. */
-  #locateIn(revs: readonly number[], atRevision: number, created: number, lastVersion: number): boolean {
-    const index = lastAtOrBelow(revs, atRevision);
-    assert(index >= 0, "a generation that begins at or below the revision has one there");
+  #locateOlder(newestId: number, atRevision: number): boolean {
+    const id = this.#history.find(newestId, atRevision);
+    if (id === 0) return false;
+    const entry = this.#history.read(id, this.#entry);
+    if (entry.endMain <= atRevision || entry.version === 0) return false;
     const located = this.located;
-    located.main = revs[index * 2] as number;
-    located.sub = revs[index * 2 + 1] as number;
-    located.created = created;
-    located.version = lastVersion - (revs.length / 2 - index - 1);
+    located.main = entry.main;
+    located.sub = entry.sub;
+    located.created = entry.created;
+    located.version = entry.version;
     located.position = notInRing;
     return true;
   }
 
+  /** The lease of a revision of the slot's key; undefined unless it is the newest, since only that one's is kept. */
+  leaseAt(slot: number, { main, sub }: Located): bigint | undefined {
+    return this.#isNewest(slot, main, sub) ? this.#rows.lease(slot) : undefined;
+  }
+
+  /** The live keys that have a lease, each with it. */
+  *leasedKeys(): Generator<[string, bigint]> {
+    for (const slot of this.#rows.leasedSlots()) yield [this.keyOf(slot), this.#rows.lease(slot)];
+  }
+
   /** Visits keys in [lo, hi) ascending, deleted ones included; `hi` undefined = no upper bound. */
   visit(lo: string, hi: string | undefined, visitor: KeyVisitor): void {
-    if (this.#chunks.length === 0 || (hi !== undefined && hi <= lo)) return;
-    let chunkAt = this.#chunkIndexOf(lo);
-    const lastChunkAt = hi === undefined ? this.#chunks.length - 1 : this.#chunkIndexOf(hi);
-    let keyAt = (this.#chunks[chunkAt] as KeyChunk).lowerBound(lo);
+    const { chunks } = this.#keys;
+    if (chunks.length === 0 || (hi !== undefined && hi <= lo)) return;
+    let chunkAt = this.#keys.chunkIndexOf(lo);
+    const lastChunkAt = this.#lastChunkIndex(hi);
+    let keyAt = (chunks[chunkAt] as KeyChunk).lowerBound(lo);
     for (; chunkAt <= lastChunkAt; chunkAt++, keyAt = 0) {
-      const chunk = this.#chunks[chunkAt] as KeyChunk;
+      const chunk = chunks[chunkAt] as KeyChunk;
       // Only the last chunk can reach beyond `hi`, so no key is compared on the way.
       const end = hi !== undefined && chunkAt === lastChunkAt ? chunk.lowerBound(hi) : chunk.length;
       for (; keyAt < end; keyAt++) {
-        if (!visitor(chunk.slots[keyAt] as number)) return;
+        if (!visitor(chunk.slot(keyAt))) return;
       }
     }
   }
@@ -189,14 +178,15 @@ export class KeyIndex {
    * their counters, so counting at the current revision costs a few microseconds for a million keys.
    */
   *countTask(lo: string, hi: string | undefined, atRevision: number, budget: Budget): Task<number> {
+    const { chunks } = this.#keys;
     let count = 0;
     let from: string | undefined = lo;
-    while (from !== undefined && this.#chunks.length > 0 && (hi === undefined || from < hi)) {
-      const firstChunkAt = this.#chunkIndexOf(from);
-      const lastChunkAt = hi === undefined ? this.#chunks.length - 1 : this.#chunkIndexOf(hi);
+    while (from !== undefined && chunks.length > 0 && (hi === undefined || from < hi)) {
+      const firstChunkAt = this.#keys.chunkIndexOf(from);
+      const lastChunkAt = this.#lastChunkIndex(hi);
       let chunkAt = firstChunkAt;
       do {
-        const chunk = this.#chunks[chunkAt] as KeyChunk;
+        const chunk = chunks[chunkAt] as KeyChunk;
         const whole = chunkAt > firstChunkAt && (chunkAt < lastChunkAt || hi === undefined);
         if (whole && chunk.newestMain <= atRevision) {
           count += chunk.live;
@@ -207,48 +197,64 @@ export class KeyIndex {
         }
         chunkAt++;
       } while (chunkAt <= lastChunkAt && !budget.spent);
-      from = chunkAt <= lastChunkAt ? this.#firstKeys[chunkAt] : undefined;
+      from = chunkAt <= lastChunkAt ? (chunks[chunkAt] as KeyChunk).key(0) : undefined;
       if (from !== undefined) yield;
     }
     return count;
   }
 
   #countInChunk(chunk: KeyChunk, lo: string, hi: string | undefined, atRevision: number): number {
-    let count = 0;
+    const start = chunk.lowerBound(lo);
     const end = hi === undefined ? chunk.length : chunk.lowerBound(hi);
-    for (let at = chunk.lowerBound(lo); at < end; at++) {
-      if (this.locate(chunk.slots[at] as number, atRevision)) count++;
+    if (chunk.live === chunk.length && chunk.newestMain <= atRevision) return end - start;
+    let count = 0;
+    for (let at = start; at < end; at++) {
+      if (this.locate(chunk.slot(at), atRevision)) count++;
     }
     return count;
   }
 
   /** Whether a key in [lo, hi) has a revision at or above `revision`; `hi` undefined = no upper bound. */
   changedSince(lo: string, hi: string | undefined, revision: number): boolean {
-    if (this.#chunks.length === 0 || (hi !== undefined && hi <= lo)) return false;
-    const firstChunkAt = this.#chunkIndexOf(lo);
-    const lastChunkAt = hi === undefined ? this.#chunks.length - 1 : this.#chunkIndexOf(hi);
+    const { chunks } = this.#keys;
+    if (chunks.length === 0 || (hi !== undefined && hi <= lo)) return false;
+    const firstChunkAt = this.#keys.chunkIndexOf(lo);
+    const lastChunkAt = this.#lastChunkIndex(hi);
     for (let chunkAt = firstChunkAt; chunkAt <= lastChunkAt; chunkAt++) {
-      const chunk = this.#chunks[chunkAt] as KeyChunk;
+      const chunk = chunks[chunkAt] as KeyChunk;
       if (chunk.newestMain < revision) continue;
       const end = hi !== undefined && chunkAt === lastChunkAt ? chunk.lowerBound(hi) : chunk.length;
       for (let keyAt = chunkAt === firstChunkAt ? chunk.lowerBound(lo) : 0; keyAt < end; keyAt++) {
-        if (this.#get(chunk.slots[keyAt] as number, columnMain) >= revision) return true;
+        if (this.#rows.get(chunk.slot(keyAt), columnMain) >= revision) return true;
       }
     }
     return false;
   }
 
+  #lastChunkIndex(hi: string | undefined): number {
+    return hi === undefined ? this.#keys.chunks.length - 1 : this.#keys.chunkIndexOf(hi);
+  }
+
   /** Whether the newest revision of the slot's key is a tombstone. */
   isDeleted(slot: number): boolean {
-    return this.#get(slot, columnVersion) < 0;
+    return this.#rows.get(slot, columnVersion) === 0;
+  }
+
+  #isNewest(slot: number, main: number, sub: number): boolean {
+    return this.#rows.get(slot, columnMain) === main && this.#rows.get(slot, columnSub) === sub;
   }
 
   /** Whether revision (main, sub) of the slot's key is in the index. */
   contains(slot: number, main: number, sub: number): boolean {
-    if (this.#get(slot, columnMain) === main && this.#get(slot, columnSub) === sub) return true;
-    const older = this.#older.get(slot);
-    if (older !== undefined && includesRevision(older, main, sub)) return true;
-    return this.#closed.get(slot)?.some((generation) => includesRevision(generation.revs, main, sub)) ?? false;
+    if (this.#isNewest(slot, main, sub)) return true;
+    const history = this.#history;
+    for (let id = history.find(this.#rows.get(slot, columnHistory), main); id !== 0; id = history.previous(id)) {
+      const entry = history.read(id, this.#entry);
+      if (entry.endMain < main) break;
+      if (entry.version > 0 && entry.main === main && entry.sub === sub) return true;
+      if (entry.endsInTombstone && entry.endMain === main && entry.endSub === sub) return true;
+    }
+    return false;
   }
 
   /**
@@ -266,337 +272,179 @@ export class KeyIndex {
     return this.putAt(this.slotOf(key), key, main, sub, position);
   }
 
-  /** `put` for who knows the key's slot already: −1 when it has none. */
-  putAt(slot: number, key: string, main: number, sub: number, position: number): number {
-    if (slot < 0) return this.#insert(key, main, sub, position);
-    const chunk = this.#advance(slot, main, sub);
-    const page = this.#pages[slot >>> pageShift] as Float64Array;
-    const base = (slot & pageMask) * columnCount;
-    const version = page[base + columnVersion] as number;
-    if (version < 0) {
-      page[base + columnCreated] = main;
-      page[base + columnVersion] = 1;
-      chunk.live++;
-    } else {
-      page[base + columnVersion] = version + 1;
-    }
-    page[base + columnPosition] = position;
+  /** `put` for a caller that knows the key's slot already: −1 when it has none. */
+  putAt(knownSlot: number, key: string, main: number, sub: number, position: number, lease = 0n): number {
+    const slot = knownSlot < 0 ? this.#insert(key, main, sub, main, 1) : knownSlot;
+    if (knownSlot >= 0) this.#advance(slot, main, sub, false);
+    this.#rows.page(slot)[rowOf(slot) + columnPosition] = this.#positions.encode(position, main);
+    this.#rows.setLease(slot, lease);
     return slot;
   }
 
   /** Adds a revision that deletes the slot's key, which must be live. */
   tombstone(slot: number, main: number, sub: number): void {
-    const version = this.#get(slot, columnVersion);
-    assert(version > 0, "a tombstone follows a put");
-    const chunk = this.#advance(slot, main, sub);
-    this.#set(slot, columnVersion, -(version + 1));
-    this.#set(slot, columnPosition, notInRing);
-    chunk.live--;
+    assert(!this.isDeleted(slot), "a tombstone follows a put");
+    this.#advance(slot, main, sub, true);
+    this.#rows.setLease(slot, 0n);
   }
 
-  /** Makes the newest revision an older one and (main, sub) the newest one. */
-  #advance(slot: number, main: number, sub: number): KeyChunk {
-    const page = this.#pages[slot >>> pageShift] as Float64Array;
-    const base = (slot & pageMask) * columnCount;
-    const newestMain = page[base + columnMain] as number;
-    const newestSub = page[base + columnSub] as number;
-    assert(main > newestMain || (main === newestMain && sub > newestSub), "revisions of a key ascend");
-    let revs = this.#older.get(slot);
-    if (revs === undefined) revs = [newestMain, newestSub];
-    else revs.push(newestMain, newestSub);
-    const version = page[base + columnVersion] as number;
-    if (version < 0) {
-      this.#close(slot, { created: page[base + columnCreated] as number, version: -version, revs });
-      revs = undefined;
+  /** Moves the newest revision to the history and makes (main, sub) the newest one. */
+  #advance(slot: number, main: number, sub: number, tombstone: boolean): void {
+    const row = rowOf(slot);
+    const version = this.#rows.get(slot, columnVersion);
+    const page = this.#rows.pageFor(slot, Math.max(main, sub, version + 1, this.#history.endId));
+    const entry = this.#entry;
+    entry.main = page[row + columnMain] as number;
+    entry.sub = page[row + columnSub] as number;
+    assert(main > entry.main || (main === entry.main && sub > entry.sub), "revisions of a key ascend");
+    if (version > 0 || tombstone) {
+      entry.slot = slot;
+      entry.created = page[row + columnCreated] as number;
+      entry.version = version;
+      entry.endMain = main;
+      entry.endSub = sub;
+      entry.endsInTombstone = tombstone;
+      page[row + columnHistory] = this.#history.add(entry, page[row + columnHistory] as number);
     }
-    this.#older.set(slot, revs);
-    page[base + columnMain] = main;
-    page[base + columnSub] = sub;
-    const chunk = this.#chunkById[page[base + columnChunk] as number] as KeyChunk;
+    page[row + columnMain] = main;
+    page[row + columnSub] = sub;
+    page[row + columnVersion] = tombstone ? 0 : version + 1;
+    if (version === 0) page[row + columnCreated] = main;
+    const chunk = this.#keys.chunkOf(slot);
+    chunk.live += (tombstone ? 0 : 1) - (version === 0 ? 0 : 1);
     if (chunk.newestMain < main) chunk.newestMain = main;
-    return chunk;
   }
 
-  #close(slot: number, generation: ClosedGeneration): void {
-    const closed = this.#closed.get(slot);
-    if (closed === undefined) this.#closed.set(slot, [generation]);
-    else closed.push(generation);
+  #insert(key: string, main: number, sub: number, created: number, version: number): number {
+    const slot = this.#rows.allocate();
+    const page = this.#rows.pageFor(slot, Math.max(main, sub, created, version));
+    const row = rowOf(slot);
+    page[row + columnMain] = main;
+    page[row + columnSub] = sub;
+    page[row + columnCreated] = created;
+    page[row + columnVersion] = version;
+    page[row + columnPosition] = noPosition;
+    this.#keys.insert(key, slot);
+    return slot;
   }
 
   // --- restoring ---
 
   /**
-   * Adds a row met while the database is read in order at boot, to an index that was empty before. Keys are only
-   * collected in the table; `finishRestore` orders them. For the first row of a key, `created` and `version` are the
-   * record's (0 and 1 for a tombstone).
+   * Adds a row met while the database is read in order. `created` and `version` are the record's; as in etcd, they count
+   * only for the first row of a key.
    */
-  restore(key: string, main: number, sub: number, tombstone: boolean, created: number, version: number): void {
-    this.#scratch ??= this.#newChunk();
-    const slot = this.slotOf(key);
-    if (slot < 0) {
-      const signed = tombstone ? -1 : version;
-      this.#addSlot(key, main, sub, tombstone ? 0 : created, signed, notInRing, this.#scratch.id);
-    } else if (!tombstone) {
-      this.putAt(slot, key, main, sub, notInRing);
-    } else if (!this.isDeleted(slot)) {
-      this.tombstone(slot, main, sub);
+  restore(
+    key: string,
+    main: number,
+    sub: number,
+    tombstone: boolean,
+    created: number,
+    version: number,
+    lease = 0n,
+  ): void {
+    let slot = this.slotOf(key);
+    if (slot < 0 && !tombstone) slot = this.#insert(key, main, sub, created, Math.max(1, version));
+    else {
+      // A compaction may have removed the put before a tombstone.
+      if (slot < 0) slot = this.#insert(key, 0, 0, 0, 0);
+      this.#advance(slot, main, sub, tombstone);
+      this.#rows.page(slot)[rowOf(slot) + columnPosition] = noPosition;
     }
-    // A tombstone behind a tombstone is a row that etcd logs and ignores.
+    this.#rows.setLease(slot, tombstone ? 0n : lease);
   }
 
-  /** Orders the restored keys: one sort, full chunks. */
-  *finishRestore(budget: Budget): Task<void> {
-    // An index that was empty has given out its slots in order.
-    const slots = yield* orderKeysTask(this.#keys, budget);
-    this.#scratch = undefined;
-    this.#chunkById = [];
-    // Three quarters full: what comes next is as likely to fall between as behind.
-    const length = Math.ceil((this.#chunkKeysMax * 3) / 4);
-    for (let lo = 0; lo < slots.length; lo += length) {
-      const chunk = this.#newChunk();
-      const part = slots.subarray(lo, lo + length);
-      this.#adopt(chunk, part);
-      this.#chunks.push(chunk);
-      this.#firstKeys.push(chunk.key(0));
-      budget.left -= length / 4;
-      if (budget.spent) yield;
-    }
-  }
-
-  /** Appends keys to a chunk. */
-  #adopt(chunk: KeyChunk, slots: ArrayLike<number>): void {
-    chunk.append(slots);
-    for (let at = 0; at < slots.length; at++) {
-      const slot = slots[at] as number;
-      this.#set(slot, columnChunk, chunk.id);
-      if (!this.isDeleted(slot)) chunk.live++;
-      const main = this.#get(slot, columnMain);
-      if (chunk.newestMain < main) chunk.newestMain = main;
-    }
-  }
+  /** @deprecated It does nothing: `restore` keeps the keys in order. */
+  *finishRestore(_budget: Budget): Task<void> {}
 
   // --- compaction ---
 
   /**
-   * Forgets what compaction at `atRevision` makes unreachable of the keys in [lo, ∞), up to `keysMax` of them.
-   * `kept` counts keys that keep a revision at or below `atRevision`.
+   * Forgets what a compaction at `atRevision` makes unreachable, up to `entriesMax` entries of the history, and passes
+   * those rows to `onDead`: of each key the older ones first. Returns whether more remains.
    */
-  compact(lo: string, atRevision: number, keysMax: number): { next: string | undefined; kept: number } {
-    const removed: string[] = [];
-    let kept = 0;
-    let visited = 0;
-    let next: string | undefined;
-    this.visit(lo, undefined, (slot) => {
-      if (visited++ === keysMax) {
-        next = this.keyOf(slot);
-        return false;
-      }
-      const outcome = this.#compactSlot(slot, atRevision);
-      if (outcome === "removed") removed.push(this.keyOf(slot));
-      if (outcome === "kept") kept++;
-      return true;
-    });
-    for (const key of removed) this.#remove(key);
-    return { next, kept };
+  dropHistory(atRevision: number, entriesMax: number, onDead: DeadRowVisitor): boolean {
+    const history = this.#history;
+    for (let count = 0; count < entriesMax; count++) {
+      if (history.firstId === history.endId) return false;
+      const entry = history.read(history.firstId, this.#entry);
+      if (entry.endMain >= atRevision) return this.#dropPutsEndingAt(atRevision, entriesMax - count, onDead);
+      this.#dropFirst(entry, onDead);
+    }
+    return true;
   }
 
-  #compactSlot(slot: number, atRevision: number): "removed" | "kept" | "newer" {
-    const main = this.#get(slot, columnMain);
-    if (main < atRevision && this.isDeleted(slot)) return "removed";
-    const closed = this.#closed.get(slot);
-    if (closed !== undefined) {
-      const generationAt = closed.findIndex((generation) => (generation.revs.at(-2) as number) >= atRevision);
-      if (generationAt >= 0) {
-        closed.splice(0, generationAt);
-        const generation = closed[0] as ClosedGeneration;
-        const index = lastAtOrBelow(generation.revs, atRevision);
-        if (index > 0) generation.revs = generation.revs.slice(index * 2);
-        return index >= 0 ? "kept" : "newer";
-      }
-      this.#closed.delete(slot);
-    }
-    if (main <= atRevision) {
-      this.#older.set(slot, undefined);
-      return "kept";
-    }
-    const older = this.#older.get(slot);
-    if (older === undefined) return "newer";
-    const index = lastAtOrBelow(older, atRevision);
-    if (index > 0) this.#older.set(slot, older.slice(index * 2));
-    return index >= 0 ? "kept" : "newer";
+  #dropFirst(
+    { slot, main, sub, version, endMain, endSub, endsInTombstone }: HistoryEntry,
+    onDead: DeadRowVisitor,
+  ): void {
+    this.#history.dropFirst();
+    if (version > 0) onDead(main, sub, false);
+    if (!endsInTombstone) return;
+    onDead(endMain, endSub, true);
+    if (!this.#isNewest(slot, endMain, endSub)) return;
+    this.#keys.remove(slot);
+    this.#rows.free(slot);
   }
 
-  #remove(key: string): void {
-    const slot = this.slotOf(key);
-    this.#slotByKey.remove(key);
-    const chunkAt = this.#chunkIndexOf(key);
-    const chunk = this.#chunks[chunkAt] as KeyChunk;
-    const keyAt = chunk.lowerBound(key);
-    assert(keyAt < chunk.length && chunk.slots[keyAt] === slot, "a key of the table is in its chunk");
-    chunk.remove(keyAt);
-    if (!this.isDeleted(slot)) chunk.live--;
-    this.#keys.set(slot, "");
-    this.#older.set(slot, undefined);
-    this.#closed.delete(slot);
-    this.#freeSlots.push(slot);
-    if (chunk.length === 0) {
-      this.#dropChunk(chunkAt);
-      return;
+  /** A tombstone exactly at the compacted revision stays for watchers, so these entries do too. */
+  #dropPutsEndingAt(atRevision: number, entriesMax: number, onDead: DeadRowVisitor): boolean {
+    const history = this.#history;
+    this.#compactedId = Math.max(this.#compactedId, history.firstId);
+    for (let count = 0; count < entriesMax; count++) {
+      const id = this.#compactedId;
+      if (id === history.endId) return false;
+      const { main, sub, version, endMain } = history.read(id, this.#entry);
+      if (endMain > atRevision) return false;
+      this.#compactedId++;
+      if (version === 0 || (main === atRevision && this.#followsTombstoneAt(id, atRevision))) continue;
+      onDead(main, sub, false);
+      history.forgetPut(id);
     }
-    if (keyAt === 0) this.#firstKeys[chunkAt] = chunk.key(0);
-    const right = this.#chunks[chunkAt + 1];
-    if (right !== undefined && chunk.length + right.length <= this.#chunkKeysMax / 2) {
-      this.#adopt(chunk, right.splitOff(0));
-      this.#dropChunk(chunkAt + 1);
-    }
+    return true;
   }
 
-  #dropChunk(chunkAt: number): void {
-    const { id } = this.#chunks[chunkAt] as KeyChunk;
-    this.#chunks.splice(chunkAt, 1);
-    this.#firstKeys.splice(chunkAt, 1);
-    this.#chunkById[id] = undefined;
-    this.#freeChunkIds.push(id);
+  /** Whether the same transaction deleted the key before it made this put. What follows a kept tombstone is kept. */
+  #followsTombstoneAt(id: number, revision: number): boolean {
+    for (let older = this.#history.previous(id); older !== 0; older = this.#history.previous(older)) {
+      const entry = this.#history.read(older, this.#entry);
+      if (entry.endMain < revision) break;
+      if (entry.endsInTombstone) return true;
+    }
+    return false;
   }
 
-  /** Throws unless the invariants above hold; for tests. */
+  /** Whether a compaction at `atRevision` keeps any revision at or below it, be it only a tombstone. */
+  *keepsAnyTask(atRevision: number, budget: Budget): Task<boolean> {
+    if ((yield* this.countTask("", undefined, atRevision, budget)) > 0) return true;
+    // Without live keys, a change at this very revision was a deletion.
+    for (let id = this.#history.firstId; id < this.#history.endId; id++) {
+      const { endMain } = this.#history.read(id, this.#entry);
+      if (endMain >= atRevision) return endMain === atRevision;
+      budget.left -= 0.05;
+      if (budget.spent) yield;
+    }
+    return false;
+  }
+
+  /** @deprecated Use `dropHistory`. This compacts all keys at once; `kept` is 0 only if no revision is kept. */
+  compact(_lo: string, atRevision: number, _keysMax: number): { next: string | undefined; kept: number } {
+    const budget = new Budget(Number.POSITIVE_INFINITY);
+    this.dropHistory(atRevision, budget.left, () => {});
+    const live = runToEnd(this.countTask("", undefined, atRevision, budget));
+    return { next: undefined, kept: live || Number(runToEnd(this.keepsAnyTask(atRevision, budget))) };
+  }
+
+  /** Throws unless the index is consistent; for tests. */
   validate(): void {
-    let previous: string | undefined;
-    let keyCount = 0;
-    for (const [chunkAt, chunk] of this.#chunks.entries()) {
-      chunk.validate();
-      assert(this.#firstKeys[chunkAt] === chunk.key(0), "the first keys are those of the chunks");
-      assert(this.#chunkById[chunk.id] === chunk, "a chunk is found by its id");
-      let live = 0;
-      for (let keyAt = 0; keyAt < chunk.length; keyAt++) {
-        const key = chunk.key(keyAt);
-        const slot = chunk.slots[keyAt] as number;
-        assert(previous === undefined || previous < key, "keys ascend");
-        assert(this.slotOf(key) === slot, "a key's slot is that of the table");
-        assert(this.#get(slot, columnChunk) === chunk.id, "a slot knows its chunk");
-        assert(this.#get(slot, columnMain) <= chunk.newestMain, "no key of a chunk is newer than the chunk");
-        if (!this.isDeleted(slot)) live++;
-        previous = key;
-      }
-      assert(live === chunk.live, "a chunk counts its live keys");
-      keyCount += chunk.length;
+    this.#keys.validate();
+    let previousEnd = 0;
+    for (let id = this.#history.firstId; id < this.#history.endId; id++) {
+      const { slot, endMain } = this.#history.read(id, this.#entry);
+      assert(previousEnd <= endMain, "the history ascends");
+      assert(this.slotOf(this.keyOf(slot)) === slot, "an entry of the history belongs to a key");
+      assert(this.#rows.get(slot, columnHistory) >= id, "a key knows its newest entry");
+      previousEnd = endMain;
     }
-    assert(keyCount === this.size, "every key is in one chunk");
   }
-
-  // --- chunks and slots ---
-
-  #insert(key: string, main: number, sub: number, position: number): number {
-    if (this.#chunks.length === 0) {
-      this.#chunks.push(this.#newChunk());
-      this.#firstKeys.push(key);
-    }
-    let chunkAt = this.#chunkIndexOf(key);
-    let chunk = this.#chunks[chunkAt] as KeyChunk;
-    let keyAt = chunk.lowerBound(key);
-    if (chunk.isFull) {
-      const splitAt = this.#split(chunkAt, keyAt);
-      if (keyAt >= splitAt) {
-        chunkAt++;
-        keyAt -= splitAt;
-        chunk = this.#chunks[chunkAt] as KeyChunk;
-      }
-    }
-    const slot = this.#addSlot(key, main, sub, main, 1, position, chunk.id);
-    chunk.insert(keyAt, slot);
-    chunk.live++;
-    if (chunk.newestMain < main) chunk.newestMain = main;
-    if (keyAt === 0) this.#firstKeys[chunkAt] = key;
-    return slot;
-  }
-
-  /** Splits a full chunk and returns how many keys stayed in it. */
-  #split(chunkAt: number, insertAt: number): number {
-    const chunk = this.#chunks[chunkAt] as KeyChunk;
-    // Ascending inserts leave full chunks behind instead of half full ones.
-    const appending = chunkAt === this.#chunks.length - 1 && insertAt === chunk.length;
-    const splitAt = appending ? chunk.length : chunk.length >>> 1;
-    const right = this.#newChunk();
-    right.newestMain = chunk.newestMain;
-    if (!appending) this.#adopt(right, chunk.splitOff(splitAt));
-    chunk.live -= right.live;
-    this.#chunks.splice(chunkAt + 1, 0, right);
-    this.#firstKeys.splice(chunkAt + 1, 0, appending ? "" : right.key(0));
-    return splitAt;
-  }
-
-  #newChunk(): KeyChunk {
-    const id = this.#freeChunkIds.pop() ?? this.#chunkById.length;
-    const chunk = new KeyChunk(id, this.#keys, this.#chunkKeysMax);
-    this.#chunkById[id] = chunk;
-    return chunk;
-  }
-
-  /** Index of the chunk where `key` is or would be; 0 when there is no chunk. */
-  #chunkIndexOf(key: string): number {
-    const firstKeys = this.#firstKeys;
-    let lo = 0;
-    let hi = firstKeys.length;
-    while (lo < hi) {
-      const middle = (lo + hi) >>> 1;
-      if ((firstKeys[middle] as string) <= key) lo = middle + 1;
-      else hi = middle;
-    }
-    return Math.max(0, lo - 1);
-  }
-
-  #addSlot(
-    key: string,
-    main: number,
-    sub: number,
-    created: number,
-    version: number,
-    position: number,
-    chunkId: number,
-  ): number {
-    let slot = this.#freeSlots.pop();
-    if (slot === undefined) {
-      slot = this.#keys.length;
-      this.#keys.push(key);
-      this.#older.push(undefined);
-      if ((slot & pageMask) === 0) this.#pages.push(new Float64Array(slotsPerPage * columnCount));
-    } else this.#keys.set(slot, key);
-    this.#slotByKey.add(key, slot);
-    const page = this.#pages[slot >>> pageShift] as Float64Array;
-    const base = (slot & pageMask) * columnCount;
-    page[base + columnMain] = main;
-    page[base + columnSub] = sub;
-    page[base + columnCreated] = created;
-    page[base + columnVersion] = version;
-    page[base + columnPosition] = position;
-    page[base + columnChunk] = chunkId;
-    return slot;
-  }
-
-  #get(slot: number, column: number): number {
-    return (this.#pages[slot >>> pageShift] as Float64Array)[(slot & pageMask) * columnCount + column] as number;
-  }
-
-  #set(slot: number, column: number, value: number): void {
-    (this.#pages[slot >>> pageShift] as Float64Array)[(slot & pageMask) * columnCount + column] = value;
-  }
-}
-
-/** Index of the last revision in `revs` (main, sub pairs, ascending) with main ≤ `atRevision`, or −1. */
-function lastAtOrBelow(revs: readonly number[], atRevision: number): number {
-  let lo = 0;
-  let hi = revs.length / 2;
-  while (lo < hi) {
-    const middle = (lo + hi) >>> 1;
-    if ((revs[middle * 2] as number) <= atRevision) lo = middle + 1;
-    else hi = middle;
-  }
-  return lo - 1;
-}
-
-function includesRevision(revs: readonly number[], main: number, sub: number): boolean {
-  for (let index = lastAtOrBelow(revs, main); index >= 0 && revs[index * 2] === main; index--) {
-    if (revs[index * 2 + 1] === sub) return true;
-  }
-  return false;
 }

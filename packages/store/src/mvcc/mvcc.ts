@@ -11,8 +11,10 @@ import type { Backend, RecordVisitor } from "../backend.js";
 import { Budget, runToEnd, type Task } from "../budget.js";
 import type { Change, WatchSource } from "../watch/source.js";
 import { ByteArena } from "./byte-arena.js";
+import { ChangeLog } from "./change-log.js";
 import { Compactor, type Completion, finishedCompactKey, scheduledCompactKey } from "./compactor.js";
 import { type Crc32c, HashCache, hashTask, type KeyValueHash } from "./hash.js";
+import { indexPieces } from "./index-image.js";
 import { KeyIndex } from "./key-index.js";
 import { OperationCounts } from "./operation-counts.js";
 import { Pins } from "./pins.js";
@@ -52,6 +54,11 @@ export interface MvccOptions {
   readonly ringBufferBytes?: number;
   /** Keys in a chunk of the index; for tests. */
   readonly indexChunkKeys?: number;
+  /**
+   * Whether a compaction that is accepted now leaves etcd's hash behind, for which it reads all rows. `physical`: a client
+   * waits for it. Default: always.
+   */
+  readonly hashesCompaction?: (compaction: { readonly physical: boolean; readonly backend: Backend }) => boolean;
 }
 
 const ringSizeBytesDefault = 64 << 20;
@@ -113,6 +120,16 @@ export class Mvcc implements WatchSource {
   /** How many keys there are. */
   get keyCount(): number {
     return this.#index.liveCount;
+  }
+
+  /** About as many as the database has rows of keys. */
+  get revisionCount(): number {
+    return this.#index.revisionCount;
+  }
+
+  /** The memory that the index uses; takes a millisecond for 50 million keys. */
+  get indexBytes(): number {
+    return this.#index.sizeBytes;
   }
 
   /** Throws unless the index keeps its invariants; for tests. */
@@ -186,6 +203,28 @@ export class Mvcc implements WatchSource {
       crc32c: this.#options.crc32c,
       counts: this.counts,
     });
+  }
+
+  // --- checkpoints of the index ---
+
+  /** Undefined unless the index was loaded from a checkpoint, or a log was started. A new database ends it. */
+  get changeLog(): ChangeLog | undefined {
+    return this.#index.changes;
+  }
+
+  /** Logs the changes from now on. Compactions wait until the log allows them, or is stopped. */
+  startChangeLog(bytesMax: number): ChangeLog {
+    this.#index.changes = new ChangeLog(this.#txn === undefined ? this.#currentRevision : undefined, bytesMax);
+    return this.#index.changes;
+  }
+
+  stopChangeLog(): void {
+    this.#index.changes = undefined;
+  }
+
+  /** The index as it was at `revision`, in pieces. The change log must hold back compactions until the last one. */
+  indexPieces(revision: number, pieceBytes: number): Iterable<Uint8Array> {
+    return indexPieces(this.#index, revision, pieceBytes);
   }
 
   // --- reading ---
@@ -328,6 +367,7 @@ export class Mvcc implements WatchSource {
     assert(this.#txn === txn, "the open transaction is published");
     this.#txn = undefined;
     txn.countAsEnded();
+    this.#index.changes?.publish(txn.currentRevision);
     if (txn.changeCount === 0) return;
     this.#currentRevision = txn.beginRevision + 1;
     this.#listener?.(this.#currentRevision, txn.changes);
@@ -336,15 +376,19 @@ export class Mvcc implements WatchSource {
   // --- compaction ---
 
   /** Accepts or refuses a compaction. From now on reads below `revision` fail; the work is done by `compactionStep`. */
-  compact(revision: number): CompactionOutcome {
+  compact(revision: number, { physical = false }: { readonly physical?: boolean } = {}): CompactionOutcome {
+    const isHashed = (): boolean => this.#options.hashesCompaction?.({ physical, backend: this.#backend }) ?? true;
+    // A client does not wait for the long hash of an earlier compaction.
+    if (physical && !isHashed()) this.#compactor.skipHashes();
     if (revision <= this.#compactRevision) return { reason: "compacted", completion: this.#compactor.addBarrier() };
     if (revision > this.#currentRevision) return { reason: "futureRev", completion: undefined };
     const scheduled = storedRevision(this.#backend, scheduledCompactKey);
     const finished = scheduled === storedRevision(this.#backend, finishedCompactKey);
-    const previous = { compactRevision: this.#compactRevision, finished };
+    // After an unfinished compaction, the hash would mean nothing to other members.
+    const hashedFrom = finished && isHashed() ? this.#compactRevision : undefined;
     this.#compactRevision = revision;
     this.#backend.put("meta", scheduledCompactKey, encodeRevisionKey(revision, 0));
-    return { reason: undefined, completion: this.#compactor.add(revision, previous) };
+    return { reason: undefined, completion: this.#compactor.add(revision, hashedFrom) };
   }
 
   /** Whether there is compaction work to do. */

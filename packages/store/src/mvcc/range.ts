@@ -233,7 +233,7 @@ function* readInKeyOrder(read: Read): Task<RangeResult> {
   let kvCount = 0;
   let lastSlot = -1;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
-    if (request.keysOnly) appendKeyOnly(read, index.keyOf(slot), index.located);
+    if (request.keysOnly) appendKeyOnly(read, slot, index.located);
     else budget.spendOnBytes(records.append(index.located, arena, recordChunkTag));
     lastSlot = slot;
     return ++kvCount < limit;
@@ -249,7 +249,7 @@ function* readInKeyOrder(read: Read): Task<RangeResult> {
 
 /** A key that passed the filters. `chunk` only when its value decides the order. */
 interface Selected extends Located {
-  readonly key: string;
+  readonly slot: number;
   readonly chunk: Uint8Array | undefined;
   /** The value inside `chunk`; empty without one. */
   readonly value: Uint8Array;
@@ -267,29 +267,29 @@ function* readSelected(read: Read): Task<RangeResult> {
   const chunks = new ByteArena();
   let count = 0;
   let valueBytesMax = 0;
-  let lastVisited: string | undefined;
+  let lastSlot = -1;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
     count++;
-    const key = index.keyOf(slot);
-    lastVisited = key;
+    lastSlot = slot;
     const { main, sub, created, version, position } = index.located;
     if (!passesFilters(request, main, created)) return true;
     const chunk = byValue ? chunks.last(records.append(index.located, chunks, recordChunkTag)) : undefined;
     if (chunk !== undefined) budget.spendOnBytes(chunk.length);
     const value = chunk === undefined ? emptyBytes : decodeRecord(recordOfChunk(chunk)).value;
     valueBytesMax = Math.max(valueBytesMax, value.length);
-    selected.push({ key, main, sub, created, version, position, chunk, value });
+    selected.push({ slot, main, sub, created, version, position, chunk, value });
     return selected.length < selectedMax;
   });
-  if (selected.length === selectedMax && lastVisited !== undefined) {
-    count += yield* index.countTask(keyAfter(lastVisited), interval.hi, atRevision, budget);
+  if (selected.length === selectedMax) {
+    count += yield* index.countTask(keyAfter(index.keyOf(lastSlot)), interval.hi, atRevision, budget);
   }
   const compare = comparison(request, budget);
   const sorted = compare === undefined ? selected : yield* sortTask(selected, compare, budget, valueBytesMax);
+  if (compare === undefined && request.sortOrder === sortOrder.descend) sorted.reverse();
   const more = request.limit > 0 && sorted.length > request.limit;
   if (more) sorted.length = request.limit;
   for (const entry of sorted) {
-    if (request.keysOnly) appendKeyOnly(read, entry.key, entry);
+    if (request.keysOnly) appendKeyOnly(read, entry.slot, entry);
     else if (entry.chunk === undefined) budget.spendOnBytes(records.append(entry, arena, recordChunkTag));
     else {
       arena.append(entry.chunk, 0, entry.chunk.length);
@@ -298,7 +298,8 @@ function* readSelected(read: Read): Task<RangeResult> {
     budget.left--;
     if (budget.spent) yield;
   }
-  const lastKey = sorted.at(-1)?.key;
+  const last = sorted.at(-1);
+  const lastKey = last === undefined ? undefined : index.keyOf(last.slot);
   return { kind: "range", revision: read.revision, count, more, kvs: arena.view(), kvCount: sorted.length, lastKey };
 }
 
@@ -310,14 +311,17 @@ function passesFilters(request: RangeRequest, modRevision: number, createRevisio
   return minCreateRevision === 0 || createRevision >= minCreateRevision;
 }
 
-/** How the selected keys are ordered; undefined when they already are. */
+/** How the selected keys are ordered; undefined when it is by key, as they were found. */
 function comparison(request: RangeRequest, budget: Budget): ((left: Selected, right: Selected) => number) | undefined {
   const ascending = ascendingComparison(request.sortTarget, budget);
-  if (request.sortOrder === sortOrder.descend) return (left, right) => ascending(right, left);
-  return request.sortTarget === sortTarget.key ? undefined : ascending;
+  if (ascending === undefined || request.sortOrder !== sortOrder.descend) return ascending;
+  return (left, right) => ascending(right, left);
 }
 
-function ascendingComparison(target: number, budget: Budget): (left: Selected, right: Selected) => number {
+function ascendingComparison(
+  target: number,
+  budget: Budget,
+): ((left: Selected, right: Selected) => number) | undefined {
   switch (target) {
     case sortTarget.version:
       return (left, right) => left.version - right.version;
@@ -331,15 +335,21 @@ function ascendingComparison(target: number, budget: Budget): (left: Selected, r
         return compareBytes(left.value, right.value);
       };
     default:
-      return (left, right) => (left.key < right.key ? -1 : left.key > right.key ? 1 : 0);
+      return undefined;
   }
 }
 
-/** A KeyValue without its value. The lease is not in the index, so the record is read. */
-function appendKeyOnly({ arena, records, budget }: Read, key: string, at: Located): void {
-  const record = records.record(at);
-  budget.spendOnBytes(record.length);
-  const meta = decodeRecord(record);
+/** A KeyValue without its value. The record is read only for the lease of a revision that is not the key's newest. */
+function appendKeyOnly({ arena, index, records, budget }: Read, slot: number, at: Located): void {
+  let lease = index.leaseAt(slot, at);
+  if (lease === undefined) {
+    const record = records.record(at);
+    budget.spendOnBytes(record.length);
+    lease = decodeRecord(record).lease;
+  }
+  const meta = { createRevision: at.created, modRevision: at.main, version: at.version, lease };
+  const key = index.keyOf(slot);
+  budget.spendOnBytes(key.length);
   const length = sizeRecord(key, 0, meta);
   const offset = arena.reserve(sizeChunk(length));
   const target = arena.target;

@@ -1,6 +1,5 @@
 /**
  * Building the index from the database, at boot and after a snapshot replaced it. Source: mvcc/kvstore.go `restore`.
- * Rows are read in order into a map, keys are sorted once; a million keys one by one would take three times as long.
  */
 
 import { latin1FromBytes } from "@etcd-ts/api";
@@ -19,7 +18,7 @@ export interface Restored {
   /** The compaction that was accepted but not finished, if any. */
   readonly unfinishedCompactRevision: number | undefined;
   /** Key → lease of every live key that has one. */
-  readonly leases: ReadonlyMap<string, bigint>;
+  readonly leases: Iterable<[string, bigint]>;
 }
 
 /** What a row costs: it is read from the database, and its key goes into the index. */
@@ -31,13 +30,18 @@ const rowUnits = 4;
  */
 export class RestoringIndex {
   readonly index: KeyIndex;
-  readonly leases: Map<string, bigint> = new Map();
-  #newestMain = 0;
+  #newestMain: number;
   #isComplete = false;
 
-  /** `index` is empty. */
-  constructor(index: KeyIndex = new KeyIndex()) {
+  /** `index` has all revisions up to `newestMain`, and no others. */
+  constructor(index: KeyIndex = new KeyIndex(), newestMain = 0) {
     this.index = index;
+    this.#newestMain = newestMain;
+  }
+
+  /** Key → lease of every live key that has one; a new map. */
+  get leases(): Map<string, bigint> {
+    return new Map(this.index.leasedKeys());
   }
 
   /** The main revision of the last row; 0 when there was none. */
@@ -53,21 +57,20 @@ export class RestoringIndex {
   add(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     const record = decodeRecord(value);
     const key = latin1FromBytes(record.key);
-    this.index.restore(key, main, sub, tombstone, record.createRevision, record.version);
-    if (!tombstone && record.lease !== 0n) this.leases.set(key, record.lease);
-    else this.leases.delete(key);
+    this.index.restore(key, main, sub, tombstone, record.createRevision, record.version, record.lease);
+    this.index.changes?.add(key, main, sub, tombstone, record.lease);
     this.#newestMain = main;
   }
 
   /** There are no more rows. Once. */
   *finishTask(budget: Budget): Task<true> {
-    yield* this.index.finishRestore(budget);
+    if (budget.spent) yield;
     this.#isComplete = true;
     return true;
   }
 }
 
-/** Reads everything into `rows`, unless they are complete: then they are those of `backend`. */
+/** Reads what `rows` does not have yet. If it is complete, its rows are those of `backend`. */
 export function* restoreTask(backend: Backend, rows: RestoringIndex, budget: Budget): Task<Restored> {
   if (!rows.isComplete) {
     yield* readRows(backend, rows, budget);
@@ -77,11 +80,18 @@ export function* restoreTask(backend: Backend, rows: RestoringIndex, budget: Bud
   const scheduledRevision = storedRevision(backend, scheduledCompactKey) ?? 0;
   const currentRevision = Math.max(1, compactRevision, scheduledRevision, rows.newestMain);
   const unfinishedCompactRevision = scheduledRevision > Math.max(compactRevision, 0) ? scheduledRevision : undefined;
-  return { index: rows.index, currentRevision, compactRevision, unfinishedCompactRevision, leases: rows.leases };
+  rows.index.changes?.publish(currentRevision);
+  return {
+    index: rows.index,
+    currentRevision,
+    compactRevision,
+    unfinishedCompactRevision,
+    leases: rows.index.leasedKeys(),
+  };
 }
 
 function* readRows(backend: Backend, rows: RestoringIndex, budget: Budget): Task<void> {
-  let next: { main: number; sub: number } | undefined = { main: 1, sub: 0 };
+  let next: { main: number; sub: number } | undefined = { main: rows.newestMain + 1, sub: 0 };
   while (next !== undefined) {
     const from: { main: number; sub: number } = next;
     next = undefined;

@@ -1,150 +1,163 @@
 /**
- * Finds the slots of keys: hashes and slots side by side in typed arrays, by open addressing. A key's pair is found in one
- * place of the memory, and its string is read only if the hash is equal, where a `Map` of strings reads a bucket, its
- * entries and the string of each of them: with many keys all of these are waited for.
+ * Finds the slots of keys: hashes and slots side by side in typed arrays, by open addressing. A key's bytes are read only
+ * if its hash is equal.
  *
- * Whoever chooses keys can choose them so that their hashes are equal. So a pair lies at most `probesMax` behind its place;
- * what finds no room there is kept in a `Map`, whose hashes nobody can foresee.
+ * A client can choose keys whose hashes are equal. So a pair lies at most `probesMax` behind its place. A key that finds no
+ * room there is left out, and lookups in its shard then fall back on the search in key order.
  *
- * There are many small arrays, each doubled alone, so that no put waits until all pairs have moved.
+ * There are many small arrays, each resized alone, so that no put waits until all pairs have moved.
  */
 
-import { assert } from "@etcd-ts/api";
-
-/** Keys by slot. */
-export interface KeyOfSlot {
-  get(slot: number): string;
+/** The keys themselves. */
+export interface KeySource {
+  hasKey(slot: number, key: string): boolean;
+  /** The slot of a key without the help of this table, or −1. */
+  search(key: string): number;
 }
 
 const shardBits = 8;
 const shardCount = 1 << shardBits;
+const placeBits = 32 - shardBits;
+const placeMask = (1 << placeBits) - 1;
+const placeScale = 1 / (1 << placeBits);
 /** A pair is a hash and one of: `free`, `gone` for a key that was removed, its slot + 1. */
 const pairLength = 2;
 const free = 0;
-const gone = 0xffff_ffff;
-/** Pairs that are looked at, at most. */
-const probesMax = 32;
+const gone = -1;
+const probesMaxDefault = 512;
 const pairsMin = 8;
-/** Characters of a key that its hash depends on, at most. */
-const hashedMax = 256;
+/** The share of pairs that may be in use, and the share right after a resize. Small shards have more room, for speed. */
+const loadMax = 0.8;
+const loadResized = 0.62;
+const smallShardKeys = 256;
+const smallLoadResized = 0.3;
+
+/** The pairs of every shard that was never written. */
+const noPairs = new Int32Array(pairLength);
 
 export class SlotTable {
-  readonly #keys: KeyOfSlot;
-  /** By the upper bits of the hash; the lower ones say where in it a pair belongs. Lengths are powers of two. */
-  readonly #shards: Uint32Array[] = Array.from({ length: shardCount }, () => noPairs);
-  /** By shard: pairs that are not free, and how many of them there may be. */
-  readonly #used = new Uint32Array(shardCount);
-  readonly #usedMax = new Uint32Array(shardCount);
-  /** Keys whose pairs found no room. */
-  readonly #others = new Map<string, number>();
-  #size = 0;
+  readonly #keys: KeySource;
+  readonly #probesMax: number;
+  /** By the upper bits of the hash; the lower ones say where in it a pair belongs. */
+  readonly #shards: Int32Array[] = Array.from({ length: shardCount }, () => noPairs);
+  /** By shard: pairs that have a slot, pairs that may still be taken, and keys that were left out. */
+  readonly #counts = new Int32Array(shardCount);
+  readonly #room = new Int32Array(shardCount);
+  readonly #leftOut = new Int32Array(shardCount);
 
-  /** `keys` knows the key of each slot that is in the table. */
-  constructor(keys: KeyOfSlot) {
+  /** `probesMax` is for tests. */
+  constructor(keys: KeySource, probesMax: number = probesMaxDefault) {
     this.#keys = keys;
+    this.#probesMax = probesMax;
   }
 
-  get size(): number {
-    return this.#size;
+  get sizeBytes(): number {
+    return this.#shards.reduce((sum, shard) => sum + shard.byteLength, 0);
   }
 
   /** The slot of a key, or −1. */
-  get(key: string): number {
-    const hash = hashOf(key);
-    const shard = this.#shards[hash >>> (32 - shardBits)] as Uint32Array;
-    const at = this.#find(shard, hash, key);
-    if (at >= 0) return (shard[at + 1] as number) - 1;
-    return this.#others.size === 0 ? -1 : (this.#others.get(key) ?? -1);
+  get(key: string, hash: number): number {
+    const number = hash >>> placeBits;
+    const shard = this.#shards[number] as Int32Array;
+    let at = placeOf(hash, shard);
+    for (let probes = this.#probesMax; probes > 0; probes--) {
+      const value = shard[at + 1] as number;
+      if (value === free) break;
+      if (shard[at] === hash && value !== gone && this.#keys.hasKey(value - 1, key)) return value - 1;
+      at += pairLength;
+      if (at === shard.length) at = 0;
+    }
+    return this.#leftOut[number] === 0 ? -1 : this.#keys.search(key);
   }
 
   /** Adds a key that is not there. */
-  add(key: string, slot: number): void {
-    const hash = hashOf(key);
-    const number = hash >>> (32 - shardBits);
-    if (this.#used[number] === this.#usedMax[number]) this.#rebuild(number);
-    this.#size++;
-    if (!this.#place(number, hash, slot)) this.#others.set(key, slot);
+  add(hash: number, slot: number): void {
+    const number = hash >>> placeBits;
+    if (this.#room[number] === 0) this.#resize(number, this.#counts[number] as number);
+    this.#place(number, hash, slot + 1);
   }
 
   /** Removes a key that is there. */
-  remove(key: string): void {
-    this.#size--;
-    const hash = hashOf(key);
-    const shard = this.#shards[hash >>> (32 - shardBits)] as Uint32Array;
-    const at = this.#find(shard, hash, key);
-    if (at >= 0) shard[at + 1] = gone;
-    else assert(this.#others.delete(key), "the key is in the table");
-  }
-
-  /** Where the key's pair lies in its shard, or −1. */
-  #find(shard: Uint32Array, hash: number, key: string): number {
-    const mask = shard.length - 1;
-    let at = (hash << 1) & mask;
-    for (let probes = 0; probes < probesMax; probes++) {
-      const value = shard[at + 1] as number;
-      if (value === free) return -1;
-      if (shard[at] === hash && value !== gone && this.#keys.get(value - 1) === key) return at;
-      at = (at + pairLength) & mask;
+  remove(hash: number, slot: number): void {
+    const number = hash >>> placeBits;
+    const shard = this.#shards[number] as Int32Array;
+    let at = placeOf(hash, shard);
+    for (let probes = this.#probesMax; probes > 0 && shard[at + 1] !== free; probes--) {
+      if (shard[at + 1] === slot + 1) {
+        shard[at + 1] = gone;
+        const count = --(this.#counts[number] as number);
+        if (shard.length > pairsMin * pairLength * 8 && count * pairLength * 5 < shard.length)
+          this.#resize(number, count);
+        return;
+      }
+      at += pairLength;
+      if (at === shard.length) at = 0;
     }
-    return -1;
+    (this.#leftOut[number] as number)--;
   }
 
-  /** Takes the first free pair for a key; false when there is none near its place. */
-  #place(number: number, hash: number, slot: number): boolean {
-    const shard = this.#shards[number] as Uint32Array;
-    const mask = shard.length - 1;
-    let at = (hash << 1) & mask;
-    for (let probes = 0; probes < probesMax; probes++) {
+  /** Sizes an empty table for so many keys. */
+  reserve(count: number): void {
+    for (let number = 0; number < shardCount; number++) this.#resize(number, (count / shardCount) * 0.85);
+  }
+
+  #place(number: number, hash: number, value: number): void {
+    const shard = this.#shards[number] as Int32Array;
+    let at = placeOf(hash, shard);
+    for (let probes = this.#probesMax; probes > 0; probes--) {
       if (shard[at + 1] === free) {
         shard[at] = hash;
-        shard[at + 1] = slot + 1;
-        this.#used[number] = (this.#used[number] as number) + 1;
-        return true;
+        shard[at + 1] = value;
+        (this.#counts[number] as number)++;
+        (this.#room[number] as number)--;
+        return;
       }
-      at = (at + pairLength) & mask;
+      at += pairLength;
+      if (at === shard.length) at = 0;
     }
-    return false;
+    (this.#leftOut[number] as number)++;
   }
 
-  /** Drops the pairs of removed keys; makes room for as many pairs as there are. */
-  #rebuild(number: number): void {
-    const old = this.#shards[number] as Uint32Array;
-    let live = 0;
-    for (let at = 1; at < old.length; at += pairLength) if (isSlot(old[at] as number)) live++;
-    let pairs = pairsMin;
-    while (usedMaxOf(pairs) <= live * growth) pairs *= 2;
-    this.#shards[number] = new Uint32Array(pairs * pairLength);
-    this.#usedMax[number] = usedMaxOf(pairs);
-    this.#used[number] = 0;
+  /** Drops the pairs of removed keys, and makes room for `count` keys and some more. */
+  #resize(number: number, count: number): void {
+    const old = this.#shards[number] as Int32Array;
+    // Shards fill at the same rate. Sizes that differ a little keep them from being resized all at once.
+    const load = count < smallShardKeys ? smallLoadResized : loadResized + (0.06 * number) / shardCount;
+    const pairs = Math.max(pairsMin, Math.ceil(count / load));
+    this.#shards[number] = new Int32Array(pairs * pairLength);
+    this.#room[number] = Math.floor(pairs * loadMax);
+    this.#counts[number] = 0;
     for (let at = 0; at < old.length; at += pairLength) {
       const value = old[at + 1] as number;
-      if (!isSlot(value)) continue;
-      const slot = value - 1;
-      if (!this.#place(number, old[at] as number, slot)) this.#others.set(this.#keys.get(slot), slot);
+      if (value !== free && value !== gone) this.#place(number, old[at] as number, value);
     }
   }
 }
 
-/** The pairs of every shard that was never written. */
-const noPairs = new Uint32Array(pairLength);
-/** A shard is rebuilt so that it can take a quarter more at least: what that costs is spread over as many keys. */
-const growth = 5 / 4;
-
-function usedMaxOf(pairs: number): number {
-  return pairs / 2;
+function placeOf(hash: number, shard: Int32Array): number {
+  return (((hash & placeMask) * placeScale * (shard.length >>> 1)) | 0) * pairLength;
 }
 
-function isSlot(value: number): boolean {
-  return value !== free && value !== gone;
-}
+/** The state of a hash before its first byte. */
+export const hashStart = 0x011c9dc5;
+const hashFactor = 0x01000193;
 
-/** 32 bits; all of them depend on each character of a key that is not very long. */
+/** A signed 32-bit hash of a latin1 string. */
 export function hashOf(key: string): number {
-  const length = key.length;
-  const step = length <= hashedMax ? 1 : Math.ceil(length / hashedMax);
-  let hash = length;
-  for (let at = length - 1; at >= 0; at -= step) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  let state = hashStart;
+  for (let at = 0; at < key.length; at++) state = Math.imul(state ^ key.charCodeAt(at), hashFactor);
+  return finishHash(state);
+}
+
+/** The state of the same hash after bytes[lo, hi). Keys with a common prefix share the work on it. */
+export function continueHash(start: number, bytes: Uint8Array, lo: number, hi: number): number {
+  let state = start;
+  for (let at = lo; at < hi; at++) state = Math.imul(state ^ (bytes[at] as number), hashFactor);
+  return state;
+}
+
+export function finishHash(state: number): number {
+  let hash = Math.imul(state ^ (state >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return hash ^ (hash >>> 16);
 }

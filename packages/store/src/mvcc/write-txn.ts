@@ -179,7 +179,8 @@ export class WriteTxn {
     meta.modRevision = main;
     meta.lease = lease;
     const position = this.#records.put(main, sub, key, value, meta);
-    index.putAt(slot, key, main, sub, position);
+    index.putAt(slot, key, main, sub, position, lease);
+    index.changes?.add(key, main, sub, false, lease);
     if (++this.#changeCount <= reportedChangesMax)
       this.#add(new PutChange(key, sub, meta.createRevision, this.#records, main, position));
     else this.#changes = none;
@@ -248,6 +249,7 @@ export class WriteTxn {
     const sub = this.#changeCount;
     this.#records.putTombstone(main, sub, key);
     this.#index.tombstone(slot, main, sub);
+    this.#index.changes?.add(key, main, sub, true, 0n);
     if (++this.#changeCount <= reportedChangesMax) this.#add(new TombstoneChange(key, sub, main));
     else this.#changes = none;
     this.#leases.detach(key);

@@ -48,8 +48,8 @@ export const applyBugs: readonly Bug[] = [
     name: "tombstone-dropped",
     history: "etcd 18089: the deletion at the compact revision is lost to watchers",
     file: "store/src/mvcc/key-index.ts",
-    find: "if (main < atRevision && this.isDeleted(slot))",
-    replace: "if (main <= atRevision && this.isDeleted(slot))",
+    find: "if (entry.endMain >= atRevision) return this.#dropPutsEndingAt(",
+    replace: "if (entry.endMain > atRevision) return this.#dropPutsEndingAt(",
     replay: {
       seed: 1,
       overrides: { ...alone, operations: ["compact"], operationIntervalMs: 200, keys: 3, clients: 8 },
@@ -59,9 +59,8 @@ export const applyBugs: readonly Bug[] = [
     name: "compaction-keeps-too-little",
     history: "compaction drops the version that is current at the compact revision",
     file: "store/src/mvcc/key-index.ts",
-    find: "const index = lastAtOrBelow(older, atRevision); if (index > 0) this.#older.set(slot, older.slice(index * 2));",
-    replace:
-      "const index = lastAtOrBelow(older, atRevision); if (index >= 0) this.#older.set(slot, older.slice(index * 2 + 2));",
+    find: "if (endMain > atRevision) return false;",
+    replace: "if (main > atRevision) return false;",
     replay: {
       seed: 1,
       overrides: { ...alone, operations: ["compact"], operationIntervalMs: 200, keys: 3, clients: 8 },

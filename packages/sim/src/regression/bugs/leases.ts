@@ -115,8 +115,8 @@ export const leasesBugs: readonly Bug[] = [
     name: "lease-not-restored",
     history: "keys are not attached to their leases again after a restart",
     file: "store/src/mvcc/restore.ts",
-    find: "leases.set(key, record.lease);",
-    replace: "leases.delete(key);",
+    find: "record.version, record.lease);",
+    replace: "record.version, 0n);",
     replay: { seed: 3, overrides: { ...alone, faults: ["kill"], leases: true, clients: 12 } },
   },
   {

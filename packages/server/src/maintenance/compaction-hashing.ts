@@ -1,0 +1,28 @@
+/**
+ * Which compactions leave etcd's hash behind for the members to compare. The hash reads all rows, so a large database has
+ * it only for the first compaction of each hour. Hours are those of the wall clock, so that members choose the same one.
+ */
+
+import type { Backend, MvccOptions } from "@etcd-ts/store";
+import type { Clock } from "../env.js";
+
+const hourMs = 3_600_000;
+/** Up to both, a hash takes a few steps of a compaction. */
+const smallRevisionsMax = 20_000;
+const smallBytesMax = 8 << 20;
+
+export function compactionHashing(
+  clock: Pick<Clock, "wallTime">,
+  revisionCount: () => number,
+): NonNullable<MvccOptions["hashesCompaction"]> {
+  const currentHour = (): number => Math.floor(clock.wallTime() / hourMs);
+  const isSmall = (backend: Backend): boolean =>
+    revisionCount() <= smallRevisionsMax && (backend.dataBytes?.() ?? backend.sizeInUseBytes()) <= smallBytesMax;
+  let hashedHour = currentHour();
+  return ({ physical, backend }) => {
+    if (isSmall(backend)) return true;
+    if (physical || currentHour() === hashedHour) return false;
+    hashedHour = currentHour();
+    return true;
+  };
+}

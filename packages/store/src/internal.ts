@@ -1,0 +1,4 @@
+/** Shared with the server package, and not promised to users. */
+
+export { ChangeLog, type Changes } from "./mvcc/change-log.js";
+export { CheckpointLoader, compactedRevisionOf } from "./mvcc/checkpoint-loader.js";

@@ -1,0 +1,222 @@
+/**
+ * The keys of the index: in order, as a sorted array of chunks, and by hash.
+ *
+ * Invariants: every key is in exactly one chunk; chunks are not empty, and ascend.
+ */
+
+import { assert } from "@etcd-ts/api";
+import { KeyChunk } from "./key-chunk.js";
+import { columnChunk, columnMain, columnOffset, columnVersion, rowOf, type SlotRows } from "./slot-rows.js";
+import { continueHash, finishHash, hashOf, hashStart, type KeySource, SlotTable } from "./slot-table.js";
+
+/** A chunk with more bytes of keys is split, so that laying it out anew stays cheap. */
+const chunkBytesMax = 64 * 1024;
+/** Characters of a chunk's first key that are kept as a string. */
+const boundLengthMax = 128;
+/** What a chunk's objects take on the heap, roughly. */
+const chunkOverheadBytes = 600;
+
+export class KeySet implements KeySource {
+  readonly #rows: SlotRows;
+  readonly #chunkKeysMax: number;
+  readonly #chunks: KeyChunk[] = [];
+  /** The beginning of each chunk's first key, for the search. */
+  readonly #bounds: string[] = [];
+  readonly #chunkById: (KeyChunk | undefined)[] = [];
+  readonly #freeChunkIds: number[] = [];
+  readonly #table: SlotTable = new SlotTable(this);
+  #size = 0;
+  /** The last key that was looked up in vain. It is usually inserted next. */
+  #missingKey = "";
+  #missingHash = hashOf("");
+
+  constructor(rows: SlotRows, chunkKeysMax: number) {
+    this.#rows = rows;
+    this.#chunkKeysMax = chunkKeysMax;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Adds up all chunks. */
+  get sizeBytes(): number {
+    return this.#chunks.reduce((sum, chunk) => sum + chunk.sizeBytes + chunkOverheadBytes, this.#table.sizeBytes);
+  }
+
+  get chunks(): readonly KeyChunk[] {
+    return this.#chunks;
+  }
+
+  /** The slot of a key, or −1. */
+  slotOf(key: string): number {
+    const hash = hashOf(key);
+    const slot = this.#table.get(key, hash);
+    if (slot < 0) {
+      this.#missingKey = key;
+      this.#missingHash = hash;
+    }
+    return slot;
+  }
+
+  keyOf(slot: number): string {
+    return this.chunkOf(slot).keyAtOffset(this.#rows.get(slot, columnOffset));
+  }
+
+  chunkOf(slot: number): KeyChunk {
+    return this.#chunkById[this.#rows.get(slot, columnChunk)] as KeyChunk;
+  }
+
+  hasKey(slot: number, key: string): boolean {
+    const page = this.#rows.page(slot);
+    const row = rowOf(slot);
+    const chunk = this.#chunkById[page[row + columnChunk] as number] as KeyChunk;
+    return chunk.hasKeyAtOffset(page[row + columnOffset] as number, key);
+  }
+
+  search(key: string): number {
+    const chunk = this.#chunks[this.chunkIndexOf(key)];
+    if (chunk === undefined) return -1;
+    const at = chunk.lowerBound(key);
+    return at < chunk.length && this.hasKey(chunk.slot(at), key) ? chunk.slot(at) : -1;
+  }
+
+  /** Index of the chunk where `key` is or would be; 0 when there is no chunk. */
+  chunkIndexOf(key: string): number {
+    const bounds = this.#bounds;
+    let lo = 1;
+    let hi = bounds.length;
+    while (lo < hi) {
+      const middle = (lo + hi) >>> 1;
+      const bound = bounds[middle] as string;
+      const isUndecided = bound.length === boundLengthMax && key.startsWith(bound);
+      if (isUndecided ? (this.#chunks[middle] as KeyChunk).beginsAtOrBefore(key) : bound <= key) lo = middle + 1;
+      else hi = middle;
+    }
+    return lo - 1;
+  }
+
+  /** Adds a key that is not there. The revision of its slot is set. */
+  insert(key: string, slot: number): void {
+    if (this.#chunks.length === 0) this.#addChunk(0);
+    let chunkAt = this.chunkIndexOf(key);
+    let chunk = this.#chunks[chunkAt] as KeyChunk;
+    let keyAt = chunk.lowerBound(key);
+    if (chunk.length >= this.#chunkKeysMax || (chunk.keyBytes > chunkBytesMax && chunk.length > 1)) {
+      const splitAt = this.#split(chunkAt, keyAt);
+      if (keyAt >= splitAt) {
+        chunk = this.#chunks[++chunkAt] as KeyChunk;
+        keyAt -= splitAt;
+      }
+    }
+    chunk.insert(keyAt, key, slot);
+    if (keyAt === 0) this.#setBound(chunkAt);
+    this.#table.add(key === this.#missingKey ? this.#missingHash : hashOf(key), slot);
+    this.#size++;
+  }
+
+  /** Removes a deleted key. */
+  remove(slot: number): void {
+    const key = this.keyOf(slot);
+    const chunkAt = this.chunkIndexOf(key);
+    const chunk = this.#chunks[chunkAt] as KeyChunk;
+    const keyAt = chunk.lowerBound(key);
+    assert(keyAt < chunk.length && chunk.slot(keyAt) === slot, "a key is in its chunk");
+    this.#table.remove(hashOf(key), slot);
+    this.#size--;
+    chunk.remove(keyAt);
+    if (chunk.length === 0) return this.#dropChunk(chunkAt);
+    if (keyAt === 0) this.#setBound(chunkAt);
+    if (!this.#mergeIfSmall(chunkAt) && chunkAt > 0) this.#mergeIfSmall(chunkAt - 1);
+  }
+
+  /** Sizes an empty set for so many keys. */
+  reserve(count: number): void {
+    this.#table.reserve(count);
+  }
+
+  /** Appends a saved chunk whose keys follow all others; see `KeyChunk.load`. `nextSlot` makes the slot of each. */
+  load(bytes: Uint8Array, prefixLength: number, count: number, nextSlot: () => number): void {
+    const chunkAt = this.#chunks.length;
+    const afterPrefix = continueHash(hashStart, bytes, 0, prefixLength);
+    this.#addChunk(chunkAt).load(bytes, prefixLength, count, (lo, hi) => {
+      const slot = nextSlot();
+      this.#table.add(finishHash(continueHash(afterPrefix, bytes, lo, hi)), slot);
+      return slot;
+    });
+    this.#setBound(chunkAt);
+    this.#size += count;
+  }
+
+  /** Throws unless the invariants above hold; for tests. */
+  validate(): void {
+    let previous: string | undefined;
+    let keyCount = 0;
+    for (const [chunkAt, chunk] of this.#chunks.entries()) {
+      assert(chunk.length > 0, "a chunk is not empty");
+      assert(this.#bounds[chunkAt] === chunk.key(0, boundLengthMax), "the bounds are those of the chunks");
+      let live = 0;
+      for (let keyAt = 0; keyAt < chunk.length; keyAt++) {
+        const key = chunk.key(keyAt);
+        const slot = chunk.slot(keyAt);
+        assert(previous === undefined || previous < key, "keys ascend");
+        assert(this.slotOf(key) === slot && this.search(key) === slot, "a key is found by hash and in order");
+        assert(this.chunkOf(slot) === chunk && this.keyOf(slot) === key, "a slot knows where its key is");
+        assert(this.#rows.get(slot, columnMain) <= chunk.newestMain, "no key of a chunk is newer than the chunk");
+        if (this.#rows.get(slot, columnVersion) !== 0) live++;
+        previous = key;
+      }
+      assert(live === chunk.live, "a chunk counts its live keys");
+      keyCount += chunk.length;
+    }
+    assert(keyCount === this.#size, "every key is in one chunk");
+  }
+
+  /** Splits a full chunk and returns how many keys stayed in it. */
+  #split(chunkAt: number, insertAt: number): number {
+    const chunk = this.#chunks[chunkAt] as KeyChunk;
+    const { length } = chunk;
+    // Ascending inserts leave full chunks behind instead of half full ones.
+    const splitAt = chunkAt === this.#chunks.length - 1 && insertAt === length ? length : length >>> 1;
+    const right = this.#addChunk(chunkAt + 1);
+    if (splitAt < length) {
+      right.fill([{ chunk, lo: splitAt, hi: length }]);
+      this.#setBound(chunkAt + 1);
+    }
+    chunk.fill([{ chunk, lo: 0, hi: splitAt }]);
+    return splitAt;
+  }
+
+  /** Merges a chunk with the next one if together they fill at most half a chunk. */
+  #mergeIfSmall(chunkAt: number): boolean {
+    const left = this.#chunks[chunkAt] as KeyChunk;
+    const right = this.#chunks[chunkAt + 1];
+    if (right === undefined || left.length + right.length > this.#chunkKeysMax / 2) return false;
+    // Keys with different prefixes would take more room together than apart.
+    const sharedBytes = left.length * left.prefix.length + right.length * right.prefix.length;
+    if (left.keyBytes + right.keyBytes + sharedBytes > chunkBytesMax / 2) return false;
+    left.fill([left, right].map((chunk) => ({ chunk, lo: 0, hi: chunk.length })));
+    this.#dropChunk(chunkAt + 1);
+    return true;
+  }
+
+  #setBound(chunkAt: number): void {
+    this.#bounds[chunkAt] = (this.#chunks[chunkAt] as KeyChunk).key(0, boundLengthMax);
+  }
+
+  #addChunk(chunkAt: number): KeyChunk {
+    const chunk = new KeyChunk(this.#freeChunkIds.pop() ?? this.#chunkById.length, this.#rows);
+    this.#chunkById[chunk.id] = chunk;
+    this.#chunks.splice(chunkAt, 0, chunk);
+    this.#bounds.splice(chunkAt, 0, "");
+    return chunk;
+  }
+
+  #dropChunk(chunkAt: number): void {
+    const { id } = this.#chunks[chunkAt] as KeyChunk;
+    this.#chunks.splice(chunkAt, 1);
+    this.#bounds.splice(chunkAt, 1);
+    this.#chunkById[id] = undefined;
+    this.#freeChunkIds.push(id);
+  }
+}
