@@ -225,6 +225,8 @@ export class Nemesis {
         for (const [from, to] of this.#linksToCut(kind, node, random)) fabric.cut(from.machine.host, to.machine.host);
         this.#later(durationMs, () => fabric.heal());
         break;
+      case "reject":
+        return `${this.#reject(node, durationMs, random)} ${forSoLong}`;
       case "mute":
         this.#muting = { until: this.#cluster.world.now + 4 * durationMs, random };
         for (const one of nodes) this.#roles.delete(one);
@@ -290,6 +292,14 @@ export class Nemesis {
     const delayMs = random.exponential(random.pick([0.5, 5]) * node.diskFaults.latencyMs);
     node.machine.aim = { step, reached: () => this.#later(delayMs, crash) };
     return delayMs;
+  }
+
+  #reject(node: Node, durationMs: number, random: SimRandom): string {
+    const { fabric } = this.#cluster;
+    const shape = random.pick(["isolate", "isolate", "one-way", "split"] as const);
+    for (const [from, to] of this.#linksToCut(shape, node, random)) fabric.reject(from.machine.host, to.machine.host);
+    this.#later(durationMs, () => fabric.heal());
+    return `reject connections (${shape}) ${node.name}`;
   }
 
   #linksToCut(

@@ -22,6 +22,7 @@ export const faultKinds = [
   "wall-jump",
   "mute",
   "silence",
+  "reject",
 ] as const;
 /** Only `overrides` choose `lose-database`: no member can survive it without an operator. */
 export type FaultKind = (typeof faultKinds)[number] | "lose-database";

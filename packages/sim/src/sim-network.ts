@@ -57,6 +57,10 @@ export class SimNetworkFabric {
   readonly #serving = new Map<string, Serving>();
   /** Links by `from>to`. */
   readonly #cut = new Set<string>();
+  /** Links on which new connections are refused, by `from>to` of the side that dials. */
+  readonly #rejected = new Set<string>();
+  /** Open streams, by the link over which they were dialled. */
+  readonly #streams = new Map<string, Set<Stream>>();
   /** What waits for a cut link, in order. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #hosts = new Map<string, { readonly host: string; readonly target: string }>();
@@ -81,12 +85,28 @@ export class SimNetworkFabric {
     for (const resend of waiting) resend();
   }
 
+  /**
+   * Resets the streams that one machine has dialled to the other and refuses its new connections, as a firewall or a
+   * stopped proxy does. Connections in the other direction stay as they are.
+   */
+  reject(from: string, to: string): void {
+    const link = `${from}>${to}`;
+    this.#rejected.add(link);
+    for (const stream of this.#streams.get(link) ?? []) stream.break();
+  }
+
+  /** Ends `reject`. */
+  accept(from: string, to: string): void {
+    this.#rejected.delete(`${from}>${to}`);
+  }
+
   isCut(from: string, to: string): boolean {
     return this.#cut.size > 0 && this.#cut.has(`${from}>${to}`);
   }
 
   heal(): void {
     this.#cut.clear();
+    this.#rejected.clear();
     const waiting = [...this.#waiting.values()].flat();
     this.#waiting.clear();
     for (const resend of waiting) resend();
@@ -148,7 +168,8 @@ export class SimNetworkFabric {
     return known;
   }
 
-  #serverAt(host: string): Serving | undefined {
+  #serverAt(host: string, caller: string): Serving | undefined {
+    if (this.#rejected.size > 0 && this.#rejected.has(`${caller}>${host}`)) return undefined;
     const serving = this.#serving.get(host);
     return serving?.incarnation.alive === true ? serving : undefined;
   }
@@ -164,7 +185,7 @@ export class SimNetworkFabric {
       const answer = (action: () => void): void =>
         this.carry(wire, () => void this.deliver(to, from, 0, action, random));
       const ask = (): void => {
-        const server = this.#serverAt(to);
+        const server = this.#serverAt(to, from);
         if (server === undefined || this.breaks(random)) return answer(() => exchange.fail("connection refused"));
         server.incarnation.onDeath(() => answer(() => exchange.fail("connection reset")));
         server.incarnation.schedule(0, () => {
@@ -213,19 +234,25 @@ export class SimNetworkFabric {
     }
   }
 
+  #track(link: string, stream: Stream): void {
+    const open = [...(this.#streams.get(link) ?? [])].filter((each) => !each.isOver);
+    this.#streams.set(link, new Set([...open, stream]));
+  }
+
   #openStream(from: string, caller: Incarnation, request: StreamRequest): Promise<PeerStream> {
     return new Promise((resolve, reject) => {
       const { host: to, target } = this.#address(request.url);
       const exchange = new Exchange<PeerStream>(caller, resolve, reject);
       exchange.timer = caller.schedule(request.timeoutMs, () => exchange.fail("timeout"));
       this.deliver(from, to, 0, () => {
-        const server = this.#serverAt(to);
+        const server = this.#serverAt(to, from);
         if (server === undefined || this.breaks()) {
-          this.deliver(to, from, 0, () => exchange.fail("connection refused"));
+          this.deliver(to, from, 0, () => exchange.fail("connection refused", "ECONNREFUSED"));
           return;
         }
         server.incarnation.schedule(0, () => {
           const stream = new Stream(this, { from: to, to: from, sender: server.incarnation, receiver: caller });
+          this.#track(`${from}>${to}`, stream);
           // A caller that gave up meanwhile closes what it gets.
           const answer = (status: number, headers: Readonly<Record<string, string>>): void =>
             stream.begin(() => {
@@ -266,8 +293,9 @@ class Exchange<T> {
     this.#settle(() => this.#resolve(value));
   }
 
-  fail(why: string): void {
-    this.#settle(() => this.#reject(new Error(why)));
+  /** `code` is the operating system's name of the failure. */
+  fail(why: string, code?: string): void {
+    this.#settle(() => this.#reject(Object.assign(new Error(why), { code })));
   }
 
   #settle(action: () => void): void {
@@ -316,6 +344,10 @@ class Stream {
     this.#ends = ends;
     ends.sender.onDeath(() => this.break());
     ends.receiver.onDeath(() => this.break());
+  }
+
+  get isOver(): boolean {
+    return this.#broken || this.#sendingEnded;
   }
 
   /** Sends the head of the answer. */

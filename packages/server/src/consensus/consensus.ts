@@ -30,6 +30,7 @@ import type { Wal } from "../storage/wal/wal.js";
 import { AppliedWaits } from "./applied-waits.js";
 import { type AppliedBackend, Applier, type ConfChangeOutcome } from "./applier.js";
 import { confChangesBetween } from "./conf-difference.js";
+import { FastFailover } from "./fast-failover.js";
 import { HeadStart } from "./head-start.js";
 import { Leadership } from "./leadership.js";
 import { LogKeeper } from "./log-keeper.js";
@@ -94,6 +95,9 @@ export interface ConsensusPorts {
   send(messages: readonly Message[]): void;
   /** Monotonic milliseconds since when another member is reachable; undefined while it is not. */
   activeSince(id: bigint): number | undefined;
+  /** See `FastFailoverPorts`. */
+  connectedSince(id: bigint): number | undefined;
+  probe(id: bigint, done: (isRefused: boolean) => void): void;
   membershipChanged(effect: MembershipEffect): void;
   /** The entry of a request was applied within `ms` milliseconds. */
   entryApplied(entry: Entry, outcome: Outcome, ms: number): void;
@@ -128,6 +132,7 @@ export class Consensus {
   readonly #logKeeper: LogKeeper;
   readonly #ticker: Ticker;
   readonly #headStart: HeadStart;
+  readonly #failover: FastFailover;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
   readonly #clientActivity: ClientActivity;
@@ -148,6 +153,7 @@ export class Consensus {
     this.#proposals = this.#makeProposals();
     this.#logKeeper = this.#makeLogKeeper();
     this.#headStart = this.#makeHeadStart();
+    this.#failover = this.#makeFailover();
     this.#ticker = new Ticker(parts.clock, parts.settings.heartbeatMs, (idleMs) => this.#tick(idleMs));
   }
 
@@ -163,6 +169,7 @@ export class Consensus {
   /** Whoever waits for something gets "server stopped". */
   stop(): void {
     this.#ticker.stop();
+    this.#failover.stop();
     this.#logKeeper.stop();
     this.#loop.stop();
     this.applier.stop();
@@ -246,9 +253,10 @@ export class Consensus {
   /** A message from another member. */
   receive(message: Message): void {
     // Raft would take it for an answer of this member's own storage.
-    if (isLocalTarget(message.from)) return;
+    if (isLocalTarget(message.from) || !this.#failover.admits(message)) return;
+    if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
     this.#loop.step(message);
-    if (message.type !== MessageType.preVote || !this.#isAheadOf(message)) return;
+    if (message.type !== MessageType.preVote || this.#compareLog(message) <= 0) return;
     this.#headStart.preferred();
     this.#loop.hastenElection();
   }
@@ -256,6 +264,12 @@ export class Consensus {
   /** Another member can be reached now. */
   peerBecameActive(): void {
     this.#headStart.peersChanged();
+  }
+
+  /** The last stream with another member has closed. */
+  peerDisconnected(id: bigint): void {
+    // Without pre-vote a single follower that is cut off would depose the leader.
+    if (this.#parts.settings.preVote) this.#failover.peerDisconnected(id);
   }
 
   /** Offers raft a snapshot whose database is here; false when it does not want it. */
@@ -337,7 +351,8 @@ export class Consensus {
           this.applier.enqueue(entries, applied);
         },
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
-        send: (messages) => ports.send(messages),
+        send: (messages) => ports.send(this.#failover.marked(messages)),
+        holdsProposals: () => this.#failover.holdsProposals,
         proposalDropped: (key, reason) => this.#proposals.dropped(key, reason),
         failed: (error) => ports.failed(error),
         beforeTurn: () => this.#reads.startRound(),
@@ -420,6 +435,7 @@ export class Consensus {
       electionTimeoutMs: this.electionTimeoutMs,
       requestTimeoutMs: this.requestTimeoutMs,
       activeSince: (id) => this.#ports.activeSince(id),
+      oldRenewalsMs: () => this.#failover.oldRenewalsMs,
       tickIdleMs: () => this.#ticker.idleMs,
       linearizableRead: (done) => this.linearizableRead(done),
       heartbeatsLate: () => {
@@ -427,6 +443,7 @@ export class Consensus {
       },
       leaderFound: () => {
         metrics.leaderChanges++;
+        this.#failover.leaderFound();
         this.#reads.leaderChanged();
       },
     });
@@ -496,15 +513,36 @@ export class Consensus {
     return new HeadStart(ports);
   }
 
+  #makeFailover(): FastFailover {
+    const { memberId, clock, logger, raft, settings } = this.#parts;
+    return new FastFailover({
+      memberId,
+      clock,
+      logger,
+      heartbeatMs: settings.heartbeatMs,
+      electionTimeoutMs: this.electionTimeoutMs,
+      leader: () => raft.lead,
+      role: () => raft.basicStatus().softState.raftState,
+      voters: () => this.applier.confState.voters,
+      connectedSince: (id) => this.#ports.connectedSince(id),
+      probe: (id, done) => this.#ports.probe(id, done),
+      compareLog: (request) => this.#compareLog(request),
+      forgetLeader: () => this.#loop.forgetLeader(),
+      campaign: () => {
+        if (!this.#loop.isSuspended && this.applier.confState.voters.includes(memberId)) this.#loop.campaign();
+      },
+      releaseProposals: () => this.#loop.poke(),
+    });
+  }
+
   // Inside.
 
-  /** Whether the last entry here is newer than that of a member that asks for votes. */
-  #isAheadOf({ logTerm, index }: Message): boolean {
+  /** Positive when the last entry here is newer than that of a member that asks for votes, 0 when it is the same. */
+  #compareLog({ logTerm, index }: Message): number {
     const { log } = this.#parts;
     const lastIndex = log.lastIndex();
     const lastTerm = log.term(lastIndex);
-    if (typeof lastTerm !== "number") return false;
-    return lastTerm > logTerm || (lastTerm === logTerm && lastIndex > index);
+    return typeof lastTerm === "number" ? lastTerm - logTerm || lastIndex - index : -1;
   }
 
   #tick(idleMs: number): void {

@@ -34,6 +34,7 @@ function setUp() {
     electionTimeoutMs,
     requestTimeoutMs: 7000,
     activeSince: (id) => active.get(id),
+    oldRenewalsMs: () => 0,
     tickIdleMs: () => 0,
     linearizableRead: () => {},
     heartbeatsLate: () => {},

@@ -5,7 +5,7 @@
  * Source: etcd server/etcdserver/server.go MoveLeader, TransferLeadership; v3_server.go.
  */
 
-import type { SoftState } from "@etcd-ts/raft";
+import type { Message, SoftState } from "@etcd-ts/raft";
 import type { Lessor, Membership } from "@etcd-ts/store";
 import type { Clock, Logger } from "../env.js";
 import { plainStatusOf, type Refusal } from "../refusal.js";
@@ -24,6 +24,8 @@ export interface LeadershipPorts {
   readonly requestTimeoutMs: number;
   /** Monotonic milliseconds since when another member is reachable; undefined while it is not. */
   activeSince(id: bigint): number | undefined;
+  /** Milliseconds for which a leader that was replaced early may still renew leases; see `FastFailover`. */
+  oldRenewalsMs(): number;
   /** Milliseconds since this member's last tick. */
   tickIdleMs(): number;
   linearizableRead(done: ReadDone): void;
@@ -56,6 +58,10 @@ export class Leadership {
   #lateTicks = 0;
   /** What `#lateTicks` was when this member last asked a quorum whether it leads, and the quorum said yes. */
   #confirmedLateTicks = 0;
+  /** When each follower last responded to a heartbeat of this term. */
+  readonly #respondedAt = new Map<bigint, number>();
+  /** Until then the responses counted last show that a quorum follows this member. */
+  #quorumHeardUntil = Number.NEGATIVE_INFINITY;
   #successor: Successor | undefined;
 
   constructor(ports: LeadershipPorts) {
@@ -71,6 +77,11 @@ export class Leadership {
   get isLeader(): boolean {
     const { loop } = this.#ports;
     return loop.isLeader && !loop.isSuspended;
+  }
+
+  /** What a new leader adds to every lease, so that it outlasts the renewals which its predecessor can still grant. */
+  get leaseExtensionMs(): number {
+    return Math.max(this.#ports.electionTimeoutMs, this.#ports.oldRenewalsMs());
   }
 
   /** Called whenever the leader that this member knows changes; returns a function that ends it. */
@@ -112,13 +123,21 @@ export class Leadership {
       isOver = true;
       stopListening();
       deadline.cancel();
+      delay?.cancel();
       done(refusal);
     };
-    const deadline = clock.setTimer(timeoutMs, () => end(transferTimeout));
+    // The successor may extend leases by no more than an election timeout, which is too little after an early election.
+    const delayMs = this.leaseExtensionMs - this.#ports.electionTimeoutMs;
+    const begin = (): void => {
+      if (this.isLeader) loop.transferLeader(to);
+      else end("notLeader");
+    };
+    const delay = delayMs > 0 ? clock.setTimer(delayMs, begin) : undefined;
+    const deadline = clock.setTimer(delayMs + timeoutMs, () => end(transferTimeout));
     const stopListening = this.onLeaderChange(() => {
       if (this.leader === to) end(undefined);
     });
-    loop.transferLeader(to);
+    if (delay === undefined) begin();
     return end;
   }
 
@@ -159,6 +178,8 @@ export class Leadership {
     const { clock, logger, lessor } = this.#ports;
     const previous = this.#softState;
     this.#softState = state;
+    this.#respondedAt.clear();
+    this.#quorumHeardUntil = Number.NEGATIVE_INFINITY;
     const isLeader = this.isLeader;
     if (!isLeader) lessor.demote();
     if (state.lead === previous.lead) return;
@@ -186,6 +207,13 @@ export class Leadership {
     for (const listener of this.#termListeners) listener();
   }
 
+  /** A response to a heartbeat has arrived. */
+  followerResponded({ from, term }: Message): void {
+    const { clock, loop, membership } = this.#ports;
+    if (term !== loop.term) return;
+    if (this.#respondedAt.has(from) || membership.member(from) !== undefined) this.#respondedAt.set(from, clock.now());
+  }
+
   /** To be called at each tick; `idleMs` have passed since the one before. */
   ticked(idleMs: number): void {
     if (this.#isLate(idleMs)) this.#lateTicks++;
@@ -206,14 +234,27 @@ export class Leadership {
   }
 
   /**
-   * Tells whether this member still leads. It answers at once when every tick since a quorum last confirmed it came in
-   * time, otherwise it asks a quorum. It is not enough that the last tick was in time: after a pause, one tick may come
-   * before the caller does, and hide the pause from it (etcd issue 15247).
+   * Tells whether this member still leads. It responds at once when it has heard a quorum recently and every tick since
+   * a quorum last confirmed it came in time; otherwise it asks a quorum. It is not enough that the last tick was in time:
+   * after a pause, one tick may come before the caller does, and hide the pause from it (etcd issue 15247).
    */
   confirm(done: (leads: boolean) => void): void {
     if (!this.isLeader) return done(false);
-    if (this.#lateTicks === this.#confirmedLateTicks && !this.#isLate(this.#ports.tickIdleMs())) return done(true);
+    const ticksInTime = this.#lateTicks === this.#confirmedLateTicks && !this.#isLate(this.#ports.tickIdleMs());
+    if (ticksInTime && this.#hearsQuorum()) return done(true);
     this.confirmByQuorum(done);
+  }
+
+  /** Whether a quorum has responded within half an election timeout, which is well within what a successor adds to leases. */
+  #hearsQuorum(): boolean {
+    const { memberId, clock, membership, electionTimeoutMs } = this.#ports;
+    const now = clock.now();
+    if (now < this.#quorumHeardUntil) return true;
+    const never = -Number.MAX_VALUE;
+    const times = membership.voters().map(({ id }) => (id === memberId ? now : (this.#respondedAt.get(id) ?? never)));
+    const heardAt = times.sort((a, b) => b - a)[Math.floor(times.length / 2)] ?? never;
+    this.#quorumHeardUntil = heardAt + electionTimeoutMs / 2;
+    return now < this.#quorumHeardUntil;
   }
 
   /** Asks a quorum in any case. */

@@ -82,6 +82,8 @@ export interface RaftLoopEvents {
   proposalDropped(key: number, reason: "by raft" | "no leader"): void;
   /** The member cannot go on: its log could not be written, or is not what the cluster relies on. */
   failed(error: Error): void;
+  /** Whether proposals should wait although a leader is known. `poke` must follow when that ends. */
+  holdsProposals?(): boolean;
   /** Before each turn's decisions: reads that wait for a round ask for it here; returns how many. */
   beforeTurn(): number;
   /** Whether reads wait for a round that could be asked for now. */
@@ -185,6 +187,11 @@ export class RaftLoop {
 
   campaign(): void {
     this.#raft.campaign();
+    this.poke();
+  }
+
+  forgetLeader(): void {
+    this.#raft.forgetLeader();
     this.poke();
   }
 
@@ -339,7 +346,7 @@ export class RaftLoop {
 
   /** By raft's own word: the last Ready may speak of a leader that a tick or a message of this turn has ended. */
   get #takesProposals(): boolean {
-    return this.#raft.lead !== none && !this.#stall.isHandingOver;
+    return this.#raft.lead !== none && !this.#stall.isHandingOver && this.#events.holdsProposals?.() !== true;
   }
 
   #handle(ready: Ready): void {

@@ -22,7 +22,7 @@ export interface LeasePorts {
   readonly counts: Pick<MemberMetrics, "leasesRenewed">;
   readonly lessor: Lessor;
   isLeader(): boolean;
-  /** Whether this member still leads; at once when it ticks in time, else after a linearizable read. */
+  /** Whether this member still leads; at once when it ticks in time and hears a quorum, else after a linearizable read. */
   confirmLeadership(done: (leads: boolean) => void): void;
   /** Waits until what is committed now is applied; false when that takes longer than `timeoutMs`. */
   waitApplied(timeoutMs: number, done: (reached: boolean) => void): void;
@@ -53,7 +53,7 @@ export class Leases {
   renew(id: bigint, done: (result: RenewAnswer) => void): void {
     if (!this.#ports.isLeader()) return this.#forwardRenew(id, done);
     this.#ports.confirmLeadership((leads) => {
-      if (!leads) return done({ refusal: notPrimary });
+      if (!leads) return this.#ports.isLeader() ? done({ refusal: notPrimary }) : this.#forwardRenew(id, done);
       // A revocation may be acknowledged by another member, and not be applied here yet.
       this.#ports.waitApplied(appliedWaitMs, (reached) => {
         if (reached) this.#renewHere(id, done);
@@ -64,10 +64,13 @@ export class Leases {
 
   /** As asked of the leader by another member: no forwarding. */
   renewHere(id: bigint, done: (result: RenewAnswer) => void): void {
-    this.#ports.waitApplied(appliedWaitMs, (reached) => {
-      if (!reached) return done({ refusal: "timeoutWaitAppliedIndex" });
-      if (!this.#ports.lessor.isPrimary) return done({ refusal: notPrimary });
-      this.#renewHere(id, done);
+    this.#ports.confirmLeadership((leads) => {
+      if (!leads) return done({ refusal: notPrimary });
+      this.#ports.waitApplied(appliedWaitMs, (reached) => {
+        if (!reached) return done({ refusal: "timeoutWaitAppliedIndex" });
+        if (!this.#ports.lessor.isPrimary) return done({ refusal: notPrimary });
+        this.#renewHere(id, done);
+      });
     });
   }
 

@@ -57,6 +57,10 @@ export interface PeerTransport {
   membershipReplaced(members: readonly ClusterMember[]): void;
   /** Monotonic milliseconds since when a peer is reachable; undefined while it is not. */
   activeSince(id: bigint): number | undefined;
+  /** Monotonic milliseconds since when a stream with a peer has been open without a break; undefined while none is. */
+  connectedSince?(id: bigint): number | undefined;
+  /** Reports whether every URL of a peer refuses a new connection. */
+  probe?(id: bigint, done: (isRefused: boolean) => void): void;
   readonly leases: LeaseForwarding;
   /** Asks the leader to promote a learner. */
   promote(promotion: Promotion, done: (result: Promoted) => void): void;

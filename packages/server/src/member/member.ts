@@ -479,6 +479,11 @@ export class Member {
     this.#consensus.peerBecameActive();
   }
 
+  /** The last stream with another member has closed. */
+  peerDisconnected(id: bigint): void {
+    this.#consensus.peerDisconnected(id);
+  }
+
   /** Whether a snapshot has reached this member. */
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void {
     this.#consensus.reportSnapshot(id, outcome);
@@ -493,6 +498,8 @@ export class Member {
       commitBackend: () => this.#commitDespiteDamage(),
       send: (messages) => transport?.send(messages),
       activeSince: (id) => transport?.activeSince(id),
+      connectedSince: (id) => transport?.connectedSince?.(id),
+      probe: (id, done) => transport?.probe?.(id, done),
       membershipChanged: (effect) => {
         logMembership(this, effect);
         transport?.membershipChanged(effect);
@@ -695,7 +702,7 @@ export class Member {
 
   #termBegan(): void {
     if (!this.isLeader) return;
-    this.lessor.promote(this.clock.now(), this.electionTimeoutMs);
+    this.lessor.promote(this.clock.now(), this.#consensus.leadership.leaseExtensionMs);
     this.#background.refreshLeases();
   }
 

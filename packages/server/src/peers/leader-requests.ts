@@ -6,12 +6,13 @@ import type { Refusal } from "../refusal.js";
 
 /** The answer may list all keys of a lease. Source: etcd leasehttp. */
 const responseBytesMax = 100 * 1024 * 1024;
+/** How often a request that waits for an election looks whether there is a leader. */
+const leaderPollMs = 50;
 
 export interface LeaderLookup {
   readonly clock: Clock;
   readonly network: Network;
   readonly requestTimeoutMs: number;
-  readonly electionTimeoutMs: number;
   /** Peer URLs of the leader; empty while none is known. */
   leaderUrls(): readonly string[];
 }
@@ -52,7 +53,7 @@ export async function askLeader<Answer>(
       const answer = response === undefined ? undefined : judged(response, judge);
       if (answer !== undefined) return answer;
     }
-    const pauseMs = urls.length === 0 ? lookup.electionTimeoutMs : Math.max(request.pauseMs, 1);
+    const pauseMs = urls.length === 0 ? leaderPollMs : Math.max(request.pauseMs, 1);
     if (clock.now() + pauseMs >= deadline) throw (urls.length === 0 ? "noLeader" : "timeout") satisfies Refusal;
     await new Promise<void>((resolve) => void clock.setTimer(pauseMs, resolve));
   }

@@ -18,7 +18,6 @@ function setup(urls: string[] = ["http://leader-a", "http://leader-b"]) {
     clock,
     network,
     requestTimeoutMs: 7000,
-    electionTimeoutMs: 1000,
     leaderUrls: () => urls,
   });
   return { clock, network, leases, urls };

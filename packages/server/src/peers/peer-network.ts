@@ -84,6 +84,7 @@ export class PeerNetwork implements PeerTransport {
       metrics: options.metrics,
       received: (message) => this.#member?.receive(message),
       becameActive: () => this.#member?.peerBecameActive(),
+      disconnected: (id) => this.#member?.peerDisconnected(id),
       reportUnreachable: (id) => this.#member?.reportUnreachable(id),
       removed: () => options.removed(),
       isRemoved: (id) => this.#member?.membership.isRemoved(id) ?? false,
@@ -103,7 +104,6 @@ export class PeerNetwork implements PeerTransport {
       clock,
       network,
       requestTimeoutMs: options.requestTimeoutMs,
-      electionTimeoutMs: options.electionMs,
       leaderUrls: () => {
         const member = this.#member;
         return member?.membership.member(member.leader)?.peerUrls ?? [];
@@ -165,6 +165,14 @@ export class PeerNetwork implements PeerTransport {
 
   activeSince(id: bigint): number | undefined {
     return this.#transport.activeSince(id);
+  }
+
+  connectedSince(id: bigint): number | undefined {
+    return this.#transport.connectedSince(id);
+  }
+
+  probe(id: bigint, done: (isRefused: boolean) => void): void {
+    this.#transport.refusesConnections(id).then(done, () => done(false));
   }
 
   /** Server versions of all members, this one included; undefined for one that cannot be asked. */

@@ -15,19 +15,46 @@ export class PeerStatus {
   readonly #logger: Logger;
   readonly #id: bigint;
   readonly #becameActive: (() => void) | undefined;
+  readonly #disconnected: (() => void) | undefined;
   #since: number | undefined;
+  #openStreams = 0;
+  #connectedSince: number | undefined;
 
-  constructor(clock: Clock, logger: Logger, id: bigint, metrics: PeerMetrics, becameActive?: () => void) {
+  /** `disconnected` is called when the last open stream, in either direction, has closed. */
+  constructor(
+    clock: Clock,
+    logger: Logger,
+    id: bigint,
+    metrics: PeerMetrics,
+    becameActive?: () => void,
+    disconnected?: () => void,
+  ) {
     this.metrics = metrics;
     this.#clock = clock;
     this.#logger = logger;
     this.#id = id;
     this.#becameActive = becameActive;
+    this.#disconnected = disconnected;
   }
 
   /** Monotonic milliseconds when it became active; undefined while it is not. */
   get activeSince(): number | undefined {
     return this.#since;
+  }
+
+  /** Monotonic milliseconds since when at least one stream has been open; undefined while none is. */
+  get connectedSince(): number | undefined {
+    return this.#connectedSince;
+  }
+
+  streamOpened(): void {
+    if (this.#openStreams++ === 0) this.#connectedSince = this.#clock.now();
+  }
+
+  streamClosed(): void {
+    if (--this.#openStreams > 0) return;
+    this.#connectedSince = undefined;
+    this.#disconnected?.();
   }
 
   activate(): void {

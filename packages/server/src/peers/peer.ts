@@ -39,6 +39,8 @@ export interface PeerEnvironment {
   appliedIndex(): number;
   /** A peer can be reached, after it could not. */
   becameActive(): void;
+  /** The last stream with a peer has closed. */
+  disconnected?(id: bigint): void;
   reportUnreachable(id: bigint): void;
   /** A peer says that this member was removed from the cluster. */
   removed(): void;
@@ -64,8 +66,13 @@ export class Peer {
     this.id = id;
     this.#environment = environment;
     this.picker = new UrlPicker(urls);
-    this.status = new PeerStatus(clock, logger, id, environment.metrics.peer(hexId(id)), () =>
-      environment.becameActive(),
+    this.status = new PeerStatus(
+      clock,
+      logger,
+      id,
+      environment.metrics.peer(hexId(id)),
+      () => environment.becameActive(),
+      () => environment.disconnected?.(id),
     );
     const reports = {
       reportUnreachable: () => environment.reportUnreachable(id),

@@ -17,6 +17,7 @@ import { malformed, misdirected } from "./message-gate.js";
 import { Peer, type PeerEnvironment, type StreamKind } from "./peer.js";
 import { PeerStatus } from "./peer-status.js";
 import { Pipeline } from "./pipeline.js";
+import { refusesConnections } from "./port-probe.js";
 import { probeAnswer } from "./prober.js";
 import { decodeRaftMessage } from "./raft-message.js";
 import { UrlPicker } from "./url-picker.js";
@@ -109,6 +110,17 @@ export class RaftTransport {
   /** Monotonic milliseconds since when a peer is reachable; undefined while it is not. */
   activeSince(id: bigint): number | undefined {
     return this.#peers.get(id)?.status.activeSince;
+  }
+
+  /** Monotonic milliseconds since when a stream with a peer has been open without a break; undefined while none is. */
+  connectedSince(id: bigint): number | undefined {
+    return this.#peers.get(id)?.status.connectedSince;
+  }
+
+  /** Whether every URL of a peer refuses a new connection. */
+  refusesConnections(id: bigint): Promise<boolean> {
+    const { network, dialTimeoutMs } = this.#options;
+    return refusesConnections(network, this.#peers.get(id)?.picker.urls ?? [], dialTimeoutMs);
   }
 
   /** What is counted of the traffic with a peer; of others nothing is kept. */

@@ -103,6 +103,7 @@ export class StreamReader {
   #read(stream: PeerStream): void {
     this.#stream = stream;
     this.#refusedWith = undefined;
+    this.#ports.status.streamOpened();
     this.#ports.status.activate();
     this.#lastHeardAt = this.#ports.clock.now();
     const decoder = this.#makeDecoder(this.#onMessage);
@@ -141,6 +142,7 @@ export class StreamReader {
     this.#stream = undefined;
     this.#timer?.cancel();
     if (error !== undefined) this.#ports.status.deactivate("read stream", error);
+    this.#ports.status.streamClosed();
     this.#retry();
   }
 

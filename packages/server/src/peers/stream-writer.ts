@@ -46,6 +46,8 @@ export class StreamWriter {
   }
 
   attach(body: ServedBody): void {
+    // Counted first, so that replacing a stream is not taken for a disconnection.
+    this.#ports.status.streamOpened();
     this.#detach();
     const attached: Attached = { body, encoder: this.#makeEncoder(), blocked: false };
     this.#attached = attached;
@@ -99,6 +101,7 @@ export class StreamWriter {
       this.#ports.reportUnreachable();
     }
     this.#queue = [];
+    this.#ports.status.streamClosed();
   }
 
   #armHeartbeat(attached: Attached): void {

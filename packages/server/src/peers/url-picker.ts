@@ -11,6 +11,10 @@ export class UrlPicker {
     this.#urls = urls;
   }
 
+  get urls(): readonly string[] {
+    return this.#urls;
+  }
+
   pick(): string {
     return this.#urls[this.#picked] ?? "";
   }
