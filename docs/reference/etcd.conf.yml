@@ -211,6 +211,9 @@ max-client-connections: 0
 # Client connections from one IP address; more are closed at once. 0 sets no limit: thousands of clients may share an address.
 max-connections-per-address: 0
 
+# Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more.
+max-wal-bytes: 0
+
 # File that a line of JSON is appended to for each call: who did what to which keys, from where, with which result. stderr writes them there. Empty: none.
 audit-log:
 

@@ -41,7 +41,13 @@ export { type Peer, RawNode } from "./raw-node.js";
 export type { Ready } from "./ready.js";
 export { entriesSize, entrySize, payloadSize } from "./size.js";
 export type { BasicStatus, Hold, ProgressState, ProgressStatus, Status } from "./status.js";
-export { type Storage, type StorageRefusal, storageRefusalText } from "./storage.js";
+export {
+  type ArchiveRefusal,
+  type LogArchive,
+  type Storage,
+  type StorageRefusal,
+  storageRefusalText,
+} from "./storage.js";
 export {
   type ConfState,
   createMessage,

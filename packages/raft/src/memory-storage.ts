@@ -1,6 +1,6 @@
 import { RaftError } from "./errors.js";
 import { countWithinSize } from "./size.js";
-import type { Storage, StorageRefusal } from "./storage.js";
+import type { LogArchive, Storage, StorageRefusal } from "./storage.js";
 import {
   type ConfState,
   type Entry,
@@ -16,6 +16,7 @@ import {
  * It holds a snapshot and the entries after the last compacted one; the snapshot may cover more than was compacted.
  */
 export class MemoryStorage implements Storage {
+  archive?: LogArchive | undefined;
   #hardState: HardState = emptyHardState;
   #snapshot: Snapshot = emptySnapshot;
   /** Index and term of the last compacted entry: the one before `#entries[0]`. */

@@ -1,3 +1,4 @@
+import { maybeSendArchived } from "./archive.js";
 import { Changer, type ConfChangeFault, restoreConfig } from "./changer.js";
 import { type ConfChange, type ConfChangeV2, entersJoint, leavesJoint, toConfChangeV2 } from "./conf-change.js";
 import type { CompleteConfig } from "./config.js";
@@ -174,7 +175,7 @@ export class Raft {
     if (to.paused || to.isHeld(this.log.lastIndex())) return false;
     const prevIndex = to.next - 1;
     const prevTerm = this.log.term(prevIndex);
-    if (typeof prevTerm !== "number") return this.#maybeSendSnapshot(to);
+    if (typeof prevTerm !== "number") return maybeSendArchived(this, to) ?? this.#maybeSendSnapshot(to);
     // With a full window only empty appends go, so that a follower that lost all of them still answers with a
     // rejection.
     const mayCarry = to.state !== "replicate" || !to.inflights.full;

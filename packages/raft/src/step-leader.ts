@@ -183,12 +183,18 @@ function handleRejection(raft: Raft, progress: Progress, message: Message): Step
   );
   // Skip the entries of ours whose terms are above the hint's: they cannot be in the follower's log. The hint is
   // bounded by our log, so that a wrong one costs no long search.
-  const hint = logTerm > 0 ? raft.log.findConflictByTerm(Math.min(rejectHint, index), logTerm).index : rejectHint;
+  const hint = logTerm > 0 ? lastPossibleMatch(raft, Math.min(rejectHint, index), logTerm) : rejectHint;
   if (!progress.reject(index, hint)) return undefined;
   raft.logger.debug(`${raft.name} decreased progress of ${describeId(progress.id)} to [${progress.describe()}]`);
   if (progress.state === "replicate") progress.becomeProbe();
   raft.sendAppend(progress);
   return undefined;
+}
+
+function lastPossibleMatch(raft: Raft, index: number, term: number): number {
+  const found = raft.log.findConflictByTerm(index, term);
+  const archive = found.term === 0 ? raft.config.storage.archive : undefined;
+  return archive?.lastIndexWithTermAtMost(found.index, term) ?? found.index;
 }
 
 function handleHeartbeatResp(raft: Raft, progress: Progress, { context }: Message): void {

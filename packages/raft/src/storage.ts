@@ -1,6 +1,6 @@
 /** The port through which Raft reads what the application has made durable. */
 
-import type { ConfState, Entry, HardState, Snapshot } from "./types.js";
+import type { ConfState, Entry, HardState, NodeId, Snapshot } from "./types.js";
 
 /**
  * Why a storage cannot answer. `compacted`: the index lies below the first one kept. `unavailable`: it lies above the
@@ -39,4 +39,19 @@ export interface Storage {
    * snapshot from before the follower joined is refused by it, and asked for again and again.
    */
   snapshot(): Snapshot | StorageRefusal;
+  /** Without one, a follower that needs compacted entries gets a snapshot. */
+  readonly archive?: LogArchive | undefined;
+}
+
+/** `pending`: it is being loaded, and the application then calls `RawNode.sendHeld`. `unavailable`: send a snapshot. */
+export type ArchiveRefusal = "pending" | "unavailable";
+
+/** Compacted entries that the application can still load. No method may wait. Not in etcd-io/raft. */
+export interface LogArchive {
+  /** Term of the compacted entry `index`, if `follower` is to get the entries after it and not a snapshot. */
+  term(follower: NodeId, index: number): number | ArchiveRefusal;
+  /** One or more entries from `index` on; called right after `term` has returned the term of the one before. */
+  entries(follower: NodeId, index: number): readonly Entry[] | "pending";
+  /** The highest index at or below `index` whose term is not known to be above `term`. */
+  lastIndexWithTermAtMost(index: number, term: number): number;
 }

@@ -60,6 +60,11 @@ export interface DiskFile {
 
 /** An exclusive advisory lock on a file; released by `release` or by the end of the process, however it ends. */
 export interface DiskLock {
+  /**
+   * False when the path no longer leads to the locked file. A positive result may be reused for `maxAgeMs`. Absent
+   * where nobody else can change the files.
+   */
+  isInPlace?(maxAgeMs: number): boolean;
   release(): Promise<void>;
 }
 

@@ -277,6 +277,8 @@ export class Cluster {
     const options = this.#options;
     return {
       segmentSizeBytes: options.segmentSizeBytes,
+      walBytesMax: options.walBytesMax,
+      walCatchUpBytesMax: options.walCatchUpBytesMax,
       messageBytesMax: options.messageBytesMax,
       inflightMessagesMax: options.inflightMessagesMax,
       applyUnitsPerTurn: options.applyUnitsPerTurn,

@@ -72,6 +72,9 @@ export interface SimOptions {
   readonly backendBatchLimit: number;
   readonly compactionBatchLimit: number;
   readonly maxWals: number;
+  readonly walBytesMax: number;
+  /** A follower that has missed more gets a snapshot. */
+  readonly walCatchUpBytesMax: number;
   readonly preVote: boolean;
   /** Whether members that start skip most of the first election timeout, once they reach a quorum. */
   readonly headStart: boolean;
@@ -162,6 +165,8 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     backendBatchLimit: pick("backendBatchLimit", [1, 20, 10_000]),
     compactionBatchLimit: pick("compactionBatchLimit", [1, 10, 1000]),
     maxWals: pick("maxWals", [0, 1, 5]),
+    walBytesMax: pick("walBytes", [100_000, 1e9, 1e9]),
+    walCatchUpBytesMax: pick("walCatchUpBytes", [0, 20_000, 1e9, 1e9]),
     preVote: draw("preVote").chance(0.8),
     headStart: draw("headStart").chance(0.5),
     progressNotifyMs: pick("progressNotify", [100, 600, 10_000]),

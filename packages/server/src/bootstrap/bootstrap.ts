@@ -48,6 +48,10 @@ export interface OpenedMember {
 export interface MemberLimits {
   /** Size of a segment of the write-ahead log. */
   readonly segmentSizeBytes?: number;
+  /** In place of `--max-wal-bytes`, which has a minimum. */
+  readonly walBytesMax?: number;
+  /** Bytes of entries that a follower gets from the WAL, whatever the database's size; 0 = none. */
+  readonly walCatchUpBytesMax?: number;
   /** Encoded bytes of entries in one message; 0 = one entry. Source: etcd maxSizePerMsg. */
   readonly messageBytesMax?: number;
   /** Messages raft keeps in flight to one follower. Source: etcd maxInflightMsgs. */
@@ -179,6 +183,9 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     snapshotCount: config.snapshotCount,
     snapshotCatchupEntries: config.snapshotCatchupEntries,
     maxWals: config.maxWals,
+    maxWalBytes: memberLimits.walBytesMax ?? config.maxWalBytes ?? 0,
+    // The WAL of a member in memory keeps nothing.
+    walCatchUpBytesMax: config.memory ? 0 : memberLimits.walCatchUpBytesMax,
     quotaBackendBytes: config.quotaBackendBytes,
     compactionBatchLimit: config.compactionBatchLimit || limits.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs || limits.compactionSleepMs,

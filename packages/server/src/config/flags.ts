@@ -320,6 +320,8 @@ export const flags = {
     help: "Most client connections; at the limit idle ones are closed for new ones. 0 allows one per 64 KiB of memory. Never more than the open file limit less 150." },
   "max-connections-per-address": { kind: "uint", default: "0", file: "max-connections-per-address", support: "full", group: "etcd-ts",
     help: "Client connections from one IP address; more are closed at once. 0 sets no limit: thousands of clients may share an address." },
+  "max-wal-bytes": { kind: "uint", default: "0", file: "max-wal-bytes", support: "full", group: "etcd-ts",
+    help: "Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more." },
   "audit-log": { kind: "string", default: "", file: "audit-log", support: "full", group: "etcd-ts",
     help: "File that a line of JSON is appended to for each call: who did what to which keys, from where, with which result. stderr writes them there. Empty: none." },
   "backup-dir": { kind: "string", default: "", file: "backup-dir", support: "full", group: "etcd-ts",

@@ -22,6 +22,8 @@ export interface MemberConfig {
   readonly snapshotCatchupEntries: number;
   /** 0 = keep all. */
   readonly maxWals: number;
+  /** 0 or absent = 1 GB, or more if `maxWals` keeps more. */
+  readonly maxWalBytes?: number;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly initialElectionTickAdvance: boolean;

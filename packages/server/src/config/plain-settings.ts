@@ -11,6 +11,8 @@ import type { MemberConfig } from "./member-config.js";
 const requestBytesWarning = 10 * 1024 * 1024;
 const progressNotifyMsMin = 100;
 const raftTimeoutMsMin = 5_000;
+/** Five segments: those that a restart needs, and the preallocated one. */
+const walBytesMin = 320_000_000;
 const bcryptCostMin = 4;
 const bcryptCostMax = 31;
 /** Each is three series for whoever collects the metrics. */
@@ -51,6 +53,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     snapshotCount: values.get("snapshot-count") || limits.snapshotCount,
     snapshotCatchupEntries: values.get("snapshot-catchup-entries") || limits.snapshotCatchUpEntries,
     maxWals: values.get("max-wals"),
+    maxWalBytes: buildMaxWalBytes(values, notes),
     heartbeatMs: values.get("heartbeat-interval"),
     electionMs: values.get("election-timeout"),
     initialElectionTickAdvance: values.get("initial-election-tick-advance"),
@@ -111,6 +114,14 @@ function buildQuota(values: FlagValues, notes: Note[]): number {
     notes.push({ level: "warn", message: "quota exceeds the maximum value", fields });
   }
   return bytes === 0 ? limits.defaultQuotaBytes : bytes;
+}
+
+function buildMaxWalBytes(values: FlagValues, notes: Note[]): number {
+  const bytes = values.get("max-wal-bytes");
+  if (bytes === 0 || bytes >= walBytesMin) return bytes;
+  const fields = { "max-wal-bytes": bytes, "minimum-wal-bytes": walBytesMin };
+  notes.push({ level: "warn", message: "--max-wal-bytes is below the minimum, which is used instead", fields });
+  return walBytesMin;
 }
 
 function buildMaxRequestBytes(values: FlagValues, notes: Note[]): number {

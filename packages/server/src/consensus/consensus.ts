@@ -33,7 +33,7 @@ import { confChangesBetween } from "./conf-difference.js";
 import { FastFailover } from "./fast-failover.js";
 import { HeadStart } from "./head-start.js";
 import { Leadership } from "./leadership.js";
-import { LogKeeper } from "./log-keeper.js";
+import { LogKeeper, walBytesLimit } from "./log-keeper.js";
 import { ClientActivity, type PacingLimits } from "./pacing.js";
 import { type ProposalDone, Proposals } from "./proposals.js";
 import { RaftLoop } from "./raft-loop.js";
@@ -41,6 +41,7 @@ import { type ReadDone, ReadIndexLoop } from "./read-index.js";
 import { RequestIds } from "./request-ids.js";
 import { Ticker } from "./ticker.js";
 import { type Stages, Timeline } from "./timeline.js";
+import { catchUpBytesMax, WalCatchUp } from "./wal-catch-up.js";
 
 const readersMax = 100_000;
 /** Watch events that take the loop as long as a read. */
@@ -49,7 +50,7 @@ const eventsPerRead = 20;
 const readRetryMs = 500;
 /** Encoded bytes of proposals in one message to raft. Source: etcd maxSizePerMsg. */
 const proposalBatchBytesMax = 1024 * 1024;
-/** Entries kept for slow followers at most; one further behind gets a snapshot. */
+/** Entries kept in memory for slow followers at most. */
 const logMemoryBytesMax = 256 * 1024 * 1024;
 
 export interface ConsensusSettings {
@@ -59,6 +60,10 @@ export interface ConsensusSettings {
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
   readonly maxWals: number;
+  /** See `walBytesLimit`. */
+  readonly maxWalBytes?: number;
+  /** Bytes of entries that a follower gets from the WAL; 0 = none. Default: see `catchUpBytesMax`. */
+  readonly walCatchUpBytesMax?: number | undefined;
   /** See `applyUnitsPerTurn`. */
   readonly applyUnitsPerTurn: number;
   /** @deprecated Ignored: a member with peers never syncs its WAL on the event loop. */
@@ -130,6 +135,7 @@ export class Consensus {
   readonly #appliedWaits = new AppliedWaits();
   readonly #proposals: Proposals;
   readonly #logKeeper: LogKeeper;
+  readonly #catchUp: WalCatchUp;
   readonly #ticker: Ticker;
   readonly #headStart: HeadStart;
   readonly #failover: FastFailover;
@@ -152,6 +158,8 @@ export class Consensus {
     this.leadership = this.#makeLeadership();
     this.#proposals = this.#makeProposals();
     this.#logKeeper = this.#makeLogKeeper();
+    this.#catchUp = this.#makeCatchUp();
+    if (parts.settings.walCatchUpBytesMax !== 0) parts.log.archive = this.#catchUp;
     this.#headStart = this.#makeHeadStart();
     this.#failover = this.#makeFailover();
     this.#ticker = new Ticker(parts.clock, parts.settings.heartbeatMs, (idleMs) => this.#tick(idleMs));
@@ -171,6 +179,7 @@ export class Consensus {
     this.#ticker.stop();
     this.#failover.stop();
     this.#logKeeper.stop();
+    this.#catchUp.stop();
     this.#loop.stop();
     this.applier.stop();
     this.#reads.stop();
@@ -482,6 +491,10 @@ export class Consensus {
         snapshotCount: settings.snapshotCount,
         catchupEntries: settings.snapshotCatchupEntries,
         maxWals: settings.maxWals,
+        walBytesMax: walBytesLimit(settings),
+        readsWal: settings.walCatchUpBytesMax !== 0,
+        followerIndexes: () => this.#followerIndexes(),
+        catchUpBytesMax: () => this.#catchUpBytesMax(),
         memoryBytesMax: logMemoryBytesMax,
         beforeCut: () => this.#loop.sendHeld(),
         commitBackend: () => this.#ports.commitBackend(),
@@ -489,6 +502,31 @@ export class Consensus {
       },
       markedIndex,
     );
+  }
+
+  #makeCatchUp(): WalCatchUp {
+    const { wal, log, logger, raft } = this.#parts;
+    return new WalCatchUp({
+      history: wal.history,
+      log,
+      logger,
+      bytesMax: () => this.#catchUpBytesMax(),
+      resume: (follower) => {
+        raft.sendHeld(follower);
+        this.#loop.poke();
+      },
+    });
+  }
+
+  #catchUpBytesMax(): number {
+    const limit = this.#parts.settings.walCatchUpBytesMax;
+    // After a second snapshot the follower would be as far behind as after the first.
+    if (this.#logKeeper.isHeld && limit !== 0) return Number.POSITIVE_INFINITY;
+    return limit ?? catchUpBytesMax(this.#ports.backend().sizeInUseBytes());
+  }
+
+  #followerIndexes(): readonly number[] {
+    return this.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1));
   }
 
   #makeHeadStart(): HeadStart {
@@ -554,6 +592,8 @@ export class Consensus {
     const now = this.#parts.clock.now();
     this.#appliedWaits.tick(now);
     this.#proposals.tick(now);
+    this.#catchUp.tick(now);
+    this.#logKeeper.tick(now);
     const { clientReceivedBytes } = this.#parts.metrics;
     this.#loop.hasClients = this.#clientActivity.hasClients(this.#ports.watcherCount(), clientReceivedBytes, now);
     this.#ports.ticked(now);

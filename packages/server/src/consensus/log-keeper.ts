@@ -1,7 +1,8 @@
 /**
- * Keeps the log short: every `snapshotCount` applied entries it asks the backend to commit, and once the database
- * durably holds that index it marks it in the WAL, releases the segments before it, purges what is beyond `maxWals`,
- * and cuts the log in memory down to what slow followers may still need.
+ * Keeps the log short. After `snapshotCount` applied entries or `snapshotBytesMax` applied bytes it asks the backend to
+ * commit, and once the database durably holds that index it writes a WAL snapshot record, releases the segments before
+ * it and purges. A restart reads the WAL from the segment of that record on. The log in memory is cut down to what slow
+ * followers may still need.
  *
  * Nothing above the durable applied index is ever released: after a crash the log must reach back to the database.
  *
@@ -11,11 +12,15 @@
 import { type ConfState, type MemoryStorage, noLimit, type SnapshotMetadata } from "@etcd-ts/raft";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { Retention } from "../storage/wal/purge.js";
+import { defaultSegmentSizeBytes } from "../storage/wal/wal.js";
+import { writeBytesMax } from "./append-work.js";
 
 export interface KeptLog {
   saveSnapshot(mark: SnapshotMetadata): Promise<void>;
   releaseTo(index: number): Promise<void>;
-  purge(segmentsMax: number): Promise<number>;
+  checkInPlace(): void;
+  purge(segmentsMax: number, retention: Retention): Promise<number>;
 }
 
 export interface LogKeeperOptions {
@@ -28,8 +33,16 @@ export interface LogKeeperOptions {
   readonly counts: Pick<MemberMetrics, "snapFsyncSeconds" | "snapMarshallingSeconds" | "snapSaveSeconds">;
   /** 0 = keep all segments. */
   readonly maxWals: number;
-  /** Bytes of applied entries kept in memory, about; a follower further behind gets a snapshot. */
+  /** Bytes of the WAL at most; may be Infinity. */
+  readonly walBytesMax: number;
+  /** Bytes of applied entries kept in memory, about. */
   readonly memoryBytesMax: number;
+  /** Whether followers can get entries from the WAL. If not, a hold keeps any number of them in memory. */
+  readonly readsWal: boolean;
+  /** Of a leader: the last entry that each follower is known or assumed to have. */
+  followerIndexes(): readonly number[];
+  /** How many bytes of entries are cheaper for a follower than a snapshot. */
+  catchUpBytesMax(): number;
   /** Resolves when the database durably holds what is applied now. */
   commitBackend(): Promise<void>;
   /** Entries are about to be forgotten: a follower that they were held back from would need a snapshot. */
@@ -39,7 +52,13 @@ export interface LogKeeperOptions {
 
 /** The log in memory is cut when it has grown by this part of what it may hold: each cut copies what is kept. */
 const cutFraction = 1 / 8;
+const defaultWalBytesMax = 1_000_000_000;
+const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
+/** Half a segment, so that a restart reads two segments at most. */
+const snapshotBytesMax = 32_000_000;
+/** About what the WAL adds to an entry's data. */
+const entryOverheadBytes = 48;
 
 /** The entries that one cut found new. */
 interface Stretch {
@@ -48,9 +67,25 @@ interface Stretch {
   readonly bytes: number;
 }
 
+/** The limit of the WAL's size that the two flags give; 0 is the default of `maxWalBytes` and "all" for `maxWals`. */
+export function walBytesLimit({
+  maxWals,
+  maxWalBytes,
+}: {
+  readonly maxWals: number;
+  readonly maxWalBytes?: number;
+}): number {
+  if (maxWalBytes) return maxWalBytes;
+  if (maxWals === 0) return Number.POSITIVE_INFINITY;
+  // The last write to a segment may take it beyond the segment size, and two more segments may be on their way.
+  return Math.max(defaultWalBytesMax, (maxWals + 2) * (defaultSegmentSizeBytes + writeBytesMax));
+}
+
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
   #markedIndex: number;
+  #appliedIndex: number;
+  #bytesSinceMark = 0;
   #cutIndex = 0;
   #bytesSinceCut = 0;
   /** Oldest first; they say what the entries kept weigh without a look at each of them. */
@@ -60,12 +95,16 @@ export class LogKeeper {
   #holds = 0;
   #forced = false;
   #purgeTimer: Timer | undefined;
+  #checkedAtMs = 0;
+  #purging = false;
+  #purgeAgain = false;
   #stopped = false;
 
   /** `markedIndex`: the last mark in the WAL. */
   constructor(options: LogKeeperOptions, markedIndex: number) {
     this.#options = options;
     this.#markedIndex = markedIndex;
+    this.#appliedIndex = markedIndex;
   }
 
   get markedIndex(): number {
@@ -81,12 +120,29 @@ export class LogKeeper {
     this.#purgeTimer?.cancel();
   }
 
+  /** An idle member must notice a lost WAL too, while its database can still be saved. */
+  tick(nowMs: number): void {
+    if (this.#stopped || nowMs - this.#checkedAtMs < inPlaceIntervalMs) return;
+    this.#checkedAtMs = nowMs;
+    try {
+      this.#options.wal.checkInPlace();
+    } catch (error) {
+      this.stop();
+      this.#options.failed(error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+
   /** Marks at the next opportunity, however few entries have been applied. */
   force(): void {
     this.#forced = true;
   }
 
-  /** Keeps the log in memory as it is until the returned function is called. */
+  /** Whether a follower is getting a snapshot, or has just got one. */
+  get isHeld(): boolean {
+    return this.#holds > 0;
+  }
+
+  /** Keeps the entries from now on until the returned function is called, as far as the limits in bytes allow. */
   hold(): () => void {
     this.#holds++;
     let held = true;
@@ -99,6 +155,8 @@ export class LogKeeper {
   /** A received snapshot replaced the log up to `index`; its mark is in the WAL and its database is durable. */
   installed(index: number): void {
     this.#markedIndex = index;
+    this.#appliedIndex = index;
+    this.#bytesSinceMark = 0;
     this.#cutIndex = index;
     this.#bytesSinceCut = 0;
     this.#options.wal.releaseTo(index).catch((error: unknown) => {
@@ -108,9 +166,11 @@ export class LogKeeper {
 
   /** To be called after entries up to `index`, together of `bytes`, have been applied, with the configuration there. */
   applied(index: number, term: number, confState: ConfState, bytes: number): void {
-    const due = index - this.#markedIndex > this.#options.snapshotCount || (this.#forced && index > this.#markedIndex);
-    if (due && !this.#marking) {
+    this.#bytesSinceMark += bytes + (index - this.#appliedIndex) * entryOverheadBytes;
+    this.#appliedIndex = index;
+    if (!this.#marking && this.#isMarkDue(index)) {
       this.#forced = false;
+      this.#bytesSinceMark = 0;
       this.#mark({ index, term, confState }).catch((error: unknown) => {
         this.#options.failed(error instanceof Error ? error : new Error(String(error)));
       });
@@ -118,6 +178,12 @@ export class LogKeeper {
     this.#bytesSinceCut += bytes;
     const grownByCount = index - this.#cutIndex > Math.max(100, this.#options.catchupEntries * cutFraction);
     if (grownByCount || this.#bytesSinceCut > this.#options.memoryBytesMax * cutFraction) this.#cut(index, confState);
+  }
+
+  #isMarkDue(index: number): boolean {
+    const { snapshotCount, walBytesMax } = this.#options;
+    const isLarge = this.#bytesSinceMark > Math.min(snapshotBytesMax, walBytesMax / 8);
+    return index - this.#markedIndex > (this.#forced || isLarge ? 0 : snapshotCount);
   }
 
   async #mark(mark: SnapshotMetadata): Promise<void> {
@@ -135,6 +201,7 @@ export class LogKeeper {
       this.#markedIndex = Math.max(this.#markedIndex, mark.index);
       logger.log("info", "saved snapshot to disk", { "snapshot-index": mark.index });
       await wal.releaseTo(mark.index);
+      this.#purge();
     } finally {
       this.#marking = false;
     }
@@ -146,12 +213,12 @@ export class LogKeeper {
     this.#stretches.push({ end: index, bytes });
     this.#cutIndex = index;
     this.#bytesSinceCut = 0;
-    if (this.#holds > 0) return;
-    const { log } = this.#options;
-    const to = Math.max(index - this.#options.catchupEntries, this.#indexAboveMemoryLimit());
+    const { log, catchupEntries, readsWal } = this.#options;
+    if (this.isHeld && !readsWal) return;
+    const to = Math.max(this.isHeld ? 0 : index - catchupEntries, this.#indexAboveMemoryLimit());
     if (to < log.firstIndex()) return;
     this.#options.beforeCut();
-    // A follower that needs what is cut gets the database, which holds everything applied.
+    // A follower that needs what is cut gets it from the WAL, or gets the database, which holds everything applied.
     log.createSnapshot(index, undefined, confState);
     log.compact(to);
   }
@@ -178,13 +245,23 @@ export class LogKeeper {
   }
 
   #purge(): void {
-    this.#options.wal.purge(this.#options.maxWals).then(
-      (count) => {
-        if (count > 0) this.#options.logger.log("info", "purged WAL segments", { count });
-        if (this.#stopped) return;
-        this.#purgeTimer = this.#options.clock.setTimer(purgeIntervalMs, () => this.#purge());
-      },
-      (error: unknown) => this.#options.logger.log("warn", "failed to purge WAL segments", { error: String(error) }),
-    );
+    this.#purgeAgain = this.#purging;
+    if (this.#purging || this.#stopped) return;
+    const { clock, logger, wal, maxWals, walBytesMax, followerIndexes, catchUpBytesMax } = this.#options;
+    this.#purging = true;
+    this.#purgeTimer?.cancel();
+    void wal
+      .purge(maxWals, { bytesMax: walBytesMax, neededIndexes: followerIndexes(), neededBytesMax: catchUpBytesMax() })
+      .then(
+        (count) => {
+          if (count > 0) logger.log("info", "purged WAL segments", { count });
+        },
+        (error: unknown) => logger.log("warn", "failed to purge WAL segments", { error: String(error) }),
+      )
+      .then(() => {
+        this.#purging = false;
+        if (this.#purgeAgain) this.#purge();
+        else if (!this.#stopped) this.#purgeTimer = clock.setTimer(purgeIntervalMs, () => this.#purge());
+      });
   }
 }

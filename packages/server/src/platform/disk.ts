@@ -118,6 +118,7 @@ export class NodeDisk implements Disk {
     }
     let isHeld = true;
     return {
+      isInPlace: placeCheck(fd, resolve(path)),
       release: async () => {
         if (!isHeld) return;
         isHeld = false;
@@ -126,6 +127,30 @@ export class NodeDisk implements Disk {
       },
     };
   }
+}
+
+/** One `stat` of a name that the kernel has cached, which takes microseconds. */
+function placeCheck(fd: number, path: string): (maxAgeMs: number) => boolean {
+  const identity = ({ dev, ino }: fs.BigIntStats): string => `${dev}:${ino}`;
+  const atPath = (): string | undefined => {
+    try {
+      return identity(fs.statSync(path, { bigint: true }));
+    } catch (error) {
+      // Other failures say nothing about the file.
+      return codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR" ? "missing" : undefined;
+    }
+  };
+  const locked = atPath();
+  let checkedAtMs = Number.NEGATIVE_INFINITY;
+  return (maxAgeMs) => {
+    const nowMs = performance.now();
+    if (nowMs - checkedAtMs < maxAgeMs) return true;
+    const found = atPath() ?? locked;
+    // Some file systems renumber their files, and overlays may report a path and a descriptor differently.
+    if (found !== locked && found !== identity(fs.fstatSync(fd, { bigint: true }))) return false;
+    checkedAtMs = nowMs;
+    return true;
+  };
 }
 
 /**

@@ -10,6 +10,8 @@ export const regressionOverrides: Overrides = {
   holdsUpLoop: false,
   heldMsMax: 0,
   headStart: false,
+  walBytesMax: 1e9,
+  walCatchUpBytesMax: 0,
 };
 
 const quiet: Overrides = {

@@ -18,6 +18,14 @@ export class WalError extends Error {
  * - `incomplete`: the log ends before what the backend already holds, or a segment is missing.
  * - `snapshotNotFound`, `snapshotMismatch`: the log has no mark at the index it was to be opened at, or another term.
  * - `locked`: another process has the log open.
+ * - `removed`: a segment was deleted, moved or replaced while the log was open.
  * - `exists`: a log is already there.
  */
-export type WalErrorCode = "corrupt" | "incomplete" | "snapshotNotFound" | "snapshotMismatch" | "locked" | "exists";
+export type WalErrorCode =
+  | "corrupt"
+  | "incomplete"
+  | "snapshotNotFound"
+  | "snapshotMismatch"
+  | "locked"
+  | "removed"
+  | "exists";

@@ -16,13 +16,15 @@ export class SegmentReader {
   readonly #size: number;
   readonly #digest: Digest;
   #window: Uint8Array = new Uint8Array(0);
-  #windowOffset = 0;
-  #offset = 0;
+  #windowOffset: number;
+  #offset: number;
   #crc: number;
   #stop: Stop | undefined;
 
-  /** `crc` is the running checksum of the segments before; 0 accepts whatever the segment starts with. */
-  constructor(file: DiskFile, size: number, crc: number, digest: Digest) {
+  /** Reads [offset, size). `crc` is the running checksum at `offset`; 0 accepts whatever a segment starts with. */
+  constructor(file: DiskFile, size: number, crc: number, digest: Digest, offset = 0) {
+    this.#offset = offset;
+    this.#windowOffset = offset;
     this.#file = file;
     this.#size = size;
     this.#crc = crc;
@@ -72,7 +74,10 @@ export class SegmentReader {
     const at = this.#offset - this.#windowOffset;
     const known = this.#window.length - at >= frameAlignment ? readFrame(this.#window, at) : undefined;
     const wanted = Math.max(windowSizeBytes, known === undefined ? 0 : alignFrame(frameAlignment + known));
-    this.#window = await this.#file.read(this.#offset, Math.min(wanted, this.#size - this.#offset));
+    const length = Math.min(wanted, this.#size - this.#offset);
+    this.#window = await this.#file.read(this.#offset, length);
+    // The file was truncated meanwhile; reading again would never end.
+    if (this.#window.length < length) this.#stop = "unreadable";
     this.#windowOffset = this.#offset;
   }
 

@@ -50,6 +50,11 @@ export class SegmentWriter {
     return this.#offset;
   }
 
+  /** See `DiskLock.isInPlace`. */
+  isInPlace(maxAgeMs: number): boolean {
+    return this.#lock.isInPlace?.(maxAgeMs) ?? true;
+  }
+
   /** Fills the file up to `size`, in the background. */
   startFilling(size: number): void {
     this.#fillTo = size;

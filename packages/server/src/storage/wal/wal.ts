@@ -26,9 +26,11 @@ import {
 import type { Disk, DiskLock, Env } from "../../env.js";
 import { WalError } from "./errors.js";
 import { Framer } from "./framer.js";
+import { WalHistory } from "./history.js";
 import { type LogContents, listSegments, readLog, type SegmentsRead, segmentsFrom } from "./log-reader.js";
 import type { SnapshotMark } from "./messages.js";
 import { isPreallocatedName, joinPath, type SegmentName, segmentName } from "./names.js";
+import { byCountOnly, Purger, type Retention } from "./purge.js";
 import type { ReplayStart } from "./replay.js";
 import { SegmentPreallocator } from "./segment-preallocator.js";
 import { SegmentWriter } from "./segment-writer.js";
@@ -80,11 +82,14 @@ interface Piece {
 }
 
 export class Wal {
+  /** Its committed entries, as far as they are not purged. */
+  readonly history: WalHistory;
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #segmentSizeBytes: number;
   readonly #framer: Framer;
   readonly #spares: SegmentPreallocator;
+  readonly #purger: Purger;
   readonly #metadata: Uint8Array;
   /** Older segments whose locks are held, oldest first. */
   readonly #older: { readonly name: SegmentName; readonly lock: DiskLock }[];
@@ -122,6 +127,14 @@ export class Wal {
     this.#segmentSizeBytes = options.segmentSizeBytes;
     this.#framer = new Framer(options.env.digest, options.crc);
     this.#spares = new SegmentPreallocator(options.env.disk, options.directory, options.segmentSizeBytes);
+    this.#purger = new Purger(options.env.disk, options.directory, options.segmentSizeBytes);
+    this.history = new WalHistory({
+      disk: options.env.disk,
+      digest: options.env.digest,
+      directory: options.directory,
+      segmentSizeBytes: options.segmentSizeBytes,
+      syncedEnd: () => ({ sequence: this.#segment.name.sequence, offset: this.#segment.offset }),
+    });
     this.#metadata = options.position.metadata;
     this.#hardState = options.position.hardState;
     this.#lastIndex = options.position.lastIndex;
@@ -279,6 +292,7 @@ export class Wal {
     this.#markDue = true;
     try {
       for (const piece of this.#pieces.splice(0)) this.#segment.writeAndSyncNow(piece.parts);
+      this.checkInPlace();
     } catch (error) {
       throw this.#fail(error);
     }
@@ -329,22 +343,25 @@ export class Wal {
   }
 
   /**
-   * Deletes the oldest segments beyond `segmentsMax`, up to the first that is still held; returns how many. 0 = keep
-   * all.
+   * Deletes the oldest segments beyond `segmentsMax` (0 = any count) or beyond `retention`, up to the first that is
+   * still held; returns how many.
    */
-  async purge(segmentsMax: number): Promise<number> {
-    if (segmentsMax === 0) return 0;
-    const segments = await listSegments(this.#disk, this.#directory);
-    let removed = 0;
-    for (const segment of segments.slice(0, Math.max(segments.length - segmentsMax, 0))) {
-      const path = joinPath(this.#directory, segment.name);
-      const lock = await this.#disk.lock(path);
-      if (lock === undefined) break;
-      await this.#disk.remove(path);
-      await lock.release();
-      removed++;
-    }
-    return removed;
+  purge(segmentsMax: number, retention: Retention = byCountOnly): Promise<number> {
+    return this.#purger.purge(segmentsMax, retention);
+  }
+
+  /**
+   * Throws `WalError` if a segment that a restart needs is no longer under its name: writes to the open file would
+   * succeed and be lost. The log has failed then. Also done after each sync, before that is reported.
+   */
+  checkInPlace(): void {
+    if (this.#closed) return;
+    const lost = this.#segment.isInPlace(inPlaceAgeMsMax)
+      ? this.#older.find(({ lock }) => lock.isInPlace?.(inPlaceAgeMsMax) === false)
+      : this.#segment;
+    if (lost === undefined) return;
+    const reason = "a file of the write-ahead log was deleted, moved or replaced while the member was running";
+    throw this.#fail(new WalError("removed", reason, joinPath(this.#directory, lost.name.name)));
   }
 
   /** Writes what waits, and closes. */
@@ -361,6 +378,8 @@ export class Wal {
       this.#endAtClose = end;
     } finally {
       this.#closed = true;
+      // Only the locks keep a purge from the segments that the next start needs.
+      await this.#purger.close();
       await this.#spares.close();
       await this.#segment.close();
       await this.#segment.handOverLock().release();
@@ -469,6 +488,7 @@ export class Wal {
         if (piece.begins !== undefined) await this.#startSegment(piece.begins, piece.parts);
         else await this.#segment.writeAndSync(piece.parts);
       }
+      this.checkInPlace();
     } catch (error) {
       throw this.#fail(error);
     }
@@ -505,6 +525,9 @@ export class Wal {
     return this.#failure;
   }
 }
+
+/** Under load the files are checked at this interval, and not after every sync. */
+const inPlaceAgeMsMax = 10;
 
 /** What one write in the loop may take: more would block it for longer than a sync. */
 export const inLoopBytesMax: number = 1 << 20;

@@ -1,0 +1,83 @@
+import { MemoryStorage } from "@etcd-ts/raft";
+import { expect, test } from "vitest";
+import { FakeClock, settle } from "../peers/testing/fake-clock.js";
+import { LogKeeper, walBytesLimit } from "./log-keeper.js";
+
+const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+
+function setUp(options = {}) {
+  const calls: string[] = [];
+  const log = new MemoryStorage();
+  const clock = new FakeClock();
+  const histogram = { observe: () => {} };
+  const wal = {
+    saveSnapshot: async ({ index }) => void calls.push(`record ${index}`),
+    releaseTo: async (index) => void calls.push(`release ${index}`),
+    purge: async () => calls.push("purge") && 0,
+  };
+  const keeper = new LogKeeper(
+    {
+      ...{ clock, log, wal, logger: { log: () => {} }, beforeCut: () => {}, failed: (error) => calls.push(`${error}`) },
+      ...{ snapshotCount: 10_000, catchupEntries: 5000, maxWals: 5, walBytesMax: 1e9, memoryBytesMax: 256e6 },
+      counts: { snapFsyncSeconds: histogram, snapMarshallingSeconds: histogram, snapSaveSeconds: histogram },
+      ...{ readsWal: true, followerIndexes: () => [], catchUpBytesMax: () => 0 },
+      commitBackend: async () => {},
+      ...options,
+    },
+    0,
+  );
+  const apply = async (count: number, bytes: number) => {
+    for (let i = 0; i < count; i++) {
+      const index = log.lastIndex() + 1;
+      log.append([{ index, term: 1, type: 0, data: { length: bytes } }]);
+      keeper.applied(index, 1, confState, bytes);
+      await settle();
+    }
+  };
+  return { keeper, calls, apply, log, clock, wal };
+}
+
+test("large entries cut the WAL long before their count would", async () => {
+  const { calls, apply } = setUp();
+  await apply(70, 1e6);
+  expect(calls).toEqual(["record 32", "release 32", "purge", "record 64", "release 64", "purge"]);
+});
+
+test("nothing is recorded or released before the database holds it", async () => {
+  let commit = () => {};
+  const { calls, apply } = setUp({ commitBackend: () => new Promise<void>((resolve) => (commit = resolve)) });
+  await apply(100, 1e6);
+  expect(calls).toEqual([]);
+  commit();
+  await settle();
+  expect(calls).toEqual(["record 32", "release 32", "purge"]);
+});
+
+test("while a snapshot travels, memory is cut by bytes only, and not at all if the WAL cannot be read", async () => {
+  for (const readsWal of [true, false]) {
+    const { keeper, apply, log } = setUp({ readsWal, catchupEntries: 10, memoryBytesMax: 400e6 });
+    keeper.hold();
+    await apply(300, 1e6);
+    expect(log.firstIndex()).toBe(1);
+    await apply(300, 1e6);
+    expect(log.firstIndex()).toBe(readsWal ? 205 : 1);
+  }
+});
+
+test("purging goes on after it has failed once", async () => {
+  const { keeper, calls, clock, wal } = setUp();
+  const { purge } = wal;
+  wal.purge = () => Promise.reject(new Error("EIO"));
+  keeper.start();
+  await settle();
+  wal.purge = purge;
+  await clock.advance(30_000);
+  expect(calls).toEqual(["purge"]);
+});
+
+test("the default limit is 1 GB, and takes nothing from a --max-wals that keeps more", () => {
+  expect(walBytesLimit({ maxWals: 5 })).toBe(1e9);
+  expect(walBytesLimit({ maxWals: 0, maxWalBytes: 0 })).toBe(Number.POSITIVE_INFINITY);
+  expect(walBytesLimit({ maxWals: 50 })).toBeGreaterThan(52 * 64e6);
+  expect(walBytesLimit({ maxWals: 0, maxWalBytes: 5e8 })).toBe(5e8);
+});
