@@ -2,6 +2,7 @@
 
 import type { BackupReport } from "@etcd-ts/backup";
 import { flushAnswers, type TlsSource } from "@etcd-ts/grpc";
+import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
 import { markAsOurs } from "../bootstrap/go-directory.js";
 import { publishAttributes } from "../bootstrap/publisher.js";
@@ -18,6 +19,7 @@ import { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { discoveryService } from "../platform/discovery-client.js";
 import { createNodeEnv } from "../platform/env.js";
 import { LineWriter } from "../platform/line-writer.js";
+import { probeLmdb } from "../platform/lmdb-probe.js";
 import { createNetwork, type PeerTls } from "../platform/peer-http.js";
 import { bindPorts, type MemberPorts } from "../platform/ports.js";
 import { processFacts } from "../platform/process-facts.js";
@@ -63,10 +65,12 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   const failed = (error: Error): void => end.failed(error);
   const env = { ...world, clock: supervisedClock(world.clock, failed) };
   env.logger.log("info", "starting an etcd server", startFields(config));
+  const crashes = new CrashCounter(env, probeLmdb);
   try {
     const assembled = await assembleMember(env, config, {
       metrics: createMetrics(config),
       connectDiscovery: discoveryService,
+      ...(config.memory ? {} : { checkDatabase: (directory) => crashes.starting(directory) }),
       flushAnswers,
       failed,
       removed: () => end.removed(),
@@ -96,6 +100,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       await member.stop();
       if (!config.memory) await saveJournal(env, config.dataDir, member);
       await access.ports.close();
+      await crashes.ended();
       await assembled.lock.release();
       env.logger.log("info", "closed etcd server", named);
     };
@@ -109,6 +114,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     const clientUrls = clients.advertisedUrls;
     await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
     clients.serve();
+    crashes.serving();
     backups?.start();
     if (!config.memory) scrubber.start();
     if (config.metricsLargestPrefixes > 0) survey.start();
@@ -117,6 +123,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     return { clientUrls, member, close };
   } catch (error) {
     await close();
+    await crashes.ended();
     throw error;
   }
 }

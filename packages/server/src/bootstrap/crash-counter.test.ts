@@ -1,0 +1,37 @@
+import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { expect, onTestFinished, test } from "vitest";
+import { createNodeEnv } from "../platform/env.js";
+import { probeLmdb } from "../platform/lmdb-probe.js";
+import { BatchWriter } from "../storage/backend/batch.js";
+import { tableNames } from "../storage/backend/database.js";
+import { CrashCounter } from "./crash-counter.js";
+
+test("a database is probed after three abrupt ends, and refused as long as it crashes the probe", async () => {
+  const env = createNodeEnv({ logLevel: "error" });
+  const member = mkdtempSync(`${tmpdir()}/crashes-`);
+  onTestFinished(() => rmSync(member, { recursive: true }));
+  mkdirSync(`${member}/lmdb-1`);
+  writeFileSync(`${member}/CURRENT`, "lmdb-1\n");
+  const database = await env.openDatabase(`${member}/lmdb-1`);
+  const batch = new BatchWriter();
+  for (let i = 0; i < 100; i++) batch.add(tableNames.indexOf("lease"), Uint8Array.of(i), env.random.bytes(3000));
+  await database.commit(batch.upTo(batch.place));
+  await database.close();
+
+  let probes = 0;
+  const start = async (end: "crash" | "stop"): Promise<void> => {
+    const counter = new CrashCounter(env, (directory) => probeLmdb(directory).finally(() => probes++));
+    await counter.starting(member).finally(() => (end === "stop" ? counter.ended() : undefined));
+  };
+  for (const end of ["crash", "crash", "stop", "crash", "crash", "crash"] as const) await start(end);
+  expect(probes).toBe(0);
+  await start("crash");
+  expect(probes).toBe(1);
+
+  const path = `${member}/lmdb-1/data.mdb`;
+  truncateSync(path, statSync(path).size >> 2);
+  await start("crash");
+  await start("crash");
+  for (let i = 0; i < 2; i++) await expect(start("stop")).rejects.toThrow(/data.mdb is damaged: .* with SIG/);
+});
