@@ -17,6 +17,7 @@ let isCompacting: boolean;
 let timers: (() => void)[];
 let time: number;
 let monitor: CorruptionMonitor;
+let member: CheckedMember;
 
 function hash(revision: number, value = 7, compactRevision = 3): KeyValueHash {
   return { hash: value, compactRevision, hashRevision: revision };
@@ -39,7 +40,7 @@ beforeEach(() => {
   isCompacting = false;
   timers = [];
   time = 0;
-  const member = {
+  member = {
     memberId: self,
     get isLeader() {
       return isLeader;
@@ -111,6 +112,37 @@ function setCluster(description: string, revision: number): void {
   connected = peers[revision].map(({ id }) => id);
 }
 
+test.each([
+  { same: [2n], needsHashes: true, hashes: false },
+  { same: [], needsHashes: false, hashes: false },
+  { same: [], needsHashes: true, hashes: true },
+])("with the same digest at $same, a start hashes values: $hashes", async ({ hashes, ...digests }) => {
+  let hasAsked = false;
+  const peerHashes = async () => {
+    hasAsked = true;
+    return [peer(2n, 8), peer(3n, 8)];
+  };
+  const options = { member, peerHashes, compareDigests: async () => digests, allEveryMs: 0, compactionsEveryMs: 0 };
+  const finding = await new CorruptionMonitor(options).checkInitially();
+  expect({ hasAsked, isOutvoted: finding !== undefined }).toEqual({ hasAsked: hashes, isOutvoted: hashes });
+});
+
+test.each([
+  [true, []],
+  [false, [3n]],
+])("an outvoted member that can repair itself: %s; the alarm names %s", async (canRepair, expected) => {
+  const reported: unknown[] = [];
+  compactions = [hash(5)];
+  await new CorruptionMonitor({
+    member,
+    peerHashes: async () => [peer(2n), peer(3n, 8)],
+    reportOutvoted: async (...args) => reported.push(args) > 0 && canRepair,
+    allEveryMs: 0,
+    compactionsEveryMs: 0,
+  }).checkCompactions();
+  expect({ reported, alarmed }).toEqual({ reported: [[3n, 5]], alarmed: expected });
+});
+
 describe("before serving", () => {
   test.each(["77", "--", "78", "8-", "89", "8", "7788", "88--", "8899", "7-+88", "8-+88", "+8"])(
     "a member starts beside %s",
@@ -122,7 +154,7 @@ describe("before serving", () => {
 
   test.each(["88", "888-", "7888", "88+77"])("a member is outvoted by %s", async (others) => {
     setCluster(others, 10);
-    expect(await monitor.checkInitially()).toMatch(/^1 found data inconsistency with peers.*etcdctl member replace/);
+    expect(await monitor.checkInitially()).toMatch(/^1 found data inconsistency with peers.*the majority/);
   });
 
   test("a member with an unfinished compaction starts, and is compared when that has ended", async () => {

@@ -27,6 +27,14 @@ export interface PeerHash {
   readonly compactRevision: number;
 }
 
+/** The result of comparing stored digests, which reads no values. */
+export interface DigestComparison {
+  /** The members that have the same rows as this one. */
+  readonly same: readonly bigint[];
+  /** Some member has another digest or stores none, so that only hashes can judge it. */
+  readonly needsHashes: boolean;
+}
+
 /** What of a member is needed. */
 export interface CheckedMember {
   readonly memberId: bigint;
@@ -46,6 +54,8 @@ export interface CorruptionMonitorOptions {
   readonly member: CheckedMember;
   /** The hashes at a revision of those among the members `ids` that respond. */
   readonly peerHashes: (revision: number, ids: readonly bigint[]) => Promise<readonly PeerHash[]>;
+  /** Compares the rows up to a revision with those of the members `ids`. */
+  readonly compareDigests?: (revision: number, ids: readonly bigint[]) => Promise<DigestComparison>;
   /** Tells a member that the majority has other data at a revision; false when it cannot repair itself. */
   readonly reportOutvoted?: (id: bigint, revision: number) => Promise<boolean>;
   /** Milliseconds between two comparisons of all data; 0 = never. */
@@ -217,6 +227,11 @@ export class CorruptionMonitor {
 
   /** The opinions of this member and of those among `ids` that can be compared with it; none when there is no such peer. */
   async #compareSelf(revision: number, ids: readonly bigint[]): Promise<Opinions> {
+    const digests = await this.#options.compareDigests?.(revision, ids);
+    if (digests !== undefined) {
+      const agreeing: Opinions = new Map([this.#member.memberId, ...digests.same].map((id) => [id, 0]));
+      if (!digests.needsHashes || judge(agreeing, this.#voters()).wrong !== undefined) return agreeing;
+    }
     // First theirs: when a whole cluster starts nobody responds, and hashing millions of keys in vain takes seconds.
     const answers = await this.#options.peerHashes(revision, ids);
     const own = answers.length === 0 || this.#stopped ? undefined : await this.#hash(revision);

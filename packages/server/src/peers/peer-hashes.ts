@@ -6,6 +6,7 @@ import type { Env, Network } from "../env.js";
 import type { CorruptionMonitorOptions, PeerHash } from "../maintenance/corruption-monitor.js";
 import type { Member } from "../member/member.js";
 import { hexId } from "./identity.js";
+import { compareDigests } from "./peer-digests.js";
 
 export interface PeerHashPorts {
   readonly network: Network;
@@ -36,6 +37,7 @@ export function corruptionOptions(
       const peers = member.membership.members().filter(({ id }) => ids.includes(id));
       return askPeerHashes(ports, peers, revision);
     },
+    compareDigests: (revision, ids) => compareDigests(env.network, member, revision, ids),
     allEveryMs: config.corruptCheckMs,
     compactionsEveryMs: config.featureGates.CompactHashCheck ? config.compactHashCheckMs : 0,
   };

@@ -19,6 +19,7 @@ import type { MemberView } from "../observability/cluster-report/report.js";
 import type { Refusal } from "../refusal.js";
 import { readBody } from "./body.js";
 import { hexId } from "./identity.js";
+import { digestPath, serveDigest } from "./peer-digests.js";
 
 /** Source: leasehttp.maxLeaseRequestBytes. */
 const leaseBodyBytesMax = 64 * 1024;
@@ -77,6 +78,9 @@ export class PeerRoutes {
       case "/leases":
       case "/leases/internal":
         this.#leases(request, path);
+        return true;
+      case digestPath:
+        this.#get(request, () => serveDigest(this.#member, request));
         return true;
       case "/members/hashkv":
         this.#get(request, () => this.#hashKv(request));

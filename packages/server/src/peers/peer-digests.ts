@@ -1,0 +1,101 @@
+/**
+ * Compares the digests that the databases of two members store for their keys, which reads no values. Equal digests mean
+ * equal rows. Different ones prove nothing, since releases may keep different dead rows; etcd's hash decides then.
+ */
+
+import { decodeUtf8, emptyBytes } from "@etcd-ts/api";
+import type { Network, ServedRequest } from "../env.js";
+import type { DigestComparison } from "../maintenance/corruption-monitor.js";
+import type { Member } from "../member/member.js";
+import { type Database, tableNames } from "../storage/backend/database.js";
+import { isDamage } from "../storage/checksums/damage.js";
+import { writeUint64 } from "../uint64.js";
+import { hexId } from "./identity.js";
+
+export const digestPath = "/members/digest";
+
+interface DigestedDatabase extends Pick<Database, "scan"> {
+  digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): object | undefined;
+}
+
+export type DigestedMember = Pick<Member, "backend" | "clusterId" | "membership" | "mvcc" | "quarantine"> & {
+  readonly database: DigestedDatabase;
+};
+
+/** `busy`: the member is behind, compacting or damaged. `none`: its database stores no digests. */
+type Stored = { readonly compactRevision: number; readonly digest: string } | "busy" | "none";
+
+const keyTable = tableNames.indexOf("key");
+const statusOf = { busy: 503, none: 404 } as const;
+const plain = { "content-type": "text/plain; charset=utf-8" };
+const connectTimeoutMs = 1000;
+const timeoutMs = 7000;
+
+export function serveDigest(member: DigestedMember, request: ServedRequest): void {
+  if (request.headers["x-etcd-cluster-id"] !== hexId(member.clusterId)) {
+    return request.respond(412, plain, "cluster ID mismatch\n");
+  }
+  const revision = /\?revision=(\d{1,15})$/.exec(request.target)?.[1];
+  if (revision === undefined) return request.respond(400, plain, "no revision\n");
+  storedDigest(member, Number(revision)).then(
+    (stored) => {
+      if (typeof stored === "string") request.respond(statusOf[stored], plain, `${stored}\n`);
+      else request.respond(200, plain, `${stored.compactRevision} ${stored.digest}\n`);
+    },
+    () => request.respond(statusOf.busy, plain, "the database cannot be read\n"),
+  );
+}
+
+/** Compares this member's rows up to `revision` with those of the members `ids`. */
+export async function compareDigests(
+  network: Network,
+  member: DigestedMember,
+  revision: number,
+  ids: readonly bigint[],
+): Promise<DigestComparison> {
+  const own = await storedDigest(member, revision);
+  if (typeof own === "string") return { same: [], needsHashes: own === "none" };
+  const ask = async (id: bigint): Promise<"same" | "other" | "unknown"> => {
+    for (const url of member.membership.member(id)?.peerUrls ?? []) {
+      const response = await network
+        .post({
+          url: `${url}${digestPath}?revision=${revision}`,
+          method: "GET",
+          headers: { "x-etcd-cluster-id": hexId(member.clusterId) },
+          timeoutMs,
+          connectTimeoutMs,
+          responseBytesMax: 4096,
+        })
+        .catch(() => undefined);
+      if (response === undefined) continue;
+      if (response.status !== 200) return response.status === statusOf.none ? "other" : "unknown";
+      const [compactRevision, digest] = (decodeUtf8(response.body, 0, response.body.length) ?? "").trim().split(" ");
+      if (Number(compactRevision) !== own.compactRevision) return "unknown";
+      return digest === own.digest ? "same" : "other";
+    }
+    return "unknown";
+  };
+  const results = await Promise.all(ids.map(ask));
+  return { same: ids.filter((_, i) => results[i] === "same"), needsHashes: results.includes("other") };
+}
+
+async function storedDigest(member: DigestedMember, revision: number): Promise<Stored> {
+  const { mvcc, quarantine } = member;
+  if (member.database.digest === undefined) return "none";
+  const compactRevision = mvcc.compactRevision();
+  const isStable = (): boolean =>
+    quarantine.finding === undefined && !mvcc.compactionPending && mvcc.compactRevision() === compactRevision;
+  if (revision > mvcc.currentRevision() || revision < compactRevision || !isStable()) return "busy";
+  // The keys of rows begin with their revision.
+  const end = new Uint8Array(8);
+  writeUint64(end, 0, revision + 1);
+  try {
+    await member.backend.flush();
+    if (!isStable()) return "busy";
+    const digest = member.database.digest(keyTable, emptyBytes, end);
+    return digest === undefined ? "none" : { compactRevision, digest: Object.values(digest).join(",") };
+  } catch (error) {
+    if (isDamage(error)) return "busy";
+    throw error;
+  }
+}
