@@ -1,99 +1,132 @@
 /**
- * `npm run soak -- media [--seeds N] [--first SEED] [--go]`: damages the database file of one member, stopped or
- * running, and then reads all keys, all history and a snapshot. A seed fails when a response differs from that of the
- * intact member, or when the member hangs. `--go` does the same to Go etcd, for comparison.
+ * `npm run soak -- media [--seeds N] [--first SEED] [--megabytes N] [--go]`: damages the database file of one member of
+ * three, stopped or running, and reads all keys, all history and a snapshot from it. A process that exits is started
+ * again, as a service manager would; nothing else is done. A seed fails when any member gives a response that differs
+ * from the intact one, or when the cluster is not whole within 60 s. `--go` adds Go etcd's results for the same seeds.
  */
 
 import { createHash } from "node:crypto";
-import { closeSync, cpSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { closeSync, copyFileSync, openSync, readFileSync, rmSync, truncateSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { EtcdClient } from "@etcd-ts/client";
 import { ImageReader } from "@etcd-ts/server/internal";
-import { commands } from "../../harness/cluster/cluster.js";
-import { Member } from "../../harness/member.js";
+import { Cluster, type ClusterMember, type Kind } from "../../harness/cluster/cluster.js";
+import { databaseFile } from "../../harness/damage.js";
+import type { Member } from "../../harness/member.js";
 import { seededDraw } from "../../harness/random.js";
 import type { SoakResult } from "../soak.js";
 
 const pageBytes = 4096;
-const timeoutMs = 20_000;
-const dataLoss = 15;
+const wholeMsMax = 60_000;
+/** Go etcd has no repair to wait for: a member that fails this often in a row stays down. */
+const goAttemptsMax = 2;
 
 type Draw = (bound: number) => number;
-/** What is written over the file, and where. `older` is the file of an earlier time. */
-type Fault = (file: Buffer, older: Buffer, draw: Draw) => readonly [offset: number, bytes: Uint8Array];
+/** Damages the file at `path`, whose bytes are `file`. `older` is the file of an earlier time. */
+type Fault = (path: string, file: Buffer, older: Buffer, draw: Draw) => void;
 
 const faults: Readonly<Record<string, Fault>> = {
-  "flipped bit": (file, _older, draw) => {
+  "flipped bit": (path, file, _older, draw) => {
     const offset = usedOffset(file, draw);
-    return [offset, Uint8Array.of((file[offset] ?? 0) ^ (1 << draw(8)))];
+    overwrite(path, offset, Uint8Array.of((file[offset] ?? 0) ^ (1 << draw(8))));
   },
-  "zeroed page": (file, _older, draw) => [usedPage(file, draw), new Uint8Array(pageBytes)],
-  "zeroed sector": (file, _older, draw) => [usedOffset(file, draw) & ~511, new Uint8Array(512)],
-  "stale page": (_file, older, draw) => {
+  "zeroed page": (path, file, _older, draw) => overwrite(path, usedPage(file, draw), new Uint8Array(pageBytes)),
+  "zeroed sector": (path, file, _older, draw) => overwrite(path, usedOffset(file, draw) & ~511, new Uint8Array(512)),
+  "stale page": (path, _file, older, draw) => {
     const offset = usedPage(older, draw);
-    return [offset, older.subarray(offset, offset + pageBytes)];
+    overwrite(path, offset, older.subarray(offset, offset + pageBytes));
   },
-  "misdirected page": (file, _older, draw) => {
+  "misdirected page": (path, file, _older, draw) => {
     const from = usedPage(file, draw);
-    return [usedPage(file, draw), file.subarray(from, from + pageBytes)];
+    overwrite(path, usedPage(file, draw), file.subarray(from, from + pageBytes));
   },
+  truncation: (path, file, _older, draw) => truncateSync(path, usedPage(file, draw)),
+  deletion: (path) => rmSync(path),
 };
 
-type Outcome = "unaffected" | "refused to start" | "DATA_LOSS" | "exited" | "other error" | "HUNG" | "WRONG DATA";
+const outcomes = ["unaffected", "recovered by itself", "needs an operator", "served wrong data"] as const;
+type Outcome = (typeof outcomes)[number];
+
+interface Results {
+  /** By the member's state and the outcome. */
+  readonly counts: Map<string, number>;
+  slowestMs: number;
+  failed: number;
+}
 
 export async function run(args: string[]): Promise<SoakResult> {
   const options = {
     seeds: { type: "string", default: "1000" },
     first: { type: "string", default: "1" },
+    megabytes: { type: "string", default: "0" },
     go: { type: "boolean", default: false },
   } as const;
   const { values } = parseArgs({ args, options });
-  const flags = ["--heartbeat-interval", "10", "--election-timeout", "100"];
-  const member = await Member.start({ name: "media", command: commands[values.go ? "go" : "ours"], flags });
-  const counts = new Map<string, number>();
-  let failed = 0;
+  const seeds = Array.from({ length: Number(values.seeds) }, (_, i) => Number(values.first) + i);
+  const ours = await runAll("ours", seeds, Number(values.megabytes));
+  const columns = values.go ? [ours, await runAll("go", seeds, Number(values.megabytes))] : [ours];
+  const row = (...cells: readonly unknown[]): void => console.log(`| ${cells.join(" | ")} |`);
+  row("Damaged member", "Outcome", ...["etcd-ts", "Go etcd"].slice(0, columns.length));
+  row("---", "---", ...columns.map(() => "---:"));
+  for (const when of ["stopped", "running"]) {
+    for (const outcome of outcomes) row(when, outcome, ...columns.map(({ counts }) => counts.get(when + outcome) ?? 0));
+  }
+  row("", "slowest recovery", ...columns.map(({ slowestMs }) => `${(slowestMs / 1000).toFixed(1)} s`));
+  return { passed: seeds.length - ours.failed, failed: ours.failed };
+}
+
+async function runAll(kind: Kind, seeds: readonly number[], megabytes: number): Promise<Results> {
+  const results: Results = { counts: new Map(), slowestMs: 0, failed: 0 };
+  const cluster = await Cluster.start({ kinds: [kind, kind, kind] });
   try {
-    const subject = await prepare(member, values.go);
-    for (let seed = Number(values.first); seed < Number(values.first) + Number(values.seeds); seed++) {
+    const subject = await prepare(cluster, megabytes);
+    for (const seed of seeds) {
       const when = seed % 2 === 0 ? "stopped" : "running";
-      const { fault, outcome } = await runSeed(subject, seed, when);
-      counts.set(`${when}: ${outcome}`, (counts.get(`${when}: ${outcome}`) ?? 0) + 1);
-      if (outcome !== "HUNG" && outcome !== "WRONG DATA") continue;
-      failed++;
-      console.log(`seed ${seed}, ${fault} while ${when}: ${outcome}\n${member.logTail()}`);
+      const { fault, outcome, ms } = await runSeed(subject, seed, when);
+      results.counts.set(when + outcome, (results.counts.get(when + outcome) ?? 0) + 1);
+      if (outcome === "recovered by itself") results.slowestMs = Math.max(results.slowestMs, ms);
+      const hasFailed = outcome === "needs an operator" || outcome === "served wrong data";
+      if (hasFailed) results.failed++;
+      if (hasFailed && kind === "ours") {
+        console.log(`seed ${seed}, ${fault} while ${when}: ${outcome}\n${subject.victim.process.logTail()}`);
+      }
+      // Go etcd keeps damage that no read has met.
+      if (hasFailed || kind === "go") await putBack(subject);
     }
   } finally {
-    await member.close();
+    await cluster.close();
   }
-  for (const [name, count] of [...counts].sort()) console.log(`${name}: ${count}`);
-  return { passed: Number(values.seeds) - failed, failed };
+  return results;
 }
 
 interface Subject {
-  readonly member: Member;
-  readonly file: string;
-  /** A copy of the intact data directory. */
+  readonly cluster: Cluster;
+  readonly victim: ClusterMember;
+  /** A copy of the intact database file. */
   readonly intact: string;
   readonly older: Buffer;
   readonly reads: readonly Read[];
   readonly expected: readonly string[];
+  readonly readMsMax: number;
 }
 
 /** Resolves with a digest of the responses. */
 type Read = (client: EtcdClient) => Promise<string>;
 
-async function prepare(member: Member, isGo: boolean): Promise<Subject> {
-  const directory = join(member.dataDirectory, "member");
-  const file = isGo
-    ? join(directory, "snap/db")
-    : join(directory, readFileSync(join(directory, "CURRENT"), "utf8").trim(), "data.mdb");
+async function prepare(cluster: Cluster, megabytes: number): Promise<Subject> {
+  const victim = cluster.members[0] as ClusterMember;
+  const { kv, maintenance } = victim.client;
   const draw = drawFrom(0);
-  const write = async ({ kv, maintenance }: EtcdClient): Promise<number> => {
+  const random = (length: number): Buffer =>
+    createHash("shake128", { outputLength: length })
+      .update(String(draw(2 ** 30)))
+      .digest();
+  const write = async (): Promise<number> => {
     let revision = 0;
     for (let i = 0; i < 200; i++) {
-      const value = Uint8Array.from({ length: draw(20) === 0 ? 6000 : 20 + draw(400) }, () => 1 + draw(255));
+      const value = random(draw(20) === 0 ? 6000 : 20 + draw(400));
       const { header } = await (draw(10) === 0 ? kv.delete(`key${draw(150)}`) : kv.put(`key${draw(150)}`, value));
       revision = header.revision;
     }
@@ -101,63 +134,91 @@ async function prepare(member: Member, isGo: boolean): Promise<Subject> {
     await maintenance.hash();
     return revision;
   };
-  await withClient(member, write);
-  const older = readFileSync(file);
-  const reads = [readKeys, readHistory(await withClient(member, write)), readSnapshot];
-  const expected: string[] = [];
-  for (const read of reads) expected.push(await withClient(member, read));
-  await member.stop();
-  const intact = join(member.directory, "intact");
-  cpSync(member.dataDirectory, intact, { recursive: true });
-  return { member, file, intact, older, reads, expected };
-}
-
-async function runSeed(subject: Subject, seed: number, when: string): Promise<{ fault: string; outcome: Outcome }> {
-  const { member, file, intact, older } = subject;
-  const draw = drawFrom(seed);
-  const [fault, make] = Object.entries(faults)[draw(Object.keys(faults).length)] as [string, Fault];
-  rmSync(member.dataDirectory, { recursive: true });
-  cpSync(intact, member.dataDirectory, { recursive: true });
-  try {
-    if (when === "running") await member.boot();
-    const [offset, bytes] = make(readFileSync(file), older, draw);
-    const fd = openSync(file, "r+");
-    writeSync(fd, bytes, 0, bytes.length, offset);
-    closeSync(fd);
-    const failure = when === "running" ? undefined : await member.boot().then(() => undefined, String);
-    if (failure === undefined) return { fault, outcome: await readAll(subject, draw) };
-    return { fault, outcome: member.isRunning ? "HUNG" : /with SIG/.test(failure) ? "exited" : "refused to start" };
-  } finally {
-    await member.stop({ force: true });
+  for (let i = 0; i < megabytes; i++) {
+    await Promise.all(Array.from({ length: 100 }, (_, j) => kv.put(`key/${i}/${j}`, random(10_000))));
   }
+  await write();
+  const older = readFileSync(fileOf(victim));
+  await write();
+  const { revision } = (await kv.put("key", "last")).header;
+  await cluster.caughtUp();
+  const reads = [readKeys, readHistory(revision), readSnapshot(revision)];
+  await maintenance.hash();
+  const expected: string[] = [];
+  for (const read of reads) expected.push(await read(victim.client));
+  await victim.process.stop();
+  const intact = join(victim.process.directory, "intact");
+  copyFileSync(fileOf(victim), intact);
+  await victim.process.boot();
+  return { cluster, victim, intact, older, reads, expected, readMsMax: 5000 + 300 * megabytes };
 }
 
-/** Each kind of read comes first in some seeds, since the first finding quarantines the member. */
-async function readAll({ member, reads, expected }: Subject, draw: Draw): Promise<Outcome> {
-  const first = draw(reads.length);
-  let outcome: Outcome = "unaffected";
-  for (let i = 0; i < reads.length; i++) {
-    const at = (first + i) % reads.length;
+/** What an operator would do, so that the next seed begins with a whole cluster. */
+async function putBack({ victim, intact }: Subject): Promise<void> {
+  await victim.process.stop({ force: true });
+  copyFileSync(intact, fileOf(victim));
+  await victim.process.boot();
+}
+
+async function runSeed(
+  subject: Subject,
+  seed: number,
+  when: string,
+): Promise<{ readonly fault: string; readonly outcome: Outcome; readonly ms: number }> {
+  const { cluster, victim, older } = subject;
+  const draw = drawFrom(seed);
+  const [fault, damage] = Object.entries(faults)[draw(Object.keys(faults).length)] as [string, Fault];
+  if (draw(4) === 0) await cluster.moveLeader(victim);
+  if (when === "stopped") await victim.process.stop({ force: draw(4) === 0 });
+  const path = fileOf(victim);
+  damage(path, readFileSync(path), older, draw);
+  // A process does not notice that its open file has no name.
+  if (fault === "deletion") await victim.process.stop();
+  const beganMs = performance.now();
+  const outcome = await recover(subject, path, draw(subject.reads.length), beganMs + wholeMsMax);
+  return { fault, outcome, ms: performance.now() - beganMs };
+}
+
+/** Each kind of read comes `first` in some seeds, since the first finding quarantines the member. */
+async function recover(subject: Subject, path: string, first: number, deadlineMs: number): Promise<Outcome> {
+  const { cluster, victim, reads, expected, readMsMax } = subject;
+  const { process, kind } = victim;
+  for (let attempts = 0; performance.now() < deadlineMs && (kind === "ours" || attempts < goAttemptsMax); attempts++) {
     try {
-      if ((await withClient(member, reads[at] as Read)) !== expected[at]) return "WRONG DATA";
-    } catch (error) {
-      if ((error as { readonly code?: unknown }).code === dataLoss) outcome = "DATA_LOSS";
-      else if ((await member.get("/version")) !== undefined) return error === timedOut ? "HUNG" : "other error";
-      // Its connections may close before its exit is reported.
-      else return Promise.race([member.ended().then(() => "exited" as const), setTimeout(5000, "HUNG" as const)]);
+      if (!process.isRunning) await process.boot();
+      for (let i = 0; i < reads.length; i++) {
+        const at = (first + i) % reads.length;
+        if ((await withClient(process, readMsMax, reads[at] as Read)) !== expected[at]) return "served wrong data";
+      }
+      // The write also shows that no alarm is raised.
+      await withClient(process, readMsMax, async ({ kv, maintenance }) => {
+        await kv.put("written", "again");
+        await maintenance.hash();
+      });
+      if ((await process.get("/readyz"))?.status !== 200) continue;
+      for (const other of cluster.others(victim)) {
+        if ((await withClient(other.process, readMsMax, readKeys)) !== expected[0]) return "served wrong data";
+      }
+      return attempts === 0 && fileOf(victim) === path ? "unaffected" : "recovered by itself";
+    } catch {
+      await setTimeout(50);
     }
   }
-  return outcome;
+  return "needs an operator";
+}
+
+function fileOf({ kind, process }: ClusterMember): string {
+  return kind === "go" ? join(process.dataDirectory, "member/snap/db") : databaseFile(process.dataDirectory);
 }
 
 async function readKeys({ kv }: EtcdClient): Promise<string> {
-  return digestOf((await kv.get("", { prefix: true })).kvs);
+  return digestOf((await kv.get("key", { prefix: true })).kvs);
 }
 
 function readHistory(lastRevision: number): Read {
   return async (client) => {
     const all: unknown[] = [];
-    for await (const { events } of client.watch("", { prefix: true, startRevision: 1, prevKv: true })) {
+    for await (const { events } of client.watch("key", { prefix: true, startRevision: 1, prevKv: true })) {
       all.push(...events);
       if ((events.at(-1)?.kv?.modRevision ?? 0) >= lastRevision) break;
     }
@@ -165,29 +226,34 @@ function readHistory(lastRevision: number): Read {
   };
 }
 
-async function readSnapshot({ maintenance }: EtcdClient): Promise<string> {
-  const blobs: Uint8Array[] = [];
-  for await (const { blob } of maintenance.snapshot()) blobs.push(blob.slice());
-  const image = Buffer.concat(blobs);
-  try {
-    // The whole image is in memory, so the reader never waits.
-    const opened = ImageReader.open((offset, length) => image.subarray(offset, offset + length)).next();
-    return opened.done === true ? digestOf([...opened.value.rows("key")]) : "unreadable";
-  } catch {
-    return "unreadable";
-  }
+/** Each revision up to `lastRevision` has one row, except the first. */
+function readSnapshot(lastRevision: number): Read {
+  return async ({ maintenance }) => {
+    const blobs: Uint8Array[] = [];
+    for await (const { blob } of maintenance.snapshot()) blobs.push(blob.slice());
+    const image = Buffer.concat(blobs);
+    try {
+      // The whole image is in memory, so the reader never waits.
+      const opened = ImageReader.open((offset, length) => image.subarray(offset, offset + length)).next();
+      return opened.done === true ? digestOf([...opened.value.rows("key")].slice(0, lastRevision - 1)) : "unreadable";
+    } catch {
+      return "unreadable";
+    }
+  };
 }
 
-const timedOut = new Error("no response");
-
 /** Rejects when the member's process ends, too: the client would wait for it to come back. */
-async function withClient<Result>(member: Member, use: (client: EtcdClient) => Promise<Result>): Promise<Result> {
+async function withClient<Result>(
+  member: Member,
+  timeoutMs: number,
+  use: (client: EtcdClient) => Promise<Result>,
+): Promise<Result> {
   const client = new EtcdClient({ endpoints: [member.endpoint] });
   const deadline = performance.now() + timeoutMs;
   let timer: NodeJS.Timeout | undefined;
   const givenUp = new Promise<never>((_resolve, reject) => {
     timer = setInterval(() => {
-      if (!member.isRunning || performance.now() > deadline) reject(timedOut);
+      if (!member.isRunning || performance.now() > deadline) reject(new Error("no response"));
     }, 50);
   });
   try {
@@ -199,11 +265,20 @@ async function withClient<Result>(member: Member, use: (client: EtcdClient) => P
 }
 
 function digestOf(value: unknown): string {
-  const text = JSON.stringify(value, (_name, each: unknown) => {
-    if (each instanceof Uint8Array) return Buffer.from(each).toString("latin1");
-    return typeof each === "bigint" ? String(each) : each;
-  });
-  return createHash("sha256").update(text).digest("hex");
+  const hash = createHash("sha256");
+  const add = (each: unknown): void => {
+    if (each instanceof Uint8Array) hash.update(`${each.length}:`).update(each);
+    else if (typeof each === "object" && each !== null) Object.values(each).forEach(add);
+    else hash.update(`${String(each)},`);
+  };
+  add(value);
+  return hash.digest("hex");
+}
+
+function overwrite(path: string, offset: number, bytes: Uint8Array): void {
+  const fd = openSync(path, "r+");
+  writeSync(fd, bytes, 0, bytes.length, offset);
+  closeSync(fd);
 }
 
 function drawFrom(seed: number): Draw {

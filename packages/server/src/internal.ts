@@ -91,6 +91,7 @@ export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./s
 export { LiveDatabase } from "./storage/backend/live-database.js";
 export { isTombstoneKey, readMain, readSub } from "./storage/backend/revision-key.js";
 export { openChecked } from "./storage/checksums/checked-database.js";
+export { isDamage } from "./storage/checksums/damage.js";
 export { MemoryDatabase } from "./storage/memory/memory-database.js";
 export { DatabaseImage } from "./storage/snapshot/database-image.js";
 export { Defragmentation } from "./storage/snapshot/defragmentation.js";

@@ -22,6 +22,7 @@ export interface MemberView {
   readonly committedIndex: number;
   readonly appliedIndex: number;
   readonly isQuarantined: boolean;
+  readonly repair?: "waiting" | "copying" | "unsupported" | "no-healthy-peer" | undefined;
   readonly connected: readonly string[];
   readonly alarms: readonly Alarm[];
 }

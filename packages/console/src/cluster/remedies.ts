@@ -43,8 +43,13 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
         { text: steps.disarm, commands: [etcdctl(context, "alarm disarm", member)] },
       ];
     }
-    case "quarantined":
-      return [{ text: steps.replaceQuarantined, commands: replacement(context, finding.member) }];
+    case "quarantined": {
+      const repair = finding.member.probe.view?.repair;
+      if (repair === "copying") return [{ text: steps.repairCopying, commands: [] }];
+      if (repair === "no-healthy-peer") return [{ text: steps.restoreBackup, commands: [] }];
+      const replace = { text: steps.replaceQuarantined, commands: replacement(context, finding.member) };
+      return repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }, replace] : [replace];
+    }
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },

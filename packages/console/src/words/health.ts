@@ -175,6 +175,9 @@ export const healthWords = {
       reclaim:
         "Delete keys that you do not need, or raise --quota-backend-bytes. Then discard all history and reclaim the space:",
       disarm: "Disarm the alarm:",
+      repairCopying: "It is repairing itself with a copy from another member, and will serve again. Check its disk.",
+      repairWaiting:
+        "It repairs itself as soon as a healthy member sends it a copy. Go on only if its log says that none can.",
       replaceQuarantined:
         "Stop it, move its data directory aside and check its disk. Then replace it, and start it with the settings that the second command prints:",
       restoreBackup:
@@ -193,6 +196,8 @@ export const healthWords = {
       checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
       reclaim: "删除不需要的键，或调大 --quota-backend-bytes。然后清除全部历史并回收空间：",
       disarm: "解除警报：",
+      repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
+      repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",
       replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
       restoreBackup: "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。",
       compareHashes: "比较各成员的哈希：",
