@@ -109,8 +109,25 @@ function webStreamOf(bytes: Bytes): ReadableStream<Uint8Array> {
   });
 }
 
+/**
+ * Early releases of Node 20 and 22 print an ExperimentalWarning at the first use of X25519 in Web Crypto, which would
+ * break a member's JSON log. That first use is made here. Warnings are off for one synchronous call, so no other is lost.
+ */
+async function loadAge(): Promise<typeof import("age-encryption")> {
+  const { emitWarning } = process;
+  let firstUse: Promise<unknown>;
+  process.emitWarning = ignore;
+  try {
+    firstUse = crypto.subtle.importKey("raw", new Uint8Array(32), { name: "X25519" }, false, []);
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+  await firstUse.catch(ignore);
+  return import("age-encryption");
+}
+
 async function encrypterOf(recipients: readonly string[]): Promise<Encrypter> {
-  const encrypter = new (await import("age-encryption")).Encrypter();
+  const encrypter = new (await loadAge()).Encrypter();
   for (const [i, recipient] of recipients.entries()) {
     try {
       encrypter.addRecipient(recipient);
@@ -123,7 +140,7 @@ async function encrypterOf(recipients: readonly string[]): Promise<Encrypter> {
 }
 
 async function decrypterOf(path: string): Promise<Decrypter> {
-  const decrypter = new (await import("age-encryption")).Decrypter();
+  const decrypter = new (await loadAge()).Decrypter();
   const text = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
     throw new BackupError(`cannot read the identity file${/AGE-SECRET-KEY/i.test(path) ? "" : ` ${path}`}: ${code}`);
   });

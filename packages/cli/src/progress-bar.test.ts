@@ -21,3 +21,13 @@ it("draws a few times a second, and the end always", () => {
   bar.end();
   expect(written.slice(10).join("")).toMatch(/^\r1000 \/ 1000 \[=+\] 100% 1000\/s.*\n$/);
 });
+
+it("follows a total that grows", () => {
+  const written: string[] = [];
+  const terminal = { columns: 80, write: (text: string) => void written.push(text) };
+  const bar = new ProgressBar(terminal, { total: 10, unit: "count", now: () => 0 });
+  bar.show(10);
+  bar.show(50, 200);
+  bar.end();
+  expect(written[1]).toMatch(/^\r50 \/ 200 .* 25%/);
+});

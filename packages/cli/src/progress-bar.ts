@@ -18,7 +18,7 @@ export interface ProgressOptions {
 
 export class ProgressBar {
   readonly #terminal: Terminal | undefined;
-  readonly #options: ProgressOptions;
+  #options: ProgressOptions;
   readonly #now: () => number;
   readonly #startedAt: number;
   #shownAt = Number.NEGATIVE_INFINITY;
@@ -31,7 +31,9 @@ export class ProgressBar {
     this.#startedAt = this.#now();
   }
 
-  show(value: number): void {
+  /** `total` replaces the one from the options, for work whose size becomes known as it goes. */
+  show(value: number, total: number = this.#options.total): void {
+    if (total !== this.#options.total) this.#options = { ...this.#options, total };
     this.#value = value;
     if (this.#terminal === undefined || this.#now() - this.#shownAt < intervalMs) return;
     this.#draw(this.#terminal);

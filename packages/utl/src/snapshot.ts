@@ -179,7 +179,7 @@ async function restore(env: OfflineEnv, { args, flags, io }: Invocation): Promis
   let bar: ProgressBar | undefined;
   const onDownload = (size: number, total: number): void => {
     bar ??= new ProgressBar(io.terminal, { total, unit: "bytes" });
-    bar.show(size);
+    bar.show(size, total);
   };
   const bumpsByDefault = (time !== undefined || isUrl) && !flags.has("bump-revision");
   const bumpRevision = bumpsByDefault ? bumpRevisionDefault : flags.number("bump-revision");
