@@ -122,6 +122,7 @@ export {
   checkTxn,
 } from "./txn/check-request.js";
 export { answerBytesMax, isReadOnlyTxn, isSerializableTxn, type TxnPorts, txnTask } from "./txn/execute-txn.js";
+export { type CheckedTxn, smallTxnBytesMax, startTxnCheck } from "./txn/large-txn.js";
 export type { OpResult, PutResult, Refused, TxnResult } from "./txn/outcome.js";
 export { startReadTxn } from "./txn/read-txn.js";
 export { type StatePart, statePartOf } from "./unversioned-state.js";

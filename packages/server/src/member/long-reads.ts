@@ -39,6 +39,7 @@ export class LongReads {
     done: (result: Result | "corrupt" | undefined) => void,
     budget?: ReadBudget,
     flow: Flow = memberFlow,
+    keptBytes = 0,
   ): () => void {
     const first = stepOf(read, this.#waiting.depthOf(flow) === 0 ? sliceUnits : contendedUnits);
     if (first !== undefined || this.#waiting.rejects(flow)) {
@@ -66,7 +67,7 @@ export class LongReads {
     };
     const enqueue = (): void => {
       if (this.#waiting.depth >= keepingMax) read.suspend();
-      this.#waiting.push(flow, () => (isOver ? this.#release(flow) : this.#slices.defer(begin, flow)));
+      this.#waiting.push(flow, () => (isOver ? this.#release(flow) : this.#slices.defer(begin, flow)), keptBytes);
       this.#beginNext();
     };
     enqueue();

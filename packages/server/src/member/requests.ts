@@ -250,6 +250,33 @@ export class Requests {
     return () => giveUp();
   }
 
+  /** Checks a large request in slices, among the long reads: what is decoded of it takes many times its size. */
+  checkInSlices<Result>(
+    requester: RequestContext,
+    check: SlicedRead<Result>,
+    keptBytes: number,
+    done: (result: Result) => void,
+  ): void {
+    const finish = (result: Result | "corrupt" | undefined): void => {
+      try {
+        if (result === undefined || result === "corrupt") requester.refuse("requestTooManyRequests");
+        else done(result);
+      } catch (error) {
+        requester.failed(error);
+      }
+    };
+    this.withinShare(requester, keptBytes, () => {
+      let isChecked = false;
+      const checked: typeof finish = (result) => {
+        isChecked = true;
+        finish(result);
+      };
+      const giveUp = this.#longReads.run(check, checked, undefined, requester.flow, keptBytes);
+      // `done` may have set a callback of its own.
+      if (!isChecked) requester.onCancel(giveUp);
+    });
+  }
+
   /** `done` is called once the state is linearizable, unless the requester has gone. `type`: what it is for, if measured. */
   confirm(requester: RequestContext, done: () => void, type?: ReadType): void {
     this.#ports.linearizableRead((refusal) => {
@@ -380,7 +407,7 @@ export class Requests {
         requester.failed(error);
       }
     };
-    requester.onCancel(this.#longReads.run(read.start(), finish, budget, requester.flow));
+    requester.onCancel(this.#longReads.run(read.start(), finish, budget, requester.flow, read.keptBytes));
   }
 
   #longReadEnded(requester: RequestContext, read: LongRead<unknown>, beganMs: number, success: boolean): void {

@@ -1,7 +1,7 @@
 /** etcdserverpb.KV. Source: etcd server/etcdserver/api/v3rpc/key.go, server/etcdserver/v3_server.go. */
 
-import { InternalField, kv, messageBytes } from "@etcd-ts/api";
-import { PutRequestSpans, scanPutRequest } from "@etcd-ts/api/etcdserverpb";
+import { decodeForLog, InternalField, kv, type LoggableRequest, messageBytes, type Reason } from "@etcd-ts/api";
+import { PutRequestSpans, scanPutRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import { tooLargeToSend } from "@etcd-ts/grpc";
 import {
   answerBytesMax,
@@ -22,7 +22,9 @@ import {
   sizeHeaderResponse,
   sizePutResponse,
   sizeTxnResponse,
+  smallTxnBytesMax,
   startReadTxn,
+  startTxnCheck,
   type TxnResult,
 } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
@@ -48,7 +50,7 @@ export interface KvMember {
   readonly clock: Clock;
   readonly mvcc: Pick<Mvcc, "counts" | "currentRevision" | "get" | "range" | "startRange" | "startRead">;
   readonly headers: Pick<AnswerHeaders, "parts">;
-  readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm">;
+  readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices">;
   readonly backend: Pick<BufferedBackend, "flush">;
 }
 
@@ -74,21 +76,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
         });
       });
     }),
-    unary(kv.txn, (context, request, _respond, bytes) => {
-      const refusal = checkTxn(request, options.maxTxnOps);
-      // One that only reads costs nothing, so its quota needs not be asked.
-      if (refusal === undefined && isReadOnlyTxn(request)) return readOnlyTxn(member, context, bytes.slice());
-      const write = {
-        field: InternalField.txn,
-        result: "txn",
-        bytes,
-        costBytes: costOfTxn(request),
-        refusal,
-        returnsKeys: true,
-        workBytes: workOfTxn(request),
-      } as const;
-      member.requests.write(context, write, (outcome) => respondTxn(member, context, outcome));
-    }),
+    [kv.txn.path, { kind: "request", handle: (context, bytes) => txn(member, context, bytes, options.maxTxnOps) }],
     unary(kv.compact, (context, _request, _respond, bytes) => {
       const write = { field: InternalField.compaction, bytes, costBytes: 0, refusal: undefined };
       member.requests.write(context, { ...write, result: "compaction" }, (outcome) => {
@@ -126,14 +114,61 @@ function put(member: KvMember, context: Context, bytes: Uint8Array): void {
   });
 }
 
-/** `bytes` are owned: the request may wait for a confirmation. */
-function readOnlyTxn(member: KvMember, context: Context, bytes: Uint8Array): void {
-  const request = kv.txn.request.decode(bytes);
+function txn(member: KvMember, context: Context, bytes: Uint8Array, opsMax: number): void {
+  if (bytes.length > smallTxnBytesMax) return largeTxn(member, context, bytes.slice(), opsMax);
+  let decoded: LoggableRequest<TxnRequest>;
+  try {
+    decoded = decodeForLog(kv.txn.request, bytes);
+  } catch (error) {
+    return context.call.end(malformed(error));
+  }
+  const refusal = checkTxn(decoded.message, opsMax);
+  // One that only reads costs nothing, so its quota needs not be asked.
+  if (refusal === undefined && isReadOnlyTxn(decoded.message)) {
+    readOnlyTxn(member, context, kv.txn.request.decode(bytes.slice()), bytes.length);
+  } else writeTxn(member, context, { request: decoded.message, bytes: decoded.bytes, refusal }, undefined);
+}
+
+/** `bytes` are owned. */
+function largeTxn(member: KvMember, context: Context, bytes: Uint8Array, opsMax: number): void {
+  member.requests.checkInSlices(context, startTxnCheck(bytes, opsMax), bytes.length, (checked) => {
+    if ("error" in checked) return context.call.end(malformed(checked.error));
+    const { request, refusal } = checked;
+    if (refusal === undefined && isReadOnlyTxn(request)) readOnlyTxn(member, context, request, bytes.length);
+    else writeTxn(member, context, checked, member.clock.now());
+  });
+}
+
+function writeTxn(
+  member: KvMember,
+  context: Context,
+  {
+    request,
+    bytes,
+    refusal,
+  }: { readonly request: TxnRequest; readonly bytes: Uint8Array; readonly refusal: Reason | undefined },
+  checkedMs: number | undefined,
+): void {
+  const write = {
+    field: InternalField.txn,
+    result: "txn",
+    bytes,
+    costBytes: costOfTxn(request),
+    refusal,
+    returnsKeys: true,
+    workBytes: workOfTxn(request),
+    checkedMs,
+  } as const;
+  member.requests.write(context, write, (outcome) => respondTxn(member, context, outcome));
+}
+
+/** The request's bytes are owned: it may wait for a confirmation. */
+function readOnlyTxn(member: KvMember, context: Context, request: TxnRequest, keptBytes: number): void {
   const read: LongRead<TxnResult> = {
     type: "ReadonlyTxn",
     describe: () => shownText(shownSummary(kv.txn.request.typeName, request)),
     isSerializable: isSerializableTxn(request),
-    keptBytes: bytes.length,
+    keptBytes,
     refusal: (auth, caller) => auth.refuse(caller, { kind: "requestTxn", value: request }, noLeases),
     start: () => startReadTxn(member.mvcc, request),
   };

@@ -38,7 +38,7 @@ export type WorkQueueName = "reads" | "json" | "bulk" | "watch-sync" | "scrapes"
 /** All queues. Those added here wait for something other than time: memory, a thread or room in the log. */
 export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {
   ...workQueues,
-  "long-reads": { depthMax: 10_000 },
+  "long-reads": { depthMax: 10_000, bytesMax: 512 * mebibyte },
   writes: { depthMax: 20_000, bytesMax: 512 * mebibyte },
   // After a restart all clients log in at once, often as one user.
   passwords: { depthMax: 10_000, flowDepthMax: 2000 },

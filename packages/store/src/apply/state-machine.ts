@@ -47,6 +47,7 @@ import type { RestoringIndex } from "../mvcc/restore.js";
 import type { WriteTxn } from "../mvcc/write-txn.js";
 import { executePut, mayBeRefused, refusePut } from "../txn/execute-put.js";
 import { runSmallTxn, type TxnPorts, txnTask } from "../txn/execute-txn.js";
+import { decodeTxnTask, smallTxnBytesMax } from "../txn/large-txn.js";
 import type { Refused, TxnResult } from "../txn/outcome.js";
 import { type Applied, readApplied } from "./applied.js";
 import { type RequestAuthPort, toAuthPort } from "./deprecated.js";
@@ -331,7 +332,16 @@ export class StateMachine {
   }
 
   #transaction(data: Uint8Array, start: number, end: number, wantsResult: boolean): Outcome | Task<Outcome> {
-    const request = decodeTxnRequest(data, start, end);
+    if (end - start > smallTxnBytesMax) return this.#largeTransaction(data.subarray(start, end), wantsResult);
+    return this.#decodedTransaction(decodeTxnRequest(data, start, end), wantsResult);
+  }
+
+  *#largeTransaction(bytes: Uint8Array, wantsResult: boolean): Task<Outcome> {
+    const dispatched = this.#decodedTransaction(yield* decodeTxnTask(bytes, this.#budget), wantsResult);
+    return "kind" in dispatched ? dispatched : yield* dispatched;
+  }
+
+  #decodedTransaction(request: TxnRequest, wantsResult: boolean): Outcome | Task<Outcome> {
     const cost = costOfTxn(request);
     if (cost > 0 && this.#alarms.has(AlarmType.NOSPACE)) return this.#refuse("noSpace");
     const reason = this.#refusal({ kind: "requestTxn", value: request });

@@ -268,6 +268,9 @@ function* readSelected(read: Read): Task<RangeResult> {
   let count = 0;
   let valueBytesMax = 0;
   let lastSlot = -1;
+  const compare = comparison(request, budget);
+  // Each waiter of a lock asks for the oldest or newest key of its queue. One key beyond the limit shows that there are more.
+  const bestMax = !byValue && request.limit > 0 && request.limit <= fewBest ? request.limit + 1 : 0;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
     count++;
     lastSlot = slot;
@@ -277,13 +280,14 @@ function* readSelected(read: Read): Task<RangeResult> {
     if (chunk !== undefined) budget.spendOnBytes(chunk.length);
     const value = chunk === undefined ? emptyBytes : decodeRecord(recordOfChunk(chunk)).value;
     valueBytesMax = Math.max(valueBytesMax, value.length);
-    selected.push({ slot, main, sub, created, version, position, chunk, value });
+    const entry = { slot, main, sub, created, version, position, chunk, value };
+    if (bestMax > 0 && compare !== undefined) keepBest(selected, entry, compare, bestMax);
+    else selected.push(entry);
     return selected.length < selectedMax;
   });
   if (selected.length === selectedMax) {
     count += yield* index.countTask(keyAfter(index.keyOf(lastSlot)), interval.hi, atRevision, budget);
   }
-  const compare = comparison(request, budget);
   const sorted = compare === undefined ? selected : yield* sortTask(selected, compare, budget, valueBytesMax);
   if (compare === undefined && request.sortOrder === sortOrder.descend) sorted.reverse();
   const more = request.limit > 0 && sorted.length > request.limit;
@@ -301,6 +305,23 @@ function* readSelected(read: Read): Task<RangeResult> {
   const last = sorted.at(-1);
   const lastKey = last === undefined ? undefined : index.keyOf(last.slot);
   return { kind: "range", revision: read.revision, count, more, kvs: arena.view(), kvCount: sorted.length, lastKey };
+}
+
+/** Up to this limit, the first keys of an order are picked without sorting the others. */
+const fewBest = 8;
+
+/** Keeps the first `count` entries of the order; equal ones stay in the order in which they came. */
+function keepBest(
+  best: Selected[],
+  entry: Selected,
+  compare: (left: Selected, right: Selected) => number,
+  count: number,
+): void {
+  let at = Math.min(best.length, count);
+  for (; at > 0 && compare(entry, best[at - 1] as Selected) < 0; at--) {
+    if (at < count) best[at] = best[at - 1] as Selected;
+  }
+  if (at < count) best[at] = entry;
 }
 
 function passesFilters(request: RangeRequest, modRevision: number, createRevision: number): boolean {

@@ -5,6 +5,7 @@
 import type { Reason } from "@etcd-ts/api";
 import { latin1FromBytes } from "@etcd-ts/api";
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/api/etcdserverpb";
+import { Budget, runToEnd, type Task } from "../budget.js";
 import { DeletedKeys } from "./deleted-keys.js";
 import type { PutOptions } from "./execute-put.js";
 
@@ -55,6 +56,16 @@ export function checkTxn(request: TxnRequest, opsMax: number): Reason | undefine
   return checkOps(request, opsMax) ?? checkOverlaps(request.success) ?? checkOverlaps(request.failure);
 }
 
+/** As `checkTxn`, in slices. */
+export function* checkTxnTask(request: TxnRequest, opsMax: number, budget: Budget): Task<Reason | undefined> {
+  const reason = checkOps(request, opsMax);
+  if (reason !== undefined) return reason;
+  for (const ops of [request.success, request.failure]) {
+    if ((yield* touchedBy(ops, budget)) === undefined) return "duplicateKey";
+  }
+  return undefined;
+}
+
 function checkOps(request: TxnRequest, opsMax: number): Reason | undefined {
   const count = Math.max(request.compare.length, request.success.length, request.failure.length);
   if (count > opsMax) return "tooManyOps";
@@ -91,7 +102,7 @@ interface Touched {
 function checkOverlaps(ops: readonly RequestOp[]): Reason | undefined {
   // What most transactions do: a single operation has nothing to overlap with.
   if (ops.length === 0 || (ops.length === 1 && ops[0]?.request?.kind !== "requestTxn")) return undefined;
-  return touchedBy(ops) === undefined ? "duplicateKey" : undefined;
+  return runToEnd(touchedBy(ops, new Budget(Number.POSITIVE_INFINITY))) === undefined ? "duplicateKey" : undefined;
 }
 
 /**
@@ -99,7 +110,9 @@ function checkOverlaps(ops: readonly RequestOp[]): Reason | undefined {
  * nested transactions and are etcd's to the letter, since members must agree on what is a valid entry. What is less is
  * always taken into what is more: transactions may be nested fifty deep around a hundred thousand keys.
  */
-function touchedBy(ops: readonly RequestOp[]): Touched | undefined {
+function* touchedBy(ops: readonly RequestOp[], budget: Budget): Task<Touched | undefined> {
+  budget.left -= 1 + ops.length;
+  if (budget.spent) yield;
   let deletes = new DeletedKeys();
   for (const { request } of ops) {
     if (request?.kind !== "requestDeleteRange") continue;
@@ -112,7 +125,7 @@ function touchedBy(ops: readonly RequestOp[]): Touched | undefined {
   for (const { request } of ops) {
     if (request?.kind !== "requestTxn") continue;
     // Only one of them runs, so both may put the same key.
-    const branches = [touchedBy(request.value.success), touchedBy(request.value.failure)];
+    const branches = [yield* touchedBy(request.value.success, budget), yield* touchedBy(request.value.failure, budget)];
     for (const branch of branches) {
       if (branch === undefined || meet(puts, branch.puts) || someDeleted(deletes, branch.puts)) return undefined;
     }
