@@ -12,6 +12,7 @@
  *   --directory DIR  where the data directories are made; must be on the disk to be measured
  *   --json           prints JSON instead of the table
  *   --check          exits with 1 if a target is missed
+ *   --no-peer        measures only our side of the rows "fairness", each of which runs once
  *   --no-ceiling     leaves out the generator's own rate against the null server
  */
 
@@ -24,6 +25,7 @@ import type { LoopResult } from "../harness/generator/closed-loop.js";
 import { Member, splitCommand } from "../harness/member.js";
 import { type Server, Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
+import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
 import { measureQuiet } from "./quiet.js";
 import { type Group, groups, type Row } from "./rows.js";
 import { measureSdk, sdkRowNames } from "./sdk.js";
@@ -63,6 +65,7 @@ const { values } = parseArgs({
     directory: { type: "string", default: join(root, "build", "bench-data") },
     json: { type: "boolean", default: false },
     check: { type: "boolean", default: false },
+    "no-peer": { type: "boolean", default: false },
     "no-ceiling": { type: "boolean", default: false },
   },
 });
@@ -114,8 +117,20 @@ for (const name of sdkRowNames) {
   progress(name);
   add(await measureSdk(name, { ...options, command: options.ours, flags: memberFlags }));
 }
-console.log(values.json ? JSON.stringify({ options, lines }, undefined, 2) : renderTable(lines));
-process.exitCode = values.check && !lines.every((line) => isMet(line) && isCalm(line)) ? 1 : 0;
+const fairness: FairnessRow[] = [];
+for (const load of fairnessLoads) {
+  if (!isWanted(`fairness: ${load}`, "fairness")) continue;
+  progress(`fairness: ${load}`);
+  const peer = values["no-peer"] ? undefined : options.peer;
+  fairness.push(await measureFairness(load, { ...options, peer, flags: memberFlags }));
+}
+if (values.json) console.log(JSON.stringify({ options, lines, fairness }, undefined, 2));
+else {
+  if (lines.length > 0 || fairness.length === 0) console.log(renderTable(lines));
+  if (fairness.length > 0) console.log(renderFairness(fairness));
+}
+const isFair = fairness.every((row) => missedTargets(row).length === 0);
+process.exitCode = values.check && !(isFair && lines.every((line) => isMet(line) && isCalm(line))) ? 1 : 0;
 
 function isWanted(name: string, group: string): boolean {
   return options.only.length === 0 || options.only.some((text) => name.includes(text) || group.includes(text));

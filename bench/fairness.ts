@@ -1,0 +1,134 @@
+/**
+ * A careful client beside a greedy one, each on its own connection to the leader of three members. Each row starts a new
+ * cluster and measures the greedy client alone, the careful client alone, and both together.
+ */
+
+import { execFile } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { kv, maintenance } from "@etcd-ts/api";
+import { Trio } from "../harness/trio.js";
+import { type CarefulResult, carefully, type Latency } from "./fairness/careful.js";
+import type { GreedyOrder, GreedyResult } from "./fairness/greedy.js";
+import { greedyLoads } from "./fairness/greedy-loads.js";
+import { bytes, Wire } from "./fairness/wire.js";
+
+export interface FairnessOptions {
+  readonly ours: readonly string[];
+  /** Undefined: only ours is measured. */
+  readonly peer: readonly string[] | undefined;
+  readonly flags: readonly string[];
+  readonly directory: string;
+  readonly seconds: number;
+}
+
+interface Measured {
+  readonly idle: CarefulResult;
+  readonly loaded: CarefulResult;
+  readonly alone: GreedyResult;
+  readonly together: GreedyResult;
+  readonly elections: number;
+}
+
+export interface FairnessRow {
+  readonly load: string;
+  readonly ours: Measured;
+  readonly peer: Measured | undefined;
+}
+
+export const fairnessLoads: readonly string[] = Object.keys(greedyLoads);
+
+const greedyShareMin = 0.7;
+
+export async function measureFairness(load: string, options: FairnessOptions): Promise<FairnessRow> {
+  const ours = await measure(load, "ours", options.ours, options);
+  return { load, ours, peer: options.peer && (await measure(load, "peer", options.peer, options)) };
+}
+
+/** The targets that our side has missed. */
+export function missedTargets({ ours, peer }: FairnessRow): string[] {
+  const isLate = (kind: "put" | "get"): boolean =>
+    ours.loaded[kind].p99Ms > Math.max((peer?.loaded[kind].p99Ms ?? 0) / 10, 3 * ours.idle[kind].p99Ms);
+  const checks = {
+    "put p99": isLate("put"),
+    "get p99": isLate("get"),
+    failures: ours.loaded.failures > 0,
+    leases: ours.loaded.leasesLost > 0,
+    elections: ours.elections > 0,
+    share: !(shareOf(ours) >= greedyShareMin),
+  };
+  return Object.entries(checks).flatMap(([name, isMissed]) => (isMissed ? [name] : []));
+}
+
+export function renderFairness(rows: readonly FairnessRow[]): string {
+  const titles = ["beside", "", "put idle", "put loaded", "get idle", "get loaded", "failed", "leases lost"];
+  const table = [
+    [...titles, "elections", "greedy alone, per second", "its share", "its failures", "missed"],
+    ...rows.flatMap((row) => [
+      [row.load, "ours", ...cells(row.load, row.ours), missedTargets(row).join(", ")],
+      ...(row.peer === undefined ? [] : [["", "peer", ...cells(row.load, row.peer)]]),
+    ]),
+  ];
+  const widthOf = (column: number): number => Math.max(...table.map((line) => line[column]?.length ?? 0));
+  const lines = table.map((line) => line.map((cell, column) => cell.padEnd(widthOf(column))).join("  "));
+  return ["The careful client's latencies are p50 / p99 in ms.", ...lines.map((line) => line.trimEnd())].join("\n");
+}
+
+function cells(load: string, measured: Measured): string[] {
+  const { idle, loaded, alone, together, elections } = measured;
+  const shown = ({ p50Ms, p99Ms }: Latency): string => `${p50Ms.toFixed(1)} / ${p99Ms.toFixed(1)}`;
+  return [
+    ...[idle.put, loaded.put, idle.get, loaded.get].map(shown),
+    ...[loaded.failures, loaded.leasesLost, elections].map(String),
+    `${alone.perSecond.toFixed(1)} ${greedyLoads[load]?.unit}`,
+    `${Math.round(100 * shareOf(measured))} %`,
+    String(alone.failures + together.failures),
+  ];
+}
+
+function shareOf({ alone, together }: Measured): number {
+  return together.perSecond / alone.perSecond;
+}
+
+async function measure(
+  load: string,
+  name: string,
+  command: readonly string[],
+  { flags, directory, seconds }: FairnessOptions,
+): Promise<Measured> {
+  const trio = await Trio.start({ name, command, flags, directory });
+  const address = { host: trio.host, port: trio.port };
+  const wire = await Wire.open(address);
+  const term = async (): Promise<number> => Number((await wire.call(maintenance.status, {})).raftTerm);
+  try {
+    const firstTerm = await term();
+    await greedy({ ...address, load, seconds: 0 });
+    const alone = await greedy({ ...address, load, seconds });
+    await settle(trio, wire);
+    const [idle] = await carefully(address, () => sleep(seconds * 1000));
+    const [loaded, together] = await carefully(address, () => greedy({ ...address, load, seconds }));
+    return { idle, loaded, alone, together, elections: (await term()) - firstTerm };
+  } finally {
+    wire.channel.close();
+    await trio.close();
+  }
+}
+
+async function greedy(order: GreedyOrder): Promise<GreedyResult> {
+  const program = fileURLToPath(new URL("./fairness/greedy.js", import.meta.url));
+  const { stdout } = await promisify(execFile)(process.execPath, [program, JSON.stringify(order)]);
+  const result = JSON.parse(stdout) as GreedyResult;
+  if (result.failures > 0) process.stderr.write(`  ${result.failures} greedy calls failed: ${result.firstFailure}\n`);
+  return result;
+}
+
+/** Waits, for 30 s at most, until the members have finished what the greedy client left behind. */
+async function settle(trio: Trio, wire: Wire): Promise<void> {
+  await wire.call(kv.put, { key: bytes("settled") }).catch(() => {});
+  for (let look = 0; look < 100; look++) {
+    const cpuSeconds = trio.cpuSeconds();
+    await sleep(300);
+    if (trio.cpuSeconds() - cpuSeconds < 0.035) return;
+  }
+}
