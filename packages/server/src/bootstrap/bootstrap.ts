@@ -13,6 +13,7 @@ import { applyUnitsPerTurn } from "../consensus/applier.js";
 import { LogLostError } from "../consensus/log-lost-error.js";
 import { noPacing, type PacingLimits, pacingLimits } from "../consensus/pacing.js";
 import type { DiskLock, Env } from "../env.js";
+import { memoryLimitsOf, recordCacheBytes } from "../maintenance/memory-quota.js";
 import { Member } from "../member/member.js";
 import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
 import { syncedWrites } from "../observability/metrics/measured.js";
@@ -20,6 +21,7 @@ import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { RepairFiles } from "../repair/repair-files.js";
 import type { Database } from "../storage/backend/database.js";
 import { withOwner } from "../storage/backend/owner.js";
+import type { CheckpointLimits } from "../storage/checkpoint/checkpointer.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
@@ -63,6 +65,8 @@ export interface MemberLimits {
   readonly watch?: Omit<WatchHubOptions, "onWork">;
   /** How many of the latest records are kept in memory. */
   readonly recordRing?: Pick<MvccOptions, "ringSizeBytes" | "ringBufferBytes">;
+  /** When the index checkpoint is written. */
+  readonly checkpoint?: CheckpointLimits;
 }
 
 export interface BootstrapOptions {
@@ -111,7 +115,6 @@ async function openUnderLock(
   memberDirectory: string,
   options: BootstrapOptions,
 ): Promise<Omit<OpenedMember, "lock"> & Pick<OpenedLog, "wal">> {
-  const { segmentSizeBytes, watch } = options.limits ?? {};
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   env.disk.onSynced = syncedWrites(options.metrics);
   let member: Member | undefined;
@@ -127,15 +130,7 @@ async function openUnderLock(
   };
   const login = await openLogin(env, config);
   const directories = { memberDirectory, walDirectory };
-  const storage: StorageOptions = {
-    makeLive,
-    assigned: login.assigned,
-    recordRing: options.limits?.recordRing,
-    log: {
-      connectDiscovery: options.connectDiscovery,
-      ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }),
-    },
-  };
+  const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(env, config, options) };
   const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(
     options.checkDatabase?.(memberDirectory),
   )
@@ -151,6 +146,7 @@ async function openUnderLock(
       options.failed(new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, replaceOrForce))),
     );
   };
+  const checkpoints = { env, memberDirectory, owner: log.wal.metadata, loaded: opened.checkpoint };
   member = new Member({
     ...env,
     ...state,
@@ -160,9 +156,11 @@ async function openUnderLock(
     makeLive,
     settings: settingsOf(config, options.limits),
     raft: makeRaft(env, config, log, options.limits),
-    watch: watch ?? {},
+    watch: options.limits?.watch ?? {},
     received: new ReceivedSnapshots(ownedEnv, memberDirectory),
     defragmentation: new Defragmentation(ownedEnv, memberDirectory),
+    checkpoints: config.memory ? undefined : { ...checkpoints, limits: options.limits?.checkpoint },
+    memoryLimits: memoryLimitsOf(env.process, config.memoryLimitBytes),
     repairFiles: new RepairFiles(ownedEnv, memberDirectory),
     forgetTokens: () => login.assigned?.forgetAll(),
     metrics: options.metrics,
@@ -173,6 +171,22 @@ async function openUnderLock(
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
   return { member, peers, log: log.log, wal: log.wal, placeholder };
+}
+
+function storageSettings(
+  env: Env,
+  config: MemberConfig,
+  options: BootstrapOptions,
+): Pick<StorageOptions, "log" | "recordRing"> {
+  const { segmentSizeBytes, recordRing } = options.limits ?? {};
+  const memory = memoryLimitsOf(env.process, config.memoryLimitBytes);
+  return {
+    recordRing: recordRing ?? (memory && { ringSizeBytes: recordCacheBytes(memory.totalBytes) }),
+    log: {
+      connectDiscovery: options.connectDiscovery,
+      ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }),
+    },
+  };
 }
 
 function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): MemberSettings {

@@ -14,6 +14,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Disk } from "../env.js";
 import { v2Membership } from "../peers/v2-membership.js";
 import { removeCurrent } from "../storage/backend/directory.js";
+import { checkpointDirectory } from "../storage/checkpoint/checkpoint-files.js";
 import { savedJournalPath } from "../storage/saved-journal.js";
 import type { ImageFacts } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
@@ -72,6 +73,7 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
     `${snap}/${formerName}`,
     `${member}/LOCK`,
     savedJournalPath(config.dataDir),
+    checkpointDirectory(member),
   ])
     await disk.remove(path);
   await disk.syncDirectory(config.dataDir);

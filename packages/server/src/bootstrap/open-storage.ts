@@ -8,7 +8,9 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { Live, MemberState } from "../member/member-parts.js";
 import type { Database } from "../storage/backend/database.js";
-import { writeOwner } from "../storage/backend/owner.js";
+import { readOwner, writeOwner } from "../storage/backend/owner.js";
+import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
+import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
 import { explainWalError } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
@@ -26,6 +28,8 @@ export interface OpenedStorage {
   readonly live: Live;
   readonly state: MemberState;
   readonly log: OpenedLog;
+  /** The index checkpoint that was loaded. */
+  readonly checkpoint?: CheckpointFacts | undefined;
 }
 
 /** The caller holds the directory's lock. Nothing stays open when this rejects. */
@@ -52,7 +56,8 @@ async function open(
   const live = options.makeLive(found.database);
   let log: OpenedLog | undefined;
   try {
-    const state = restoreState(env, config, { ...options, backend: live.backend });
+    const loaded = await loadCheckpoint(env, memberDirectory, live.backend, readOwner(live.database));
+    const state = restoreState(env, config, { ...options, backend: live.backend, rows: loaded?.rows });
     const { membership } = state;
     refuseNewerData(live.backend, membership);
     const facts = databaseFacts(found, live.backend, membership);
@@ -63,7 +68,7 @@ async function open(
     await found.accept();
     const hadOwner = owner !== undefined;
     await retireOtherDatabases(env, { memberDirectory, directory: found.directory, hadOwner, metadata, lastIndex });
-    return { live, state, log };
+    return { live, state, log, checkpoint: loaded?.facts };
   } catch (error) {
     // The first error is the one to report.
     await Promise.allSettled([log?.wal.close(), live.backend.close().then(found.abandon)]);

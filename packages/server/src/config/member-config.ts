@@ -17,6 +17,8 @@ export interface MemberConfig {
   readonly walDir: string | undefined;
   /** Keep everything in memory. */
   readonly memory: boolean;
+  /** Absent or not positive: the limit of the container, or the memory of the machine. */
+  readonly memoryLimitBytes?: number;
 
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;

@@ -58,6 +58,7 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     electionMs: values.get("election-timeout"),
     initialElectionTickAdvance: values.get("initial-election-tick-advance"),
     preVote: values.get("pre-vote"),
+    memoryLimitBytes: values.get("memory-limit-bytes"),
     followerPacing: values.get("follower-pacing"),
     strictReconfigCheck: values.get("strict-reconfig-check"),
     maxLearners: values.get("max-learners"),

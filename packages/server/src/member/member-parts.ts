@@ -17,12 +17,14 @@ import type { LoginMeans } from "../auth/authentication.js";
 import type { AutoCompaction } from "../config/auto-compaction.js";
 import type { ConsensusSettings } from "../consensus/consensus.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
+import type { MemoryLimits } from "../maintenance/memory-quota.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
 import type { RepairFiles } from "../repair/repair-files.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Database } from "../storage/backend/database.js";
 import type { LiveDatabase } from "../storage/backend/live-database.js";
+import type { CheckpointerOptions } from "../storage/checkpoint/checkpointer.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import type { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import type { Wal } from "../storage/wal/wal.js";
@@ -103,6 +105,10 @@ export interface MemberParts extends MemberState {
   readonly received: ReceivedSnapshots;
   readonly defragmentation: Defragmentation;
   readonly repairFiles?: RepairFiles;
+  /** Without it the index has no checkpoint. */
+  readonly checkpoints?: CheckpointerOptions | undefined;
+  /** Without them memory has no quota. */
+  readonly memoryLimits?: MemoryLimits | undefined;
   /** Revokes the tokens that are kept in memory. */
   forgetTokens?(): void;
   /** What serves a database that a snapshot brought. */

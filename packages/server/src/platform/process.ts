@@ -1,7 +1,9 @@
-import type { ProcessPort } from "../env.js";
+import type { LimitedProcess } from "../maintenance/memory-quota.js";
+import { memoryLimits } from "./memory-limits.js";
 
 /** This process. */
-export const nodeProcess: ProcessPort = {
+export const nodeProcess: LimitedProcess = {
   exit: (code: number) => process.exit(code),
   onSignal: (signal, handler) => void process.on(signal, handler),
+  memoryLimits,
 };

@@ -41,6 +41,8 @@ export function costOfLeaseGrant(_request: LeaseGrantRequest): number {
 }
 
 export class Quota {
+  /** Set while the member has no memory for more keys or leases. */
+  isOutOfMemory = false;
   readonly #limitBytes: number;
 
   /** `quotaBytes` as `--quota-backend-bytes`: 0 = 2 GiB, negative = none. */
@@ -51,6 +53,7 @@ export class Quota {
 
   /** Whether a request of this cost still fits. One that costs nothing always does. */
   allows(backend: Backend, cost: number): boolean {
-    return cost === 0 || (backend.dataBytes?.() ?? backend.sizeInUseBytes()) + cost < this.#limitBytes;
+    if (cost === 0) return true;
+    return !this.isOutOfMemory && (backend.dataBytes?.() ?? backend.sizeInUseBytes()) + cost < this.#limitBytes;
   }
 }

@@ -101,6 +101,10 @@ export function minLeaseTtlSeconds(options: { electionTicks: number; heartbeatMs
   return Math.ceil((Math.floor((3 * options.electionTicks) / 2) * options.heartbeatMs) / 1000);
 }
 
+/** What a lease takes on the heap, and what an attached key takes besides its characters. */
+const leaseBytes = 256;
+const attachmentBytes = 128;
+
 export class Lessor {
   #backend: Backend;
   readonly #ttlSecondsMin: number;
@@ -112,6 +116,7 @@ export class Lessor {
 
   #leases = new ShardedMap<bigint, Lease>(shardOfId);
   #leaseOfKey = new ShardedMap<string, Lease>(shardOfKey);
+  #attachedKeyBytes = 0;
   #promotion: Promotion | undefined;
   #expiries = new DeadlineHeap<Lease>();
   #checkpointTimers = new DeadlineHeap<CheckpointTimer>();
@@ -153,10 +158,16 @@ export class Lessor {
     this.#backend = backend;
     this.#leases = leases;
     this.#leaseOfKey = new ShardedMap(shardOfKey);
+    this.#attachedKeyBytes = 0;
   }
 
   get count(): number {
     return this.#leases.size;
+  }
+
+  /** An estimate of what the leases and their keys take on the heap. */
+  get sizeBytes(): number {
+    return this.#leases.size * leaseBytes + this.#leaseOfKey.size * attachmentBytes + this.#attachedKeyBytes;
   }
 
   get isPrimary(): boolean {
@@ -192,7 +203,7 @@ export class Lessor {
   remove(id: bigint): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined) return false;
-    for (const key of keysOf(lease)) this.#leaseOfKey.delete(key);
+    for (const key of keysOf(lease)) this.#forgetKey(key);
     this.#leases.delete(id);
     if (this.#promotion !== undefined && lease.promotion === this.#promotion) {
       this.#expiries.remove(lease);
@@ -214,7 +225,8 @@ export class Lessor {
     if (lease === undefined) return false;
     const previous = this.#leaseOfKey.get(key);
     if (previous === lease) return true;
-    if (previous !== undefined) deleteKey(previous, key);
+    if (previous === undefined) this.#attachedKeyBytes += key.length;
+    else deleteKey(previous, key);
     addKey(lease, key);
     this.#leaseOfKey.set(key, lease);
     return true;
@@ -225,7 +237,11 @@ export class Lessor {
     const lease = this.#leaseOfKey.get(key);
     if (lease === undefined) return;
     deleteKey(lease, key);
-    this.#leaseOfKey.delete(key);
+    this.#forgetKey(key);
+  }
+
+  #forgetKey(key: string): void {
+    if (this.#leaseOfKey.delete(key)) this.#attachedKeyBytes -= key.length;
   }
 
   /** The keys attached to a lease, in no order; none for an unknown lease. The array is the caller's. */

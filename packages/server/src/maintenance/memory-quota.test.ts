@@ -1,0 +1,40 @@
+import { bytesFromLatin1 } from "@etcd-ts/api";
+import { Quota } from "@etcd-ts/store";
+import { StoreFixture } from "@etcd-ts/store/testing";
+import { expect, test } from "vitest";
+import { type MemoryLimits, MemoryQuota } from "./memory-quota.js";
+
+/** Puts keys of 1 kB until the quota refuses; returns how many, and what the quota says after `release`. */
+function fill(limits: MemoryLimits, lease: bigint, release: (store: StoreFixture) => void): [number, boolean] {
+  const store = new StoreFixture();
+  const quota = new Quota(-1);
+  const memory = new MemoryQuota({ logger: { log() {} }, mvcc: store.mvcc, lessor: store.leases, quota }, limits);
+  store.apply({ leaseGrant: { id: 1n, ttl: 60 } });
+  let count = 0;
+  for (; count < 3000 && quota.allows(store.backend, 1); count++) {
+    store.apply({ put: { key: bytesFromLatin1(`${count}`.padEnd(1000, "x")), lease } });
+    memory.update();
+  }
+  // A deletion costs nothing.
+  expect(quota.allows(store.backend, 0)).toBe(true);
+  release(store);
+  memory.update();
+  return [Math.round(count / 100) * 100, quota.allows(store.backend, 1)];
+}
+
+test("keys count until they are deleted and compacted", () => {
+  const limits = { totalBytes: 8 << 20, heapBytes: 1 << 30 };
+  expect(fill(limits, 0n, (store) => store.deleteRange("\0", "\0"))).toEqual([900, false]);
+  const compacted = fill(limits, 0n, (store) => {
+    store.deleteRange("\0", "\0");
+    store.put("a", "b");
+    store.deleteRange("a", "");
+    store.compact(store.mvcc.currentRevision());
+  });
+  expect(compacted).toEqual([900, true]);
+});
+
+test("keys with a lease count against the heap until it is revoked", () => {
+  const limits = { totalBytes: 1 << 30, heapBytes: 1 << 20 };
+  expect(fill(limits, 1n, (store) => store.apply({ leaseRevoke: { id: 1n } }))).toEqual([400, true]);
+});

@@ -1,0 +1,97 @@
+/**
+ * The quota on what the keys and leases take in memory. It counts what they need and not what the process has, so the
+ * measure is the same after a restart, and falls as soon as a compaction has removed them.
+ *
+ * Above it, the storage quota refuses growth and the member raises NOSPACE, an alarm that every etcd can apply.
+ */
+
+import type { Lessor, Mvcc, Quota } from "@etcd-ts/store";
+import type { Logger, ProcessPort } from "../env.js";
+
+export interface MemoryLimits {
+  /** Of the container or, without one, the machine. */
+  readonly totalBytes: number;
+  /** Of V8's heap. */
+  readonly heapBytes: number;
+}
+
+/** A process that does not know its limits, such as a simulated one, has no quota. */
+export interface LimitedProcess extends ProcessPort {
+  memoryLimits?(): MemoryLimits;
+}
+
+export interface MemoryQuotaParts {
+  readonly logger: Logger;
+  readonly mvcc: Pick<Mvcc, "counts" | "indexBytes">;
+  readonly lessor: Pick<Lessor, "sizeBytes">;
+  readonly quota: Pick<Quota, "isOutOfMemory">;
+}
+
+/** The program itself, the Raft log, caches and requests in flight. */
+const reservedBytes = 256 << 20;
+/** Of the rest. What remains is for garbage, for the history of deletions, and for large responses. */
+const stateShare = 0.6;
+/** Leases and their keys live on the heap. */
+const heapShare = 0.4;
+/** What a put adds to the index besides its key, at most. */
+const putBytesMax = 128;
+/** Measuring adds up the whole index, so far from the quota it is done only after so many calls. */
+const updatesPerMeasure = 50;
+
+/** `configuredBytes`: `--memory-limit-bytes`. */
+export function memoryLimitsOf(process: LimitedProcess, configuredBytes = 0): MemoryLimits | undefined {
+  const found = process.memoryLimits?.();
+  return found !== undefined && configuredBytes > 0 ? { ...found, totalBytes: configuredBytes } : found;
+}
+
+/** What the index and the leases may take together. */
+function memoryQuotaBytes(totalBytes: number): number {
+  return Math.floor(Math.max(totalBytes / 8, (totalBytes - reservedBytes) * stateShare));
+}
+
+/** The size of the cache of recent records. */
+export function recordCacheBytes(totalBytes: number): number {
+  return Math.min(64 << 20, totalBytes / 32);
+}
+
+export class MemoryQuota {
+  readonly #parts: MemoryQuotaParts;
+  readonly #limits: MemoryLimits;
+  #indexBytes = 0;
+  #growthAtMeasure = 0;
+  #updatesLeft = 0;
+
+  constructor(parts: MemoryQuotaParts, limits: MemoryLimits) {
+    this.#parts = parts;
+    this.#limits = limits;
+  }
+
+  /** To be called at the start and at every tick. */
+  update(): void {
+    const { logger, mvcc, lessor, quota } = this.#parts;
+    const { totalBytes, heapBytes } = this.#limits;
+    const quotaBytes = memoryQuotaBytes(totalBytes);
+    const growth = mvcc.counts.putBytes + mvcc.counts.puts * putBytesMax;
+    const leaseBytes = lessor.sizeBytes;
+    if (this.#updatesLeft-- === 0 || this.#indexBytes + growth - this.#growthAtMeasure + leaseBytes >= quotaBytes) {
+      this.#indexBytes = mvcc.indexBytes;
+      this.#growthAtMeasure = growth;
+      this.#updatesLeft = updatesPerMeasure;
+    }
+    const leaseQuotaBytes = Math.floor(heapBytes * heapShare);
+    const isExceeded = this.#indexBytes + leaseBytes >= quotaBytes || leaseBytes >= leaseQuotaBytes;
+    if (isExceeded === quota.isOutOfMemory) return;
+    quota.isOutOfMemory = isExceeded;
+    logger.log(isExceeded ? "warn" : "info", isExceeded ? exceededMessage : "memory is below its quota again", {
+      "index-bytes": this.#indexBytes,
+      "lease-bytes": leaseBytes,
+      "quota-bytes": quotaBytes,
+      "lease-quota-bytes": leaseQuotaBytes,
+      "memory-limit-bytes": totalBytes,
+    });
+  }
+}
+
+const exceededMessage =
+  "memory quota exceeded; writes are refused with the NOSPACE alarm: delete keys and compact, or give the member " +
+  "more memory, then run `etcdctl alarm disarm`";

@@ -1,0 +1,321 @@
+/**
+ * Keeps the index checkpoint up to date. The changes of the index are appended every few seconds. Once they are larger
+ * than the base, a new base is written in pieces, so its cost is spread over as many changes. A small database has none.
+ *
+ * Nothing counts before the database durably has it. A compaction deletes no rows until the checkpoint covers its
+ * revision; if the checkpoint cannot be written it is given up, and compactions go on. No failure stops the member.
+ */
+
+import type { Backend, Mvcc, StateMachine } from "@etcd-ts/store";
+import { type ChangeLog, compactedRevisionOf } from "@etcd-ts/store/internal";
+import type { Env } from "../../env.js";
+import type { BufferedBackend } from "../backend/buffered-backend.js";
+import {
+  baseFrame,
+  baseName,
+  changesName,
+  changesStart,
+  checkpointDirectory,
+  databaseIdentity,
+  FrameFile,
+} from "./checkpoint-files.js";
+
+export interface CheckpointLimits {
+  /** A database gets a checkpoint once it has so many revisions, or so many bytes. */
+  readonly revisionsMin: number;
+  readonly dataBytesMin: number;
+  /** Changes are appended after this time, or once they or their values have this size. */
+  readonly appendMs: number;
+  readonly appendBytes: number;
+  readonly appendValueBytes: number;
+  /** Fewer bytes of changes never cause a new base. */
+  readonly changesBytesMin: number;
+  readonly pieceBytes: number;
+  /** The pause after a failure. */
+  readonly retryMs: number;
+}
+
+export const checkpointLimits: CheckpointLimits = {
+  revisionsMin: 20_000,
+  dataBytesMin: 32 << 20,
+  appendMs: 5000,
+  appendBytes: 1 << 20,
+  appendValueBytes: 32 << 20,
+  changesBytesMin: 8 << 20,
+  pieceBytes: 64 << 10,
+  retryMs: 60_000,
+};
+
+/** When more changes than this wait in memory, they are dropped and a new base is written. */
+export const changeLogBytesMax: number = 32 << 20;
+/** Every start begins a file of changes. */
+const changesFilesMax = 64;
+/** A base is synced in parts, because one large sync would delay those of the WAL. */
+const syncBytes = 16 << 20;
+/** How long a stop waits for the first base. */
+const stopMsMax = 5000;
+const pollMs = 5;
+
+/** A checkpoint on disk. */
+export interface CheckpointFacts {
+  readonly identity: number;
+  /** 0 until the first base is complete. */
+  baseBytes: number;
+  changesBytes: number;
+  changesFiles: number;
+}
+
+export interface CheckpointerPorts {
+  readonly mvcc: Mvcc;
+  readonly machine: Pick<StateMachine, "applied" | "busy">;
+  backend(): Backend & Pick<BufferedBackend, "dataBytes" | "flush" | "whenDurable">;
+  /** False while the database is being replaced, or is known to be wrong. */
+  isUsable(): boolean;
+}
+
+export interface CheckpointerOptions {
+  readonly env: Pick<Env, "clock" | "digest" | "disk" | "logger">;
+  readonly memberDirectory: string;
+  /** The metadata record of the WAL. */
+  readonly owner: Uint8Array;
+  readonly loaded: CheckpointFacts | undefined;
+  readonly limits?: CheckpointLimits | undefined;
+}
+
+/** The checkpoint that is being continued. */
+interface Current extends CheckpointFacts {
+  readonly log: ChangeLog;
+  changes: FrameFile | undefined;
+  isWritingBase: boolean;
+}
+
+/** The checkpoint that a task was writing has no use any more. */
+class Obsolete extends Error {}
+
+export class Checkpointer {
+  readonly #options: CheckpointerOptions;
+  readonly #ports: CheckpointerPorts;
+  readonly #limits: CheckpointLimits;
+  readonly #directory: string;
+  #current: Current | undefined;
+  /** Files may be there that belong to no current checkpoint. */
+  #hasLeftovers: boolean;
+  #task: Promise<void> | undefined;
+  #appendedAt: number;
+  #appendedPutBytes = 0;
+  #retryAt = 0;
+  #stopBy: number | undefined;
+
+  constructor(options: CheckpointerOptions, ports: CheckpointerPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#limits = options.limits ?? checkpointLimits;
+    this.#directory = checkpointDirectory(options.memberDirectory);
+    const { loaded } = options;
+    const log = ports.mvcc.changeLog;
+    if (loaded !== undefined && log !== undefined)
+      this.#current = { ...loaded, log, changes: undefined, isWritingBase: false };
+    this.#hasLeftovers = this.#current === undefined;
+    this.#appendedAt = options.env.clock.now();
+  }
+
+  /** Begins what is due. To be called at every tick, and when a compaction was accepted. */
+  update(): void {
+    if (this.#task !== undefined || this.#stopBy !== undefined) return;
+    const work = this.#dueWork();
+    if (work !== undefined) void this.#run(work);
+  }
+
+  /** The database has another name now, so the checkpoint has to be written anew. */
+  discard(): void {
+    this.#ports.mvcc.stopChangeLog();
+  }
+
+  /** After the last entry was applied, and before the backend is closed: completes the checkpoint. */
+  async stop(): Promise<void> {
+    this.#stopBy ??= this.#options.env.clock.now() + stopMsMax;
+    await this.#task;
+    const current = this.#current;
+    if (current !== undefined && this.#isValid(current)) await this.#run(() => this.#append(current));
+    else if (this.#wantsCheckpoint()) await this.#run(() => this.#begin());
+    await this.#current?.changes?.close().catch(() => {});
+  }
+
+  #dueWork(): (() => Promise<void>) | undefined {
+    const current = this.#current;
+    if (current === undefined) {
+      if (this.#hasLeftovers && this.#options.env.clock.now() >= this.#retryAt) return () => this.#remove();
+      return this.#wantsCheckpoint() ? () => this.#begin() : undefined;
+    }
+    if (!this.#isValid(current)) return () => this.#remove();
+    const { baseBytes, changesBytes, changesFiles } = current;
+    // A new base holds up compactions, so it waits for a moment without one, but not for ever.
+    const bytesMax = Math.max(baseBytes, this.#limits.changesBytesMin) * (this.#ports.mvcc.compactionPending ? 2 : 1);
+    if (changesBytes > bytesMax || changesFiles > changesFilesMax) return () => this.#writeBase(current);
+    return this.#isAppendDue(current) ? () => this.#append(current) : undefined;
+  }
+
+  #wantsCheckpoint(): boolean {
+    const { mvcc, backend, isUsable } = this.#ports;
+    const { revisionsMin, dataBytesMin } = this.#limits;
+    const isLarge = mvcc.revisionCount >= revisionsMin || backend().dataBytes() >= dataBytesMin;
+    return isLarge && isUsable() && this.#options.env.clock.now() >= this.#retryAt;
+  }
+
+  #isValid({ log }: Current): boolean {
+    return this.#ports.mvcc.changeLog === log && !log.hasOverflowed;
+  }
+
+  #isAppendDue({ log }: Current): boolean {
+    if (log.publishedBytes === 0) return false;
+    const { mvcc } = this.#ports;
+    const { appendMs, appendBytes, appendValueBytes } = this.#limits;
+    return (
+      mvcc.compactRevision() > (log.fromRevision ?? 0) ||
+      log.publishedBytes >= appendBytes ||
+      mvcc.counts.putBytes - this.#appendedPutBytes >= appendValueBytes ||
+      this.#options.env.clock.now() - this.#appendedAt >= appendMs
+    );
+  }
+
+  #run(work: () => Promise<void>): Promise<void> {
+    const { clock, logger } = this.#options.env;
+    const failed = (error: unknown): void => {
+      if (error instanceof Obsolete && this.#stopBy !== undefined) return;
+      this.discard();
+      if (error instanceof Obsolete) return;
+      this.#retryAt = clock.now() + this.#limits.retryMs;
+      logger.log("warn", "failed to write the index checkpoint; the next start may read all keys", {
+        error: String(error),
+      });
+    };
+    this.#task = work()
+      .catch(failed)
+      .finally(() => {
+        this.#task = undefined;
+      });
+    return this.#task;
+  }
+
+  async #remove(): Promise<void> {
+    const { env, memberDirectory } = this.#options;
+    const changes = this.#current?.changes;
+    this.discard();
+    this.#current = undefined;
+    this.#hasLeftovers = true;
+    await changes?.close();
+    if (await env.disk.exists(this.#directory)) {
+      await env.disk.remove(this.#directory);
+      await env.disk.syncDirectory(memberDirectory);
+    }
+    this.#hasLeftovers = false;
+  }
+
+  async #begin(): Promise<void> {
+    const { env, memberDirectory, owner } = this.#options;
+    await this.#remove();
+    // The log is started first: if the database is replaced while its name is read, the log ends with it.
+    const log = this.#ports.mvcc.startChangeLog(changeLogBytesMax);
+    const identity = await databaseIdentity(env, memberDirectory, owner);
+    const facts = { identity, baseBytes: 0, changesBytes: 0, changesFiles: 0 };
+    const current: Current = { ...facts, log, changes: undefined, isWritingBase: true };
+    this.#current = current;
+    await env.disk.makeDirectory(this.#directory);
+    await this.#waitUntil(current, () => log.fromRevision !== undefined);
+    await this.#writeBase(current);
+  }
+
+  async #append(current: Current): Promise<void> {
+    const { mvcc, machine, backend, isUsable } = this.#ports;
+    const changes = isUsable() ? current.log.take() : undefined;
+    if (!isUsable() || !this.#isValid(current)) throw new Obsolete();
+    if (changes === undefined) return;
+    const { index } = machine.applied;
+    this.#appendedAt = this.#options.env.clock.now();
+    this.#appendedPutBytes = mvcc.counts.putBytes;
+    await backend().whenDurable(index);
+    const isNewFile = current.changes === undefined;
+    current.changes ??= await this.#create(changesName(changes.fromRevision), current);
+    await current.changes.append([changes.fromRevision, changes.toRevision, index], changes.bytes);
+    await current.changes.sync();
+    if (isNewFile) await this.#options.env.disk.syncDirectory(this.#directory);
+    current.changesBytes += changes.bytes.length;
+    if (!current.isWritingBase) current.log.compactableRevision = changes.toRevision;
+  }
+
+  async #writeBase(current: Current): Promise<void> {
+    const { clock, disk, logger } = this.#options.env;
+    const { log } = current;
+    const startedAt = clock.now();
+    // The base is at the revision where the appended changes end, and a new file of changes continues both.
+    const revision = log.fromRevision ?? 0;
+    current.isWritingBase = true;
+    log.compactableRevision = 0;
+    const previous = current.changes;
+    Object.assign(current, { changes: undefined, changesBytes: 0, changesFiles: 1 });
+    await previous?.close();
+    const file = await this.#create(`${baseName}.tmp`, current);
+    const path = `${this.#directory}/${baseName}`;
+    try {
+      await this.#fillBase(file, current, revision).finally(() => file.close());
+    } catch (error) {
+      await disk.remove(`${path}.tmp`);
+      throw error;
+    }
+    await disk.rename(`${path}.tmp`, path);
+    await disk.syncDirectory(this.#directory);
+    Object.assign(current, { baseBytes: file.offset, isWritingBase: false });
+    log.compactableRevision = log.fromRevision ?? 0;
+    for (const name of await disk.list(this.#directory)) {
+      if ((changesStart(name) ?? revision) < revision) await disk.remove(`${this.#directory}/${name}`);
+    }
+    const took = `${((clock.now() - startedAt) / 1000).toFixed(3)}s`;
+    logger.log("info", "wrote the index checkpoint", { revision, "size-bytes": file.offset, took });
+  }
+
+  async #fillBase(file: FrameFile, current: Current, revision: number): Promise<void> {
+    const { mvcc, machine, backend } = this.#ports;
+    this.#checkBase(current);
+    await file.append([baseFrame.head, revision, compactedRevisionOf(backend())]);
+    this.#checkBase(current);
+    let syncedBytes = 0;
+    for (const piece of mvcc.indexPieces(revision, this.#limits.pieceBytes)) {
+      await file.append([baseFrame.piece, 0, 0], piece);
+      if (file.offset - syncedBytes >= syncBytes) {
+        await file.sync();
+        syncedBytes = file.offset;
+      }
+      if (this.#isAppendDue(current)) await this.#append(current);
+      this.#checkBase(current);
+    }
+    // The base has the leases of the entry that is under way, and lacks the rows that a compaction has deleted.
+    const began = machine.applied.index;
+    await this.#waitUntil(current, () => !machine.busy || machine.applied.index > began);
+    const { index } = machine.applied;
+    await backend().flush();
+    this.#checkBase(current);
+    await file.append([baseFrame.end, index, 0]);
+    await file.sync();
+  }
+
+  /** Throws when the base is not worth finishing. A stop does not wait for it if there is an older one. */
+  #checkBase(current: Current): void {
+    const stopBy = this.#stopBy;
+    const isLate =
+      stopBy !== undefined &&
+      (current.baseBytes > 0 || this.#ports.machine.busy || this.#options.env.clock.now() > stopBy);
+    if (isLate || !this.#isValid(current) || !this.#ports.isUsable()) throw new Obsolete();
+  }
+
+  async #waitUntil(current: Current, condition: () => boolean): Promise<void> {
+    for (this.#checkBase(current); !condition(); this.#checkBase(current)) {
+      await new Promise<void>((resolve) => this.#options.env.clock.setTimer(pollMs, resolve));
+    }
+  }
+
+  async #create(name: string, { identity }: Current): Promise<FrameFile> {
+    const { disk, digest } = this.#options.env;
+    await disk.remove(`${this.#directory}/${name}`);
+    return new FrameFile(await disk.open(`${this.#directory}/${name}`, "write"), digest, identity);
+  }
+}
