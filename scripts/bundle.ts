@@ -25,6 +25,8 @@ interface Bundle {
    * would keep V8 from optimising access to every variable in its file.
    */
   readonly libraries: Readonly<Record<string, string>>;
+  /** Worker threads, by their first module. */
+  readonly threads?: Readonly<Record<string, string>>;
 }
 
 /** Loaded only for S3 and for encryption. */
@@ -39,6 +41,7 @@ const bundles: readonly Bundle[] = [
       proxies: "packages/proxy/dist/main.js",
     },
     libraries: { ...backupLibraries, lmdb: "lmdb" },
+    threads: { "commit-worker": "packages/server/dist/platform/commit.worker.js" },
   },
   { directory: "packages/ctl/bundle", programs: { etcdctl: "packages/ctl/dist/main.js" }, libraries: backupLibraries },
 ];
@@ -50,18 +53,18 @@ const bundles: readonly Bundle[] = [
 const neededLater =
   /node_modules.(?:jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry|@grpc|@js-sdsl|@?protobufjs|long\b|lodash.camelcase)|span-exporter|packages.backup|config-file|issue-certificate/;
 
-for (const { directory, programs, libraries } of bundles) {
+for (const { directory, programs, libraries, threads } of bundles) {
   // Renamed when whole: a launcher meets no part of a bundle.
   const unfinished = `${directory}.new`;
   rmSync(unfinished, { recursive: true, force: true });
   mkdirSync(unfinished);
-  for (const [name, input] of Object.entries({ ...programs, ...libraries })) {
+  for (const [name, input] of Object.entries({ ...programs, ...libraries, ...threads })) {
     const { output } = await build({
       input: { [name]: input },
       platform: "node",
       plugins: [nativeParts],
       // msgpackr, which lmdb imports, works with or without its native module.
-      external: name in programs ? Object.values(libraries) : ["msgpackr-extract"],
+      external: name in libraries ? ["msgpackr-extract"] : Object.values(libraries),
       logLevel: "warn",
       // One file for the program: a member that only prints its version loads it whole, most of it unread.
       checks: { ineffectiveDynamicImport: false, eval: name in programs },

@@ -29,6 +29,8 @@ const nativePackages: Readonly<Record<string, RegExp>> = {
   bcryptjs: /\/umd\/(index\.js|package\.json)$/,
   [`@lmdb/lmdb-${system}`]: /node\.(abi137|napi)\.glibc\.node$/,
   "fs-native-extensions": new RegExp(`/prebuilds/${system}/.*\\.node$`),
+  "lz4-napi": /\/index\.js$/,
+  [`@antoniomuso/lz4-napi-${system}-gnu`]: /\.node$/,
   "@node-rs/crc32": /\/index\.js$/,
   [`@node-rs/crc32-${system}-gnu`]: /\.node$/,
   "@node-rs/bcrypt": /\.c?js$/,

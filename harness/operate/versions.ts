@@ -88,6 +88,9 @@ async function builtApart(): Promise<string> {
     for (const as of ["ours", "earlier"] as const) {
       for (const member of members) {
         await member.stop();
+        // The earlier build does not read format 2, but imports Go etcd's.
+        if (as === "earlier")
+          execFileSync(join(repository, "bin/etcdutl"), ["convert", "--data-dir", member.dataDirectory]);
         if (!(await member.start(cluster, { as }).ready())) return `${member.name} as ${as}: ${member.reason}`;
         await load.more(100);
       }
@@ -118,8 +121,8 @@ async function newerData(): Promise<string> {
   await ourTool("etcdctl", endpoint, "put", "a", "1");
   await program.stop();
   const current = join(program.dataDirectory, "member/CURRENT");
-  const name = readFileSync(current, "utf8").trim();
-  writeFileSync(current, `${name} 2\n`);
+  const [name] = readFileSync(current, "utf8").trim().split(" ");
+  writeFileSync(current, `${name} 3\n`);
   const end = await program.start().ended();
   const isTold = program.reason.includes("was written by a newer build of etcd-ts");
   writeFileSync(current, `${name}\n`);

@@ -103,6 +103,7 @@ export const nativeModules: readonly string[] = [
   "@node-rs/crc32",
   "fs-native-extensions",
   "lmdb",
+  "lz4-napi",
   "pino",
 ];
 

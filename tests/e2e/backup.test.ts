@@ -481,7 +481,7 @@ test("a member whose database is damaged fails the backup, full or not, and the 
   await put("a", "1");
   await subject.client.maintenance.hash();
   const member = join(subject.dataDirectory, "member");
-  const path = join(member, readFileSync(join(member, "CURRENT"), "utf8").trim(), "data.mdb");
+  const path = join(member, readFileSync(join(member, "CURRENT"), "utf8").trim().replace(/ .*/, ""), "data.mdb");
   const bytes = readFileSync(path, "latin1").replaceAll("will be damaged", "WILL be damaged");
   writeFileSync(path, bytes, { encoding: "latin1", flag: "r+" });
   for (const isFull of [false, true]) await expect(backUp({ isFull })).rejects.toMatchObject({ code: 15 });

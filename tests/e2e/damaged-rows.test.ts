@@ -32,7 +32,7 @@ async function restart({ process }: ClusterMember): Promise<void> {
 /** Flips a bit in every copy of the value, in place. Returns the file's path. */
 function flipBit({ process }: ClusterMember): string {
   const member = join(process.dataDirectory, "member");
-  const path = join(member, readFileSync(join(member, "CURRENT"), "utf8").trim(), "data.mdb");
+  const path = join(member, readFileSync(join(member, "CURRENT"), "utf8").trim().replace(/ .*/, ""), "data.mdb");
   const bytes = readFileSync(path);
   expect(bytes.includes(value)).toBe(true);
   const fd = openSync(path, "r+");

@@ -51,7 +51,7 @@ async function withMember(use: (member: ClusterMember) => Promise<void>, flags: 
 
 /** The file that holds the live database. */
 function databaseFile({ process: { dataDirectory } }: ClusterMember): string {
-  const current = readFileSync(join(dataDirectory, "member/CURRENT"), "latin1").trim();
+  const current = readFileSync(join(dataDirectory, "member/CURRENT"), "latin1").trim().replace(/ .*/, "");
   return join(dataDirectory, "member", current, "data.mdb");
 }
 

@@ -90,6 +90,7 @@ export {
 export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./storage/backend/directory.js";
 export { LiveDatabase } from "./storage/backend/live-database.js";
 export { isTombstoneKey, readMain, readSub } from "./storage/backend/revision-key.js";
+export { openBlocks } from "./storage/blocks/block-database.js";
 export { openChecked } from "./storage/checksums/checked-database.js";
 export { isDamage } from "./storage/checksums/damage.js";
 export { MemoryDatabase } from "./storage/memory/memory-database.js";

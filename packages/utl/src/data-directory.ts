@@ -58,7 +58,8 @@ export class DataDirectory {
       try {
         await change(live);
         const defragmentation = new Defragmentation(this.#env, this.#member);
-        await defragmentation.run(live);
+        // Only a member migrates, since it can compare its data with its peers first.
+        await defragmentation.run(live, live.format);
         await defragmentation.stop();
       } finally {
         await live.close();

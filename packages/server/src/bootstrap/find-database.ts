@@ -13,6 +13,7 @@ import {
   finishFirstDatabase,
   listDatabases,
   removeUnfinished,
+  requireCurrentFormat,
 } from "../storage/backend/directory.js";
 import { pointCurrent, withAdvice } from "../storage/recovery-advice.js";
 import { hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
@@ -46,7 +47,8 @@ export async function findDatabase(env: DatabaseEnv, directories: MemberDirector
   await disk.syncDirectory(memberDirectory);
   const database = await env.openDatabase(directory, { mustExist: true });
   const nothing = async (): Promise<void> => {};
-  return { database, directory, description: describeFile(directory), accept: nothing, abandon: nothing };
+  const accept = database.format === 1 ? nothing : () => requireCurrentFormat(disk, memberDirectory);
+  return { database, directory, description: describeFile(directory), accept, abandon: nothing };
 }
 
 export function describeFile(directory: string): string {

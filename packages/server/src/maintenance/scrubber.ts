@@ -2,13 +2,13 @@
  * Reads all rows of the database in the background, so that damage in rows that nobody reads is found while the other
  * members still have good copies. The database checks what is read and reports damage itself.
  *
- * A step reads a small chunk of the live database, so no read transaction stays open. The start of a member has just
- * checked every row, so the first pass begins one interval later.
+ * A step checks a small chunk of the live database, so no read transaction stays open. Format 2 does that off the event
+ * loop; format 1 is scanned here. A start does not read the values, so the first pass begins soon after it.
  */
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
 import type { Clock, Timer } from "../env.js";
-import { type Database, tableNames } from "../storage/backend/database.js";
+import { type Database, type ScrubPosition, type ScrubStep, tableNames } from "../storage/backend/database.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface ScrubberPorts {
@@ -18,19 +18,26 @@ export interface ScrubberPorts {
   /** From the end of one pass to the beginning of the next. */
   readonly intervalMs: number;
   /** The live database, which may be another one at each step. */
-  database(): Pick<Database, "scan">;
+  database(): Pick<Database, "scan"> & {
+    scrub?(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubStep> | undefined;
+  };
 }
 
 /** At most 6.6 MB or 12,500 rows a second. */
 const stepBytesMax = 128 * 1024;
 const stepRowsMax = 250;
 const pauseMs = 20;
+/** A step off the event loop is larger and is followed by a longer pause. */
+const offLoopStepBytes = 4 * stepBytesMax;
+const firstPassDelayMs = 60_000;
 /** About 24 days; a longer timer would fire at once. */
 const timerMsMax = 2 ** 31 - 1;
 
 export class Scrubber {
   readonly #ports: ScrubberPorts;
   #timer: Timer | undefined;
+  #isStopped = false;
+  #position: ScrubPosition | undefined;
   #table = 0;
   /** The last key that was read in the table. */
   #last: Uint8Array = emptyBytes;
@@ -40,25 +47,39 @@ export class Scrubber {
   }
 
   start(): void {
-    if (this.#ports.intervalMs > 0) this.#awaitNextPass();
+    if (this.#ports.intervalMs > 0) this.#after(Math.min(this.#ports.intervalMs, firstPassDelayMs));
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#timer?.cancel();
   }
 
   #awaitNextPass(): void {
+    this.#position = undefined;
     this.#table = 0;
     this.#last = emptyBytes;
     this.#after(Math.min(this.#ports.intervalMs, timerMsMax));
   }
 
   #after(delayMs: number): void {
-    this.#timer = this.#ports.clock.setTimer(delayMs, () => this.#step());
+    if (!this.#isStopped) this.#timer = this.#ports.clock.setTimer(delayMs, () => this.#step());
   }
 
   #step(): void {
-    const { clock, counts } = this.#ports;
+    const scrubbing = this.#ports.database().scrub?.(this.#position, offLoopStepBytes);
+    if (scrubbing === undefined) return this.#scanStep();
+    scrubbing.then(
+      ({ next, bytes }) => {
+        this.#position = next;
+        this.#stepEnded(bytes, { isLast: next === undefined });
+      },
+      // The database has reported damage itself, and a failed disk stops the member at its next commit.
+      () => this.#awaitNextPass(),
+    );
+  }
+
+  #scanStep(): void {
     let bytes: number;
     try {
       bytes = this.#readChunk();
@@ -66,9 +87,14 @@ export class Scrubber {
       if (!isDamage(error)) throw error;
       return this.#awaitNextPass();
     }
+    this.#stepEnded(bytes, { isLast: this.#table >= tableNames.length });
+  }
+
+  #stepEnded(bytes: number, { isLast }: { readonly isLast: boolean }): void {
+    const { clock, counts } = this.#ports;
     counts.bytes += bytes;
     // A row that is larger than a step takes the time of several.
-    if (this.#table < tableNames.length) return this.#after(pauseMs * Math.max(1, bytes / stepBytesMax));
+    if (!isLast) return this.#after(pauseMs * Math.max(1, bytes / stepBytesMax));
     counts.lastCompletedSeconds = Math.floor(clock.wallTime() / 1000);
     this.#awaitNextPass();
   }

@@ -254,7 +254,7 @@ export class Member {
   }
 
   /** The committed rows below the backend. */
-  get database(): Pick<Live["database"], "scan"> {
+  get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "format" | "diskFreeBytes"> {
     return this.#live.database;
   }
 

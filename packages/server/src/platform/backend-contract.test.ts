@@ -7,9 +7,9 @@ import { backendContract } from "@etcd-ts/store/testing";
 import type { Clock } from "../env.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Database } from "../storage/backend/database.js";
+import { openCheckedLmdb } from "./checked-lmdb.js";
 import { nodeClock } from "./clock.js";
 import { nodeDigest } from "./digest.js";
-import { openLmdbDatabase } from "./lmdb-database.js";
 
 /** Nothing is committed unless the contract asks for it. */
 const timelessClock: Clock = { ...nodeClock, setTimer: () => ({ cancel: () => undefined }) };
@@ -19,7 +19,7 @@ backendContract("LMDB", async () => {
   let database: Database;
   let backend: BufferedBackend;
   const open = async (): Promise<BufferedBackend> => {
-    database = await openLmdbDatabase(directory);
+    database = await openCheckedLmdb(directory);
     backend = new BufferedBackend({
       clock: timelessClock,
       digest: nodeDigest,

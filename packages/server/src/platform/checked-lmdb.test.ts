@@ -1,11 +1,14 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, statSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { BatchWriter } from "../storage/backend/batch.js";
 import { type Database, tableNames } from "../storage/backend/database.js";
+import { portableLz4 } from "../storage/blocks/lz4.js";
 import { openCheckedLmdb, verifyLmdb } from "./checked-lmdb.js";
 import { openLmdbDatabase } from "./lmdb-database.js";
+import { nodeCodec } from "./lz4.js";
 
 async function write(opening: Promise<Database>, ...sizes: number[]): Promise<void> {
   const database = await opening;
@@ -17,7 +20,7 @@ async function write(opening: Promise<Database>, ...sizes: number[]): Promise<vo
   await database.close();
 }
 
-test("the stored checksums are current until a program writes without them", async () => {
+test("in format 1 the stored checksums are current until a program writes without them", async () => {
   const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const verify = () => verifyLmdb(directory, { accepts: false });
@@ -30,4 +33,42 @@ test("the stored checksums are current until a program writes without them", asy
   }
   await write(openLmdbDatabase(directory), 5);
   expect(await verify()).toMatchObject({ stored: "outdated", findings: [] });
+});
+
+test("the native and the portable LZ4 read each other's output", () => {
+  const text = Buffer.from(JSON.stringify(process.versions).repeat(40));
+  for (const source of [text, Buffer.alloc(70_000), randomBytes(3000), Buffer.concat([randomBytes(270), text])]) {
+    for (const length of [0, 1, 12, 13, 15, 19, 274, source.length]) {
+      for (const [from, to] of [
+        [nodeCodec.lz4, portableLz4],
+        [portableLz4, nodeCodec.lz4],
+      ] as const) {
+        const target = Buffer.alloc(length, 1);
+        expect(to.decompress(from.compress(source.subarray(0, length)), target)).toBe(true);
+        expect(target.equals(source.subarray(0, length))).toBe(true);
+      }
+    }
+  }
+});
+
+test("the worker packs rows tightly, and a file that is truncated while open gives an error", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "checked-lmdb-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "data.mdb");
+  const lease = tableNames.indexOf("lease");
+  const values = Array.from({ length: 3000 }, () => new Uint8Array(randomBytes(2100)));
+  const database = await openCheckedLmdb(directory);
+  for (let first = 0; first < values.length; first += 500) {
+    const writer = new BatchWriter();
+    for (let i = first; i < first + 500; i++) writer.add(lease, Uint8Array.of(i >> 8, i), values[i]);
+    await database.commit(writer.upTo(writer.place));
+  }
+  expect(database.get(lease, Uint8Array.of(1, 0))).toEqual(values[256]);
+  expect(statSync(path).size).toBeLessThan(1.15 * 3000 * 2100);
+  expect((await database.integrity!.scrub!(undefined, 1 << 30)).bytes).toBeGreaterThan(3000 * 2100);
+
+  truncateSync(path, 0);
+  await expect(database.commit([])).rejects.toThrow(/data.mdb is damaged.*truncated from \d+ to 0 bytes/);
+  expect(() => database.get(lease, Uint8Array.of(9, 0))).toThrow("truncated");
+  await database.close();
 });

@@ -1,17 +1,34 @@
-/** LMDB with checksums (storage/checksums/): how every database is opened. */
+/** LMDB with checksums (storage/blocks/; for format 1 storage/checksums/): how every database is opened. */
 
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import type { Database, DatabaseOptions } from "../storage/backend/database.js";
+import { BatchWriter } from "../storage/backend/batch.js";
+import type { Database, DatabaseOptions, ScrubPosition } from "../storage/backend/database.js";
+import { type BlockDatabase, openBlocks } from "../storage/blocks/block-database.js";
+import type { ScrubFinding } from "../storage/blocks/scrub.js";
 import { CheckedDatabase, type CheckedDatabaseOptions, openChecked } from "../storage/checksums/checked-database.js";
 import { type Finding, keyTable, type VerifiedTables, verifyTables } from "../storage/checksums/verify-tables.js";
 import { nodeDigest } from "./digest.js";
-import { openLmdbDatabase } from "./lmdb-database.js";
+import { openLmdbDatabase, type RawLmdb } from "./lmdb-database.js";
 import { dataFile } from "./lmdb-files.js";
+import { nodeCodec } from "./lz4.js";
+
+/** Decoded blocks are kept up to this size, or this part of a container's memory. */
+const cacheBytesMax = 64 << 20;
+const cacheShareMax = 1 / 32;
+const verifyStepBytes = 8 << 20;
+/** After so many findings a verification ends, and the damage cannot be accepted. */
+const findingsMax = 1000;
 
 /** Rejects with `DatabaseDamagedError`, and as `openLmdbDatabase`. */
 export async function openCheckedLmdb(directory: string, options?: DatabaseOptions): Promise<Database> {
-  return openChecked(await openLmdbDatabase(directory, options), checkOptions(directory));
+  const raw = await openLmdbDatabase(directory, { ...options, format: options?.format ?? 2 });
+  return raw.format === 1 ? openChecked(raw, checkOptions(directory)) : openFormat2(raw, directory);
+}
+
+function openFormat2(raw: RawLmdb, directory: string): Promise<BlockDatabase> {
+  const cacheBytes = Math.min(cacheBytesMax, (process.constrainedMemory() || Number.POSITIVE_INFINITY) * cacheShareMax);
+  return openBlocks(raw, { ...nodeCodec, path: join(directory, dataFile), cacheBytes });
 }
 
 export interface VerifyReport {
@@ -30,7 +47,8 @@ export interface VerifyReport {
  */
 export async function verifyLmdb(directory: string, { accepts }: { readonly accepts: boolean }): Promise<VerifyReport> {
   const options = checkOptions(directory);
-  const database = await openLmdbDatabase(directory, { mustExist: true });
+  const database = await openLmdbDatabase(directory, { mustExist: true, isThorough: true, format: 2 });
+  if (database.format === 2) return verifyBlocks(await openFormat2(database, directory), options.path, { accepts });
   try {
     const verified = await verifyTables(database, options);
     const findings = verified.findings.map((finding) => {
@@ -41,6 +59,38 @@ export async function verifyLmdb(directory: string, { accepts }: { readonly acce
     if (isAccepted) await new CheckedDatabase(database, verified, options).commit([]);
     const rows = verified.digests.reduce((sum, digest) => sum + digest.rows, 0);
     return { path: options.path, rows, stored: verified.stored, findings, isAccepted };
+  } finally {
+    await database.close();
+  }
+}
+
+/** Closes the database. */
+async function verifyBlocks(
+  database: BlockDatabase,
+  path: string,
+  { accepts }: { readonly accepts: boolean },
+): Promise<VerifyReport> {
+  try {
+    const found: ScrubFinding[] = [];
+    let from: ScrubPosition | undefined;
+    do {
+      const step = await database.findDamage(from, verifyStepBytes);
+      for (const finding of step.findings) found.push(finding);
+      from = step.next;
+    } while (from !== undefined && found.length < findingsMax);
+    const findings = found.map(({ text, row }) => ({
+      text,
+      isReadable: row !== undefined,
+      record: row?.table === keyTable ? row.value : undefined,
+    }));
+    const isAccepted = accepts && from === undefined && found.length > 0 && found.every(({ row }) => row !== undefined);
+    if (isAccepted) {
+      const batch = new BatchWriter();
+      for (const { row } of found) if (row !== undefined) batch.add(row.table, row.key, row.value);
+      await database.commit(batch.upTo(batch.place));
+    }
+    const rows = database.tableDigests().reduce((sum, digest) => sum + digest.rows, 0);
+    return { path, rows, stored: "current", findings, isAccepted };
   } finally {
     await database.close();
   }

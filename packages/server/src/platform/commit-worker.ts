@@ -1,15 +1,13 @@
-/**
- * The thread that carries out batches (their format is in backend/batch.ts): it opens the database that the loop reads
- * and writes each batch it is sent in one transaction; `undefined` ends it.
- *
- * It is started from the text of functions, so that it runs from sources and builds alike. Hence `runCommitWorker` and
- * its `parts` must not refer to anything outside themselves: the parts are handed to it in that text.
- */
+/** Starts the thread of commit.worker.ts, and defines its messages. */
 
-import { createRequire } from "node:module";
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import type { Batch, Committed } from "../storage/backend/database.js";
+import type { Batch, ScrubPosition } from "../storage/backend/database.js";
+import type { Root } from "../storage/blocks/root.js";
+import type { ScrubReport } from "../storage/blocks/scrub.js";
 import { bundledFile } from "./bundled-file.js";
+import type { CommitTimes, TableStats } from "./lmdb-commit.js";
 
 export interface CommitOptions {
   readonly directory: string;
@@ -21,38 +19,54 @@ export interface CommitOptions {
   readonly freeMin: number;
 }
 
-interface WorkerData extends CommitOptions {
-  /** Path of the library's module. */
-  readonly lmdb: string;
+export interface WorkerData extends CommitOptions {
   /** See `gates`. */
   readonly gate: Int32Array;
 }
 
-/** What LMDB tells of a table, and of the whole file with it. */
-export interface TableStats {
-  readonly pageSize: number;
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-  readonly lastPageNumber: number;
-  readonly root: Omit<TableStats, "root" | "free" | "lastPageNumber">;
-  readonly free: Omit<TableStats, "root" | "free" | "lastPageNumber">;
+/** One at a time; `undefined` ends the thread. The buffers of a batch go with it, and come back with the response. */
+export type WorkerRequest =
+  /** With a root, the batch has rows that are first turned into blocks. */
+  | { readonly kind: "commit"; readonly batch: Batch; readonly root: Root | undefined }
+  | {
+      readonly kind: "scrub";
+      readonly root: Root;
+      readonly from: ScrubPosition | undefined;
+      readonly bytesMax: number;
+    };
+
+export interface WorkerResults {
+  readonly commit: {
+    readonly stats: readonly TableStats[];
+    readonly took: CommitTimes;
+    readonly batch: Batch;
+    readonly root: Root | undefined;
+  };
+  readonly scrub: ScrubReport;
 }
 
-/** `batch` is given back. */
-export type CommitReply =
-  | { readonly stats: readonly TableStats[]; readonly took: CommitTimes; readonly batch: Batch }
-  | { readonly error: string };
-type CommitTimes = NonNullable<Committed["took"]>;
+export type WorkerResponse =
+  | WorkerResults[keyof WorkerResults]
+  | { readonly error: string; readonly isBlockDamage: boolean };
 
-/** It takes a `Batch`, whose buffers go with it, and answers each with a `CommitReply`. */
-export function startCommitWorker(options: CommitOptions): Worker {
+/**
+ * The thread's program: in a bundle, among the compiled files or, when tests run the sources, in their build. Undefined
+ * when an application has bundled this module without it; the event loop then does the work.
+ */
+export function commitWorkerFile(): string | undefined {
+  const compiled = ["commit.worker.js", "../../dist/platform/commit.worker.js"];
+  return (
+    bundledFile("commit-worker.cjs") ??
+    compiled.map((name) => fileURLToPath(new URL(name, import.meta.url))).find((path) => existsSync(path))
+  );
+}
+
+export function startCommitWorker(file: string, options: CommitOptions): Worker {
   const gate = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
   holdExitFor(gate);
-  const lmdb = bundledFile("lmdb.cjs") ?? createRequire(import.meta.url).resolve("lmdb");
-  const workerData: WorkerData = { ...options, lmdb, gate };
-  const partTexts = Object.entries(parts).map(([name, part]) => `${name}: ${part}`);
-  const worker = new Worker(`(${runCommitWorker})({ ${partTexts.join(", ")} })`, { eval: true, workerData });
+  const workerData: WorkerData = { ...options, gate };
+  // Options of the process such as --input-type, or conditions that select sources, do not apply to this file.
+  const worker = new Worker(file, { workerData, execArgv: [] });
   worker.once("exit", () => releaseExit(gate));
   return worker;
 }
@@ -79,129 +93,4 @@ function releaseExit(gate: Int32Array): void {
 function closeGates(): void {
   for (const gate of gates) Atomics.store(gate, 1, 1);
   for (const gate of gates) Atomics.wait(gate, 0, 1, exitWaitMs);
-}
-
-const parts = { passGate, checkSpace, carryOut, commitBatch };
-
-function runCommitWorker({ passGate, checkSpace, carryOut, commitBatch }: typeof parts): void {
-  const { parentPort, workerData } = process.getBuiltinModule("node:worker_threads");
-  const { createRequire } = process.getBuiltinModule("node:module");
-  const { gate, lmdb, directory, tableNames, maxDbs, mapSize, freeMin }: WorkerData = workerData;
-  const binary = { keyEncoding: "binary", encoding: "binary" } as const;
-  const { root, tables } = passGate(gate, () => {
-    const { open }: typeof import("lmdb") = createRequire(lmdb)(lmdb);
-    const root = open<Uint8Array, Uint8Array>(directory, { ...binary, noSubdir: false, maxDbs, mapSize });
-    return { root, tables: tableNames.map((name) => root.openDB<Uint8Array, Uint8Array>(name, binary)) };
-  });
-
-  parentPort?.on("message", (batch: Batch | undefined) => {
-    if (batch === undefined) {
-      void root.close().then(() => parentPort.close());
-      return;
-    }
-    try {
-      const { stats, took } = passGate(gate, () => {
-        checkSpace(batch, root, { directory, freeMin });
-        const took = commitBatch(batch, { root, tables, carryOut });
-        return { stats: tables.map((table) => table.getStats()), took };
-      });
-      parentPort.postMessage(
-        { stats, took, batch },
-        batch.map((block) => block.buffer as ArrayBuffer),
-      );
-    } catch (error) {
-      parentPort.postMessage({ error: error instanceof Error ? error.message : String(error) });
-    }
-  });
-}
-
-/** Does work that calls lmdb-js: see `gates`. */
-function passGate<Result>(gate: Int32Array, work: () => Result): Result {
-  const leave = (): void => {
-    Atomics.store(gate, 0, 0);
-    Atomics.notify(gate, 0);
-  };
-  Atomics.store(gate, 0, 1);
-  if (Atomics.load(gate, 1) !== 0) {
-    leave();
-    // Once is not enough: the wait that is stopped returns before the worker is.
-    for (;;) Atomics.wait(gate, 1, 1);
-  }
-  try {
-    return work();
-  } finally {
-    leave();
-  }
-}
-
-/**
- * lmdb-js may abort the process when a full disk refuses a page, so a commit that might not fit is not begun. What is
- * new takes twice its bytes at most, in pages half full; besides, each operation changes a page that is there already,
- * which is written elsewhere, and for all of them together those are the whole file at most.
- */
-export function checkSpace(
-  batch: Batch,
-  root: { getStats(): unknown },
-  { directory, freeMin }: Pick<CommitOptions, "directory" | "freeMin">,
-): void {
-  let bytes = 0;
-  let operations = 0;
-  for (const block of batch) {
-    const header = new DataView(block.buffer, block.byteOffset, block.byteLength);
-    bytes += block.length;
-    for (let at = 0; at < block.length; operations++) {
-      at += 7 + header.getUint16(at + 1, true) + header.getUint32(at + 3, true);
-    }
-  }
-  const { lastPageNumber, pageSize } = root.getStats() as TableStats;
-  const needed = 2 * bytes + Math.min(operations * pageSize, (lastPageNumber + 1) * pageSize) + freeMin;
-  /** For this user; undefined where the file system does not tell. */
-  const freeBytes = (): number | undefined => {
-    try {
-      const { blocks, bavail, bsize } = process.getBuiltinModule("node:fs").statfsSync(directory);
-      return blocks > 0 ? bavail * bsize : undefined;
-    } catch {
-      return undefined;
-    }
-  };
-  const free = freeBytes();
-  if (free !== undefined && free < needed) throw new Error(`No space left on device: ${free} bytes free of ${needed}`);
-}
-
-/** A table as batches change it. */
-interface WrittenTable {
-  put(key: Uint8Array, value: Uint8Array): unknown;
-  remove(key: Uint8Array): unknown;
-}
-
-/** One transaction, which is on disk when this returns. `carryOut` is the function below: see the file's comment. */
-export function commitBatch(
-  batch: Batch,
-  parts: {
-    readonly root: { transactionSync(change: () => void): unknown };
-    readonly tables: readonly WrittenTable[];
-    readonly carryOut: (block: Uint8Array, tables: readonly WrittenTable[]) => void;
-  },
-): CommitTimes {
-  const beganMs = performance.now();
-  let changedMs = beganMs;
-  parts.root.transactionSync(() => {
-    for (const block of batch) parts.carryOut(block, parts.tables);
-    changedMs = performance.now();
-  });
-  return { changeMs: changedMs - beganMs, writeMs: performance.now() - changedMs };
-}
-
-export function carryOut(block: Uint8Array, tables: readonly WrittenTable[]): void {
-  const header = new DataView(block.buffer, block.byteOffset, block.byteLength);
-  for (let at = 0; at < block.length; ) {
-    const operation = header.getUint8(at);
-    const keyEnd = at + 7 + header.getUint16(at + 1, true);
-    const valueEnd = keyEnd + header.getUint32(at + 3, true);
-    const table = tables[operation & 0x7f];
-    const key = block.subarray(at + 7, keyEnd);
-    if (operation < 0x80) void table?.put(key, block.subarray(keyEnd, valueEnd));
-    else void table?.remove(key);
-    at = valueEnd;
-  }
 }

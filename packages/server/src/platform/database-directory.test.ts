@@ -27,15 +27,15 @@ test("a database is live once it was switched to, and the others are removed", a
   expect(existsSync(first)).toBe(true);
   mkdirSync(second);
   await switchDatabase(disk, member, second);
-  expect(readFileSync(`${member}/CURRENT`, "utf8")).toBe("lmdb-2\n");
+  expect(readFileSync(`${member}/CURRENT`, "utf8")).toBe("lmdb-2 2\n");
   expect(await removeStrays(disk, member)).toEqual(["lmdb-1"]);
   expect(await nextDatabase(disk, member)).toBe(`${member}/lmdb-3`);
 });
 
 test("data that a newer build has written are refused, and stay", async () => {
-  writeFileSync(`${member}/CURRENT`, "lmdb-1 2\n");
+  writeFileSync(`${member}/CURRENT`, "lmdb-1 3\n");
   mkdirSync(`${member}/lmdb-1`);
-  await expect(removeStrays(disk, member)).rejects.toThrow("written by a newer build of etcd-ts (its format is 2");
+  await expect(removeStrays(disk, member)).rejects.toThrow("written by a newer build of etcd-ts (its format is 3");
   expect(existsSync(`${member}/lmdb-1`)).toBe(true);
 });
 

@@ -1,5 +1,5 @@
 /**
- * The database port over LMDB. Reads are made here, on the loop, from one read transaction. Batches are carried out each
+ * The raw database port over LMDB, with the tables of either format. Reads are made here, on the loop, from one read transaction. Batches are carried out each
  * in one `transactionSync` with default flags, which alone returns only when the transaction is on disk: by a worker
  * thread once one would hold the loop up for long. Until then the loop does it, as the thread takes 8 MB, and to start as
  * much processor time as a hundred puts.
@@ -15,6 +15,7 @@ import { promisify } from "node:util";
 import type { Worker } from "node:worker_threads";
 import { type Database as LmdbTable, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from "lmdb";
 import { DiskError } from "../env.js";
+import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
 import {
   type Batch,
@@ -22,21 +23,29 @@ import {
   type DatabaseOptions,
   type DatabaseRowVisitor,
   type DatabaseSize,
+  type DataFormat,
   type PinnedDatabase,
+  type ScrubPosition,
   storedTableNames,
 } from "../storage/backend/database.js";
-import type { StampedDatabase } from "../storage/checksums/verify-tables.js";
+import { BlockDamage } from "../storage/blocks/block.js";
+import type { BlockStore } from "../storage/blocks/block-database.js";
+import { int32At, uint16At } from "../storage/blocks/fields.js";
+import { blockTableNames, type Root } from "../storage/blocks/root.js";
+import type { ScrubReport } from "../storage/blocks/scrub.js";
+import { keyTable, type StampedDatabase } from "../storage/checksums/verify-tables.js";
 import {
-  type CommitReply,
-  carryOut,
-  checkSpace,
-  commitBatch,
+  commitWorkerFile,
   startCommitWorker,
-  type TableStats,
+  type WorkerRequest,
+  type WorkerResponse,
+  type WorkerResults,
 } from "./commit-worker.js";
 import { pooledCalls, unlessMissing } from "./file-calls.js";
+import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-commit.js";
 import { checkLmdbFiles, dataFile } from "./lmdb-files.js";
 import { availableAddressSpace, checkAddressSpace, initialMapSize } from "./lmdb-map-size.js";
+import { TruncationGuard } from "./truncation-guard.js";
 
 /** lmdb-js's limit for 4 KiB pages. */
 const keySizeMax = 1978;
@@ -51,6 +60,10 @@ const sparesMax = 8;
 const copiedBytesPerTurn = 4 << 20;
 /** What the loop commits at most: more than a thousand puts a second, which take it 2 to 7 ms. */
 const loopBytesMax = 512 << 10;
+/** What a row counts towards that when it is not appended, since a block may be rewritten for it. */
+const rewriteBytes = 2 << 10;
+/** A smaller file is scrubbed by the loop, unless the worker runs anyway. */
+const loopScrubBytesMax = 4 << 20;
 /** What commits may take of the loop's time. */
 const loopShareMax = 0.02;
 /** After so many in a row that took more, the worker does the next ones. A few may follow each other at a start. */
@@ -86,23 +99,47 @@ const databaseOptions = {
   permissionsMode: 0o600,
 };
 
-/** What is slow about it, writing and syncing, is done off the loop. Rejects with `DatabaseFileError` or `DiskError`. */
-export async function openLmdbDatabase(directory: string, options: DatabaseOptions = {}): Promise<StampedDatabase> {
-  const fileBytes = await checkLmdbFiles(directory, { mustExist: options.mustExist === true });
+export type RawLmdb = StampedDatabase & BlockStore & { readonly format: DataFormat };
+
+export interface LmdbOptions extends DatabaseOptions {
+  /** Check the first page of every large value, whatever the size of the file. */
+  readonly isThorough?: boolean;
+}
+
+/**
+ * What is slow about it, writing and syncing, is done off the loop. A new file gets the tables of format 1 unless another
+ * is given. Rejects with `DatabaseFileError` or `DiskError`.
+ */
+export async function openLmdbDatabase(directory: string, options: LmdbOptions = {}): Promise<RawLmdb> {
+  const { mustExist = false, isThorough = false } = options;
+  const fileBytes = await checkLmdbFiles(directory, { mustExist, isThorough });
   const freeMin = options.freeBytesMin ?? freeBytesMin;
   try {
     const mapSize = options.mapSizeBytes ?? initialMapSize(fileBytes);
     if (fileBytes === 0) await probeSpace(join(directory, probeFile));
     const root = open<Uint8Array, Uint8Array>(directory, { ...databaseOptions, mapSize });
+    const format = storedFormat(root) ?? options.format ?? 1;
     // Or each new table would be a transaction of its own, with two syncs.
     const tables = root.transactionSync(() =>
-      storedTableNames.map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions)),
+      tableNamesOf(format).map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions)),
     );
     await syncFile(join(directory, dataFile));
-    return new LmdbDatabase(directory, { mapSize, freeMin }, root, tables);
+    return new LmdbDatabase(directory, format, { mapSize, freeMin }, root, tables);
   } catch (error) {
     throw databaseError("open", directory, await reasonOf(directory, error));
   }
+}
+
+function tableNamesOf(format: DataFormat): readonly string[] {
+  return format === 1 ? storedTableNames : blockTableNames;
+}
+
+/** Undefined for a file without tables. */
+function storedFormat(root: RootDatabase<Uint8Array, Uint8Array>): DataFormat | undefined {
+  const existing = { ...tableOptions, create: false };
+  const has = (name: string): boolean => root.openDB(name, existing) !== undefined;
+  if (blockTableNames.some(has)) return 2;
+  return storedTableNames.some(has) ? 1 : undefined;
 }
 
 /** LMDB's own reason says what could not be done next; that the disk takes nothing more explains it better. */
@@ -146,17 +183,20 @@ interface Limits {
 }
 
 interface Pending {
-  readonly resolve: (committed: Committed) => void;
+  readonly resolve: (result: WorkerResults[keyof WorkerResults]) => void;
   readonly reject: (error: Error) => void;
 }
 
-class LmdbDatabase implements StampedDatabase {
+class LmdbDatabase implements RawLmdb {
+  readonly format: DataFormat;
   readonly keySizeMax: number = keySizeMax;
   readonly #directory: string;
   readonly #limits: Limits;
   readonly #hasAddressLimit = Number.isFinite(availableAddressSpace());
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables: readonly LmdbTable<Uint8Array, Uint8Array>[];
+  readonly #guard: TruncationGuard;
+  readonly #workerFile = commitWorkerFile();
   /** Started by the first commit that is not for the loop. */
   #worker: Worker | undefined;
   #workerExited: Promise<unknown> = Promise.resolve();
@@ -169,11 +209,14 @@ class LmdbDatabase implements StampedDatabase {
 
   constructor(
     directory: string,
+    format: DataFormat,
     limits: Limits,
     root: RootDatabase<Uint8Array, Uint8Array>,
     tables: readonly LmdbTable<Uint8Array, Uint8Array>[],
   ) {
     this.#directory = directory;
+    this.format = format;
+    this.#guard = new TruncationGuard(join(directory, dataFile));
     this.#limits = limits;
     this.#root = root;
     this.#tables = tables;
@@ -182,6 +225,7 @@ class LmdbDatabase implements StampedDatabase {
   get(table: number, key: Uint8Array): Uint8Array | undefined {
     const store = this.#table(table);
     try {
+      this.#guard.check();
       // The buffer is lmdb-js's own and longer than the value; `length` on it is what was set last.
       const shared = store.getBinaryFast(key);
       return shared === undefined ? undefined : view(shared, shared.length);
@@ -191,6 +235,7 @@ class LmdbDatabase implements StampedDatabase {
   }
 
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
+    this.#guard.check();
     const range = this.#table(table).getRange({ start: lo, ...(hi === undefined ? {} : { end: hi }) });
     try {
       for (const { key, value } of range) {
@@ -203,8 +248,27 @@ class LmdbDatabase implements StampedDatabase {
   }
 
   async commit(batch: Batch): Promise<Committed> {
+    this.#guard.checkNow();
     if (this.#hasAddressLimit) this.#checkMapGrowth(batch);
-    if (this.#isForLoop(batch)) return this.#commitInLoop(batch);
+    const isForLoop = this.#isForLoop(() => batch.reduce((sum, { length }) => sum + length, 0));
+    return isForLoop ? this.#commitInLoop(batch) : this.#commitInWorker(batch, undefined);
+  }
+
+  commitOffLoop(before: Root, batch: Batch): Promise<Committed & { readonly root: Root }> | undefined {
+    this.#guard.checkNow();
+    // Under a limit the loop has to see the blocks, whose size says whether the map must grow.
+    if (this.#hasAddressLimit || this.#isForLoop(() => blockCost(batch))) return undefined;
+    return this.#commitInWorker(batch, before) as Promise<Committed & { readonly root: Root }>;
+  }
+
+  scrubOffLoop(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined {
+    this.#guard.checkNow();
+    if (this.#workerFile === undefined) return undefined;
+    if (this.#worker === undefined && this.#guard.fileBytes <= loopScrubBytesMax) return undefined;
+    return this.#request({ kind: "scrub", root, from, bytesMax }, []);
+  }
+
+  async #commitInWorker(batch: Batch, before: Root | undefined): Promise<Committed & { readonly root?: Root }> {
     const copies: Uint8Array[] = [];
     let copiedBytes = 0;
     for (const block of batch) {
@@ -216,11 +280,26 @@ class LmdbDatabase implements StampedDatabase {
       copies.push(this.#copy(block));
       copiedBytes += block.length;
     }
+    const {
+      stats,
+      took,
+      root,
+      batch: returned,
+    } = await this.#request({ kind: "commit", batch: copies, root: before }, buffersOf(copies));
+    for (const buffer of buffersOf(returned)) if (buffer.byteLength === spareBytes) this.#spares.give(buffer);
+    this.#guard.checkNow();
+    return { ...databaseSize(stats), took, ...(root === undefined ? {} : { root }) };
+  }
+
+  #request<Request extends WorkerRequest>(
+    request: Request,
+    transferred: ArrayBuffer[],
+  ): Promise<WorkerResults[Request["kind"]]> {
     return new Promise((resolve, reject) => {
       if (this.#workerFailure !== undefined) return reject(this.#workerFailure);
-      this.#pending = { resolve, reject };
+      this.#pending = { resolve: resolve as Pending["resolve"], reject };
       this.#worker ??= this.#start();
-      this.#worker.postMessage(copies, buffersOf(copies));
+      this.#worker.postMessage(request, transferred);
     });
   }
 
@@ -236,16 +315,18 @@ class LmdbDatabase implements StampedDatabase {
     }
   }
 
-  #isForLoop(batch: Batch): boolean {
+  #isForLoop(costBytes: () => number): boolean {
+    if (this.#workerFile === undefined) return true;
     if (this.#worker !== undefined || this.#workerFailure !== undefined) return false;
     if (this.#greedyCommits >= greedyCommitsMax) return false;
-    return batch.reduce((sum, { length }) => sum + length, 0) <= loopBytesMax;
+    return costBytes() <= loopBytesMax;
   }
 
   #commitInLoop(batch: Batch): Committed {
     try {
       checkSpace(batch, this.#root, { directory: this.#directory, freeMin: this.#limits.freeMin });
-      const took = commitBatch(batch, { root: this.#root, tables: this.#tables, carryOut });
+      const took = commitBatch(batch, { root: this.#root, tables: this.#tables });
+      this.#guard.checkNow();
       const now = performance.now();
       const isGreedy = took.changeMs + took.writeMs > loopShareMax * (now - this.#committedAtMs);
       this.#greedyCommits = isGreedy ? this.#greedyCommits + 1 : 0;
@@ -265,7 +346,12 @@ class LmdbDatabase implements StampedDatabase {
   }
 
   lastCommitId(): number {
+    this.#guard.check();
     return (this.#root.getStats() as { readonly lastTxnId: number }).lastTxnId;
+  }
+
+  diskFreeBytes(): number | undefined {
+    return diskFreeBytes(this.#directory);
   }
 
   refresh(): void {
@@ -273,13 +359,16 @@ class LmdbDatabase implements StampedDatabase {
   }
 
   pin(): PinnedDatabase {
+    this.#guard.check();
     const transaction = this.#root.useReadTransaction();
     return {
       get: (table, key) => {
+        this.#guard.check();
         const shared = (this.#table(table) as PinnableTable).getBinaryFast(key, { transaction });
         return shared === undefined ? undefined : view(shared, shared.length);
       },
       scan: (table, lo, hi, visit) => {
+        this.#guard.check();
         const end = hi === undefined ? {} : { end: hi };
         for (const { key, value } of this.#table(table).getRange({ start: lo, ...end, transaction })) {
           if (!visit(key, value)) break;
@@ -291,6 +380,7 @@ class LmdbDatabase implements StampedDatabase {
 
   size(): DatabaseSize {
     try {
+      this.#guard.check();
       return databaseSize(this.#tables.map((table) => table.getStats() as TableStats));
     } catch (error) {
       throw databaseError("read", this.#directory, error);
@@ -301,6 +391,7 @@ class LmdbDatabase implements StampedDatabase {
     this.#worker?.postMessage(undefined);
     await this.#workerExited;
     await this.#root.close();
+    this.#guard.close();
   }
 
   #table(table: number): LmdbTable<Uint8Array, Uint8Array> {
@@ -310,21 +401,19 @@ class LmdbDatabase implements StampedDatabase {
   }
 
   #start(): Worker {
-    const worker = startCommitWorker({
+    const worker = startCommitWorker(this.#workerFile as string, {
       directory: this.#directory,
-      tableNames: storedTableNames,
+      tableNames: tableNamesOf(this.format),
       maxDbs,
       ...this.#limits,
     });
     this.#workerExited = new Promise((resolve) => worker.once("exit", resolve));
-    worker.on("message", (reply: CommitReply) => {
+    worker.on("message", (response: WorkerResponse) => {
       const pending = this.#pending;
       this.#pending = undefined;
-      if ("error" in reply) pending?.reject(databaseError("commit", this.#directory, reply.error));
-      else {
-        for (const buffer of buffersOf(reply.batch)) if (buffer.byteLength === spareBytes) this.#spares.give(buffer);
-        pending?.resolve({ ...databaseSize(reply.stats), took: reply.took });
-      }
+      if (!("error" in response)) pending?.resolve(response);
+      else if (response.isBlockDamage) pending?.reject(new BlockDamage(response.error));
+      else pending?.reject(databaseError("commit", this.#directory, response.error));
     });
     worker.on("error", (error) => {
       const pending = this.#pending;
@@ -334,6 +423,21 @@ class LmdbDatabase implements StampedDatabase {
     });
     return worker;
   }
+}
+
+/** What turning the rows into blocks costs, in bytes of appended rows; not exact above `loopBytesMax`. */
+function blockCost(batch: Batch): number {
+  let cost = 0;
+  for (const block of batch) {
+    cost += block.length;
+    for (let at = 0; at < block.length && cost <= loopBytesMax; ) {
+      const operation = block[at] as number;
+      if (operation === (keyTable | deletionFlag)) cost += 4 * rewriteBytes;
+      else if (operation !== keyTable) cost += rewriteBytes;
+      at += operationHeaderBytes + uint16At(block, at + 1) + int32At(block, at + 3);
+    }
+  }
+  return cost;
 }
 
 function buffersOf(batch: Batch): ArrayBuffer[] {

@@ -2,8 +2,9 @@
  * Checks the structure of an LMDB file before LMDB maps it. LMDB trusts its pages: a damaged one ends the process with
  * SIGSEGV or SIGBUS, or silently hides rows. This check uses plain reads, so no file content can crash it.
  *
- * It reads both meta pages, every branch and leaf page of the last commit, the header of every overflow run and the free
- * list. The bytes of values are not checked. The file may legitimately end before its last allocated page, because LMDB
+ * It reads both meta pages, every branch and leaf page of the last commit, the free list and, unless the file is
+ * large, the header of every overflow run: LMDB needs those only to free a value, and they lie all over the file.
+ * The bytes of values are not checked. The file may legitimately end before its last allocated page, because LMDB
  * does not write pages that a transaction freed again; only pages in use must lie inside it.
  *
  * Source: the layout of data version 2 in lmdb-js's mdb.c (MDB_page_header, MDB_meta, MDB_db, MDB_node, MDB_ovpage).
@@ -33,17 +34,23 @@ const freeTreeFlags = { mask: 0x207e, expected: 0x08 };
 const depthMax = 32;
 /** Far more pages than one commit can allocate and leave unwritten. */
 const unwrittenPagesMax = 2 ** 20;
+/** Up to this size the headers of overflow runs are always read. */
+const smallFileBytes = 128 << 20;
 /** A few milliseconds of reading. */
 const readsPerIteration = 512;
 
 /** What is wrong with the file, as the end of a sentence about it; undefined when LMDB can open it. */
-export async function findLmdbDamage(path: string): Promise<string | undefined> {
+export async function findLmdbDamage(
+  path: string,
+  { isThorough = false }: { readonly isThorough?: boolean } = {},
+): Promise<string | undefined> {
   const fd = openSync(path, "r");
   try {
     const sizeBytes = fstatSync(fd).size;
     if (sizeBytes === 0) return "it is empty";
     if (!isKnownLayout) return undefined;
-    for (const _ of new FileCheck(fd, sizeBytes, latestMeta(fd, sizeBytes)).run()) await setImmediate();
+    const check = new FileCheck(fd, sizeBytes, latestMeta(fd, sizeBytes), isThorough || sizeBytes <= smallFileBytes);
+    for (const _ of check.run()) await setImmediate();
     return undefined;
   } catch (error) {
     if (error instanceof Damage) return error.message;
@@ -142,9 +149,11 @@ class FileCheck {
   readonly #overflowHeader = Buffer.alloc(pageHeader.bytes);
   readonly #tables: { readonly name: string; readonly tree: Tree }[] = [];
   readonly #freeLists: Buffer[] = [];
+  readonly #readsOverflow: boolean;
   #reads = 0;
 
-  constructor(fd: number, sizeBytes: number, meta: Meta) {
+  constructor(fd: number, sizeBytes: number, meta: Meta, readsOverflow: boolean) {
+    this.#readsOverflow = readsOverflow;
     this.#fd = fd;
     this.#sizeBytes = sizeBytes;
     this.#meta = meta;
@@ -225,6 +234,10 @@ class FileCheck {
     const number = word(page, valueAt + overflowField.page);
     const pages = word(page, valueAt + overflowField.pages);
     if (pageHeader.bytes + valueBytes > pages * pageSize) return false;
+    if (!this.#readsOverflow && walk.kind !== "free") {
+      this.#claimRun(number, pages, walk);
+      return true;
+    }
     this.#readRun(this.#overflowHeader, { number, pages, kind: pageKind.overflow }, walk);
     if (this.#overflowHeader.readUInt32LE(pageHeader.overflowPages) !== pages) throw badPage(number, walk);
     if (walk.kind === "free") {
@@ -236,7 +249,19 @@ class FileCheck {
   /** Reads the beginning of consecutive pages that nothing else may use, and checks the header. */
   #readRun(into: Buffer, run: { number: number; pages: number; kind: number }, walk: Walk): void {
     const { number, pages, kind } = run;
-    const { pageSize, lastPage, transaction } = this.#meta;
+    const { pageSize, transaction } = this.#meta;
+    this.#claimRun(number, pages, walk);
+    read(this.#fd, number * pageSize, into);
+    this.#reads++;
+    const isValid =
+      word(into, pageHeader.number) === number &&
+      word(into, pageHeader.transaction) <= transaction &&
+      into.readUInt16LE(pageHeader.flags) === kind;
+    if (!isValid) throw badPage(number, walk);
+  }
+
+  #claimRun(number: number, pages: number, walk: Walk): void {
+    const { pageSize, lastPage } = this.#meta;
     const end = number + pages;
     if (number < metaPages || end > lastPage + 1) {
       throw new Damage(`${walk.name} refers to page ${number}, which does not exist`);
@@ -245,13 +270,6 @@ class FileCheck {
     for (let page = number; page < end; page++) {
       if (!this.#claim(page)) throw new Damage(`page ${page} is used twice, the second time by ${walk.name}`);
     }
-    read(this.#fd, number * pageSize, into);
-    this.#reads++;
-    const isValid =
-      word(into, pageHeader.number) === number &&
-      word(into, pageHeader.transaction) <= transaction &&
-      into.readUInt16LE(pageHeader.flags) === kind;
-    if (!isValid) throw badPage(number, walk);
   }
 
   /** False if the page was met before. */

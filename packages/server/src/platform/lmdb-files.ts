@@ -16,14 +16,14 @@ const lockFile = "lock.mdb";
  */
 export async function checkLmdbFiles(
   directory: string,
-  { mustExist }: { readonly mustExist: boolean },
+  { mustExist, isThorough }: { readonly mustExist: boolean; readonly isThorough: boolean },
 ): Promise<number> {
   const path = join(directory, dataFile);
   const sizeBytes = writableFileSize(path);
   if (sizeBytes === undefined && mustExist) throw new DatabaseFileError(path, "is missing");
   if (writableFileSize(join(directory, lockFile)) === undefined && sizeBytes !== undefined) checkWritable(directory);
   if (sizeBytes === undefined) return 0;
-  const damage = await findLmdbDamage(path).catch((error: unknown) => {
+  const damage = await findLmdbDamage(path, { isThorough }).catch((error: unknown) => {
     throw diskError("read", path, error);
   });
   if (damage !== undefined) throw new DatabaseFileError(path, `is damaged: ${damage}`);

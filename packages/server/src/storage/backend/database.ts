@@ -8,7 +8,8 @@ import type { DatabaseDamagedError } from "../checksums/damage.js";
 
 /**
  * The tables, by number: etcd's buckets, in byte order of their names, and one for rows whose key is too long for the
- * database, and one that says whose database this is (owner.ts), which is not replicated. Numbers are stored in batches in memory only; names are stored on disk.
+ * database, and one that says whose database this is (owner.ts), which is not replicated. Format 1 stores
+ * the names and format 2 the numbers, so a new table goes to the end.
  */
 export const tableNames: readonly [...BucketName[], "overflow", "owner"] = [
   "alarm",
@@ -25,7 +26,7 @@ export const tableNames: readonly [...BucketName[], "overflow", "owner"] = [
   "owner",
 ];
 
-/** With the table that only storage/checksums/ reads and writes, and that is not copied with the others. */
+/** The tables of format 1: with the one that only storage/checksums/ reads and writes, and that is not copied with the others. */
 export const storedTableNames: readonly string[] = [...tableNames, "checksums"];
 export const checksumsTable: number = tableNames.length;
 
@@ -38,6 +39,30 @@ export interface DatabaseSize {
   readonly sizeInUseBytes: number;
   /** What rows take of these, besides the pages that an almost empty database has; absent = all. */
   readonly dataBytes?: number;
+  /** The size of the file, where the other sizes are those before compression. */
+  readonly fileBytes?: number;
+}
+
+/** Of a set of rows, whatever their order and however they are stored: see checksums/table-digest.ts. */
+export interface RowDigest {
+  readonly rows: number;
+  readonly sum: number;
+  readonly weighted: number;
+}
+
+/** 1: a row of LMDB for each row. 2: compressed blocks with checksums (storage/blocks/). */
+export type DataFormat = 1 | 2;
+
+export interface ScrubPosition {
+  readonly table: number;
+  readonly key: Uint8Array;
+}
+
+export interface ScrubStep {
+  /** Undefined when the pass has ended. */
+  readonly next: ScrubPosition | undefined;
+  /** Uncompressed bytes that were checked. */
+  readonly bytes: number;
 }
 
 /** What a commit came to. */
@@ -66,7 +91,9 @@ export interface PinnedDatabase {
   get(table: number, key: Uint8Array): Uint8Array | undefined;
   /** As `Database.scan`. */
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
-  /** Pinned reads are not checked row by row: whoever reads a whole table passes its rows to this. */
+  /** As `Database.digest`. */
+  digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined;
+  /** Pinned reads of format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
   startCheck?(table: number): TableCheck | undefined;
   /** Once; nothing may be read afterwards. */
   release(): void;
@@ -83,9 +110,18 @@ export interface DatabaseIntegrity {
   onDamage: (error: DatabaseDamagedError) => void;
   /** Throws `DatabaseDamagedError` unless `copy` was given exactly the rows that this database was given. */
   verifyCopy(copy: Database): void;
+  /** By table number, as of the last commit. */
+  tableDigests(): readonly RowDigest[];
+  /**
+   * Checks about `bytesMax` of what is stored, from a position that an earlier step returned or from the beginning. A
+   * large database does that off the event loop. Rejects with `DatabaseDamagedError`. Absent in format 1.
+   */
+  scrub?(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubStep>;
 }
 
 export interface Database {
+  /** Absent where nothing is stored. */
+  readonly format?: DataFormat | undefined;
   /** Present when rows have checksums: `get` and `scan` then throw `DatabaseDamagedError` for a bad or missing row. */
   readonly integrity?: DatabaseIntegrity;
   /** Longest key a row may have, in bytes. */
@@ -94,6 +130,11 @@ export interface Database {
   get(table: number, key: Uint8Array): Uint8Array | undefined;
   /** Rows with lo ≤ key < hi in byte order; `hi` undefined means no bound. */
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
+  /**
+   * The digest of the committed rows with lo ≤ key < hi, without reading values; undefined unless the format is 2. Members
+   * that have the same rows have the same digest.
+   */
+  digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined;
   /**
    * Carries out a batch in one transaction; resolves once it is durable. One at a time. Reads see it after `refresh`.
    */
@@ -104,10 +145,14 @@ export interface Database {
   pin(): PinnedDatabase;
   /** As of opening. */
   size(): DatabaseSize;
+  /** Free bytes on the database's disk; undefined where that is unknown. */
+  diskFreeBytes?(): number | undefined;
   close(): Promise<void>;
 }
 
 export interface DatabaseOptions {
+  /** The format of a database that is created; an existing one keeps its own. Default: 2. */
+  readonly format?: DataFormat | undefined;
   /** The database was created earlier: if its file is gone, that is an error, and no empty one is made. */
   readonly mustExist?: boolean;
   /** Address space that the file is mapped into at first; the map grows with the file. */

@@ -7,6 +7,7 @@
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
 import type { Disk } from "../../env.js";
 import { pointCurrent, withAdvice } from "../recovery-advice.js";
+import type { DataFormat } from "./database.js";
 
 const currentName = "CURRENT";
 const receivedName = "RECEIVED";
@@ -28,7 +29,9 @@ export interface ReceivedDatabase {
  * Raised by a change after which this build could not read what the new one writes. From 2 on it stands in CURRENT behind
  * the name, so that builds which do not know it say so.
  */
-const dataFormat = 1;
+const dataFormat = 2;
+/** In RECEIVED. Builds that know only format 1 cannot read it there, so they do not switch to the database. */
+const receivedFormat = `format${dataFormat}`;
 
 /**
  * The live database's directory, below `member`; undefined when there is none yet. Throws when CURRENT is unreadable, or
@@ -43,7 +46,7 @@ export async function currentDatabase(disk: Disk, member: string): Promise<strin
     const finding = `${member}/${currentName} names no database; ${describeDatabases(names)}`;
     throw new Error(withAdvice(finding, pointCurrent(member, names)));
   }
-  if (Number(format) !== dataFormat) {
+  if (format !== "1" && Number(format) !== dataFormat) {
     const versus = `its format is ${format}, this build knows ${dataFormat}`;
     throw new Error(`${member} was written by a newer build of etcd-ts (${versus}): start that one, or one after it`);
   }
@@ -104,9 +107,25 @@ export async function nextDatabase(disk: Disk, member: string): Promise<string> 
 }
 
 /** Makes a complete database the live one, durably. */
-export async function switchDatabase(disk: Disk, member: string, directory: string): Promise<void> {
+export async function switchDatabase(
+  disk: Disk,
+  member: string,
+  directory: string,
+  format: DataFormat = dataFormat,
+): Promise<void> {
   await disk.syncDirectory(directory);
-  await replaceFile(disk, member, currentName, `${directory.slice(member.length + 1)}\n`);
+  const name = directory.slice(member.length + 1);
+  await replaceFile(disk, member, currentName, format === 1 ? `${name}\n` : `${name} ${format}\n`);
+}
+
+/**
+ * Makes CURRENT name the format unless it does, as after an operator has written it. A build that knows only format 1
+ * would take a database of format 2 for an empty one.
+ */
+export async function requireCurrentFormat(disk: Disk, member: string): Promise<void> {
+  const bytes = await disk.readFile(`${member}/${currentName}`);
+  const [name = "", format] = bytes === undefined ? [] : latin1FromBytes(bytes).trim().split(" ");
+  if (isDatabaseName(name) && format !== String(dataFormat)) await switchDatabase(disk, member, `${member}/${name}`);
 }
 
 /** Removes the live database, once its replacement is durable. */
@@ -127,13 +146,15 @@ export function receivedImagePath(member: string): string {
 export async function keepReceived(disk: Disk, member: string, received: ReceivedDatabase): Promise<void> {
   const { directory, index } = received;
   await disk.syncDirectory(directory);
-  await replaceFile(disk, member, receivedName, `${directory.slice(member.length + 1)} ${index}\n`);
+  await requireCurrentFormat(disk, member);
+  await replaceFile(disk, member, receivedName, `${directory.slice(member.length + 1)} ${receivedFormat} ${index}\n`);
 }
 
 /** What `keepReceived` remembered, unless it was forgotten since. */
 export async function receivedDatabase(disk: Disk, member: string): Promise<ReceivedDatabase | undefined> {
   const bytes = await disk.readFile(`${member}/${receivedName}`);
-  const [name = "", index = ""] = bytes === undefined ? [] : latin1FromBytes(bytes).trim().split(" ");
+  const words = bytes === undefined ? [] : latin1FromBytes(bytes).trim().split(" ");
+  const [name = "", index = ""] = words.filter((word) => word !== receivedFormat);
   if (!isDatabaseName(name) || !/^\d{1,16}$/.test(index)) return undefined;
   return { directory: `${member}/${name}`, index: Number(index) };
 }

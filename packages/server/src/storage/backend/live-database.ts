@@ -18,7 +18,11 @@ import {
   type Database,
   type DatabaseRowVisitor,
   type DatabaseSize,
+  type DataFormat,
   type PinnedDatabase,
+  type RowDigest,
+  type ScrubPosition,
+  type ScrubStep,
   tableNames,
 } from "./database.js";
 
@@ -68,6 +72,7 @@ class Place {
     return {
       get: (table, key) => pinned.get(table, key),
       scan: (table, lo, hi, visit) => pinned.scan(table, lo, hi, visit),
+      digest: (table, lo, hi) => pinned.digest?.(table, lo, hi),
       startCheck: (table) => pinned.startCheck?.(table),
       release: () => {
         pinned.release();
@@ -110,6 +115,23 @@ export class LiveDatabase implements Database {
 
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
     this.#place.database.scan(table, lo, hi, visit);
+  }
+
+  get format(): DataFormat | undefined {
+    return this.#place.database.format;
+  }
+
+  digest(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined {
+    return this.#place.database.digest?.(table, lo, hi);
+  }
+
+  /** See `DatabaseIntegrity.scrub`; undefined when the database has none. */
+  scrub(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubStep> | undefined {
+    return this.#place.database.integrity?.scrub?.(from, bytesMax);
+  }
+
+  diskFreeBytes(): number | undefined {
+    return this.#place.database.diskFreeBytes?.();
   }
 
   commit(batch: Batch): Promise<Committed> {
@@ -158,6 +180,7 @@ export class LiveDatabase implements Database {
           options.checkpoint();
         }
       }
+      await readBack(copy, options);
       return await this.#inTurn(() => this.#switch(copy, options));
     } finally {
       this.#copy = undefined;
@@ -240,6 +263,16 @@ export class LiveDatabase implements Database {
     );
     return result;
   }
+}
+
+/** Checks what the copy has stored. Transactions go on meanwhile. */
+async function readBack({ integrity }: Database, { pace, checkpoint }: MoveOptions): Promise<void> {
+  let from: ScrubPosition | undefined;
+  do {
+    from = (await integrity?.scrub?.(from, chunkBytes))?.next;
+    if (pace.isOver) await pace.next();
+    checkpoint();
+  } while (from !== undefined);
 }
 
 function isSame(left: Uint8Array, right: Uint8Array): boolean {

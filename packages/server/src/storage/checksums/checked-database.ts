@@ -1,5 +1,5 @@
 /**
- * A database that hands out only the rows that were written to it. LMDB has no checksums, so this layer keeps its own:
+ * Data format 1, which a member runs on until it has migrated: a database that hands out only the rows that were written to it. LMDB has no checksums, so this layer keeps its own:
  *
  * - Each commit stores a digest of every table (table-digest.ts), which is verified when the database is opened.
  * - That verification leaves the checksum of each row in memory (row-checksums.ts). Commits keep them up to date from
@@ -21,15 +21,14 @@ import {
   type DatabaseRowVisitor,
   type DatabaseSize,
   type PinnedDatabase,
+  type RowDigest,
   type TableCheck,
   tableNames,
 } from "../backend/database.js";
-import { DatabaseDamagedError, isDamage } from "./damage.js";
+import { DatabaseDamagedError, describeRow, isDamage, isStructureError } from "./damage.js";
 import type { Expected, RowChecksums } from "./row-checksums.js";
-import { describeDifference, digestsKey, encodeDigests, TableDigest } from "./table-digest.js";
+import { describeCopyDifference, describeDifference, digestsKey, encodeDigests, TableDigest } from "./table-digest.js";
 import {
-  describeRow,
-  isStructureError,
   type StampedDatabase,
   unitsPerSlice,
   type VerifiedTables,
@@ -55,6 +54,7 @@ export async function openChecked(database: StampedDatabase, options: CheckedDat
 }
 
 export class CheckedDatabase implements Database, DatabaseIntegrity {
+  readonly format = 1;
   readonly keySizeMax: number;
   onDamage: (error: DatabaseDamagedError) => void = () => {};
   readonly #database: StampedDatabase;
@@ -174,12 +174,17 @@ export class CheckedDatabase implements Database, DatabaseIntegrity {
     return this.#database.close();
   }
 
+  diskFreeBytes(): number | undefined {
+    return this.#database.diskFreeBytes?.();
+  }
+
+  tableDigests(): readonly RowDigest[] {
+    return this.#digests;
+  }
+
   verifyCopy(copy: Database): void {
-    const other = copy.integrity;
-    assert(other instanceof CheckedDatabase, "a checked database is copied to a checked one");
-    for (const [table, written] of this.#digests.entries()) {
-      this.#compare(table, other.#digests[table] as TableDigest, written);
-    }
+    const difference = describeCopyDifference(this, copy);
+    if (difference !== undefined) throw this.#damaged(difference);
   }
 
   /** Notes the operation that begins at `at` (see batch.ts) in the checksums and in `digests`; returns its end. */

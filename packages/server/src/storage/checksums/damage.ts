@@ -1,5 +1,7 @@
 /** The error for a database whose rows are not those that were written to it. */
 
+import { tableNames } from "../backend/database.js";
+import { readMain, readSub } from "../backend/revision-key.js";
 import { withAdvice } from "../recovery-advice.js";
 
 const recovery =
@@ -22,4 +24,21 @@ export class DatabaseDamagedError extends Error {
 
 export function isDamage(error: unknown): error is DatabaseDamagedError {
   return error instanceof Error && error.name === "DatabaseDamagedError";
+}
+
+/** Names a row without showing what users have stored. */
+export function describeRow(table: number, key: Uint8Array): string {
+  return tableNames[table] === "key"
+    ? `the row of revision ${readMain(key)}.${readSub(key)}`
+    : `a row of table "${tableNames[table]}"`;
+}
+
+/**
+ * LMDB's errors for a page that is not what the tree says, and ours for a file that has lost pages. Any other error says
+ * nothing about the rows.
+ */
+export function isStructureError(error: unknown): error is Error {
+  return (
+    error instanceof Error && /MDB_(CORRUPTED|PAGE_NOTFOUND|CURSOR_FULL|BAD_TXN)|was truncated/.test(error.message)
+  );
 }

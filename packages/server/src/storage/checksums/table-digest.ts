@@ -8,7 +8,7 @@
  * When the value of one row has changed, the difference of `weighted` is the difference of `sum` times that row's
  * weight, which identifies the row.
  *
- * The digests of all tables are stored as one row, which each commit replaces (big-endian):
+ * Format 2 keeps a digest in each reference to a block. In format 1 the digests of all tables are stored as one row, which each commit replaces (big-endian):
  *
  *     u8   version, 1
  *     u64  id of the commit that wrote the row
@@ -16,8 +16,9 @@
  *     u32  CRC-32C of all of the above
  */
 
-import { crc32c } from "@etcd-ts/api";
+import { assert, crc32c } from "@etcd-ts/api";
 import { readUint64, writeUint64 } from "../../uint64.js";
+import { type Database, type DatabaseIntegrity, type RowDigest, tableNames } from "../backend/database.js";
 
 export class TableDigest {
   rows = 0;
@@ -37,7 +38,17 @@ export class TableDigest {
     this.weighted = (this.weighted - Math.imul(rowChecksum, keyChecksum | 1)) | 0;
   }
 
-  equals(other: TableDigest): boolean {
+  addAll(other: RowDigest): void {
+    this.rows += other.rows;
+    this.sum = (this.sum + other.sum) | 0;
+    this.weighted = (this.weighted + other.weighted) | 0;
+  }
+
+  removeAll(other: RowDigest): void {
+    this.addAll({ rows: -other.rows, sum: -other.sum, weighted: -other.weighted });
+  }
+
+  equals(other: RowDigest): boolean {
     return this.rows === other.rows && this.sum === other.sum && this.weighted === other.weighted;
   }
 
@@ -100,8 +111,20 @@ export function decodeDigests(bytes: Uint8Array): StoredDigests | "damaged" | "n
 }
 
 /** Says in words how the rows that were read differ from those that were written. */
-export function describeDifference(table: string, found: TableDigest, written: TableDigest): string {
+export function describeDifference(table: string, found: RowDigest, written: RowDigest): string {
   return found.rows === written.rows
     ? `the rows of table "${table}" do not match their checksum`
     : `table "${table}" has ${found.rows} rows, but ${written.rows} were written`;
+}
+
+/** How the rows that a copy was given differ from those of its source, in any format; undefined when they do not. */
+export function describeCopyDifference(source: DatabaseIntegrity, copy: Database): string | undefined {
+  assert(copy.integrity !== undefined, "a checked database is copied to a checked one");
+  const copied = copy.integrity.tableDigests();
+  for (const [table, written] of source.tableDigests().entries()) {
+    const found = new TableDigest();
+    found.addAll(copied[table] as RowDigest);
+    if (!found.equals(written)) return describeDifference(tableNames[table] ?? "", found, written);
+  }
+  return undefined;
 }

@@ -10,7 +10,7 @@
 import { emptyBytes } from "@etcd-ts/api";
 import type { Digest } from "../../env.js";
 import { checksumsTable, type Database, type DatabaseRowVisitor, tableNames } from "../backend/database.js";
-import { readMain, readSub } from "../backend/revision-key.js";
+import { describeRow, isStructureError } from "./damage.js";
 import { RecordChecksums } from "./record-checksums.js";
 import { HashedChecksums, type RowChecksums } from "./row-checksums.js";
 import { decodeDigests, describeDifference, digestsKey, type StoredDigests, TableDigest } from "./table-digest.js";
@@ -79,18 +79,6 @@ export async function verifyTables(database: StampedDatabase, ports: VerifyPorts
     }
   }
   return { checksums, digests, findings, stored: written === undefined ? "none" : isCurrent ? "current" : "outdated" };
-}
-
-/** Names a row without showing what users have stored. */
-export function describeRow(table: number, key: Uint8Array): string {
-  return table === keyTable
-    ? `the row of revision ${readMain(key)}.${readSub(key)}`
-    : `a row of table "${tableNames[table]}"`;
-}
-
-/** LMDB's errors for a page that is not what the tree says. Any other error says nothing about the rows. */
-export function isStructureError(error: unknown): error is Error {
-  return error instanceof Error && /MDB_(CORRUPTED|PAGE_NOTFOUND|CURSOR_FULL|BAD_TXN)/.test(error.message);
 }
 
 function readDigests(database: Database): ReturnType<typeof decodeDigests> | undefined {

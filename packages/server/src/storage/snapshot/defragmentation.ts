@@ -7,12 +7,16 @@
 
 import type { Env } from "../../env.js";
 import { Slices } from "../../scheduler/slices.js";
+import type { DataFormat } from "../backend/database.js";
 import { currentDatabase, nextDatabase, switchDatabase } from "../backend/directory.js";
 import type { FormerDatabase, LiveDatabase } from "../backend/live-database.js";
 
 export class DefragmentationAbortedError extends Error {
   override readonly name = "DefragmentationAbortedError";
 }
+
+/** A copy in a newer format is given up when less is free on the disk: the member needs room for a WAL segment. */
+export const migrationReserveBytes: number = 80 << 20;
 
 type DefragmentationEnv = Pick<Env, "clock" | "disk" | "logger" | "openDatabase">;
 
@@ -38,8 +42,8 @@ export class Defragmentation {
    * Resolves when the live database has moved to a copy without free pages; who asks while one is under way waits for
    * that one. Rejects with `DiskError` or `DefragmentationAbortedError`; the live database then serves on as it was.
    */
-  run(live: LiveDatabase): Promise<void> {
-    this.#running ??= this.#run(live).finally(() => {
+  run(live: LiveDatabase, format: DataFormat = 2): Promise<void> {
+    this.#running ??= this.#run(live, format).finally(() => {
       this.#running = undefined;
       this.#abortReason = undefined;
     });
@@ -59,22 +63,31 @@ export class Defragmentation {
     await this.#cleaning;
   }
 
-  async #run(live: LiveDatabase): Promise<void> {
+  async #run(live: LiveDatabase, format: DataFormat): Promise<void> {
     await this.#cleaning;
     const { clock, disk, openDatabase } = this.#env;
     const previous = await currentDatabase(disk, this.#member);
     const directory = await nextDatabase(disk, this.#member);
     await disk.makeDirectory(directory);
-    const copy = await openDatabase(directory);
+    const copy = await openDatabase(directory, { format }).catch(async (error: unknown) => {
+      await disk.remove(directory);
+      throw error;
+    });
+    const isMigration = live.format === 1 && format !== 1;
     let isSwitching = false;
     let former: FormerDatabase;
     try {
       former = await live.moveTo(copy, {
         pace: new Slices(clock),
-        checkpoint: () => this.#checkRunning(),
+        checkpoint: () => {
+          this.#checkRunning();
+          if (isMigration && (live.diskFreeBytes() ?? migrationReserveBytes) < migrationReserveBytes) {
+            throw new DefragmentationAbortedError(`less than ${migrationReserveBytes} bytes are left on the disk`);
+          }
+        },
         switchOver: () => {
           isSwitching = true;
-          return switchDatabase(disk, this.#member, directory);
+          return switchDatabase(disk, this.#member, directory, format);
         },
       });
     } catch (error) {

@@ -257,7 +257,7 @@ test.each([
   await removeStrays(env.disk, target);
   expect(await currentDatabase(env.disk, target)).toBe(`${target}/${live}`);
   expect(readdirSync(target).sort()).toEqual(["CURRENT", live, "wal"]);
-  expect(readFileSync(`${target}/CURRENT`, "utf8")).toBe(`${live}\n`);
+  expect(readFileSync(`${target}/CURRENT`, "utf8")).toBe(`${live} 2\n`);
 });
 
 test("images are made one at a time, and given up when the database goes", async () => {

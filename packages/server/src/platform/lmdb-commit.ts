@@ -1,0 +1,89 @@
+/** One transaction of LMDB, as the event loop and the commit worker make it. Batches are described in backend/batch.ts. */
+
+import { statfsSync } from "node:fs";
+import type { Batch, Committed } from "../storage/backend/database.js";
+
+export type CommitTimes = NonNullable<Committed["took"]>;
+
+/** What LMDB tells of a table, and of the whole file with it. */
+export interface TableStats {
+  readonly pageSize: number;
+  readonly treeBranchPageCount: number;
+  readonly treeLeafPageCount: number;
+  readonly overflowPages: number;
+  readonly lastPageNumber: number;
+  readonly root: Omit<TableStats, "root" | "free" | "lastPageNumber">;
+  readonly free: Omit<TableStats, "root" | "free" | "lastPageNumber">;
+}
+
+/**
+ * lmdb-js may abort the process when a full disk refuses a page, so a commit that might not fit is not begun. What is
+ * new takes twice its bytes at most, in pages half full; besides, each operation changes a page that is there already,
+ * which is written elsewhere, and for all of them together those are the whole file at most.
+ */
+export function checkSpace(
+  batch: Batch,
+  root: { getStats(): unknown },
+  { directory, freeMin }: { readonly directory: string; readonly freeMin: number },
+): void {
+  let bytes = 0;
+  let operations = 0;
+  for (const block of batch) {
+    const header = new DataView(block.buffer, block.byteOffset, block.byteLength);
+    bytes += block.length;
+    for (let at = 0; at < block.length; operations++) {
+      at += 7 + header.getUint16(at + 1, true) + header.getUint32(at + 3, true);
+    }
+  }
+  const { lastPageNumber, pageSize } = root.getStats() as TableStats;
+  const needed = 2 * bytes + Math.min(operations * pageSize, (lastPageNumber + 1) * pageSize) + freeMin;
+  const free = diskFreeBytes(directory);
+  if (free !== undefined && free < needed) throw new Error(`No space left on device: ${free} bytes free of ${needed}`);
+}
+
+/** For this user; undefined where the file system does not report it. */
+export function diskFreeBytes(directory: string): number | undefined {
+  try {
+    const { blocks, bavail, bsize } = statfsSync(directory);
+    return blocks > 0 ? bavail * bsize : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** A table as batches change it. */
+interface WrittenTable {
+  put(key: Uint8Array, value: Uint8Array): unknown;
+  remove(key: Uint8Array): unknown;
+}
+
+/** One transaction, which is on disk when this returns. */
+export function commitBatch(
+  batch: Batch,
+  parts: {
+    readonly root: { transactionSync(change: () => void): unknown };
+    readonly tables: readonly WrittenTable[];
+  },
+): CommitTimes {
+  const beganMs = performance.now();
+  let changedMs = beganMs;
+  parts.root.transactionSync(() => {
+    for (const block of batch) carryOut(block, parts.tables);
+    changedMs = performance.now();
+  });
+  return { changeMs: changedMs - beganMs, writeMs: performance.now() - changedMs };
+}
+
+function carryOut(block: Uint8Array, tables: readonly WrittenTable[]): void {
+  const header = new DataView(block.buffer, block.byteOffset, block.byteLength);
+  for (let at = 0; at < block.length; ) {
+    const operation = header.getUint8(at);
+    const keyEnd = at + 7 + header.getUint16(at + 1, true);
+    const valueEnd = keyEnd + header.getUint32(at + 3, true);
+    const table = tables[operation & 0x7f];
+    const key = block.subarray(at + 7, keyEnd);
+    if (operation < 0x80) void table?.put(key, block.subarray(keyEnd, valueEnd));
+    else void table?.remove(key);
+    at = valueEnd;
+  }
+}

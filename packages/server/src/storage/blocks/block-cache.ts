@@ -1,0 +1,58 @@
+/**
+ * Decoded blocks by id. A block never changes, so nothing is invalidated. The blocks lie in segments that are allocated
+ * as they are needed and then reused oldest first, because a buffer for each block would keep the collector busy.
+ */
+
+import type { Block, Codec } from "./block.js";
+
+const segmentBytes = 512 << 10;
+/** What a block is charged at least, which limits the number of objects. */
+const blockBytesMin = 1024;
+
+interface Segment {
+  readonly bytes: Uint8Array;
+  readonly ids: number[];
+}
+
+export class BlockCache {
+  /** May be changed at any time; it takes effect when the next segment is needed. */
+  limitBytes: number;
+  readonly #blocks = new Map<number, Block>();
+  /** Oldest first. */
+  readonly #segments: Segment[] = [];
+  /** Of the newest segment. */
+  #usedBytes = segmentBytes;
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+  }
+
+  /** The result is valid until the next `add`. */
+  get(id: number): Block | undefined {
+    return this.#blocks.get(id);
+  }
+
+  /** Decodes a stored block. One that is larger than a segment is not kept. */
+  add(id: number, stored: Block, codec: Codec): Block {
+    const size = stored.decodedSize;
+    if (size > segmentBytes) return stored.decodeInto(new Uint8Array(size), codec);
+    if (this.#usedBytes + size > segmentBytes) this.#nextSegment();
+    const segment = this.#segments.at(-1) as Segment;
+    const block = stored.decodeInto(segment.bytes.subarray(this.#usedBytes, this.#usedBytes + size), codec);
+    this.#usedBytes += Math.max(size, blockBytesMin);
+    segment.ids.push(id);
+    this.#blocks.set(id, block);
+    return block;
+  }
+
+  #nextSegment(): void {
+    let bytes: Uint8Array | undefined;
+    while (this.#segments.length > 0 && (this.#segments.length + 1) * segmentBytes > this.limitBytes) {
+      const oldest = this.#segments.shift() as Segment;
+      for (const id of oldest.ids) this.#blocks.delete(id);
+      bytes = oldest.bytes;
+    }
+    this.#segments.push({ bytes: bytes ?? new Uint8Array(segmentBytes), ids: [] });
+    this.#usedBytes = 0;
+  }
+}

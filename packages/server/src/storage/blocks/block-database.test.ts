@@ -1,0 +1,205 @@
+import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
+import { expect, test } from "vitest";
+import { BatchWriter, forEachOperation } from "../backend/batch.js";
+import type { Batch, Database, PinnedDatabase, ScrubPosition } from "../backend/database.js";
+import { TableDigest } from "../checksums/table-digest.js";
+import { type BlockDatabase, openBlocks } from "./block-database.js";
+import { blockLimits } from "./tree-builder.js";
+
+const table = 6;
+const tiny = { leafBytes: 300, leafRows: 8, branchEntries: 4, compressedBytesMin: 40 };
+
+/** Blocks that a test can damage. Like LMDB's, its reads see a commit before the promise resolves. */
+class Store {
+  readonly keySizeMax = 100;
+  tables = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>()];
+  reads = 0;
+  writtenBytes = 0;
+  during = (): void => {};
+  refresh = () => {};
+  size = () => ({ sizeBytes: 0, sizeInUseBytes: 0 });
+  close = async () => {};
+  scan: Database["scan"] = (number, _lo, _hi, visit) => {
+    for (const [key, value] of this.tables[number]!) visit(bytesFromLatin1(key), value);
+  };
+  get(number: number, key: Uint8Array, tables = this.tables) {
+    this.reads++;
+    return tables[number]!.get(latin1FromBytes(key));
+  }
+  pin() {
+    const { tables } = this;
+    return { get: (number: number, key: Uint8Array) => this.get(number, key, tables), scan() {}, release() {} };
+  }
+  async commit(batch: Batch) {
+    this.tables = this.tables.map((rows) => new Map(rows));
+    forEachOperation(batch, (number, key, value) => {
+      this.writtenBytes += value?.length ?? 0;
+      if (value === undefined) expect(this.tables[number]!.delete(latin1FromBytes(key))).toBe(true);
+      else this.tables[number]!.set(latin1FromBytes(key), value);
+    });
+    this.during();
+    return this.size();
+  }
+}
+
+const open = (store: Store, limits = tiny) => openBlocks(store, { path: "/data.mdb", crc32c, limits });
+const keyOf = (number: number) => String(number).padStart(6, "0");
+type Change = readonly [key: string, value?: string | undefined];
+
+function commit(database: Database, changes: readonly Change[]) {
+  const writer = new BatchWriter();
+  for (const [key, value] of changes) {
+    writer.add(table, bytesFromLatin1(key), value === undefined ? value : bytesFromLatin1(value));
+  }
+  return database.commit(writer.upTo(writer.place));
+}
+
+function rowsOf(database: Pick<PinnedDatabase, "scan">, lo = "", hi?: string) {
+  const rows: Change[] = [];
+  const end = hi === undefined ? hi : bytesFromLatin1(hi);
+  database.scan(table, bytesFromLatin1(lo), end, (k, v) => rows.push([latin1FromBytes(k), latin1FromBytes(v)]) > 0);
+  return rows;
+}
+
+function lookUp(database: Database, key: string) {
+  const value = database.get(table, bytesFromLatin1(key));
+  return value && latin1FromBytes(value);
+}
+
+async function scrub(database: BlockDatabase) {
+  let from: ScrubPosition | undefined;
+  do from = (await database.scrub(from, 1000)).next;
+  while (from !== undefined);
+}
+
+function drawFrom(seed: number) {
+  let state = seed;
+  return (bound: number) => {
+    state = (Math.imul(state, 1103515245) + 12345) >>> 0;
+    return (state >>> 8) % bound;
+  };
+}
+
+test.each([1, 2])("reads, pins and digests agree with a sorted map (seed %i)", async (seed) => {
+  const draw = drawFrom(seed);
+  const store = new Store();
+  let database = await open(store);
+  const model = new Map<string, string>();
+  const sorted = () => [...model].sort(([a], [b]) => (a < b ? -1 : 1));
+  for (let round = 0; round < 70; round++) {
+    const before = sorted();
+    const pinned = database.pin();
+    store.during = () => expect(rowsOf(database).join()).toBe(before.join());
+    const deletes = [1, 5, 10][Math.floor(round / 20) % 3]!;
+    const changes = Array.from({ length: draw(60) }, (): Change => {
+      const noise = Array.from({ length: draw(3) * 20 }, () => String.fromCharCode(draw(256))).join("");
+      return [
+        keyOf(draw(200 + round)),
+        draw(10) < deletes ? undefined : noise + "v".repeat(draw(9) === 0 ? 400 : draw(30)),
+      ];
+    });
+    await commit(database, changes);
+    for (const [key, value] of changes) value === undefined ? model.delete(key) : model.set(key, value);
+    if (round % 10 === 0) database = await open(store);
+
+    expect(rowsOf(pinned).join()).toBe(before.join());
+    for (const [key] of changes) expect(lookUp(database, key)).toBe(model.get(key));
+    const [lo, hi] = [keyOf(draw(150)), keyOf(100 + draw(250))];
+    const inRange = sorted().filter(([key]) => key >= lo && key < hi);
+    expect(rowsOf(database, lo, hi).join()).toBe(inRange.join());
+    const digest = new TableDigest();
+    for (const [key, value] of inRange)
+      digest.add(crc32c(0, bytesFromLatin1(key)), crc32c(0, bytesFromLatin1(key + value)));
+    expect(database.digest(table, bytesFromLatin1(lo), bytesFromLatin1(hi))).toEqual(digest);
+    expect(database.size().dataBytes).toBe(sorted().reduce((sum, [k, v]) => sum + k.length + v.length + 16, 0));
+  }
+  await scrub(database);
+  store.during = () => {};
+  await commit(
+    database,
+    [...model.keys()].map((key) => [key]),
+  );
+  expect(store.tables[0]!.size).toBe(0);
+});
+
+test("no damaged, missing or misdirected block yields a wrong row, before or after it is rewritten", async () => {
+  const draw = drawFrom(7);
+  const intact = new Store();
+  const rows = Array.from({ length: 100 }, (_, i) => [keyOf(i), `value ${i} `.repeat(i % 3 === 0 ? 1 : 4)] as const);
+  await commit(await open(intact), rows);
+  const ids = [...intact.tables[0]!.keys()];
+  let found = 0;
+  for (let fault = 0; fault < 200; fault++) {
+    const store = new Store();
+    store.tables = intact.tables.map((blocks) => new Map(blocks));
+    const blocks = store.tables[0]!;
+    const at = draw(ids.length);
+    const bytes = blocks.get(ids[at]!)!.slice();
+    bytes[draw(bytes.length)]! ^= 1 << draw(8);
+    const other = blocks.get(ids[(at + 1) % ids.length]!)!;
+    const damaged = [bytes, bytes, bytes.subarray(0, draw(bytes.length)), other, undefined][fault % 5];
+    damaged === undefined ? blocks.delete(ids[at]!) : blocks.set(ids[at]!, damaged);
+    const isDamage = (error: Error) => void expect(error.name).toBe("DatabaseDamagedError");
+    const database = await open(store).catch(isDamage);
+    if (database === undefined) continue;
+    let reports = 0;
+    database.onDamage = () => reports++;
+    const failedReads = () =>
+      rows.filter(([key, value]) => {
+        try {
+          expect(lookUp(database, key)).toBe(value);
+          return false;
+        } catch (error) {
+          isDamage(error as Error);
+          return true;
+        }
+      }).length;
+    const failed = failedReads();
+    expect(reports).toBe(failed);
+    if (failed === 0) continue;
+    found++;
+    await expect(scrub(database)).rejects.toThrow("database file /data.mdb is damaged");
+    await commit(
+      database,
+      rows.map(([key]) => [`${key}+`, ""]),
+    ).catch(isDamage);
+    expect(failedReads()).toBe(failed);
+  }
+  expect(found).toBeGreaterThan(170);
+});
+
+test("a stale, damaged or missing root is found at opening", async () => {
+  const store = new Store();
+  const database = await open(store);
+  await commit(database, [["a", "1"]]);
+  const stale = store.tables[1]!;
+  await commit(database, [["a", "2"]]);
+  const flipped = store.tables[1]!.get("root")!.map((byte, i) => (i === 3 ? byte ^ 1 : byte));
+  for (const root of [stale, new Map([["root", flipped]]), new Map()]) {
+    store.tables[1] = root;
+    await expect(open(store)).rejects.toThrow("is damaged");
+    await expect(scrub(database)).rejects.toThrow("is damaged");
+  }
+});
+
+test("opening, a digest and scattered deletions cost what they touch, and emptied blocks are merged", async () => {
+  const store = new Store();
+  const numbers = Array.from({ length: 20_000 }, (_, i) => i);
+  await commit(
+    await open(store, blockLimits),
+    numbers.map((i) => [keyOf(i), `value ${i}`]),
+  );
+  const { size } = store.tables[0]!;
+  store.reads = 0;
+  const database = await open(store, blockLimits);
+  expect(database.digest(table, emptyBytes, bytesFromLatin1(keyOf(12_345))).rows).toBe(12_345);
+  expect(store.reads).toBeLessThan(8);
+  const written = store.writtenBytes;
+  await commit(database, [[keyOf(17)], [keyOf(9000)], [keyOf(19_000)]]);
+  expect(store.writtenBytes - written).toBeLessThan(written / 30);
+  await commit(
+    database,
+    numbers.filter((i) => i % 10 !== 0).map((i) => [keyOf(i)]),
+  );
+  expect(store.tables[0]!.size).toBeLessThan(size / 8);
+});

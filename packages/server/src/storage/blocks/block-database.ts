@@ -1,0 +1,294 @@
+/**
+ * Data format 2: the database port over a raw database that stores blocks. Each table is a tree of blocks in which
+ * every reference carries the checksum of its block, up to one root. Blocks never change: a commit stores new ones,
+ * removes those that they replace, and replaces the root, all in one transaction of the raw database.
+ *
+ * So opening reads only the root and the top of each tree, and yet a block that is damaged, missing, stale or
+ * misdirected is found by the first read that needs it. That read throws `DatabaseDamagedError`.
+ */
+
+import { emptyBytes } from "@etcd-ts/api";
+import {
+  type Batch,
+  type Committed,
+  type Database,
+  type DatabaseIntegrity,
+  type DatabaseRowVisitor,
+  type DatabaseSize,
+  type PinnedDatabase,
+  type RowDigest,
+  type ScrubPosition,
+  type ScrubStep,
+  tableNames,
+} from "../backend/database.js";
+import { DatabaseDamagedError, isDamage, isStructureError } from "../checksums/damage.js";
+import { describeCopyDifference, TableDigest } from "../checksums/table-digest.js";
+import { BlockDamage, type Codec } from "./block.js";
+import { BlockCache } from "./block-cache.js";
+import { type BlockSource, readBlock } from "./block-source.js";
+import { portableLz4 } from "./lz4.js";
+import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, rootTable } from "./root.js";
+import { type ScrubReport, scrubBlocks } from "./scrub.js";
+import type { BlockLimits } from "./tree-builder.js";
+import { TreeReader } from "./tree-reader.js";
+import { writeBlocks } from "./tree-writer.js";
+
+/**
+ * The raw database, with the tables of `blockTableNames`. It may offer another thread for the work on blocks. These
+ * methods return undefined when the work is too small for that, and reject with `BlockDamage`.
+ */
+export interface BlockStore extends Database {
+  /** `writeBlocks`, then a commit of the result. */
+  commitOffLoop?(root: Root, batch: Batch): Promise<Committed & { readonly root: Root }> | undefined;
+  /** `scrubBlocks`. */
+  scrubOffLoop?(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined;
+}
+
+export interface BlockDatabaseOptions {
+  /** The file that errors name. */
+  readonly path: string;
+  readonly crc32c: Codec["crc32c"];
+  /** Default: the portable one. */
+  readonly lz4?: Codec["lz4"];
+  /** Most bytes of decoded blocks that are kept. */
+  readonly cacheBytes?: number;
+  /** For tests, which want deep trees of few rows. */
+  readonly limits?: BlockLimits;
+}
+
+const defaultCacheBytes = 32 << 20;
+/** What an empty database of Go etcd takes. */
+const emptyBytesInUse = 16 << 10;
+const pageBytes = 4096;
+
+/** Takes over `store`. Closes it and rejects with `DatabaseDamagedError` when the root or the top of a tree is damaged. */
+export async function openBlocks(store: BlockStore, options: BlockDatabaseOptions): Promise<BlockDatabase> {
+  const source = { raw: store, codec: { crc32c: options.crc32c, lz4: options.lz4 ?? portableLz4 } };
+  try {
+    const root = readRoot(store);
+    // An older root names blocks that later commits have removed.
+    for (const [table, tree] of root.trees.entries()) if (tree !== undefined) readBlock(source, table, tree.top);
+    return new BlockDatabase(store, source, root, options);
+  } catch (error) {
+    await store.close();
+    throw asDamage(options.path, error) ?? error;
+  }
+}
+
+/** The state of one moment, and how many use it. */
+interface SharedPin {
+  readonly raw: PinnedDatabase;
+  readonly reader: TreeReader;
+  users: number;
+}
+
+export class BlockDatabase implements Database, DatabaseIntegrity {
+  readonly format = 2;
+  readonly keySizeMax: number;
+  onDamage: (error: DatabaseDamagedError) => void = () => {};
+  readonly #store: BlockStore;
+  readonly #source: BlockSource;
+  readonly #options: BlockDatabaseOptions;
+  readonly #cache = new BlockCache(0);
+  #root: Root;
+  #reader: TreeReader;
+  /**
+   * While a commit is under way, reads come from a pin of the state before it: the raw database may already show the
+   * commit, which has removed blocks that the old root names.
+   */
+  #beforeCommit: SharedPin | undefined;
+  /** After a failed commit nobody knows which root is on disk, so no other commit may follow. */
+  #failure: unknown;
+  /** Commits and steps of a scrub run one after the other. Settles when the last one has ended; never rejects. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(store: BlockStore, source: BlockSource, root: Root, options: BlockDatabaseOptions) {
+    this.keySizeMax = store.keySizeMax;
+    this.#store = store;
+    this.#source = source;
+    this.#options = options;
+    this.#root = root;
+    this.#reader = this.#readerOf(root);
+  }
+
+  get integrity(): DatabaseIntegrity {
+    return this;
+  }
+
+  get(table: number, key: Uint8Array): Uint8Array | undefined {
+    try {
+      return this.#reader.get(table, key);
+    } catch (error) {
+      throw this.#reported(error);
+    }
+  }
+
+  scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
+    this.#read(() => this.#reader.scan(table, lo, hi, visit));
+  }
+
+  digest(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest {
+    return this.#read(() => this.#reader.digest(table, lo, hi));
+  }
+
+  /** Reads see the commit when it has resolved, without `refresh`. */
+  commit(batch: Batch): Promise<Committed> {
+    return this.#enqueue(() => this.#commit(batch));
+  }
+
+  refresh(): void {}
+
+  pin(): PinnedDatabase {
+    const pin = this.#beforeCommit ?? this.#read(() => this.#newPin());
+    const { reader } = pin;
+    pin.users++;
+    return {
+      get: (table, key) => this.#read(() => reader.get(table, key)),
+      scan: (table, lo, hi, visit) => this.#read(() => reader.scan(table, lo, hi, visit)),
+      digest: (table, lo, hi) => this.#read(() => reader.digest(table, lo, hi)),
+      release: () => release(pin),
+    };
+  }
+
+  size(): DatabaseSize {
+    return this.#sizeOf(this.#read(() => this.#store.size()));
+  }
+
+  diskFreeBytes(): number | undefined {
+    return this.#store.diskFreeBytes?.();
+  }
+
+  close(): Promise<void> {
+    return this.#enqueue(() => {
+      this.#isClosed = true;
+      // Only a failed commit leaves one.
+      if (this.#beforeCommit !== undefined) release(this.#beforeCommit);
+      this.#beforeCommit = undefined;
+      return this.#store.close();
+    });
+  }
+
+  tableDigests(): readonly RowDigest[] {
+    return tableNames.map((_, table) => this.#root.trees[table]?.top ?? new TableDigest());
+  }
+
+  verifyCopy(copy: Database): void {
+    const difference = describeCopyDifference(this, copy);
+    if (difference !== undefined) throw this.#reported(new BlockDamage(difference));
+  }
+
+  async scrub(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubStep> {
+    const { next, bytes, findings } = await this.findDamage(from, bytesMax);
+    if (findings[0] !== undefined) throw this.#reported(new BlockDamage(findings[0].text));
+    return { next, bytes };
+  }
+
+  /** As `scrub`, but damaged blocks and rows are listed, and the step goes on after them. */
+  findDamage(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> {
+    return this.#enqueue(async () => {
+      if (this.#isClosed || this.#failure !== undefined) return { next: from ?? firstPosition, bytes: 0, findings: [] };
+      try {
+        const offLoop = this.#store.scrubOffLoop?.(this.#root, from, bytesMax);
+        return offLoop === undefined ? scrubBlocks(this.#source, this.#root, from, bytesMax) : await offLoop;
+      } catch (error) {
+        throw this.#reported(error);
+      }
+    });
+  }
+
+  async #commit(batch: Batch): Promise<Committed> {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      const pin = this.#newPin();
+      pin.users++;
+      this.#beforeCommit = pin;
+      this.#reader = pin.reader;
+      const { root, ...committed } = await (this.#store.commitOffLoop?.(this.#root, batch) ??
+        this.#commitOnLoop(batch));
+      this.#beforeCommit = undefined;
+      release(pin);
+      this.#store.refresh();
+      this.#root = root;
+      this.#reader = this.#readerOf(root);
+      return { ...committed, ...this.#sizeOf(committed) };
+    } catch (error) {
+      this.#failure = this.#reported(error);
+      throw this.#failure;
+    }
+  }
+
+  async #commitOnLoop(rows: Batch): Promise<Committed & { readonly root: Root }> {
+    const { batch, root } = writeBlocks(this.#source, this.#root, rows, undefined, this.#options.limits);
+    return { ...(await this.#store.commit(batch)), root };
+  }
+
+  #readerOf(root: Root): TreeReader {
+    // Blocks that were replaced stay in the cache until their turn, so a small database would fill a large one.
+    this.#cache.limitBytes = Math.min(
+      this.#options.cacheBytes ?? defaultCacheBytes,
+      2 * dataBytes(root.trees) + (1 << 20),
+    );
+    return new TreeReader(this.#source, root, this.#cache);
+  }
+
+  #newPin(): SharedPin {
+    const raw = this.#store.pin();
+    return { raw, reader: new TreeReader({ raw, codec: this.#source.codec }, this.#root, this.#cache), users: 0 };
+  }
+
+  /** Sizes before compression, so that the quota, alerts and rules for defragmentation mean what they do in Go etcd. */
+  #sizeOf(raw: DatabaseSize): DatabaseSize {
+    const inPages = (bytes: number): number => emptyBytesInUse + Math.ceil(bytes / pageBytes) * pageBytes;
+    const data = dataBytes(this.#root.trees);
+    return {
+      sizeBytes: Math.max(inPages(this.#root.peakBytes), raw.sizeBytes),
+      sizeInUseBytes: inPages(data),
+      dataBytes: data,
+      fileBytes: raw.sizeBytes,
+    };
+  }
+
+  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(work);
+    this.#queue = result.catch(() => undefined);
+    return result;
+  }
+
+  #read<Result>(read: () => Result): Result {
+    try {
+      return read();
+    } catch (error) {
+      throw this.#reported(error);
+    }
+  }
+
+  /** What to throw for `error`. Damage is reported first. */
+  #reported(error: unknown): unknown {
+    const damage = asDamage(this.#options.path, error);
+    if (damage !== undefined) this.onDamage(damage);
+    return damage ?? error;
+  }
+}
+
+const firstPosition: ScrubPosition = { table: 0, key: emptyBytes };
+
+function readRoot(store: Database): Root {
+  const stored = store.get(rootTable, rootKey);
+  if (stored !== undefined) return decodeRoot(stored);
+  store.scan(blocksTable, emptyBytes, undefined, () => {
+    throw new BlockDamage("its root is missing");
+  });
+  return emptyRoot;
+}
+
+function release(pin: SharedPin): void {
+  if (--pin.users === 0) pin.raw.release();
+}
+
+/** Undefined for an error that is no damage, or that was reported before. */
+function asDamage(path: string, error: unknown): DatabaseDamagedError | undefined {
+  if (error instanceof BlockDamage) return new DatabaseDamagedError(path, error.message);
+  if (isDamage(error) || !isStructureError(error)) return undefined;
+  return new DatabaseDamagedError(path, `it cannot be read (${error.message})`, { cause: error });
+}

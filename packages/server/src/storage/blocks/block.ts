@@ -1,0 +1,190 @@
+/**
+ * A block: consecutive entries of one table. The entries of a leaf are rows. Those of a branch are the first keys of the
+ * blocks below it, with their references. Stored little-endian:
+ *
+ *     u8   kind
+ *     u8   number of entries
+ *     for each entry:  i32 end of its key, i32 end of its value, i32 CRC-32C of key and value (0 in a branch)
+ *     the keys
+ *     the values, in a compressed leaf as one piece of LZ4
+ *
+ * The checksum in the block's reference is seeded with the block's id. It covers all of a branch, and all of a leaf but
+ * the values. Each value is checked by its row's checksum when it is read. So a damaged value leaves the other rows
+ * readable, and a row that moves to another block takes its checksum along: rewriting cannot make damage look intact.
+ */
+
+import type { Digest } from "../../env.js";
+import { compareKey, int32At, setInt32 } from "./fields.js";
+import type { Lz4 } from "./lz4.js";
+import { decodeReference, type Reference } from "./reference.js";
+
+export interface Codec {
+  readonly crc32c: Digest["crc32c"];
+  readonly lz4: Lz4;
+}
+
+/** The message is a finding: it completes "the file is damaged:", and contains no key and no value. */
+export class BlockDamage extends Error {}
+
+export const blockKind = { leaf: 1, compressedLeaf: 2, branch: 3 } as const;
+
+export interface Entry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly checksum: number;
+}
+
+const entriesAt = 2;
+const entryBytes = 12;
+
+/** A view of a block's bytes. The values of a stored leaf are read from the copy that `decodeInto` makes. */
+export class Block {
+  readonly bytes: Uint8Array;
+  readonly count: number;
+  readonly #keysAt: number;
+  readonly #valuesAt: number;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+    this.count = bytes[1] ?? 0;
+    this.#keysAt = entriesAt + this.count * entryBytes;
+    this.#valuesAt = this.#keyAt(this.count);
+  }
+
+  /** Bytes with the values uncompressed. */
+  get decodedSize(): number {
+    return this.#valueAt(this.count);
+  }
+
+  /** The checksum that a reference to this block must have. The bytes may be anything. */
+  checksumAs(id: number, { crc32c }: Codec): number | undefined {
+    const end = this.bytes[0] === blockKind.branch ? this.bytes.length : this.#valuesAt;
+    return end < this.#keysAt || end > this.bytes.length ? undefined : crc32c(id >>> 0, this.bytes, 0, end) | 0;
+  }
+
+  key(position: number): Uint8Array {
+    return this.bytes.subarray(this.#keyAt(position), this.#keyAt(position + 1));
+  }
+
+  /** Not checked yet: see `isIntact`. */
+  value(position: number): Uint8Array {
+    return this.bytes.subarray(this.#valueAt(position), this.#valueAt(position + 1));
+  }
+
+  /** Of key and value. */
+  size(position: number): number {
+    return this.#keyAt(position + 1) - this.#keyAt(position) + this.#valueAt(position + 1) - this.#valueAt(position);
+  }
+
+  checksum(position: number): number {
+    return int32At(this.bytes, entriesAt + position * entryBytes + 8);
+  }
+
+  keyChecksum(position: number, { crc32c }: Codec): number {
+    return crc32c(0, this.bytes, this.#keyAt(position), this.#keyAt(position + 1));
+  }
+
+  /** Whether a row matches its checksum. */
+  isIntact(position: number, codec: Codec): boolean {
+    const seed = this.keyChecksum(position, codec);
+    const found = codec.crc32c(seed, this.bytes, this.#valueAt(position), this.#valueAt(position + 1));
+    return (found | 0) === this.checksum(position);
+  }
+
+  /** Of a branch. */
+  reference(position: number): Reference {
+    return decodeReference(this.bytes, this.#valueAt(position), this.#valueAt(position + 1));
+  }
+
+  /** Negative when the entry's key sorts before `key`. */
+  compare(position: number, key: Uint8Array): number {
+    return compareKey(this.bytes, this.#keyAt(position), this.#keyAt(position + 1), key);
+  }
+
+  /** The position of the first entry whose key is not below `key`; `count` when there is none. */
+  lowerBound(key: Uint8Array): number {
+    let lo = 0;
+    let hi = this.count;
+    while (lo < hi) {
+      const middle = (lo + hi) >>> 1;
+      if (this.compare(middle, key) < 0) lo = middle + 1;
+      else hi = middle;
+    }
+    return lo;
+  }
+
+  /** The position of the entry with this key, or −1. */
+  find(key: Uint8Array): number {
+    const position = this.lowerBound(key);
+    return position < this.count && this.compare(position, key) === 0 ? position : -1;
+  }
+
+  /** Of a branch: the entry below which `key` belongs. */
+  childFor(key: Uint8Array): number {
+    const position = this.lowerBound(key);
+    return position < this.count && this.compare(position, key) === 0 ? position : Math.max(0, position - 1);
+  }
+
+  /**
+   * A copy in `target`, which has `decodedSize` bytes, with the values uncompressed. Values that cannot be decoded become
+   * zeros, and so fail their checksums.
+   */
+  decodeInto(target: Uint8Array, { lz4 }: Codec): Block {
+    if (this.bytes[0] === blockKind.compressedLeaf) {
+      target.set(this.bytes.subarray(0, this.#valuesAt));
+      lz4.decompress(this.bytes.subarray(this.#valuesAt), target.subarray(this.#valuesAt));
+    } else {
+      target.set(this.bytes.subarray(0, target.length));
+      target.fill(0, this.bytes.length);
+    }
+    return new Block(target);
+  }
+
+  /** Compresses the values in place, and returns the new view. Undefined, and no change, unless that saves an eighth. */
+  compress({ lz4 }: Codec): Block | undefined {
+    const values = this.bytes.subarray(this.#valuesAt);
+    const packed = lz4.compress(values);
+    if (packed.length > values.length - (values.length >>> 3)) return undefined;
+    this.bytes[0] = blockKind.compressedLeaf;
+    values.set(packed);
+    return new Block(this.bytes.subarray(0, this.#valuesAt + packed.length));
+  }
+
+  #keyAt(position: number): number {
+    return position === 0 ? this.#keysAt : this.#keysAt + int32At(this.bytes, entriesAt + (position - 1) * entryBytes);
+  }
+
+  #valueAt(position: number): number {
+    if (position === 0) return this.#valuesAt;
+    return this.#valuesAt + int32At(this.bytes, entriesAt + (position - 1) * entryBytes + 4);
+  }
+}
+
+/** Lays out 1 to 255 entries, uncompressed, in the bytes that `allocate` returns. */
+export function encodeBlock(kind: number, entries: readonly Entry[], allocate: (size: number) => Uint8Array): Block {
+  let keyBytes = 0;
+  let valueBytes = 0;
+  for (const { key, value } of entries) {
+    keyBytes += key.length;
+    valueBytes += value.length;
+  }
+  const keysAt = entriesAt + entries.length * entryBytes;
+  const valuesAt = keysAt + keyBytes;
+  const bytes = allocate(valuesAt + valueBytes);
+  bytes[0] = kind;
+  bytes[1] = entries.length;
+  let at = entriesAt;
+  let keyEnd = 0;
+  let valueEnd = 0;
+  for (const { key, value, checksum } of entries) {
+    bytes.set(key, keysAt + keyEnd);
+    bytes.set(value, valuesAt + valueEnd);
+    keyEnd += key.length;
+    valueEnd += value.length;
+    setInt32(bytes, at, keyEnd);
+    setInt32(bytes, at + 4, valueEnd);
+    setInt32(bytes, at + 8, checksum);
+    at += entryBytes;
+  }
+  return new Block(bytes);
+}

@@ -1,0 +1,116 @@
+/**
+ * LZ4 in JavaScript, for the simulator and for platforms without the native module. Both read each other's output: the
+ * size of the original as a little-endian u32, then one LZ4 block.
+ *
+ * Source: "LZ4 Block Format Description" (lz4_Block_format.md).
+ */
+
+export interface Lz4 {
+  compress(source: Uint8Array): Uint8Array;
+  /**
+   * Fills `target`, which has the size of the original. Any `source` is safe. False when it is not valid: `target` then
+   * holds what could be decoded, followed by zeros.
+   */
+  decompress(source: Uint8Array, target: Uint8Array): boolean;
+}
+
+export const portableLz4: Lz4 = { compress, decompress };
+
+const sizeBytes = 4;
+const matchBytesMin = 4;
+const offsetMax = 0xffff;
+/** The format requires that the last match begins 12 bytes before the end, and that the last 5 bytes are literals. */
+const lastMatchBytes = 12;
+const lastLiteralBytes = 5;
+/** A length of this much in a token continues in further bytes. */
+const continued = 15;
+const hashBits = 13;
+/** From this length on, the call of a built-in is cheaper than a loop. */
+const longCopyBytes = 32;
+
+/** The size that `compress` has put in front. */
+export function originalSize(compressed: Uint8Array): number {
+  return compressed.length < sizeBytes ? -1 : wordAt(compressed, 0) >>> 0;
+}
+
+function compress(source: Uint8Array): Uint8Array {
+  const target = new Uint8Array(sizeBytes + source.length + Math.ceil(source.length / 255) + 16);
+  new DataView(target.buffer).setUint32(0, source.length, true);
+  const lastSeen = new Int32Array(1 << hashBits);
+  let out = sizeBytes;
+  let literalsAt = 0;
+  for (let at = 1; at <= source.length - lastMatchBytes; ) {
+    const word = wordAt(source, at);
+    const slot = Math.imul(word, 0x9e37_79b1) >>> (32 - hashBits);
+    const offset = at - (lastSeen[slot] as number);
+    lastSeen[slot] = at;
+    if (offset > offsetMax || wordAt(source, at - offset) !== word) {
+      // The steps grow in data that does not compress.
+      at += 1 + ((at - literalsAt) >>> 6);
+      continue;
+    }
+    let end = at + matchBytesMin;
+    while (end < source.length - lastLiteralBytes && source[end] === source[end - offset]) end++;
+    const extra = end - at - matchBytesMin;
+    out = writeLiterals(source.subarray(literalsAt, at), Math.min(extra, continued), target, out);
+    target[out++] = offset;
+    target[out++] = offset >>> 8;
+    out = writeLongLength(extra, target, out);
+    at = end;
+    literalsAt = end;
+  }
+  return target.subarray(0, writeLiterals(source.subarray(literalsAt), 0, target, out));
+}
+
+/** Writes a token and its literals; returns the offset after them. */
+function writeLiterals(literals: Uint8Array, matchCode: number, target: Uint8Array, at: number): number {
+  target[at] = (Math.min(literals.length, continued) << 4) | matchCode;
+  const start = writeLongLength(literals.length, target, at + 1);
+  target.set(literals, start);
+  return start + literals.length;
+}
+
+/** Writes the part of a length that does not fit into the token. */
+function writeLongLength(length: number, target: Uint8Array, start: number): number {
+  let at = start;
+  for (let left = length - continued; left >= 0; left -= 255) target[at++] = Math.min(left, 255);
+  return at;
+}
+
+function decompress(source: Uint8Array, target: Uint8Array): boolean {
+  let out = 0;
+  let at = sizeBytes;
+  while (at < source.length) {
+    const token = source[at++] as number;
+    let literals = token >>> 4;
+    for (let byte = literals === continued ? 255 : 0; byte === 255; literals += byte) byte = source[at++] ?? 0;
+    if (at + literals > source.length || out + literals > target.length) break;
+    if (literals >= longCopyBytes) target.set(source.subarray(at, at + literals), out);
+    else for (let i = 0; i < literals; i++) target[out + i] = source[at + i] as number;
+    at += literals;
+    out += literals;
+    if (out === target.length) return true;
+
+    const offset = (source[at] ?? 0) | ((source[at + 1] ?? 0) << 8);
+    at += 2;
+    let length = token & continued;
+    for (let byte = length === continued ? 255 : 0; byte === 255; length += byte) byte = source[at++] ?? 0;
+    const end = out + length + matchBytesMin;
+    if (offset === 0 || offset > out || end > target.length) break;
+    // A match may overlap the bytes that it produces.
+    if (length >= longCopyBytes && end - offset <= out) target.copyWithin(out, out - offset, end - offset);
+    else for (let i = out; i < end; i++) target[i] = target[i - offset] as number;
+    out = end;
+  }
+  target.fill(0, out);
+  return false;
+}
+
+function wordAt(bytes: Uint8Array, at: number): number {
+  return (
+    (bytes[at] as number) |
+    ((bytes[at + 1] as number) << 8) |
+    ((bytes[at + 2] as number) << 16) |
+    ((bytes[at + 3] as number) << 24)
+  );
+}

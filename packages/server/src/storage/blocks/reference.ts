@@ -1,0 +1,56 @@
+/**
+ * What a branch, or the root, knows of a block. Stored little-endian:
+ *
+ *     u48 id, i32 checksum, u8 entries, u48 rows, u48 bytes, i32 sum, i32 weighted, then one u8 for each deleted row
+ */
+
+import { emptyBytes } from "@etcd-ts/api";
+import type { RowDigest } from "../backend/database.js";
+import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
+
+/** The digest and `bytes` cover all rows below the block, without the deleted ones. */
+export interface Reference extends RowDigest {
+  /** Never used again for another block, so a block cannot have an older version. */
+  readonly id: number;
+  /** Of the block's header: see block.ts. */
+  readonly checksum: number;
+  /** Entries in the block itself. */
+  readonly entries: number;
+  /** Of keys and values, uncompressed. */
+  readonly bytes: number;
+  /** Positions of the rows that a leaf still holds although they are deleted. */
+  readonly deleted: Uint8Array;
+}
+
+const fixedBytes = 31;
+
+export function encodeReference(reference: Reference): Uint8Array {
+  const bytes = new Uint8Array(fixedBytes + reference.deleted.length);
+  setUint48(bytes, 0, reference.id);
+  setInt32(bytes, 6, reference.checksum);
+  bytes[10] = reference.entries;
+  setUint48(bytes, 11, reference.rows);
+  setUint48(bytes, 17, reference.bytes);
+  setInt32(bytes, 23, reference.sum);
+  setInt32(bytes, 27, reference.weighted);
+  if (reference.deleted.length > 0) bytes.set(reference.deleted, fixedBytes);
+  return bytes;
+}
+
+/** Of bytes[start, end), which were checked. The result shares no memory with them. */
+export function decodeReference(bytes: Uint8Array, start: number, end: number): Reference {
+  return {
+    id: uint48At(bytes, start),
+    checksum: int32At(bytes, start + 6),
+    entries: bytes[start + 10] as number,
+    rows: uint48At(bytes, start + 11),
+    bytes: uint48At(bytes, start + 17),
+    sum: int32At(bytes, start + 23),
+    weighted: int32At(bytes, start + 27),
+    deleted: end - start === fixedBytes ? emptyBytes : bytes.slice(start + fixedBytes, end),
+  };
+}
+
+export function isDeleted({ deleted }: Reference, position: number): boolean {
+  return deleted.length > 0 && deleted.includes(position);
+}

@@ -1,0 +1,156 @@
+/**
+ * Builds the tree of one table from left to right, out of new rows and of whole subtrees that stay as they are. It holds
+ * one unfinished block for each level, and stores a block when it is full or when a subtree follows it.
+ */
+
+import { emptyBytes } from "@etcd-ts/api";
+import { TableDigest } from "../checksums/table-digest.js";
+import { type Block, blockKind, type Codec, type Entry, encodeBlock } from "./block.js";
+import { BlockBuffer } from "./block-buffer.js";
+import { encodeReference, type Reference } from "./reference.js";
+import type { Tree } from "./root.js";
+
+/** How blocks are cut. Readers take any cut, so these may change without a new format. */
+export interface BlockLimits {
+  /** Of keys and values before compression, unless the leaf has one row. LZ4 looks back 64 KiB. */
+  readonly leafBytes: number;
+  /** At most 224, so that a reference with its deleted rows fits into the root. */
+  readonly leafRows: number;
+  /** 2 to 255. */
+  readonly branchEntries: number;
+  /** A smaller leaf is not compressed: it would take its page all the same. */
+  readonly compressedBytesMin: number;
+}
+
+export const blockLimits: BlockLimits = {
+  leafBytes: 64 << 10,
+  leafRows: 128,
+  branchEntries: 62,
+  compressedBytesMin: 2048,
+};
+
+export interface Subtree {
+  /** No key in it is smaller, and every key before it is. */
+  readonly key: Uint8Array;
+  readonly reference: Reference;
+}
+
+/** Stores a block, whose bytes are valid during the call only, and returns its new id. */
+export type StoreBlock = (bytes: Uint8Array) => number;
+
+const buffer = new BlockBuffer();
+const allocate = (size: number): Uint8Array => buffer.take(size);
+
+export class TreeBuilder {
+  readonly #codec: Codec;
+  readonly #limits: BlockLimits;
+  readonly #store: StoreBlock;
+  #rows: Entry[] = [];
+  #rowBytes = 0;
+  /** By height: the subtrees that have no parent yet. */
+  readonly #levels: Subtree[][] = [];
+
+  constructor(codec: Codec, limits: BlockLimits, store: StoreBlock) {
+    this.#codec = codec;
+    this.#limits = limits;
+    this.#store = store;
+  }
+
+  /** Its bytes must not change until the tree is finished. */
+  addRow(row: Entry): void {
+    const size = row.key.length + row.value.length;
+    if (this.#rows.length >= this.#limits.leafRows || this.#rowBytes + size > this.#limits.leafBytes) this.#endLeaf();
+    this.#rows.push(row);
+    this.#rowBytes += size;
+  }
+
+  addSubtree(subtree: Subtree, height: number): void {
+    this.#endLeaf();
+    for (let below = 1; below < height; below++) this.#endBranch(below);
+    this.#push(subtree, height);
+  }
+
+  /** Whether the unfinished block of that height is less than half full and has room for the entries of `next`. */
+  canAbsorb(next: Reference, height: number): boolean {
+    const { leafBytes, leafRows, branchEntries } = this.#limits;
+    if (height > 1) {
+      // One more for the blocks that are unfinished below.
+      const count = this.#level(height - 1).length;
+      return count > 0 && count * 2 < branchEntries && count + 1 + next.entries <= branchEntries;
+    }
+    const count = this.#rows.length;
+    if (count === 0 || count * 2 >= leafRows || this.#rowBytes * 2 >= leafBytes) return false;
+    return count + next.rows <= leafRows && this.#rowBytes + next.bytes <= leafBytes;
+  }
+
+  /** Undefined when the table is empty. */
+  finish(): Tree | undefined {
+    this.#endLeaf();
+    for (let height = 1; height < this.#levels.length; height++) {
+      const [first, second] = this.#level(height);
+      const isHighest = this.#levels.slice(height + 1).every((level) => level.length === 0);
+      if (isHighest && second === undefined) return first && { height, top: first.reference };
+      this.#endBranch(height);
+    }
+    return undefined;
+  }
+
+  #endLeaf(): void {
+    const rows = this.#rows;
+    const bytes = this.#rowBytes;
+    if (rows.length === 0) return;
+    this.#rows = [];
+    this.#rowBytes = 0;
+    const plain = encodeBlock(blockKind.leaf, rows, allocate);
+    const compressed = bytes < this.#limits.compressedBytesMin ? undefined : plain.compress(this.#codec);
+    if (compressed !== undefined || rows.length === 1 || bytes * 2 <= this.#limits.leafBytes) {
+      return this.#storeLeaf(compressed ?? plain, rows);
+    }
+    // Without compression a large block gains nothing, and a point read copies all of it.
+    const middle = Math.ceil(rows.length / 2);
+    for (const half of [rows.slice(0, middle), rows.slice(middle)]) {
+      this.#storeLeaf(encodeBlock(blockKind.leaf, half, allocate), half);
+    }
+  }
+
+  #storeLeaf(block: Block, rows: readonly Entry[]): void {
+    const digest = new TableDigest();
+    let bytes = 0;
+    for (const { key, value, checksum } of rows) {
+      digest.add(this.#codec.crc32c(0, key), checksum);
+      bytes += key.length + value.length;
+    }
+    this.#push(this.#stored(block, digest, bytes), 1);
+  }
+
+  /** Makes a branch of the subtrees of that height. */
+  #endBranch(height: number): void {
+    const children = this.#level(height).splice(0);
+    if (children.length === 0) return;
+    const digest = new TableDigest();
+    let bytes = 0;
+    for (const { reference } of children) {
+      digest.addAll(reference);
+      bytes += reference.bytes;
+    }
+    const entries = children.map(({ key, reference }) => ({ key, value: encodeReference(reference), checksum: 0 }));
+    this.#push(this.#stored(encodeBlock(blockKind.branch, entries, allocate), digest, bytes), height + 1);
+  }
+
+  #stored(block: Block, { rows, sum, weighted }: TableDigest, bytes: number): Subtree {
+    const id = this.#store(block.bytes);
+    const checksum = block.checksumAs(id, this.#codec) as number;
+    const reference = { id, checksum, entries: block.count, rows, bytes, sum, weighted, deleted: emptyBytes };
+    return { key: block.key(0).slice(), reference };
+  }
+
+  #push(subtree: Subtree, height: number): void {
+    if (this.#level(height).length >= this.#limits.branchEntries) this.#endBranch(height);
+    this.#level(height).push(subtree);
+  }
+
+  #level(height: number): Subtree[] {
+    while (this.#levels.length <= height) this.#levels.push([]);
+    return this.#levels[height] as Subtree[];
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Reads the rows that one root names. Every block is checked against the reference that led to it and every row against
+ * its checksum, so a row is either returned as it was written, or known not to exist, or `BlockDamage` is thrown.
+ */
+
+import { compareBytes } from "@etcd-ts/api";
+import { BufferPool } from "../backend/buffer-pool.js";
+import type { DatabaseRowVisitor, RowDigest } from "../backend/database.js";
+import { describeRow } from "../checksums/damage.js";
+import { TableDigest } from "../checksums/table-digest.js";
+import { type Block, BlockDamage } from "./block.js";
+import { BlockBuffer } from "./block-buffer.js";
+import type { BlockCache } from "./block-cache.js";
+import { type BlockSource, readBlock } from "./block-source.js";
+import { isDeleted, type Reference } from "./reference.js";
+import type { Root, Tree } from "./root.js";
+
+/** Where a walk through a table continues. */
+export interface Cursor {
+  /** Undefined at the end of the table. */
+  next: Uint8Array | undefined;
+}
+
+/** A visitor may read, too, so each scan that is under way has a buffer of its own. */
+const scanBuffers = new BufferPool<BlockBuffer>(2);
+
+export class TreeReader {
+  readonly #source: BlockSource;
+  readonly #root: Root;
+  readonly #cache: BlockCache;
+
+  constructor(source: BlockSource, root: Root, cache: BlockCache) {
+    this.#source = source;
+    this.#root = root;
+    this.#cache = cache;
+  }
+
+  /** A view that is valid until the next call on any reader with the same cache. */
+  get(table: number, key: Uint8Array): Uint8Array | undefined {
+    const tree = this.#root.trees[table];
+    if (tree === undefined) return undefined;
+    const reference = this.findLeaf(table, tree, key);
+    const leaf = this.#cached(table, reference);
+    const position = leaf.find(key);
+    return position < 0 || isDeleted(reference, position) ? undefined : this.#checkedValue(table, leaf, position);
+  }
+
+  /** Leaves are decoded once each and not cached, so that a long scan does not displace what point reads need. */
+  scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
+    const tree = this.#root.trees[table];
+    if (tree === undefined) return;
+    const buffer = scanBuffers.take() ?? new BlockBuffer();
+    try {
+      const cursor: Cursor = { next: lo };
+      while (cursor.next !== undefined && (hi === undefined || compareBytes(cursor.next, hi) < 0)) {
+        const reference = this.findLeaf(table, tree, cursor.next, cursor);
+        const stored = readBlock(this.#source, table, reference);
+        const start = stored.lowerBound(lo);
+        const end = hi === undefined ? stored.count : stored.lowerBound(hi);
+        if (start >= end) continue;
+        const leaf = stored.decodeInto(buffer.take(stored.decodedSize), this.#source.codec);
+        for (let position = start; position < end; position++) {
+          if (isDeleted(reference, position)) continue;
+          if (!visit(leaf.key(position), this.#checkedValue(table, leaf, position))) return;
+        }
+      }
+    } finally {
+      scanBuffers.give(buffer);
+    }
+  }
+
+  /** Of the rows with lo ≤ key < hi, from the references on two paths through the tree. No value is read. */
+  digest(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest {
+    const digest = new TableDigest();
+    const tree = this.#root.trees[table];
+    if (tree === undefined || (hi !== undefined && compareBytes(lo, hi) >= 0)) return digest;
+    digest.addAll(hi === undefined ? tree.top : this.#digestBelow(table, tree, hi));
+    digest.removeAll(this.#digestBelow(table, tree, lo));
+    return digest;
+  }
+
+  /**
+   * The leaf in which `key` belongs. Sets `cursor` to the first key after that leaf; when it throws, to the first key
+   * after the damaged branch.
+   */
+  findLeaf(table: number, tree: Tree, key: Uint8Array, cursor?: Cursor): Reference {
+    if (cursor !== undefined) cursor.next = undefined;
+    let reference = tree.top;
+    for (let height = tree.height; height > 1; height--) {
+      const branch = this.#cached(table, reference);
+      const position = branch.childFor(key);
+      if (cursor !== undefined && position + 1 < branch.count) cursor.next = branch.key(position + 1).slice();
+      reference = branch.reference(position);
+    }
+    return reference;
+  }
+
+  #digestBelow(table: number, tree: Tree, key: Uint8Array): RowDigest {
+    const digest = new TableDigest();
+    let reference = tree.top;
+    for (let height = tree.height; height > 1; height--) {
+      const branch = this.#cached(table, reference);
+      const child = branch.childFor(key);
+      for (let position = 0; position < child; position++) digest.addAll(branch.reference(position));
+      reference = branch.reference(child);
+    }
+    const leaf = readBlock(this.#source, table, reference);
+    for (let position = leaf.lowerBound(key) - 1; position >= 0; position--) {
+      if (isDeleted(reference, position)) continue;
+      digest.add(leaf.keyChecksum(position, this.#source.codec), leaf.checksum(position));
+    }
+    return digest;
+  }
+
+  #cached(table: number, reference: Reference): Block {
+    return (
+      this.#cache.get(reference.id) ??
+      this.#cache.add(reference.id, readBlock(this.#source, table, reference), this.#source.codec)
+    );
+  }
+
+  #checkedValue(table: number, leaf: Block, position: number): Uint8Array {
+    if (leaf.isIntact(position, this.#source.codec)) return leaf.value(position);
+    throw new BlockDamage(`${describeRow(table, leaf.key(position))} does not match its checksum`);
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Turns a batch of operations on rows into one on blocks. Only the blocks on the paths to the changed rows are read and
+ * replaced, so the cost follows the batch and not the table. It keeps no state between batches and runs on any thread.
+ */
+
+import { emptyBytes } from "@etcd-ts/api";
+import { BatchWriter } from "../backend/batch.js";
+import type { Batch } from "../backend/database.js";
+import { TableDigest } from "../checksums/table-digest.js";
+import type { Block } from "./block.js";
+import { type BlockSource, readBlock } from "./block-source.js";
+import { Changes } from "./changes.js";
+import { isDeleted, type Reference } from "./reference.js";
+import { blockKey, blocksTable, dataBytes, encodeRoot, type Root, rootKey, rootTable, type Tree } from "./root.js";
+import { type BlockLimits, blockLimits, type Subtree, TreeBuilder } from "./tree-builder.js";
+
+export interface WrittenBlocks {
+  /** For one transaction of the raw database; it includes the new root. */
+  readonly batch: Batch;
+  readonly root: Root;
+}
+
+/** `source` must read the state that `root` names. Throws `BlockDamage` when a block that is needed is damaged. */
+export function writeBlocks(
+  source: BlockSource,
+  before: Root,
+  batch: Batch,
+  output: BatchWriter = new BatchWriter(),
+  limits: BlockLimits = blockLimits,
+): WrittenBlocks {
+  let { nextId } = before;
+  const store = (bytes: Uint8Array): number => {
+    output.add(blocksTable, blockKey(nextId), bytes);
+    return nextId++;
+  };
+  const remove = ({ id }: Reference): void => void output.add(blocksTable, blockKey(id), undefined);
+  const trees = [...before.trees];
+  for (const [table, changes] of Changes.of(batch)) {
+    while (trees.length <= table) trees.push(undefined);
+    const builder = new TreeBuilder(source.codec, limits, store);
+    trees[table] = new TreeUpdate({ source, table, changes, builder, limits, remove }).run(trees[table]);
+  }
+  const root = { nextId, peakBytes: Math.max(before.peakBytes, dataBytes(trees)), trees };
+  output.add(rootTable, rootKey, encodeRoot(root));
+  return { batch: output.upTo(output.place), root };
+}
+
+interface UpdateParts {
+  readonly source: BlockSource;
+  readonly table: number;
+  readonly changes: Changes;
+  readonly builder: TreeBuilder;
+  readonly limits: BlockLimits;
+  remove(block: Reference): void;
+}
+
+/** A leaf is rewritten when this part of its rows or bytes is deleted. Until then its reference lists the rows. */
+const deletedShareMax = 1 / 3;
+
+/** Walks the old tree and the changes together, and feeds the builder. `lo` and `hi` are positions in the changes. */
+class TreeUpdate {
+  readonly #parts: UpdateParts;
+
+  constructor(parts: UpdateParts) {
+    this.#parts = parts;
+  }
+
+  run(tree: Tree | undefined): Tree | undefined {
+    const { changes, builder } = this.#parts;
+    if (tree === undefined) this.#addChanges(0, changes.count);
+    else this.#update({ key: emptyBytes, reference: tree.top }, tree.height, 0, changes.count);
+    return builder.finish();
+  }
+
+  #update(subtree: Subtree, height: number, lo: number, hi: number): void {
+    if (height === 1) this.#updateLeaf(subtree, lo, hi);
+    else this.#updateBranch(subtree.reference, height, lo, hi);
+  }
+
+  #updateBranch(reference: Reference, height: number, lo: number, hi: number): void {
+    const { source, table, changes, builder, remove } = this.#parts;
+    const branch = this.#decode(readBlock(source, table, reference));
+    remove(reference);
+    const endOf = (position: number, from: number): number =>
+      position + 1 < branch.count ? changes.lowerBound(branch.key(position + 1), from, hi) : hi;
+    let start = lo;
+    let end = endOf(0, lo);
+    for (let position = 0; position < branch.count; position++) {
+      const child = { key: branch.key(position), reference: branch.reference(position) };
+      const nextEnd = endOf(position + 1, end);
+      // A small block is merged with a neighbor that is rewritten anyway.
+      const isMerged =
+        builder.canAbsorb(child.reference, height - 1) || (nextEnd > end && this.#isSmall(child.reference, height - 1));
+      if (end > start || isMerged) this.#update(child, height - 1, start, end);
+      else builder.addSubtree(child, height - 1);
+      start = end;
+      end = nextEnd;
+    }
+  }
+
+  #updateLeaf({ key, reference }: Subtree, lo: number, hi: number): void {
+    const { source, table, builder, remove } = this.#parts;
+    const stored = readBlock(source, table, reference);
+    if (hi > lo && this.#isAppendToFull(stored, lo)) {
+      builder.addSubtree({ key, reference }, 1);
+      return this.#addChanges(lo, hi);
+    }
+    const marked = hi > lo ? this.#markDeleted(stored, reference, lo, hi) : undefined;
+    if (marked !== undefined && !isSparse(stored, marked)) return builder.addSubtree({ key, reference: marked }, 1);
+    remove(reference);
+    if (marked?.rows !== 0) this.#mergeLeaf(this.#decode(stored), reference, lo, hi);
+  }
+
+  /** Whether the change at `lo` follows all rows of the leaf, and would not fit into it. */
+  #isAppendToFull(leaf: Block, lo: number): boolean {
+    const { changes, limits } = this.#parts;
+    const value = changes.value(lo);
+    if (value === undefined || leaf.compare(leaf.count - 1, changes.key(lo)) >= 0) return false;
+    return leaf.count >= limits.leafRows || leaf.decodedSize + value.length > limits.leafBytes;
+  }
+
+  /** The leaf's reference after the changes; undefined unless all of them are deletions. */
+  #markDeleted(leaf: Block, reference: Reference, lo: number, hi: number): Reference | undefined {
+    const { changes, source } = this.#parts;
+    const deleted = [...reference.deleted];
+    const digest = new TableDigest();
+    digest.addAll(reference);
+    let { bytes } = reference;
+    for (let change = lo; change < hi; change++) {
+      if (changes.value(change) !== undefined) return undefined;
+      const position = leaf.find(changes.key(change));
+      if (position < 0 || isDeleted(reference, position)) continue;
+      deleted.push(position);
+      digest.remove(leaf.keyChecksum(position, source.codec), leaf.checksum(position));
+      bytes -= leaf.size(position);
+    }
+    const { rows, sum, weighted } = digest;
+    return { ...reference, rows, bytes, sum, weighted, deleted: Uint8Array.from(deleted) };
+  }
+
+  /** A row that stays keeps its stored checksum, whatever its value is by now. */
+  #mergeLeaf(leaf: Block, reference: Reference, lo: number, hi: number): void {
+    const { changes, builder } = this.#parts;
+    let next = lo;
+    for (let position = 0; position < leaf.count; position++) {
+      if (isDeleted(reference, position)) continue;
+      const key = leaf.key(position);
+      const end = changes.lowerBound(key, next, hi);
+      this.#addChanges(next, end);
+      next = end;
+      if (next < hi && leaf.compare(position, changes.key(next)) === 0) continue;
+      builder.addRow({ key, value: leaf.value(position), checksum: leaf.checksum(position) });
+    }
+    this.#addChanges(next, hi);
+  }
+
+  #addChanges(lo: number, hi: number): void {
+    const { changes, builder, source } = this.#parts;
+    const { crc32c } = source.codec;
+    for (let change = lo; change < hi; change++) {
+      const value = changes.value(change);
+      if (value === undefined) continue;
+      const key = changes.key(change);
+      builder.addRow({ key, value, checksum: crc32c(crc32c(0, key), value) | 0 });
+    }
+  }
+
+  #isSmall({ entries, rows, bytes }: Reference, height: number): boolean {
+    const { leafRows, leafBytes, branchEntries } = this.#parts.limits;
+    return height > 1 ? entries * 4 <= branchEntries : rows * 4 <= leafRows && bytes * 4 <= leafBytes;
+  }
+
+  /** The builder keeps views of it. */
+  #decode(stored: Block): Block {
+    return stored.decodeInto(new Uint8Array(stored.decodedSize), this.#parts.source.codec);
+  }
+}
+
+function isSparse(leaf: Block, { deleted, bytes }: Reference): boolean {
+  const deletedBytes = deleted.reduce((sum, position) => sum + leaf.size(position), 0);
+  return deleted.length >= leaf.count * deletedShareMax || deletedBytes >= (bytes + deletedBytes) * deletedShareMax;
+}
