@@ -38,6 +38,15 @@ export function answerBudget(memoryBytes: number): AnswerBudget {
 /** A call whose answer may be large. */
 export type Reader = Pick<ServerCall, "ended" | "connectionUnsentBytes" | "connectionSentBytes">;
 
+/** Responses of one connection that are held outside the transport, and counted with `add`. */
+export interface ResponseHolder {
+  readonly heldBytes: number;
+  /** A counter that grows while the client reads. */
+  readonly takenBytes: number;
+  /** Gives the responses up, because the client does not read them. */
+  evict(): void;
+}
+
 interface Waiter {
   readonly reader: Reader;
   readonly requestBytes: number;
@@ -59,6 +68,8 @@ const sliceMs = 2;
 export class AnswerGate {
   /** To end what is not taken: otherwise one client that reads nothing could keep all others from reading. */
   onStuck: (() => void) | undefined;
+  /** Those that hold bytes now; `onStuck` considers them beside the connections. */
+  readonly holders: Set<ResponseHolder> = new Set();
   /** Readers that had to wait, and those of them that were refused. */
   waitedCount = 0;
   refusedCount = 0;

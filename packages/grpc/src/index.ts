@@ -4,6 +4,7 @@ export {
   answerBudget,
   type GateClock,
   type Reader,
+  type ResponseHolder,
 } from "./answer-gate.js";
 export {
   type CallObserver,

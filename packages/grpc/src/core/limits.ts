@@ -10,6 +10,8 @@ export type LimitName =
   | "pings"
   | "request-timeout"
   | "stream-errors"
+  | "tls-handshake-timeout"
+  | "tls-handshakes"
   | "unread-responses";
 
 export interface KeepaliveLimits {

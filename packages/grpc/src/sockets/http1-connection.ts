@@ -20,7 +20,7 @@ export interface Http1ConnectionOptions {
   readonly headersTimeoutMs: number;
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  readonly onTimeout: () => void;
+  readonly onLimit: (limit: "header-size" | "request-timeout") => void;
 }
 
 type Chunk = { readonly chunk: Uint8Array | string; readonly encoding: BufferEncoding };
@@ -115,7 +115,9 @@ export class Http1Connection extends Duplex {
     done();
   }
 
-  override _destroy(_error: Error | null, done: (error: null) => void): void {
+  override _destroy(error: NodeJS.ErrnoException | null, done: (error: null) => void): void {
+    // `node:http` has responded with status 431.
+    if (error?.code === "HPE_HEADER_OVERFLOW") this.#options.onLimit("header-size");
     this.stopTimeout();
     this.#input = undefined;
     if (!this.#isDetached) this.socket.destroy();
@@ -164,7 +166,7 @@ export class Http1Connection extends Duplex {
   }
 
   #onTimeout(): void {
-    this.#options.onTimeout();
+    this.#options.onLimit("request-timeout");
     this.socket.write(requestTimeout);
     this.destroy();
   }

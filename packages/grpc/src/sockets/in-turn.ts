@@ -11,7 +11,8 @@ type Listener = (request: IncomingMessage, response: ServerResponse) => void;
 /** Requests that may wait on one connection; one more ends it. Node still parses the rest of that read, 64 KiB at most. */
 const waitingMax = 100;
 
-export function inTurn(listener: Listener): Listener {
+/** `onOverflow` is called before a connection with too many waiting requests is closed. */
+export function inTurn(listener: Listener, onOverflow?: (socket: Socket) => void): Listener {
   /** Behind the request that is being answered, by connection. */
   const waiting = new WeakMap<Socket, (() => void)[]>();
   return (request, response) => {
@@ -30,6 +31,9 @@ export function inTurn(listener: Listener): Listener {
     if (queue === undefined) {
       waiting.set(socket, []);
       begin();
-    } else if (queue.push(begin) > waitingMax) socket.destroy();
+    } else if (queue.push(begin) > waitingMax) {
+      onOverflow?.(socket);
+      socket.destroy();
+    }
   };
 }

@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import type { Server as HttpServer } from "node:http";
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket, TlsOptions } from "node:tls";
-import type { AnswerGate } from "../answer-gate.js";
+import type { AnswerGate, ResponseHolder } from "../answer-gate.js";
 import type { OnError, ServiceTable } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { type GrpcServices, grpcServices } from "../core/grpc-request.js";
@@ -86,6 +86,7 @@ export class GrpcServer {
   readonly #attached: Set<AttachedServer> = new Set();
   readonly #acceptors: Set<TlsAcceptor> = new Set();
   readonly #clients: Set<Client> = new Set();
+  readonly #holderProgress: WeakMap<ResponseHolder, ReadProgress> = new WeakMap();
   /** Mixed into the numbers that clients choose, before they become places in a table. */
   readonly #seed = randomInt(2 ** 32);
   #onIdle: (() => void) | undefined;
@@ -186,10 +187,13 @@ export class GrpcServer {
   #serverOf({ tls, guard, takesPlain = false, only }: PortService): (socket: Socket) => void {
     const accept = (socket: Socket): void => this.accept(socket, only);
     if (tls === undefined) return accept;
-    const { handshakesMax, handshakeTimeoutMs } = this.#options;
+    const { handshakesMax, handshakeTimeoutMs, onLimit } = this.#options;
     const protocols = ["h2", "http/1.1"];
     const onPlain = takesPlain ? accept : undefined;
-    const acceptor = new TlsAcceptor({ tls, guard, protocols, handshakesMax, handshakeTimeoutMs, onPlain }, accept);
+    const acceptor = new TlsAcceptor(
+      { tls, guard, protocols, handshakesMax, handshakeTimeoutMs, onPlain, onLimit },
+      accept,
+    );
     this.#acceptors.add(acceptor);
     // The number of connections is looked at before the handshake, which costs more than all the rest.
     return (socket) => {
@@ -237,7 +241,7 @@ export class GrpcServer {
     client.http1 = new Http1Connection(client.socket, received, {
       headersTimeoutMs: this.#limits.headersTimeoutMs,
       now: () => this.#timers.now(),
-      onTimeout: () => this.#options.onLimit?.("request-timeout", client.address),
+      onLimit: (limit) => this.#options.onLimit?.(limit, client.address),
     });
     this.#http1.emit("connection", client.http1);
   }
@@ -249,8 +253,20 @@ export class GrpcServer {
       if (connection === undefined || !progress.hasStalled(connection)) continue;
       if (connection.heldBytes > (worst?.heldBytes ?? 0)) worst = connection;
     }
+    const holder = this.#worstStalledHolder();
+    if (holder !== undefined && holder.heldBytes > (worst?.heldBytes ?? 0)) return holder.evict();
     worst?.reportLimit("unread-responses");
     worst?.fail(ErrorCode.enhanceYourCalm, "too many responses are not read");
+  }
+
+  #worstStalledHolder(): ResponseHolder | undefined {
+    let worst: ResponseHolder | undefined;
+    for (const holder of this.#options.answers?.holders ?? []) {
+      const progress = this.#holderProgress.get(holder) ?? new ReadProgress();
+      this.#holderProgress.set(holder, progress);
+      if (progress.hasStalled(holder) && holder.heldBytes > (worst?.heldBytes ?? 0)) worst = holder;
+    }
+    return worst;
   }
 
   #onClosed(client: Client): void {

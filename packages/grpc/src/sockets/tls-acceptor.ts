@@ -35,6 +35,8 @@ export interface TlsAcceptorOptions {
   readonly handshakeTimeoutMs?: number | undefined;
   /** Gets who begins with something else than a handshake; without it that is a handshake that fails. */
   readonly onPlain?: ((socket: Socket) => void) | undefined;
+  /** Called with the client's IP address when a handshake is ended because there are too many, or it takes too long. */
+  readonly onLimit?: ((limit: "tls-handshake-timeout" | "tls-handshakes", address: string) => void) | undefined;
 }
 
 /** The first byte of a TLS connection: a record with a part of the handshake. Source: RFC 8446 §5.1. */
@@ -51,6 +53,7 @@ export class TlsAcceptor {
   readonly #handshakeTimeoutMs: number;
   readonly #onSecure: (socket: TLSSocket) => void;
   readonly #onPlain: ((socket: Socket) => void) | undefined;
+  readonly #onLimit: TlsAcceptorOptions["onLimit"];
   /**
    * Who has not sent a whole hello, and who has: by address and port, the oldest first. Clients of unix sockets have
    * neither, and need no bound.
@@ -70,6 +73,7 @@ export class TlsAcceptor {
     this.#handshakeTimeoutMs = options.handshakeTimeoutMs ?? 10_000;
     this.#onSecure = onSecure;
     this.#onPlain = options.onPlain;
+    this.#onLimit = options.onLimit;
     this.#server = createServer({
       ...(options.protocols && { ALPNProtocols: [...options.protocols] }),
       minVersion: "TLSv1.2",
@@ -82,6 +86,8 @@ export class TlsAcceptor {
       if (secret !== undefined) this.#secrets.set(socket, secret);
     });
     this.#server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
+      const isLate = (error as NodeJS.ErrnoException).code === "ERR_TLS_HANDSHAKE_TIMEOUT";
+      if (isLate) this.#onLimit?.("tls-handshake-timeout", socket.remoteAddress ?? "");
       this.#guard?.handshakeFailed(error, socket);
       socket.destroy();
     });
@@ -91,7 +97,11 @@ export class TlsAcceptor {
   accept(socket: Socket): void {
     this.#count(socket);
     socket.on("error", () => socket.destroy());
-    receiveHello(socket, this.#handshakeTimeoutMs, ([firstByte]) => {
+    const onTimeout = (): void => {
+      this.#onLimit?.("tls-handshake-timeout", socket.remoteAddress ?? "");
+      socket.destroy();
+    };
+    receiveHello(socket, { timeoutMs: this.#handshakeTimeoutMs, onTimeout }, ([firstByte]) => {
       if (this.#silent.delete(nameOf(socket))) this.#heard.set(nameOf(socket), socket);
       if (this.#onPlain === undefined || firstByte === handshakeRecord) this.#begin(socket);
       else {
@@ -125,6 +135,7 @@ export class TlsAcceptor {
     if (this.#silent.size + this.#heard.size >= this.#handshakesMax) {
       const [oldest] = this.#silent.size > 0 ? this.#silent : this.#heard;
       this.#forget(oldest?.[0] ?? "");
+      this.#onLimit?.("tls-handshakes", oldest?.[1].remoteAddress ?? "");
       oldest?.[1].destroy();
     }
     this.#silent.set(client, socket);
@@ -157,11 +168,15 @@ export class TlsAcceptor {
  * Waits for the first record, which mostly is the client's whole hello, or for anything that is no handshake. `heard` sees
  * what has come and leaves it in the socket. Who takes longer is cut off, however often something comes.
  */
-function receiveHello(socket: Socket, timeoutMs: number, heard: (received: Buffer) => void): void {
+function receiveHello(
+  socket: Socket,
+  { timeoutMs, onTimeout }: { readonly timeoutMs: number; readonly onTimeout: () => void },
+  heard: (received: Buffer) => void,
+): void {
   let received: Buffer = Buffer.alloc(0);
   let isOver = false;
   // A loop that was held up reads what has come meanwhile before it judges.
-  const timeout = setTimeout(() => setImmediate(() => isOver || socket.destroy()), timeoutMs).unref();
+  const timeout = setTimeout(() => setImmediate(() => isOver || onTimeout()), timeoutMs).unref();
   const stop = (): void => {
     isOver = true;
     clearTimeout(timeout);

@@ -82,7 +82,7 @@ async function startProxy(flags: FlagValues, logger: Logger): Promise<void> {
   const services: ServiceTable = new Map([
     ...forwardingServices({ transport, order, pacer: new RangePacer(clients.pressure) }),
     ...reflectionServices,
-    [watch.watch.path, watchHandler(watches)],
+    [watch.watch.path, watchHandler(watches, (call) => clients.pressure.reportFullWatchStream(call))],
     ...(registry.advertised === "" ? [] : [[cluster.memberList.path, memberListHandler(registry)] as const]),
   ]);
   const http = createProxyHttp({ client, tls, watches, logger, pressure: clients.metrics });

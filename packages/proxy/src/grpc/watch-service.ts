@@ -14,13 +14,15 @@ const watchesMax = 100_000;
 const noWatchId = -1n;
 const tokenNames: ReadonlySet<string> = new Set(["authorization", "token"]);
 
-export function watchHandler(watches: SharedWatches): MethodHandler {
-  return { kind: "stream", open: (call) => new ProxiedStream(call, watches) };
+/** `onStreamFull` is called when a watch is refused because its stream has too many. */
+export function watchHandler(watches: SharedWatches, onStreamFull?: (call: ServerCall) => void): MethodHandler {
+  return { kind: "stream", open: (call) => new ProxiedStream(call, watches, () => onStreamFull?.(call)) };
 }
 
 class ProxiedStream implements StreamReceiver {
   readonly #call: ServerCall;
   readonly #watches: SharedWatches;
+  readonly #onFull: () => void;
   readonly #metadata: MetadataEntries;
   readonly #subscriptions: Map<bigint, Subscription> = new Map();
   /** Those whose events the caller does not take now: they begin again where they stopped. */
@@ -31,8 +33,9 @@ class ProxiedStream implements StreamReceiver {
   #isBlocked = false;
   #nextId = 0n;
 
-  constructor(call: ServerCall, watches: SharedWatches) {
+  constructor(call: ServerCall, watches: SharedWatches, onFull: () => void) {
     this.#call = call;
+    this.#onFull = onFull;
     this.#watches = watches;
     this.#metadata = call.metadata.filter(([name]) => tokenNames.has(name));
     call.onDrain(() => this.#resume());
@@ -109,7 +112,9 @@ class ProxiedStream implements StreamReceiver {
   #refusal(watchId: bigint): string | undefined {
     if (this.#subscriptions.has(watchId) && watchId !== 0n)
       return "mvcc: duplicate watch ID provided on the WatchStream";
-    return this.#subscriptions.size >= watchesMax ? errorSpecs.requestTooManyRequests.message : undefined;
+    if (this.#subscriptions.size < watchesMax) return undefined;
+    this.#onFull();
+    return errorSpecs.requestTooManyRequests.message;
   }
 
   #takeId(): bigint {

@@ -25,6 +25,7 @@ import { readConsoleFile } from "../platform/console-files.js";
 import { nodeGzip } from "../platform/gzip.js";
 import { memoryBytes } from "../platform/host.js";
 import type { LineWriter } from "../platform/line-writer.js";
+import { observePeerLimits } from "../platform/peer-http.js";
 import type { ClientPort, MemberPorts } from "../platform/ports.js";
 import { processFacts } from "../platform/process-facts.js";
 import { registerProcessMetrics } from "../platform/process-metrics.js";
@@ -69,12 +70,14 @@ export class ClientPorts {
     this.#tls = tls;
     this.#auditLines = auditLines;
     const pressure = new ClientPressure(env, member.metrics, memoryBytes());
+    observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
     const services = memberServices(member, this.#health, {
       maxTxnOps: config.maxTxnOps,
       maxRequestBytes: config.maxRequestBytes,
       strictReconfigCheck: config.strictReconfigCheck,
       progressNotifyMs: config.watchProgressNotifyIntervalMs,
       room: pressure,
+      onStreamFull: (call) => pressure.reportFullWatchStream(call),
       listeners: this.#listeners(member),
     });
     const registry = new MetricsRegistry(member.metrics, {
@@ -209,7 +212,13 @@ function clientServer(
     process: processFacts,
     gateway: config.enableGrpcGateway
       ? withWebSockets(
-          createGateway({ services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer }),
+          createGateway({
+            services,
+            requestBytesMax,
+            clock: env.clock,
+            writeBase64: nodeBase64Writer,
+            budget: pressure,
+          }),
           webSocketAcceptor(2 * requestBytesMax),
           env.logger,
         )

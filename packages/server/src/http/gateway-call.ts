@@ -17,6 +17,7 @@ import {
   slowClient,
 } from "@etcd-ts/grpc";
 import type { Timer } from "../env.js";
+import type { ConnectionBacklog, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";
 import type { MemberExchange } from "./guarded-exchange.js";
 import { type AnswerTools, JsonAnswer } from "./json-answer.js";
@@ -58,6 +59,8 @@ export interface GatewayCallOptions {
   readonly exchange: MemberExchange;
   readonly head: CallHead & { readonly kind: "ok" };
   readonly tools: AnswerTools;
+  /** Counts the responses that wait for the client. */
+  readonly backlog: ConnectionBacklog | undefined;
   /** Monotonic milliseconds. */
   readonly arrivedMs: number;
   /** Hears of the call once its handler gets it. */
@@ -71,7 +74,7 @@ export function refuseExchange(exchange: HttpExchange, { code, message }: Status
   exchange.respond(httpStatuses[code], headers, JSON.stringify({ code, message }));
 }
 
-export class GatewayCall implements ServerCall {
+export class GatewayCall implements ServerCall, HeldResponse {
   readonly path: string;
   readonly metadata: MetadataEntries;
   readonly peer: PeerInfo;
@@ -81,6 +84,7 @@ export class GatewayCall implements ServerCall {
   readonly #method: AnyMethod;
   readonly #exchange: MemberExchange;
   readonly #answer: JsonAnswer;
+  readonly #backlog: ConnectionBacklog | undefined;
   readonly #setTimer: GatewayCallOptions["setTimer"];
   #observer: CallObserver | undefined;
   /** What it knows the call by; undefined before it was told. */
@@ -91,7 +95,7 @@ export class GatewayCall implements ServerCall {
   #onCancel: (status: Status) => void = () => undefined;
   #onDrain: () => void = () => undefined;
 
-  constructor({ method, exchange, head, tools, arrivedMs, observer, setTimer }: GatewayCallOptions) {
+  constructor({ method, exchange, head, tools, backlog, arrivedMs, observer, setTimer }: GatewayCallOptions) {
     this.path = method.path;
     this.arrivedMs = arrivedMs;
     this.#observer = observer;
@@ -104,8 +108,16 @@ export class GatewayCall implements ServerCall {
     this.#exchange = exchange;
     this.#setTimer = setTimer;
     const shape = { typeName: method.response.typeName, headers: answered, streaming: method.serverStreaming };
-    this.#answer = new JsonAnswer(exchange, shape, tools, () => {
-      if (!this.ended) this.#onDrain();
+    this.#backlog = backlog;
+    this.#answer = new JsonAnswer(exchange, shape, tools, {
+      onDrain: () => {
+        if (!this.ended) this.#onDrain();
+      },
+      onProgress: (heldBytes, takenBytes) => {
+        if (backlog === undefined) return;
+        backlog.takenBytes += takenBytes;
+        backlog.hold(this, heldBytes);
+      },
     });
   }
 
@@ -143,6 +155,20 @@ export class GatewayCall implements ServerCall {
 
   get unsentBytes(): number {
     return this.#answer.unsentBytes;
+  }
+
+  get connectionUnsentBytes(): number {
+    return this.#backlog?.heldBytes ?? 0;
+  }
+
+  get connectionSentBytes(): number {
+    return this.#backlog?.takenBytes ?? 0;
+  }
+
+  /** Gives the response up, because its client does not read. */
+  abandon(): void {
+    this.#exchange.abort();
+    this.#cancel(slowClient);
   }
 
   send(sizeBytes: number, write: MessageWriter): boolean {
@@ -211,6 +237,7 @@ export class GatewayCall implements ServerCall {
   #send(pieces: readonly Uint8Array[]): boolean {
     this.#observer?.sent(sizeOfPieces(pieces));
     if (this.unsentBytes <= unsentBytesMax) return this.#answer.send(pieces);
+    this.#backlog?.reportUnread();
     this.#fail(slowClient);
     return false;
   }
@@ -243,6 +270,8 @@ export class GatewayCall implements ServerCall {
 
   /** The client is gone: nothing can be answered. */
   #cancel(status: Status): void {
+    // The response may still be leaving after the call has ended.
+    this.#backlog?.hold(this, 0);
     if (this.ended) return;
     this.#finish(status.code);
     this.#onCancel(status);

@@ -11,6 +11,7 @@ import { type MethodHandler, type ServiceTable, StatusCode } from "@etcd-ts/grpc
 import type { Clock } from "../env.js";
 import { Scheduler, schedulerOf } from "../scheduler/scheduler.js";
 import { answering } from "./answer.js";
+import { backlogOf, type GatewayBudget } from "./gateway-backlog.js";
 import { RequestReader, StreamBody, WholeBody } from "./gateway-body.js";
 import { deadlineExceeded, GatewayCall, refuseExchange } from "./gateway-call.js";
 import { readCallHead } from "./gateway-metadata.js";
@@ -25,6 +26,8 @@ export interface GatewayOptions {
   readonly requestBytesMax: number;
   readonly clock: Clock;
   readonly writeBase64: Base64Writer;
+  /** Without it responses are not counted. */
+  readonly budget?: GatewayBudget;
 }
 
 const notFound = answering(() => jsonError(404, StatusCode.notFound, "Not Found"));
@@ -63,7 +66,7 @@ interface Route {
 function startCall(
   { method, handler }: Route,
   exchange: MemberExchange,
-  { clock, requestBytesMax }: GatewayOptions,
+  { clock, requestBytesMax, budget }: GatewayOptions,
   tools: AnswerTools,
 ): void {
   const head = readCallHead(exchange.headers);
@@ -73,7 +76,8 @@ function startCall(
   if (head.timeoutMs !== undefined && head.timeoutMs < timeoutMsMin) return refuseExchange(exchange, deadlineExceeded);
   const setTimer = (delayMs: number, callback: () => void) => clock.setTimer(delayMs, callback);
   const { observer } = handler;
-  const call = new GatewayCall({ method, exchange, head, tools, arrivedMs: clock.now(), observer, setTimer });
+  const backlog = budget && backlogOf(budget, exchange.peer);
+  const call = new GatewayCall({ method, exchange, head, tools, backlog, arrivedMs: clock.now(), observer, setTimer });
   const reader = new RequestReader({
     typeName: method.request.typeName,
     exchange,

@@ -18,6 +18,13 @@ export interface AnswerTools {
   readonly writeBase64: Base64Writer;
 }
 
+export interface AnswerListener {
+  /** There is room again after `send` returned false. */
+  onDrain(): void;
+  /** `heldBytes` are in memory now, and the client has taken `takenBytes` more. */
+  onProgress(heldBytes: number, takenBytes: number): void;
+}
+
 export interface AnswerShape {
   /** Full name of the messages' type. */
   readonly typeName: string;
@@ -43,7 +50,7 @@ export class JsonAnswer {
   readonly #exchange: MemberExchange;
   readonly #shape: AnswerShape;
   readonly #tools: AnswerTools;
-  readonly #onDrain: () => void;
+  readonly #listener: AnswerListener;
   /** Not written to their end, the first one perhaps in part. */
   #messages: Message[] = [];
   #isFirstBegun = false;
@@ -57,17 +64,22 @@ export class JsonAnswer {
   #owesDrain = false;
   /** What comes behind the last message; undefined while there may be more. */
   #lastText: string | undefined;
+  /** Bytes of the last write, while the exchange has not passed them on. */
+  #chokedBytes = 0;
+  /** Bytes passed on since the listener was last told. */
+  #takenBytes = 0;
   /** Bytes of the messages that have not been written to their end. */
   unsentBytes = 0;
 
-  /** `onDrain` is called when there is room again after `send` returned false. */
-  constructor(exchange: MemberExchange, shape: AnswerShape, tools: AnswerTools, onDrain: () => void) {
+  constructor(exchange: MemberExchange, shape: AnswerShape, tools: AnswerTools, listener: AnswerListener) {
     this.#exchange = exchange;
     this.#shape = shape;
     this.#tools = tools;
-    this.#onDrain = onDrain;
+    this.#listener = listener;
     exchange.onDrain(() => {
       this.#isChoked = false;
+      this.#takenBytes += this.#chokedBytes;
+      this.#chokedBytes = 0;
       this.#goOn();
     });
   }
@@ -91,7 +103,10 @@ export class JsonAnswer {
     this.unsentBytes += sizeBytes;
     // Most messages are short, and leave at once.
     if (this.#messages.length === 1 && !this.#isChoked) this.#write();
-    if (this.#messages.length === 0 && !this.#isChoked) return true;
+    if (this.#messages.length === 0 && !this.#isChoked) {
+      this.#report();
+      return true;
+    }
     this.#owesDrain = true;
     this.#goOn();
     return false;
@@ -107,18 +122,40 @@ export class JsonAnswer {
   dropWaiting(): void {
     this.#messages.length = this.#isFirstBegun ? 1 : 0;
     this.unsentBytes = this.#messages[0]?.sizeBytes ?? 0;
+    this.#report();
+  }
+
+  #report(): void {
+    // The transport counts what it holds of an HTTP/2 stream.
+    const writtenBytes = this.#exchange.protocol === "HTTP/2.0" ? 0 : this.#chokedBytes;
+    const heldBytes = this.unsentBytes + (this.#line?.sizeBytes ?? 0) + writtenBytes;
+    this.#listener.onProgress(this.#exchange.ended ? 0 : heldBytes, this.#takenBytes);
+    this.#takenBytes = 0;
+  }
+
+  #wrote({ length }: Uint8Array, hasRoom: boolean): void {
+    this.#isChoked = !hasRoom;
+    if (hasRoom) this.#takenBytes += length;
+    else this.#chokedBytes = length;
   }
 
   #goOn(): void {
+    this.#advance();
+    this.#report();
+  }
+
+  #advance(): void {
     if (this.#isStepDue || this.#exchange.ended) return;
     if (this.#messages.length > 0) {
       if (!this.#isChoked) this.#scheduleWrite();
     } else if (this.#lastText !== undefined) {
+      // After the end nothing would tell when a long line has left.
+      if (this.#chokedBytes > chunk.length) return;
       if (this.#lastText !== "") this.#exchange.send(new TextEncoder().encode(this.#lastText));
       this.#exchange.end();
     } else if (this.#owesDrain && !this.#isChoked) {
       this.#owesDrain = false;
-      this.#onDrain();
+      this.#listener.onDrain();
     }
   }
 
@@ -144,7 +181,8 @@ export class JsonAnswer {
       if (!this.#isOpen) return this.#exchange.respond(200, headers, chunk.subarray(0, end));
     }
     this.open(200, headers);
-    this.#isChoked = !this.#exchange.send(chunk.subarray(0, end));
+    const part = chunk.subarray(0, end);
+    this.#wrote(part, this.#exchange.send(part));
   }
 
   #writeLine(message: Message): void {
@@ -154,7 +192,7 @@ export class JsonAnswer {
       const part = this.#encodeLinePart(json);
       if (this.#line === undefined && json.ended) {
         this.#dropFirst(message);
-        this.#isChoked = !this.#exchange.send(part);
+        this.#wrote(part, this.#exchange.send(part));
         return;
       }
       this.#line ??= new LongLine();
@@ -163,7 +201,7 @@ export class JsonAnswer {
     const line = this.#line.join();
     if (line === undefined) return;
     this.#dropFirst(message);
-    this.#isChoked = !(this.#exchange.give?.(line) ?? this.#exchange.send(line));
+    this.#wrote(line, this.#exchange.give?.(line) ?? this.#exchange.send(line));
   }
 
   /** A view of `chunk`. */
@@ -190,19 +228,19 @@ const joinedPartsMax = 8;
 /** A line whose length is known only when all its parts are there. */
 class LongLine {
   readonly #parts: Uint8Array[] = [];
-  #sizeBytes = 0;
+  sizeBytes = 0;
   #whole: Uint8Array | undefined;
   #joinedBytes = 0;
 
   /** Copies the part. */
   add(part: Uint8Array): void {
     this.#parts.push(part.slice());
-    this.#sizeBytes += part.length;
+    this.sizeBytes += part.length;
   }
 
   /** Joins some more parts; returns the line when all are joined. */
   join(): Uint8Array | undefined {
-    this.#whole ??= new Uint8Array(this.#sizeBytes);
+    this.#whole ??= new Uint8Array(this.sizeBytes);
     for (const part of this.#parts.splice(0, joinedPartsMax)) {
       this.#whole.set(part, this.#joinedBytes);
       this.#joinedBytes += part.length;

@@ -8,7 +8,7 @@ import http from "node:http";
 import { Agent as TlsAgent, request as tlsRequest } from "node:https";
 import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
-import { type BoundPort, enableKeepAlive, inTurn, TlsAcceptor, type TlsGuard } from "@etcd-ts/grpc";
+import { type BoundPort, enableKeepAlive, inTurn, type LimitName, TlsAcceptor, type TlsGuard } from "@etcd-ts/grpc";
 import { canonicalAddress, type DialTls, httpDialer, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
@@ -47,6 +47,23 @@ const defaultLimits: ConnectionLimits = {
   keepAliveTimeoutMs: 300_000,
   checkIntervalMs: 5000,
 };
+
+/** Called with the IP address of a connection that has reached a limit of a peer port. */
+export type PeerLimitListener = (limit: LimitName | "peer-connections" | "pipelined-requests", address: string) => void;
+
+/** A network exists before its member's metrics do. */
+const limitListeners = new WeakMap<Network, PeerLimitListener>();
+
+/** Has no effect on a network that `createNetwork` did not make. */
+export function observePeerLimits(network: Network, listener: PeerLimitListener): void {
+  limitListeners.set(network, listener);
+}
+
+/** The errors with which `node:http` closes a connection that has reached a limit. */
+const limitsByCode: ReadonlyMap<unknown, LimitName> = new Map([
+  ["HPE_HEADER_OVERFLOW", "header-size"],
+  ["ERR_HTTP_REQUEST_TIMEOUT", "request-timeout"],
+]);
 
 function flatten(headers: http.IncomingHttpHeaders): Record<string, string> {
   const flat: Record<string, string> = {};
@@ -236,7 +253,8 @@ export function createNetwork(
     http: Object.assign(new http.Agent(agentOptions), { createConnection: httpDialer() }),
     https: Object.assign(new TlsAgent(agentOptions), { createConnection: httpDialer(() => tls?.client() ?? {}) }),
   };
-  return {
+  const onLimit: PeerLimitListener = (limit, address) => limitListeners.get(network)?.(limit, address);
+  const network: Network = {
     post: (options) => sendPost(options, agents).catch(throwInGoWords),
 
     async openStream(options): Promise<PeerStream> {
@@ -251,9 +269,10 @@ export function createNetwork(
       const url = parseUrl(text);
       if (url.kind === "invalid") throw new Error(url.message);
       const port = ports.get(text) ?? (await bindUrl(url.url));
-      return servePort(port, handler, { tls: isOverTls(url.url) ? tls : undefined, limits });
+      return servePort(port, handler, { tls: isOverTls(url.url) ? tls : undefined, limits, onLimit });
     },
   };
+  return network;
 }
 
 /** A peer's TLS alert is logged as `remote error: tls: ...`, which operators search for. */
@@ -291,12 +310,19 @@ type Handler = (incoming: http.IncomingMessage, response: http.ServerResponse) =
 function servePort(
   port: BoundPort,
   handler: (request: ServedRequest) => void,
-  { tls, limits }: { readonly tls: PeerTls | undefined; readonly limits: ConnectionLimits },
+  {
+    tls,
+    limits,
+    onLimit,
+  }: { readonly tls: PeerTls | undefined; readonly limits: ConnectionLimits; readonly onLimit: PeerLimitListener },
 ): Listener {
-  const serve: Handler = inTurn((incoming, response) => {
-    response.socket?.setNoDelay(true);
-    handler(served(incoming, response));
-  });
+  const serve: Handler = inTurn(
+    (incoming, response) => {
+      response.socket?.setNoDelay(true);
+      handler(served(incoming, response));
+    },
+    (socket) => onLimit("pipelined-requests", socket.remoteAddress ?? ""),
+  );
   const options: http.ServerOptions = {
     maxHeaderSize: headerBytesMax,
     headersTimeout: limits.headersTimeoutMs,
@@ -306,14 +332,23 @@ function servePort(
     requestTimeout: 0,
   };
   const server = http.createServer(options, serve);
-  const serveSocket = (socket: Socket): void => void server.emit("connection", socket);
+  const serveSocket = (socket: Socket): void => {
+    const address = socket.remoteAddress ?? "";
+    socket.on("error", ({ code }: NodeJS.ErrnoException) => {
+      const limit = limitsByCode.get(code);
+      if (limit !== undefined) onLimit(limit, address);
+    });
+    server.emit("connection", socket);
+  };
   const acceptor =
-    tls && new TlsAcceptor({ tls: () => tls.server(), guard: tls.guard, protocols: ["http/1.1"] }, serveSocket);
+    tls &&
+    new TlsAcceptor({ tls: () => tls.server(), guard: tls.guard, protocols: ["http/1.1"], onLimit }, serveSocket);
   // Its limits are looked after from the moment a server listens, which this one never does by itself.
   server.emit("listening");
   const sockets = new Set<Socket>();
   port.serve((socket) => {
     if (sockets.size >= connectionsMax) {
+      onLimit("peer-connections", socket.remoteAddress ?? "");
       socket.destroy();
       return;
     }

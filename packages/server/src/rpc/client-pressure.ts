@@ -9,6 +9,7 @@ import {
   type GateClock,
   type GrpcServerOptions,
   type LimitName,
+  type PeerInfo,
   type PlacesObserver,
   type ServerCall,
 } from "@etcd-ts/grpc";
@@ -25,8 +26,11 @@ type ClientLimit =
   | "connections"
   | "connections-per-address"
   | "idle-connections"
+  | "peer-connections"
+  | "pipelined-requests"
   | "request-queue"
-  | "response-budget";
+  | "response-budget"
+  | "watchers";
 
 /** What is logged, by the label of the metric. */
 export const limitMessages: Readonly<Record<ClientLimit, string>> = {
@@ -38,12 +42,17 @@ export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "idle-connections": "closed the connection that was idle longest: the connection limit is reached",
   "ineffective-frames": "closed a connection: its client sends too many HTTP/2 frames without effect",
   "partial-messages": "refused a request: its connection has too many bytes of incomplete messages",
+  "peer-connections": "refused a connection to a peer port: it has too many",
   pings: "closed a connection: its client pings more often than --grpc-keepalive-min-time allows, or without a call",
+  "pipelined-requests": "closed a connection to a peer port: too many of its requests are waiting",
   "request-queue": "refused a request: too many of its kind are waiting",
   "request-timeout": "ended a request: the client did not finish sending it in time",
   "response-budget": "refused a read: clients do not read the responses they have requested",
   "stream-errors": "closed a connection: its client breaks the HTTP/2 protocol on too many streams",
+  "tls-handshake-timeout": "closed a connection: its TLS handshake took too long",
+  "tls-handshakes": "closed a connection: too many TLS handshakes are in progress",
   "unread-responses": "ended a stream or connection: its client does not read the responses",
+  watchers: "refused a watch: its stream has too many watchers",
 };
 
 export type PressureMetrics = Pick<
@@ -110,6 +119,18 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
 
   reportOverload(call: ServerCall): void {
     this.#reached("request-queue", { "remote-addr": call.peer.address, method: call.path });
+  }
+
+  reportUnread(peer: PeerInfo): void {
+    this.#reached("unread-responses", { "remote-addr": peer.address });
+  }
+
+  reportFullWatchStream(call: ServerCall): void {
+    this.#reached("watchers", { "remote-addr": call.peer.address });
+  }
+
+  reportPeerLimit(limit: ClientLimit, address: string): void {
+    this.#reached(limit, { endpoint: "peer", "remote-ip": address });
   }
 
   /** For a scrape. */

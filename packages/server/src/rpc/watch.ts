@@ -21,6 +21,8 @@ export interface WatchServiceOptions {
   readonly maxRequestBytes: number;
   /** 0 = the default. */
   readonly progressNotifyMs: number;
+  /** Called when a watcher is refused because its stream has too many. */
+  readonly onStreamFull?: ((call: ServerCall) => void) | undefined;
 }
 
 /** Part of the interval by which streams differ, so that their notifications do not come all at once. */
@@ -52,7 +54,7 @@ export function watchServices(member: WatchedMember, options: WatchServiceOption
   const fragmentBytes = options.maxRequestBytes + limits.grpcOverheadBytes;
   const open = (context: Context): StreamReceiver => {
     const progressIntervalMs = intervalMs + member.random.integer(Math.ceil(intervalMs * jitter));
-    return openWatch(member, context, { progressIntervalMs, fragmentBytes });
+    return openWatch(member, context, { progressIntervalMs, fragmentBytes, onStreamFull: options.onStreamFull });
   };
   return new Map([[watch.watch.path, { kind: "stream", open }]]);
 }
@@ -65,7 +67,13 @@ function fitsConnection(call: ServerCall, eventBytes: number): boolean {
 function openWatch(
   member: WatchedMember,
   context: Context,
-  options: { readonly progressIntervalMs: number; readonly fragmentBytes: number },
+  {
+    onStreamFull,
+    ...options
+  }: { readonly progressIntervalMs: number; readonly fragmentBytes: number } & Pick<
+    WatchServiceOptions,
+    "onStreamFull"
+  >,
 ): StreamReceiver {
   const { call } = context;
   const hub = member.watchHub;
@@ -77,6 +85,7 @@ function openWatch(
       return member.requests.refusal(context, { refusal: (auth, caller) => auth.refuseRange(caller, ...range) });
     },
     currentRevision: () => member.mvcc.currentRevision(),
+    onFull: () => onStreamFull?.(call),
   });
   const reconsider = permissionCheck(member, context, session);
   let blocked = false;

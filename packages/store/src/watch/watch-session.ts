@@ -22,6 +22,8 @@ export interface WatchSessionOptions {
   readonly currentRevision: () => number;
   /** How many watchers the stream may have; default in limits.ts. */
   readonly watchersMax?: number;
+  /** Called when a watcher is refused because the stream has that many. */
+  readonly onFull?: () => void;
 }
 
 const filterNoPut = 0;
@@ -40,6 +42,7 @@ export class WatchSession {
   readonly #authorize: (key: Uint8Array, rangeEnd: Uint8Array) => Reason | undefined;
   readonly #currentRevision: () => number;
   readonly #watchersMax: number;
+  readonly #onFull: (() => void) | undefined;
   /** The next automatic id. */
   #nextId = 0n;
 
@@ -49,6 +52,7 @@ export class WatchSession {
     this.#authorize = options.authorize;
     this.#currentRevision = options.currentRevision;
     this.#watchersMax = options.watchersMax ?? streamWatchersMax;
+    this.#onFull = options.onFull;
   }
 
   /**
@@ -117,8 +121,9 @@ export class WatchSession {
     if (denied !== undefined) return deniedText(denied);
     if (rangeEnd.length > 0 && !isUnbounded(rangeEnd) && compareBytes(key, rangeEnd) >= 0) return refusals.emptyRange;
     if (request.watchId !== 0n && this.#stream.watcher(request.watchId) !== undefined) return refusals.duplicateId;
-    if (this.#stream.watcherCount >= this.#watchersMax) return errorSpecs.requestTooManyRequests.message;
-    return undefined;
+    if (this.#stream.watcherCount < this.#watchersMax) return undefined;
+    this.#onFull?.();
+    return errorSpecs.requestTooManyRequests.message;
   }
 
   #takeId(): bigint {

@@ -1,0 +1,41 @@
+import type { AddressInfo } from "node:net";
+import { connect } from "node:net";
+import { kv, messageBytes, writeBase64 } from "@etcd-ts/api";
+import { AnswerGate, answerBudget, GrpcServer, type MethodHandler } from "@etcd-ts/grpc";
+import { expect, test } from "vitest";
+import type { Clock } from "../env.js";
+import { LogLines } from "../rpc/testing/fake-call.js";
+import { createGateway } from "./gateway.js";
+import { guarding } from "./guarded-exchange.js";
+
+test("a client that does not read its JSON response is disconnected when others wait for the budget", async () => {
+  // A hundred times as fast, so that three samples of the clients' progress take 30 ms.
+  const clock = {
+    now: () => performance.now(),
+    defer: (callback: () => void) => void setImmediate(callback),
+    setTimer(delayMs: number, callback: () => void) {
+      const timer = setTimeout(callback, delayMs / 100);
+      return { cancel: () => clearTimeout(timer) };
+    },
+  } as Clock;
+  const answers = new AnswerGate(clock, answerBudget(0), (error) => expect.fail(String(error)));
+  const response = messageBytes(kv.range.response, { kvs: [{ value: new Uint8Array(40_000_000) }] });
+  const handler: MethodHandler = { kind: "unary", handle: (call) => call.respondPieces([response]) };
+  const unread: string[] = [];
+  const budget = { answers, reportUnread: ({ address }: { address: string }) => void unread.push(address) };
+  const services = new Map([[kv.range.path, handler]]);
+  const gateway = createGateway({ services, requestBytesMax: 1000, clock, writeBase64, budget });
+  const server = new GrpcServer({ services: new Map(), http: guarding(gateway, new LogLines()), answers });
+  const { port } = (await server.listen({ host: "127.0.0.1", port: 0 })) as AddressInfo;
+  const socket = connect(port, "127.0.0.1").on("error", () => undefined);
+  try {
+    socket.write("POST /v3/kv/range HTTP/1.1\r\nhost: x\r\ncontent-length: 2\r\n\r\n{}");
+    await expect.poll(() => answers.admits({ ended: false }), { timeout: 20_000 }).toBe(false);
+    await new Promise<void>((read, refuse) => answers.wait({ ended: false }, 0, { read, refuse }));
+    expect(unread).toEqual([`127.0.0.1:${socket.localPort}`]);
+    expect([answers.heldBytes, answers.holders.size]).toEqual([0, 0]);
+  } finally {
+    socket.destroy();
+    await server.close(0);
+  }
+});

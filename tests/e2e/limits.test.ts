@@ -1,0 +1,93 @@
+/** A limit that is reached is counted and logged, on the client and the peer port. */
+
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { Authority } from "../../harness/authority.js";
+import { Member } from "../../harness/member.js";
+import { freePort } from "../../harness/ports.js";
+import { repository } from "../../harness/repository.js";
+
+const directory = mkdtempSync(join(tmpdir(), "etcd-limits-"));
+const sockets: Socket[] = [];
+const patiently = { timeout: 60_000 };
+let member: Member;
+let tlsPort: number;
+
+beforeAll(async () => {
+  const { certificate, key } = new Authority(directory, "authority").sign("member");
+  const clientPort = await freePort();
+  tlsPort = await freePort();
+  const urls = `http://127.0.0.1:${clientPort},https://127.0.0.1:${tlsPort}`;
+  const flags = ["--listen-client-urls", urls, "--cert-file", certificate, "--key-file", key];
+  const command = [process.execPath, join(repository, "bin/etcd")];
+  member = await Member.start({ name: "limits", command, clientPort, flags });
+});
+
+afterEach(() => {
+  for (const socket of sockets.splice(0)) socket.destroy();
+});
+
+afterAll(async () => {
+  await member?.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+function open(port: number, text = ""): Socket {
+  const socket = connect(port, "127.0.0.1").on("error", () => undefined);
+  sockets.push(socket);
+  socket.write(text);
+  return socket;
+}
+
+const post = (path: string, body: string): string =>
+  `POST ${path} HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+
+async function metric(name: string): Promise<number> {
+  const lines = (await member.get("/metrics"))?.body.split("\n") ?? [];
+  return Number(lines.find((line) => line.startsWith(`${name} `))?.split(" ")[1]);
+}
+
+async function expectReached(limit: string, count = 1): Promise<void> {
+  await expect.poll(() => metric(`etcd_ts_client_limits_reached_total{limit="${limit}"}`), patiently).toBe(count);
+  await expect.poll(() => readFileSync(member.logFile, "utf8"), patiently).toContain(`"limit":"${limit}"`);
+}
+
+test("headers that are too large", async () => {
+  const request = (bytes: number): string => `GET /version HTTP/1.1\r\nx: ${"x".repeat(bytes)}\r\n\r\n`;
+  open(member.peerPort, request(17_000));
+  await expectReached("header-size");
+  expect(readFileSync(member.logFile, "utf8")).toContain('"endpoint":"peer"');
+  open(member.port, request(1_100_000));
+  await expectReached("header-size", 2);
+});
+
+test("too many pipelined requests on a peer port", async () => {
+  open(member.peerPort, "GET /version HTTP/1.1\r\nhost: x\r\n\r\n".repeat(200));
+  await expectReached("pipelined-requests");
+});
+
+test("too many TLS handshakes", async () => {
+  await Promise.all(Array.from({ length: 513 }, () => once(open(tlsPort), "connect")));
+  await expectReached("tls-handshakes");
+});
+
+test("too many watchers on a stream", async () => {
+  open(member.port, post("/v3/watch", '{"create_request":{"key":"YQ=="}}\n'.repeat(100_001))).resume();
+  await expectReached("watchers");
+}, 120_000);
+
+test("a JSON response counts in the response budget until it is read or its client leaves", async () => {
+  const value = Buffer.alloc(1_000_000).toString("base64");
+  for (let n = 0; n < 16; n++) await member.post("/v3/kv/put", JSON.stringify({ key: btoa(`k${n}`), value }));
+  const held = (): Promise<number> => metric("etcd_ts_client_answer_bytes");
+  for (const release of ["resume", "destroy"] as const) {
+    const socket = open(member.port, post("/v3/kv/range", JSON.stringify({ key: btoa("k"), range_end: btoa("l") })));
+    await expect.poll(held, patiently).toBeGreaterThan(16_000_000);
+    socket[release]();
+    await expect.poll(held, patiently).toBe(0);
+  }
+});
