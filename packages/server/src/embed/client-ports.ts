@@ -198,6 +198,7 @@ function clientServer(
   { services, parts, lastHour, cluster, consoleQueue }: ClientServerParts,
 ): GrpcServer {
   const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
+  const gatewayOptions = { services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer };
   const http = createClientHandler({
     ...parts,
     access: {
@@ -212,13 +213,7 @@ function clientServer(
     process: processFacts,
     gateway: config.enableGrpcGateway
       ? withWebSockets(
-          createGateway({
-            services,
-            requestBytesMax,
-            clock: env.clock,
-            writeBase64: nodeBase64Writer,
-            budget: pressure,
-          }),
+          createGateway({ ...gatewayOptions, budget: pressure }),
           webSocketAcceptor(2 * requestBytesMax),
           env.logger,
         )

@@ -64,16 +64,15 @@ function fitsConnection(call: ServerCall, eventBytes: number): boolean {
   return eventBytes === 0 || call.canSend?.(eventBytes) !== false;
 }
 
+interface StreamOptions extends Pick<WatchServiceOptions, "onStreamFull"> {
+  readonly progressIntervalMs: number;
+  readonly fragmentBytes: number;
+}
+
 function openWatch(
   member: WatchedMember,
   context: Context,
-  {
-    onStreamFull,
-    ...options
-  }: { readonly progressIntervalMs: number; readonly fragmentBytes: number } & Pick<
-    WatchServiceOptions,
-    "onStreamFull"
-  >,
+  { onStreamFull, ...options }: StreamOptions,
 ): StreamReceiver {
   const { call } = context;
   const hub = member.watchHub;
