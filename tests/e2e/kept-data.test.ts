@@ -1,7 +1,7 @@
 /** What earlier builds wrote: this one has all of it, and goes on with it. */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -29,6 +29,7 @@ test.each(readdirSync(data))("data of %s", async (name) => {
   try {
     const url = `http://${member.endpoint}`;
     expect(await contentsOf(url)).toEqual(contents);
+    expect(readFileSync(join(directory, "member/CURRENT"), "utf8")).toMatch(/ 2\n$/);
     const put = { key: btoa("new"), value: btoa("x") };
     expect((await fetch(`${url}/v3/kv/put`, { method: "POST", body: JSON.stringify(put) })).status).toBe(200);
     await member.stop({ force: true });

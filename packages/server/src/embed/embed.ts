@@ -12,6 +12,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import { startFields } from "../config/start-fields.js";
 import type { Env } from "../env.js";
 import { BackupSchedule } from "../maintenance/backup-schedule.js";
+import { migrateFormat } from "../maintenance/format-migration.js";
 import { Scrubber } from "../maintenance/scrubber.js";
 import { SpaceSurvey } from "../maintenance/space-survey.js";
 import type { Member } from "../member/member.js";
@@ -113,6 +114,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     assembled.versions.start();
     const clientUrls = clients.advertisedUrls;
     await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
+    await migrateFormat(member);
     clients.serve();
     crashes.serving();
     backups?.start();
@@ -176,7 +178,8 @@ async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surr
 
 /** Source: etcd server/etcdserver/bootstrap.go maybeDefragBackend. */
 async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes }: MemberConfig): Promise<void> {
-  if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined) return;
+  // The migration of format 1 defragments, after the data was compared with the peers'.
+  if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined || member.database.format === 1) return;
   const size = member.backend.sizeBytes();
   const inUse = member.backend.sizeInUseBytes();
   if (size - inUse < bootstrapDefragThresholdBytes) {
@@ -211,7 +214,9 @@ function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule 
 /** Compares the data with the others' and joins them; from then on the member votes, applies and watches over itself. */
 async function takePart(assembled: AssembledMember, config: MemberConfig): Promise<void> {
   const { member, corruption, repairer } = assembled;
-  const inconsistency = config.featureGates.InitialCorruptCheck ? await corruption.checkInitially() : undefined;
+  // A migration gives the rows new checksums, whatever they hold.
+  const compares = config.featureGates.InitialCorruptCheck || member.database.format === 1;
+  const inconsistency = compares ? await corruption.checkInitially() : undefined;
   if (inconsistency !== undefined) member.quarantine.outvoted(inconsistency);
   await assembled.connect(config.listenPeerUrls.map((url) => url.text));
   member.start();
