@@ -13,7 +13,7 @@ export interface Figures {
 
 export interface Line {
   readonly name: string;
-  readonly unit: "/s" | "ms" | "MB" | "s" | "%";
+  readonly unit: "/s" | "ms" | "MB" | "s" | "%" | "B" | "";
   readonly ours: Figures;
   readonly peer: Figures;
   readonly ratio: number;
@@ -91,7 +91,7 @@ function cells(line: Line): string[] {
     line.name,
     `${figure(ours.value)} ${line.unit}`,
     `${figure(peer.value)} ${line.unit}`,
-    line.ratio.toFixed(2),
+    Number.isNaN(line.ratio) ? "" : line.ratio.toFixed(2),
     line.target === undefined ? "" : `${line.lessIsBetter ? "≤" : "≥"} ${line.target}`,
     isMet(line) ? "" : "missed",
     ...[ours.cpuSecondsPer100k, peer.cpuSecondsPer100k].map((value) => optional(value, 2)),
@@ -105,6 +105,7 @@ function cells(line: Line): string[] {
 }
 
 function figure(value: number): string {
+  if (Number.isNaN(value)) return "-";
   return value >= 100 ? Math.round(value).toLocaleString("en-US").replaceAll(",", " ") : value.toPrecision(3);
 }
 

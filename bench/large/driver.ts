@@ -1,0 +1,122 @@
+/** Runs etcd's own Go client (tests/interop/go/largeload) and feeds it the same generated records for either server. */
+
+import { execFile, spawn } from "node:child_process";
+import { createCipheriv } from "node:crypto";
+import { once } from "node:events";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
+import { promisify } from "node:util";
+import { repository } from "../../harness/repository.js";
+import { type Pod, pod, podPrefix } from "./pods.js";
+
+export interface Dataset {
+  readonly name: string;
+  readonly prefix: string;
+  /** Of key and value together. */
+  readonly meanBytes: number;
+  record(number: number, version: number): Pod;
+}
+
+export interface Driven {
+  readonly failed: number;
+  readonly firstError: string;
+  readonly p99Ms: number;
+  readonly ms: number;
+}
+
+export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, record: pod };
+export const randomValues: Dataset = randomDataset("random 2 kB values", "/random/", 2048);
+export const smallWrites: Dataset = randomDataset("small writes", "/writes/", 224);
+export const smallKeys: Dataset = randomDataset("small keys", "/small/", 16);
+
+/** Keys have 45 bytes and come in no order. Values cannot be compressed. */
+function randomDataset(name: string, prefix: string, valueBytes: number): Dataset {
+  const zeros = Buffer.alloc(valueBytes);
+  const stream = (): ReturnType<typeof createCipheriv> =>
+    createCipheriv("aes-128-ctr", Buffer.alloc(16), Buffer.alloc(16));
+  let random = stream();
+  return {
+    name,
+    prefix,
+    meanBytes: 45 + valueBytes,
+    record: (number, version) => {
+      // Each server's data begins with this record, so that both get the same bytes.
+      if (number === 0 && version === 0) random = stream();
+      const id = (Math.imul(number, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
+      const key = `${prefix}tenant-${id.slice(0, 3)}/objects/${id}-`.padEnd(45, String(number));
+      return { key: Buffer.from(key), value: random.update(zeros) };
+    },
+  };
+}
+
+const program = join(repository, "build", "largeload");
+
+/** Needs Go. */
+export async function buildDriver(): Promise<void> {
+  const options = { cwd: join(repository, "tests/interop/go"), env: { ...process.env, CGO_ENABLED: "0" } };
+  await promisify(execFile)("go", ["build", "-mod=readonly", "-trimpath", "-o", program, "./largeload"], options);
+}
+
+/** Writes records 0 to `count`, `versions` times over. */
+export function fill(
+  endpoint: string,
+  data: Dataset,
+  count: number,
+  { versions = 1, txnPuts = 100 } = {},
+): Promise<Driven> {
+  function* records(): Generator<Pod> {
+    for (let version = 0; version < versions; version++) {
+      for (let number = 0; number < count; number++) yield data.record(number, version);
+    }
+  }
+  return drive([endpoint, "fill", String(txnPuts)], records());
+}
+
+/** 1,000 updates and 1,000 gets a second all over the keys, paged lists and a watch, while `goesOn` of the updates so far. */
+export function load(
+  endpoint: string,
+  data: Dataset,
+  count: number,
+  goesOn: (updates: number) => boolean,
+): Promise<Driven> {
+  function* records(): Generator<Pod> {
+    for (let i = 0; goesOn(i); i++) {
+      yield data.record((i * 1_000_003) % count, 2 + Math.floor(i / count));
+      yield { key: data.record((i * 7_368_787 + 1) % count, 1).key, value: Buffer.alloc(0) };
+    }
+  }
+  return drive([endpoint, "load", data.prefix], records());
+}
+
+export async function compact(endpoint: string): Promise<number> {
+  const { failed, firstError, ms } = await drive([endpoint, "compact"], []);
+  if (failed > 0) throw new Error(`the compaction failed: ${firstError}`);
+  return ms;
+}
+
+async function drive(args: readonly string[], records: Iterable<Pod>): Promise<Driven> {
+  const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
+  const input = pipeline(Readable.from(framed(records), { highWaterMark: 1 }), child.stdin);
+  const [output, [code]] = await Promise.all([text(child.stdout), once(child, "close"), input]);
+  if (code !== 0) throw new Error(`largeload ${args.join(" ")} exited with ${code}`);
+  return JSON.parse(output) as Driven;
+}
+
+function* framed(records: Iterable<Pod>): Generator<Buffer> {
+  let parts: Buffer[] = [];
+  let bytes = 0;
+  for (const { key, value } of records) {
+    const sizes = Buffer.allocUnsafe(8);
+    sizes.writeUInt32BE(key.length, 0);
+    sizes.writeUInt32BE(value.length, 4);
+    parts.push(sizes, key, value);
+    bytes += key.length + value.length;
+    if (bytes < 32 * 1024) continue;
+    yield Buffer.concat(parts);
+    parts = [];
+    bytes = 0;
+  }
+  if (parts.length > 0) yield Buffer.concat(parts);
+}

@@ -1,0 +1,223 @@
+/** What is done to one server. Ours and the peer go through the same steps with the same flags, one after the other. */
+
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { Member, type MemberOptions } from "../../harness/member.js";
+import { freePort } from "../../harness/ports.js";
+import { Trio } from "../../harness/trio.js";
+import type { Line } from "../table.js";
+import {
+  compact,
+  type Dataset,
+  type Driven,
+  fill,
+  load,
+  pods,
+  randomValues,
+  smallKeys,
+  smallWrites,
+} from "./driver.js";
+
+/** One figure of one server. */
+export interface Figure {
+  readonly name: string;
+  readonly unit: Line["unit"];
+  readonly value: number;
+  /** Ours divided by the peer's, at most. */
+  readonly ratioMax?: number;
+  /** Ours, at most. */
+  readonly valueMax?: number;
+}
+
+export interface Run {
+  readonly server: MemberOptions;
+  /** Bytes of keys and values, history included. */
+  readonly bytes: number;
+  /** 2: half of the bytes are history. */
+  readonly versions: number;
+  readonly loadSeconds: number;
+  wants(row: string): boolean;
+  report(figure: Figure): void;
+}
+
+const missedWrites = 30_000;
+/** Both servers have committed their databases by then. */
+const settleMs = 2000;
+
+export async function oneMember(data: Dataset, run: Run): Promise<void> {
+  const count = Math.ceil(run.bytes / run.versions / data.meanBytes);
+  const report = (name: string, figure: Omit<Figure, "name">): void =>
+    run.report({ name: `${data.name}: ${name}`, ...figure });
+  const member = await Member.start(run.server);
+  try {
+    const wal = join(member.dataDirectory, "member", "wal");
+    let walBytes = 0;
+    const sampler = setInterval(() => {
+      walBytes = Math.max(walBytes, diskBytes(wal));
+    }, 200);
+    const filled = await fill(member.endpoint, data, count, run)
+      .then((driven) => delay(settleMs, driven))
+      .finally(() => clearInterval(sampler));
+    report("time to fill", { unit: "s", value: filled.ms / 1000 });
+    report("failed transactions while filling", { unit: "", value: failures(filled), valueMax: 0 });
+    if (run.wants("size")) {
+      const value = (diskBytes(member.dataDirectory) - diskBytes(wal)) / 1e6;
+      report("data directory without the WAL", { unit: "MB", value, ratioMax: data === pods ? 0.35 : 0.6 });
+      report("largest WAL while filling", { unit: "MB", value: walBytes / 1e6, valueMax: 1000 });
+    }
+    if (run.wants("load")) {
+      const loaded = await load(member.endpoint, data, count, (updates) => updates < run.loadSeconds * 1000);
+      report("update p99 under load", { unit: "ms", value: loaded.p99Ms });
+      report("failed calls under load", { unit: "", value: failures(loaded), valueMax: 0 });
+    }
+    if (run.wants("memory")) {
+      report("memory without mapped files", { unit: "MB", value: anonymousBytes(member) / 1e6, valueMax: 2000 });
+    }
+    if (run.wants("restart")) {
+      await member.stop({ force: true });
+      report("restart after kill -9", { unit: "ms", value: await member.boot(), ratioMax: 0.1 });
+    }
+    if (run.wants("compaction")) {
+      // The history of the steps before must not count.
+      await compact(member.endpoint);
+      await load(member.endpoint, data, count, (updates) => updates < 3000);
+      report("physical compaction of 3,000 revisions", {
+        unit: "ms",
+        value: await compact(member.endpoint),
+        ratioMax: 0.1,
+      });
+    }
+  } finally {
+    await member.close();
+  }
+}
+
+/** One key for each 200 bytes of the size: 50 million at 10 GB. */
+export async function manyKeys(run: Run): Promise<void> {
+  const count = Math.ceil(run.bytes / 200);
+  const member = await Member.start(run.server);
+  try {
+    const emptyBytes = anonymousBytes(member);
+    failures(await fill(member.endpoint, smallKeys, count));
+    const name = `${count.toLocaleString("en-US")} keys of 45 bytes`;
+    const perKey = (): number => (anonymousBytes(member) - emptyBytes) / count;
+    run.report({ name: `${name}: memory per key after writing`, unit: "B", value: perKey() });
+    await delay(settleMs);
+    await member.stop({ force: true });
+    run.report({ name: `${name}: restart after kill -9`, unit: "ms", value: await member.boot() });
+    run.report({ name: `${name}: memory per key after the restart`, unit: "B", value: perKey(), valueMax: 80 });
+  } finally {
+    await member.close();
+  }
+}
+
+export async function threeMembers(run: Run): Promise<void> {
+  const count = Math.ceil(run.bytes / run.versions / randomValues.meanBytes);
+  await withTrio(run, randomValues, count, async (trio) => {
+    const [follower] = trio.followers;
+    if (follower === undefined) throw new Error("three members have two followers");
+    await trio.caughtUp(follower);
+    await follower.stop();
+    failures(await fill(trio.leader.endpoint, smallWrites, missedWrites, { txnPuts: 1 }));
+    const before = await sentBytes(trio.leader);
+    const startedMs = performance.now();
+    await follower.boot();
+    await trio.caughtUp(follower);
+    const name = "a follower missed 30,000 small writes";
+    run.report({
+      name: `${name}: start until caught up`,
+      unit: "ms",
+      value: performance.now() - startedMs,
+      ratioMax: 0.2,
+    });
+    // Go counts a snapshot once the transfer has ended.
+    await delay(settleMs);
+    const value = ((await sentBytes(trio.leader)) - before) / (missedWrites * smallWrites.meanBytes);
+    run.report({ name: `${name}: bytes sent per missed byte`, unit: "", value, valueMax: 2 });
+  });
+}
+
+export async function newMember(run: Run): Promise<void> {
+  const count = Math.ceil(run.bytes / run.versions / pods.meanBytes);
+  await withTrio(run, pods, count, async (trio) => {
+    const { endpoint } = trio.leader;
+    // Enough entries for both servers to cut their logs, so that the new member gets a snapshot.
+    failures(await fill(endpoint, smallWrites, 11_000, { txnPuts: 1 }));
+    const usual = await load(endpoint, pods, count, (updates) => updates < run.loadSeconds * 1000);
+    const joining = await addMember(trio, run.server);
+    let isJoining = true;
+    const startedMs = performance.now();
+    const joined = Member.start(joining)
+      .then((member) => ({ member, ms: performance.now() - startedMs }))
+      .finally(() => {
+        isJoining = false;
+      });
+    const [{ member, ms }, during] = await Promise.all([joined, load(endpoint, pods, count, () => isJoining)]);
+    await member.close();
+    const name = "a new member under load, pods";
+    run.report({ name: `${name}: start until ready`, unit: "ms", value: ms, ratioMax: 1 });
+    run.report({ name: `${name}: update p99 before`, unit: "ms", value: usual.p99Ms });
+    run.report({
+      name: `${name}: update p99 meanwhile ÷ before`,
+      unit: "",
+      value: during.p99Ms / usual.p99Ms,
+      valueMax: 2,
+    });
+    run.report({ name: `${name}: failed calls`, unit: "", value: failures(usual) + failures(during), valueMax: 0 });
+  });
+}
+
+async function withTrio(run: Run, data: Dataset, count: number, use: (trio: Trio) => Promise<void>): Promise<void> {
+  const trio = await Trio.start(run.server);
+  try {
+    failures(await fill(trio.leader.endpoint, data, count, run));
+    await use(trio);
+  } finally {
+    await trio.close();
+  }
+}
+
+/** Returns what the new member is started with. */
+async function addMember(trio: Trio, server: MemberOptions): Promise<MemberOptions> {
+  const joining = { name: `${server.name}-new`, peerPort: await freePort() };
+  const url = ({ peerPort }: { readonly peerPort: number }): string => `http://127.0.0.1:${peerPort}`;
+  // A cluster takes a member only when all have been connected for five seconds.
+  for (let attempt = 0; attempt < 30; attempt++, await delay(1000)) {
+    const answer = await trio.leader.post("/v3/cluster/member/add", JSON.stringify({ peerURLs: [url(joining)] }));
+    if (answer?.status !== 200) continue;
+    const { members } = JSON.parse(answer.body) as { members: { name?: string; peerURLs: string[] }[] };
+    const cluster = members.map(({ name, peerURLs }) => `${name ?? joining.name}=${peerURLs[0]}`).join();
+    // Go refuses to join while a member that it asks has not applied the change.
+    for (const follower of trio.followers) await trio.caughtUp(follower);
+    const flags = [...(server.flags ?? []), "--initial-cluster", cluster, "--initial-cluster-state", "existing"];
+    return { ...server, ...joining, flags };
+  }
+  throw new Error("the cluster did not take a new member");
+}
+
+function failures({ failed, firstError }: Driven): number {
+  if (failed > 0) console.error(`  ${failed} calls failed, the first with: ${firstError}`);
+  return failed;
+}
+
+async function sentBytes(member: Member): Promise<number> {
+  const answer = await member.get("/metrics");
+  if (answer?.status !== 200) throw new Error(`${member.name} gave no metrics`);
+  const series = answer.body.matchAll(/^etcd_network_peer_sent_bytes_total\{.*\} (\S+)$/gm);
+  return [...series].reduce((sum, [, value]) => sum + Number(value), 0);
+}
+
+function anonymousBytes({ pid }: Member): number {
+  const fields = readFileSync(`/proc/${pid}/status`, "latin1").matchAll(/^(?:RssAnon|RssShmem|VmSwap):\s+(\d+) kB$/gm);
+  return [...fields].reduce((sum, [, kilobytes]) => sum + Number(kilobytes) * 1024, 0);
+}
+
+/** Allocated blocks; files may vanish meanwhile. */
+function diskBytes(directory: string): number {
+  const names = readdirSync(directory, { recursive: true, encoding: "utf8" });
+  return names.reduce(
+    (sum, name) => sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0) * 512,
+    0,
+  );
+}
