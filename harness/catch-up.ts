@@ -33,6 +33,8 @@ export async function catchUp(kinds: readonly Kind[], lagging: number): Promise<
     expect(await areAlike()).toBe(true);
     expect(await firstValues(behind, "watched", 3)).toEqual(["before", "meanwhile", "after"]);
     expect(readFileSync(behind.process.logFile, "utf8")).toMatch(/applied snapshot/);
+    const areOurs = first.kind === "ours" && behind.kind === "ours";
+    expect(readFileSync(first.process.logFile, "utf8").includes("vnd.etcd-ts.rows")).toBe(areOurs);
     // It is a member like any other afterwards, also after another restart.
     await behind.process.stop();
     await write(first, "c", 10);

@@ -142,6 +142,13 @@ export interface Digest {
   crc32c(crc: number, bytes: Uint8Array, start?: number, end?: number): number;
 }
 
+/** Brotli, off the event loop. */
+export interface Compression {
+  compress(bytes: Uint8Array): Promise<Uint8Array>;
+  /** Rejects when the bytes are damaged or would give more than `sizeMax`. */
+  decompress(bytes: Uint8Array, sizeMax: number): Promise<Uint8Array>;
+}
+
 /** Password hashing, off the loop. */
 export interface Bcrypt {
   /** How many of these calls may go on at once. */
@@ -275,6 +282,8 @@ export interface Env {
   readonly network: Network;
   readonly dns: Dns;
   readonly digest: Digest;
+  /** Without it, snapshots travel as bbolt images. */
+  readonly compression?: Compression | undefined;
   /** @deprecated It is never called. */
   fault?(name: string): boolean;
   readonly bcrypt: Bcrypt;

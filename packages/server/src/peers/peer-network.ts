@@ -17,7 +17,7 @@ import { forwardLeases } from "./lease-forwarding.js";
 import { type EndpointPorts, PeerRoutes } from "./peer-routes.js";
 import { forwardPromotion } from "./promotion-forwarding.js";
 import { RaftTransport } from "./raft-transport.js";
-import { receiveSnapshot } from "./snapshot-receiver.js";
+import { announceRowStreams, receiveSnapshot } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
 export interface PeerNetworkOptions {
@@ -69,6 +69,7 @@ export class PeerNetwork implements PeerTransport {
       logger,
       network,
       local,
+      compression: options.env.compression,
       silenceMsMax: writeTimeoutMs,
       removed: () => options.removed(),
     });
@@ -193,6 +194,7 @@ export class PeerNetwork implements PeerTransport {
   #serve(request: ServedRequest): void {
     // No member is a browser: a page that is shown on this machine must not promote a learner or write to the log.
     if (request.headers["origin"] !== undefined) return request.respond(403, plainText, "not for web pages\n");
+    if (this.#options.env.compression !== undefined && announceRowStreams(request)) return;
     if (this.firstRoutes?.handle(request) === true || this.#transport.handle(request)) return;
     if (this.#routes?.handle(request) === true) return;
     request.respond(404, plainText, "404 page not found\n");

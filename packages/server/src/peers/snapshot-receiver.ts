@@ -10,6 +10,7 @@ import type { Clock, Logger, ServedRequest, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { beginSnapshot } from "../observability/metrics/measured.js";
 import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
+import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";
 import { checkedBody } from "./body-digest.js";
 import { FrameReader } from "./frame-reader.js";
@@ -30,6 +31,18 @@ export interface ReceivingPorts {
   /** How long the sender may be silent. */
   readonly silenceMsMax: number;
   metricsOf(id: bigint): PeerMetrics;
+}
+
+/**
+ * Answers `GET /raft/snapshot` as etcd does, and adds which bodies a POST may have. False for any other request.
+ *
+ * Source: W3C Linked Data Platform 1.0 §7.1 Accept-Post.
+ */
+export function announceRowStreams(request: ServedRequest): boolean {
+  if (request.method !== "GET" || request.target !== "/raft/snapshot") return false;
+  const accepted = { allow: "POST", "accept-post": `application/octet-stream, ${rowStreamType}` };
+  request.respond(405, { ...accepted, "content-type": "text/plain; charset=utf-8" }, "Method Not Allowed\n");
+  return true;
 }
 
 export function receiveSnapshot(member: ReceivingMember, ports: ReceivingPorts, request: ServedRequest): void {

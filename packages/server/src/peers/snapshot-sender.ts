@@ -1,16 +1,17 @@
 /**
  * Sends a follower that is too far behind the whole database: raft's message and an image behind it, in one POST. The
  * message is given the index, term and configuration of the image, which is newer than what raft had in mind. A digest
- * of both follows them.
+ * of both follows them. A member that says that it takes a row stream gets that in place of the bbolt image.
  *
  * Source: etcd server/etcdserver/api/rafthttp/snapshot_sender.go, server.go sendMergedSnap.
  */
 
 import type { Message } from "@etcd-ts/raft";
-import type { Clock, Logger, Network } from "../env.js";
+import type { Clock, Compression, Logger, Network } from "../env.js";
 import type { Member } from "../member/member.js";
 import { beginSnapshot } from "../observability/metrics/measured.js";
-import type { DatabaseImage } from "../storage/snapshot/database-image.js";
+import type { SentImage } from "../storage/snapshot/image-maker.js";
+import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";
 import { withDigest } from "./body-digest.js";
 import { hexId, type LocalIdentity, requestHeaders } from "./identity.js";
@@ -24,6 +25,7 @@ export interface SnapshotSenderPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly network: Network;
+  readonly compression?: Compression | undefined;
   readonly local: LocalIdentity;
   /** How long the receiver may take nothing and say nothing. */
   readonly silenceMsMax: number;
@@ -42,6 +44,7 @@ export type SendingMember = Pick<
  * what any answer may take.
  */
 const bytesPerMsMin = 1000;
+const imageType = "application/octet-stream";
 const responseBytesMax = 64 * 1024;
 /** The log is kept for this long after a snapshot arrived. Source: etcd server.go releaseDelayAfterSnapshot. */
 const releaseDelayMs = 30_000;
@@ -62,15 +65,14 @@ export class SnapshotSender {
     const { metrics } = status;
     const ended = beginSnapshot(metrics.snapshotSent, clock);
     const patience = new Patience(clock, { silenceMsMax: this.#ports.silenceMsMax, bytesPerMsMin });
-    member.images
-      .withImage("member", async (image) => {
-        logger.log("info", "sending database snapshot", { "snapshot-index": image.index, "remote-peer-id": to });
-        const body = counted(framed(message, member, image), (size) => {
-          metrics.sentBytes += size;
-        });
-        patience.begin();
-        await this.#post(url, withDigest(member.digest, patience.during(body)), patience);
-      })
+    this.#withImage(member, url, async (image, type) => {
+      logger.log("info", "sending database snapshot", { "snapshot-index": image.index, "remote-peer-id": to, type });
+      const body = counted(framed(message, member, image), (size) => {
+        metrics.sentBytes += size;
+      });
+      patience.begin();
+      await this.#post(url, withDigest(member.digest, patience.during(body)), patience, type);
+    })
       .finally(() => patience.end())
       .then(
         () => {
@@ -93,10 +95,29 @@ export class SnapshotSender {
       );
   }
 
+  /** The receiver is asked each time: it may have been replaced by Go etcd or another release since the last one. */
+  async #withImage(
+    member: SendingMember,
+    url: string,
+    use: (image: SentImage, type: string) => Promise<void>,
+  ): Promise<void> {
+    const { network, local, compression, silenceMsMax } = this.#ports;
+    if (compression !== undefined) {
+      const request = { url: `${url}/raft/snapshot`, headers: requestHeaders(local), timeoutMs: silenceMsMax };
+      // A proxy may let only the POST through.
+      const response = await network.post({ ...request, method: "GET", responseBytesMax }).catch(() => undefined);
+      if (response?.headers["accept-post"]?.split(", ").includes(rowStreamType) === true) {
+        return member.images.withRowStream(compression, (image) => use(image, rowStreamType));
+      }
+    }
+    return member.images.withImage("member", (image) => use(image, imageType));
+  }
+
   async #post(
     url: string,
     { headers, body, trailers }: ReturnType<typeof withDigest>,
     patience: Patience,
+    type: string,
   ): Promise<void> {
     const { network, local } = this.#ports;
     const response = await network.post({
@@ -104,7 +125,7 @@ export class SnapshotSender {
       method: "POST",
       headers: {
         ...requestHeaders(local),
-        "content-type": "application/octet-stream",
+        "content-type": type,
         prefer: signsPreference,
         ...headers,
       },
@@ -123,7 +144,7 @@ export class SnapshotSender {
   }
 }
 
-async function* framed(message: Message, member: SendingMember, image: DatabaseImage): AsyncGenerator<Uint8Array> {
+async function* framed(message: Message, member: SendingMember, image: SentImage): AsyncGenerator<Uint8Array> {
   const { index, term, confState } = image;
   const data = v2Membership(member.membership);
   yield encodeMessageFrame({ ...message, snapshot: { data, metadata: { index, term, confState } } });

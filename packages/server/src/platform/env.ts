@@ -3,6 +3,7 @@ import type { Env } from "../env.js";
 import { nodeBcrypt } from "./bcrypt.js";
 import { openCheckedLmdb, verifyLmdb } from "./checked-lmdb.js";
 import { nodeClock } from "./clock.js";
+import { nodeCompression } from "./compression.js";
 import { nodeDigest } from "./digest.js";
 import { NodeDisk } from "./disk.js";
 import { nodeDns } from "./dns.js";
@@ -36,6 +37,7 @@ export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
     verifyDatabase: verifyLmdb,
     dns: nodeDns,
     digest: nodeDigest,
+    compression: nodeCompression,
     bcrypt: nodeBcrypt,
     openJwtKey,
     logger: createNodeLogger({ ...log, level }),

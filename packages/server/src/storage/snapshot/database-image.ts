@@ -28,7 +28,7 @@ export interface ImageFacts {
 }
 
 /** A reader that takes less than this per second keeps too much from being freed. */
-const bytesPerSecondMin = 1024 * 1024;
+export const bytesPerSecondMin: number = 1024 * 1024;
 /** Pages are handed out in pieces of about this size. */
 const pieceBytes = 32 * 1024;
 
@@ -114,7 +114,7 @@ export class DatabaseImage implements ImageFacts {
   }
 }
 
-function readFacts(rows: PinnedRows): ImageFacts {
+export function readFacts(rows: PinnedRows): ImageFacts {
   const members: Member[] = [];
   const memberRows = rows.visit("members", (_key, value) => {
     const member = memberFromJson(parseExact(decodeUtf8(value, 0, value.length) ?? ""));

@@ -4,12 +4,15 @@
  * `waitingMax`.
  */
 
-import type { Clock, Digest } from "../../env.js";
+import type { Clock, Compression, Digest } from "../../env.js";
 import type { MemberMetrics } from "../../observability/metrics/member-metrics.js";
+import { Slices } from "../../scheduler/slices.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
 import { hashDatabase } from "./database-hash.js";
-import { DatabaseImage } from "./database-image.js";
-import { ImageAbortedError } from "./pin.js";
+import { bytesPerSecondMin, DatabaseImage, type ImageFacts, readFacts } from "./database-image.js";
+import { graceMs, ImageAbortedError, Pin } from "./pin.js";
+import { PinnedRows } from "./pinned-rows.js";
+import { writeRowStream } from "./row-stream.js";
 
 export interface ImageMakerOptions {
   readonly clock: Clock;
@@ -27,6 +30,9 @@ export interface ImageMakerOptions {
 const waitingMax = 16;
 
 export type ImageConsumer = "client" | "member";
+
+/** The database in either form in which it is sent to a member. */
+export type SentImage = ImageFacts & Pick<DatabaseImage, "pieces">;
 
 export class ImageMaker {
   readonly #options: ImageMakerOptions;
@@ -58,6 +64,33 @@ export class ImageMaker {
         return await Promise.race([use(image), givenUp]);
       } finally {
         image.close();
+        counts.backendSnapshotSeconds.observe((clock.now() - startedAt) / 1000);
+      }
+    } finally {
+      release();
+    }
+  }
+
+  /** As `withImage` for a member, with the rows as a stream (row-stream.ts) in place of the bbolt file. */
+  async withRowStream<Result>(compression: Compression, use: (image: SentImage) => Promise<Result>): Promise<Result> {
+    const release = await this.#lanes.member.enter();
+    try {
+      const { clock, counts, digest, backend, appliedIndex, quarantine } = this.#options;
+      if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
+      const aborted = this.#aborted.signal;
+      const sizeBytes = backend().sizeInUseBytes();
+      const pinned = await backend().pinDurable(appliedIndex());
+      const startedAt = clock.now();
+      const pin = new Pin(clock, pinned, aborted);
+      try {
+        pin.check();
+        pin.allow(graceMs + (sizeBytes / bytesPerSecondMin) * 1000);
+        const rows = new PinnedRows(pinned);
+        const pace = { slices: new Slices(clock), check: () => pin.check() };
+        const image = { ...readFacts(rows), pieces: () => writeRowStream({ digest, compression }, rows, pace) };
+        return await Promise.race([use(image), new Promise<never>((_resolve, reject) => pin.onGivenUp(reject))]);
+      } finally {
+        pin.release();
         counts.backendSnapshotSeconds.observe((clock.now() - startedAt) / 1000);
       }
     } finally {

@@ -20,6 +20,7 @@ import {
   tombstoneKeyBytes,
   writeRevisionKey,
 } from "../backend/revision-key.js";
+import { type BodyReader, type RowStreamCodec, readRowStream } from "./row-stream.js";
 
 /** An image's bytes and what loads the missing ones. */
 export interface LoadableImage {
@@ -57,18 +58,46 @@ export async function importImage(options: ImportOptions): Promise<ImportedFacts
   const importer = new Importer(options);
   try {
     await addRows(reader, importer, options);
-    const { rows, clock } = options;
-    if (rows !== undefined) {
-      await whenDone(
-        clock,
-        unitSlices((budget) => rows.finishTask(budget)),
-      );
-    }
+    await finishIndex(options);
   } finally {
     // Whoever closes the database must not meet a commit that is under way.
     await importer.finish();
   }
   return { index: importer.index, sizeBytes: reader.sizeBytes };
+}
+
+/** As `importImage`, of a stream of rows; returns `meta/consistent_index`. */
+export async function importRowStream(
+  options: Omit<ImportOptions, "image"> & RowStreamCodec,
+  body: BodyReader,
+  bytesMax: number,
+): Promise<number> {
+  const importer = new Importer(options);
+  const slices = new Slices(options.clock);
+  const pause = async (): Promise<void> => {
+    await (importer.isFull ? importer.commit() : slices.next());
+    options.checkpoint?.();
+  };
+  let rows = 0;
+  try {
+    await readRowStream(options, body, bytesMax, (bucket, key, value) => {
+      importer.add(bucket, key, value);
+      return importer.isFull || (++rows % rowsPerLook === 0 && slices.isOver) ? pause() : undefined;
+    });
+    await importer.commit();
+    await finishIndex(options);
+  } finally {
+    await importer.finish();
+  }
+  return importer.index;
+}
+
+async function finishIndex({ rows, clock }: Pick<ImportOptions, "rows" | "clock">): Promise<void> {
+  if (rows === undefined) return;
+  await whenDone(
+    clock,
+    unitSlices((budget) => rows.finishTask(budget)),
+  );
 }
 
 /** As `importImage`, of rows that lie elsewhere: `eachRow` waits for the promises that its visitor returns. */

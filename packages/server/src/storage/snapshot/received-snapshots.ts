@@ -13,7 +13,7 @@
 import { assert } from "@etcd-ts/api";
 import { blockBytes, ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import type { RestoringIndex } from "@etcd-ts/store";
-import type { DiskFile, Env } from "../../env.js";
+import type { Compression, DiskFile, Env } from "../../env.js";
 import type { Database } from "../backend/database.js";
 import {
   currentDatabase,
@@ -24,8 +24,9 @@ import {
   receivedImagePath,
   switchDatabase,
 } from "../backend/directory.js";
-import { type ImportedFacts, importImage } from "./import-image.js";
+import { type ImportedFacts, importImage, importRowStream } from "./import-image.js";
 import { Reception } from "./reception.js";
+import { BodyReader } from "./row-stream.js";
 
 /** An image may be this long, unless told otherwise. A database of etcd has 8 GiB at most, by its documentation. */
 const defaultImageBytesMax = 2 ** 38;
@@ -86,7 +87,7 @@ export class ReceivedSnapshots {
   }
 
   /**
-   * Takes an image. When its database is complete and durable, raft is told; if raft does not want it, it is removed
+   * Takes an image or a row stream. When its database is complete and durable, raft is told; if raft does not want it, it is removed
    * again. One that is still coming in is given up for it: its sender may be gone without a word, or has given it up.
    * Rejects with `SnapshotRefusedError`, `ImageFormatError`, `DiskError` or what ended the body; nothing is left on
    * disk then.
@@ -157,14 +158,18 @@ export class ReceivedSnapshots {
     index: number,
     rows: RestoringIndex,
   ): Promise<string> {
-    const { disk } = this.#env;
+    const { disk, compression } = this.#env;
+    const reader = new BodyReader(reception.pieces(body));
+    if (compression !== undefined && (await reader.isRowStream())) {
+      return this.#saveRows({ compression, rows, checkpoint: () => reception.check() }, reader, index);
+    }
     const path = receivedImagePath(this.#member);
     await disk.remove(path);
     const directory = await nextDatabase(disk, this.#member);
     const file = await disk.open(path, "write");
     try {
       const image = new ImageFile(file, undefined);
-      const saving = save(reception.pieces(body), file, { bytesMax: this.#imageBytesMax, image });
+      const saving = save(reader.rest(), file, { bytesMax: this.#imageBytesMax, image });
       const [saved, built] = await Promise.allSettled([saving, this.#build(reception, image, directory, rows)]);
       // What is wrong with the transfer explains what is wrong with the image.
       if (saved.status === "rejected") throw saved.reason;
@@ -177,6 +182,26 @@ export class ReceivedSnapshots {
     } finally {
       await file.close();
       await disk.remove(path);
+    }
+  }
+
+  async #saveRows(
+    options: { readonly compression: Compression; readonly rows: RestoringIndex; checkpoint(): void },
+    body: BodyReader,
+    index: number,
+  ): Promise<string> {
+    const { disk, clock, digest, openDatabase } = this.#env;
+    const directory = await nextDatabase(disk, this.#member);
+    try {
+      await disk.makeDirectory(directory);
+      const database = await openDatabase(directory);
+      const importing = importRowStream({ ...options, clock, digest, database }, body, this.#imageBytesMax);
+      const found = await importing.finally(() => database.close());
+      if (found !== index) throw new ImageFormatError(`the rows stand at index ${found}, their message at ${index}`);
+      return directory;
+    } catch (error) {
+      await disk.remove(directory);
+      throw error;
     }
   }
 

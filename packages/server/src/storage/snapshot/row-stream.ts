@@ -1,0 +1,190 @@
+/**
+ * A snapshot between two of our members: the rows of all buckets in order, in compressed blocks. Unlike a bbolt image
+ * it takes one pass over the database, has no page padding, and the receiver needs no temporary file.
+ *
+ *     stream  "etcdrow1", blocks, a block of size 0
+ *     block   u32 size, u32 stored size, u32 CRC-32C of all rows so far, the rows (compressed unless the sizes are equal)
+ *     row     u8 position in `bucketNames`, u32 key size, u32 value size, key, value
+ *
+ * Numbers are big-endian. A bbolt image begins with eight zeros, so a receiver can tell the two apart.
+ */
+
+import { bytesFromLatin1, compareBytes, concatBytes, emptyBytes } from "@etcd-ts/api";
+import { ImageFormatError } from "@etcd-ts/bbolt";
+import { type BucketName, bucketNames } from "@etcd-ts/store";
+import type { Compression, Digest } from "../../env.js";
+import type { Slices } from "../../scheduler/slices.js";
+import type { PinnedRows } from "./pinned-rows.js";
+
+export const rowStreamType = "application/vnd.etcd-ts.rows.v1";
+
+const magic = bytesFromLatin1("etcdrow1");
+const blockHeaderBytes = 12;
+const rowHeaderBytes = 9;
+const blockBytes = 1 << 20;
+/** A block holds at least one row, of any size that a Raft message can have. */
+const blockBytesMax = 1 << 30;
+/** After a block that hardly shrank, as with encrypted values, so many are sent as they are. */
+const uncompressedRun = 15;
+
+export interface RowStreamCodec {
+  readonly digest: Digest;
+  readonly compression: Compression;
+}
+
+/** One block is compressed off the event loop while the next is read. `check` throws once `rows` must not be read. */
+export async function* writeRowStream(
+  { digest, compression }: RowStreamCodec,
+  rows: Pick<PinnedRows, "visit">,
+  { slices, check }: { readonly slices: Slices; check(): void },
+): AsyncGenerator<Uint8Array> {
+  let crc = 0;
+  let skipped = 0;
+  const pack = async (raw: Uint8Array): Promise<readonly Uint8Array[]> => {
+    crc = digest.crc32c(crc, raw);
+    const header = new DataView(new ArrayBuffer(blockHeaderBytes));
+    header.setUint32(0, raw.length);
+    header.setUint32(8, crc);
+    let stored = raw;
+    if (raw.length > 0 && skipped-- <= 0) {
+      const compressed = await compression.compress(raw);
+      if (compressed.length < raw.length * 0.9) stored = compressed;
+      else skipped = uncompressedRun;
+    }
+    header.setUint32(4, stored.length);
+    return [new Uint8Array(header.buffer), stored].filter((piece) => piece.length > 0);
+  };
+  let previous: Promise<readonly Uint8Array[]> = Promise.resolve([magic]);
+  check();
+  for (const raw of rawBlocks(rows)) {
+    if (raw !== undefined) {
+      const ready = await previous;
+      previous = pack(raw);
+      // It is awaited later, unless the reader gives up.
+      void Promise.allSettled([previous]);
+      yield* ready;
+    }
+    if (slices.isOver) await slices.next();
+    check();
+  }
+  yield* await previous;
+  yield* await pack(emptyBytes);
+}
+
+/** Yields undefined wherever the caller may pause. */
+function* rawBlocks(rows: Pick<PinnedRows, "visit">): Generator<Uint8Array | undefined> {
+  const full: Uint8Array[] = [];
+  let block = new Uint8Array(0);
+  let view = new DataView(block.buffer);
+  let used = 0;
+  for (const [position, bucket] of bucketNames.entries()) {
+    const add = (key: Uint8Array, value: Uint8Array): void => {
+      const size = rowHeaderBytes + key.length + value.length;
+      if (used + size > block.length) {
+        if (used > 0) full.push(block.subarray(0, used));
+        block = new Uint8Array(Math.max(blockBytes, size));
+        view = new DataView(block.buffer);
+        used = 0;
+      }
+      view.setUint8(used, position);
+      view.setUint32(used + 1, key.length);
+      view.setUint32(used + 5, value.length);
+      block.set(key, used + rowHeaderBytes);
+      block.set(value, used + rowHeaderBytes + key.length);
+      used += size;
+    };
+    for (const _ of rows.visit(bucket, add)) yield* [...full.splice(0), undefined];
+  }
+  yield* full;
+  if (used > 0) yield block.subarray(0, used);
+}
+
+/** Takes bytes from a body in pieces of any size. */
+export class BodyReader {
+  readonly #body: AsyncIterator<Uint8Array>;
+  #pieces: Uint8Array[] = [];
+  #available = 0;
+
+  constructor(body: AsyncIterable<Uint8Array>) {
+    this.#body = body[Symbol.asyncIterator]();
+  }
+
+  /** Consumes nothing. */
+  async isRowStream(): Promise<boolean> {
+    const start = await this.take(magic.length);
+    this.#pieces.unshift(start);
+    this.#available += start.length;
+    return compareBytes(start, magic) === 0;
+  }
+
+  /** Fewer than `size` bytes only at the end of the body. */
+  async take(size: number): Promise<Uint8Array> {
+    while (this.#available < size) {
+      const next = await this.#body.next();
+      if (next.done === true) break;
+      this.#pieces.push(next.value);
+      this.#available += next.value.length;
+    }
+    const bytes = this.#pieces.length === 1 ? (this.#pieces[0] as Uint8Array) : concatBytes(this.#pieces);
+    const rest = bytes.subarray(size);
+    this.#pieces = rest.length > 0 ? [rest] : [];
+    this.#available = rest.length;
+    return bytes.subarray(0, size);
+  }
+
+  async *rest(): AsyncGenerator<Uint8Array> {
+    yield* this.#pieces.splice(0);
+    yield* { [Symbol.asyncIterator]: () => this.#body };
+  }
+}
+
+/**
+ * Calls `add` for each row, and waits for the promise that it may return. Resolves only when the stream was complete
+ * and the body has ended. Rejects with `ImageFormatError`, or with what ended the body.
+ */
+export async function readRowStream(
+  { digest, compression }: RowStreamCodec,
+  body: BodyReader,
+  bytesMax: number,
+  add: (bucket: BucketName, key: Uint8Array, value: Uint8Array) => Promise<void> | undefined,
+): Promise<void> {
+  const take = async (size: number): Promise<Uint8Array> => {
+    const bytes = await body.take(size);
+    return bytes.length === size ? bytes : refuse("it ends early");
+  };
+  await take(magic.length);
+  for (let crc = 0, total = 0; ; ) {
+    const header = viewOf(await take(blockHeaderBytes));
+    const [size, storedSize] = [header.getUint32(0), header.getUint32(4)];
+    total += size;
+    if (size > blockBytesMax || storedSize > size) refuse("a block has a wrong size");
+    if (total > bytesMax) refuse(`it exceeds ${bytesMax} bytes`);
+    const stored = await take(storedSize);
+    const raw =
+      storedSize === size
+        ? stored
+        : await compression.decompress(stored, size).catch(() => refuse("a block is damaged"));
+    crc = digest.crc32c(crc, raw);
+    if (raw.length !== size || crc !== header.getUint32(8)) refuse("a block has a wrong checksum");
+    if (size === 0) break;
+    const view = viewOf(raw);
+    for (let at = 0; at < size; ) {
+      const keyAt = at + rowHeaderBytes;
+      const bucket = (keyAt <= size ? bucketNames[view.getUint8(at)] : undefined) ?? refuse("a row is malformed");
+      const valueAt = keyAt + view.getUint32(at + 1);
+      at = valueAt + view.getUint32(at + 5);
+      if (at > size) refuse("a row is malformed");
+      const added = add(bucket, raw.subarray(keyAt, valueAt), raw.subarray(valueAt, at));
+      if (added !== undefined) await added;
+    }
+  }
+  if ((await body.take(1)).length > 0) refuse("bytes follow its end");
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+function refuse(reason: string): never {
+  throw new ImageFormatError(`snapshot stream: ${reason}`);
+}
