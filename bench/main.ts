@@ -14,6 +14,15 @@
  *   --check          exits with 1 if a target is missed
  *   --no-peer        measures only our side of the rows "fairness", each of which runs once
  *   --no-ceiling     leaves out the generator's own rate against the null server
+ *
+ * `--only large` measures large databases through etcd's Go client, once; it needs Go.
+ *
+ *   --only large:ROW  one member: size, load, memory, restart, compaction, with the data pods or random; several
+ *                     members: catch-up, new-member; many small keys: keys. For example large:pods,restart
+ *   --size GB         of keys and values (1)
+ *   --history         half of that size is history
+ *   --alone           without the other server
+ *   --seconds N       a tenth of the time under load
  */
 
 import { spawn } from "node:child_process";
@@ -26,6 +35,7 @@ import { Member, splitCommand } from "../harness/member.js";
 import { type Server, Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
 import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
+import { isLarge, measureLarge } from "./large/measure.js";
 import { measureQuiet } from "./quiet.js";
 import { type Group, groups, type Row } from "./rows.js";
 import { measureSdk, sdkRowNames } from "./sdk.js";
@@ -66,6 +76,9 @@ const { values } = parseArgs({
     json: { type: "boolean", default: false },
     check: { type: "boolean", default: false },
     "no-peer": { type: "boolean", default: false },
+    size: { type: "string", default: "1" },
+    history: { type: "boolean", default: false },
+    alone: { type: "boolean", default: false },
     "no-ceiling": { type: "boolean", default: false },
   },
 });
@@ -96,6 +109,13 @@ const catchUps = [
 ];
 
 const lines: Line[] = [];
+const large = options.only.filter(isLarge);
+if (large.length > 0) {
+  const size = { gigabytes: Number(values.size), history: values.history, loadSeconds: options.seconds * 10 };
+  lines.push(
+    ...(await measureLarge({ ...options, ...size, only: large, peer: values.alone ? undefined : options.peer })),
+  );
+}
 for (const group of groups) {
   const rows = group.rows.filter((row) => isWanted(row.name, group.name));
   if (rows.length > 0) await measureGroup(group, rows);
@@ -130,10 +150,13 @@ else {
   if (fairness.length > 0) console.log(renderFairness(fairness));
 }
 const isFair = fairness.every((row) => missedTargets(row).length === 0);
-process.exitCode = values.check && !(isFair && lines.every((line) => isMet(line) && isCalm(line))) ? 1 : 0;
+if (values.check && !(isFair && lines.every((line) => isMet(line) && isCalm(line)))) process.exitCode = 1;
 
 function isWanted(name: string, group: string): boolean {
-  return options.only.length === 0 || options.only.some((text) => name.includes(text) || group.includes(text));
+  return (
+    options.only.length === 0 ||
+    options.only.some((text) => !isLarge(text) && (name.includes(text) || group.includes(text)))
+  );
 }
 
 /** Tells the ratios at once: the table comes at the end, and a long run may not reach it. */
