@@ -8,6 +8,7 @@ import * as backuppb from "@etcd-ts/api/backuppb";
 import * as etcdserverpb from "@etcd-ts/api/etcdserverpb";
 import * as healthpb from "@etcd-ts/api/healthpb";
 import * as leasepb from "@etcd-ts/api/leasepb";
+import * as loadpb from "@etcd-ts/api/loadpb";
 import * as membershippb from "@etcd-ts/api/membershippb";
 import * as mvccpb from "@etcd-ts/api/mvccpb";
 import * as raftpb from "@etcd-ts/api/raftpb";
@@ -36,6 +37,7 @@ const modules: Readonly<Record<string, object>> = {
   mvccpb,
   raftpb,
   snappb,
+  loadpb,
   spacepb,
   v3electionpb,
   v3lockpb,

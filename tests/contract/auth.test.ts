@@ -12,6 +12,7 @@ import {
   election,
   kv,
   lease,
+  load,
   lock,
   type Method,
   maintenance,
@@ -132,6 +133,8 @@ const rows: readonly Row[] = [
   row(maintenance.moveLeader, { targetId: 1n }, root("badLeaderTransferee")),
   row(maintenance.downgrade, { action: 0, version: "x" }, root("wrongDowngradeVersionFormat")),
   row(space.usage, {}, root("ok")),
+  row(load.quotas, {}, root("ok")),
+  row(load.top, { durationMs: 1 }, root("ok")),
   row(backup.journal, {}, root("ok")),
   row(auth.authenticate, { name: "reader", password: "reader" }, anybody("ok")),
   row(auth.authStatus, {}, "ok invalidAuthToken ok ok ok ok"),
@@ -212,7 +215,7 @@ describe(subject.name, () => {
     });
   }
 
-  const ownServices = ["spacepb.Space", "backuppb.Backup"];
+  const ownServices = ["spacepb.Space", "backuppb.Backup", "loadpb.Load"];
   const known = rows.filter(({ method }) => subject === ourMember || !ownServices.includes(method.service));
   it.each(known)("$title", async (each) => {
     const outcomes: string[] = [];

@@ -58,6 +58,16 @@ export * as limits from "./limits.js";
 export { messageBytes } from "./message-bytes.js";
 export type { AnyMessageCodec, AnyMethod, MessageCodec, Method } from "./method.js";
 export {
+  type PrefixQuotaRule,
+  type QuotaRule,
+  quotaKeyPrefix,
+  quotaNameError,
+  quotaRuleBytesMax,
+  quotaRuleError,
+  quotaRulesMax,
+  type UserQuotaRule,
+} from "./quota-rule.js";
+export {
   allMethods,
   auth,
   backup,
@@ -66,6 +76,7 @@ export {
   health,
   kv,
   lease,
+  load,
   lock,
   maintenance,
   methodsByHttpPath,

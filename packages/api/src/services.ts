@@ -12,6 +12,7 @@ export {
   health,
   kv,
   lease,
+  load,
   lock,
   maintenance,
   space,

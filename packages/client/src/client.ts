@@ -20,6 +20,7 @@ import { LeaseClient } from "./lease.js";
 import { MaintenanceClient } from "./maintenance.js";
 import { Namespace } from "./namespace.js";
 import { check, checkOptions, is, oneOf, type Rule } from "./options.js";
+import { QuotaClient } from "./quota.js";
 import { attemptsMax } from "./retry.js";
 import { SocketTransport, type TlsOptions } from "./socket-transport.js";
 import { type ConnectionStatus, StatusEvents, type StatusListener } from "./status.js";
@@ -122,6 +123,7 @@ export class EtcdClient {
   readonly cluster: ClusterClient;
   readonly maintenance: MaintenanceClient;
   readonly auth: AuthClient;
+  readonly quota: QuotaClient;
   readonly #caller: Caller;
   readonly #watches: WatchClient;
   readonly #status: StatusEvents = new StatusEvents();
@@ -149,6 +151,7 @@ export class EtcdClient {
     this.cluster = new ClusterClient(this.#caller);
     this.maintenance = new MaintenanceClient(this.#caller);
     this.auth = new AuthClient(this.#caller);
+    this.quota = new QuotaClient(this.#caller, this.kv, prefix.length > 0);
     this.#watches = new WatchClient(this.#caller);
   }
 

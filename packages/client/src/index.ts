@@ -47,6 +47,7 @@ export {
   type SortTarget,
   type Txn,
 } from "./ops.js";
+export { type Quota, QuotaClient, type QuotaRule } from "./quota.js";
 export { SocketTransport, type SocketTransportOptions, type TlsOptions } from "./socket-transport.js";
 export type { ConnectionStatus, StatusListener } from "./status.js";
 export {

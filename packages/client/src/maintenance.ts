@@ -1,6 +1,6 @@
 /** Care of the members. Calls that take an endpoint go to that member. Source: etcd client/v3/maintenance.go. */
 
-import { backup, maintenance, space } from "@etcd-ts/api";
+import { backup, load, maintenance, space } from "@etcd-ts/api";
 import type { JournalResponse } from "@etcd-ts/api/backuppb";
 import {
   AlarmRequest_AlarmAction,
@@ -15,6 +15,7 @@ import {
   type SnapshotResponse,
   type StatusResponse,
 } from "@etcd-ts/api/etcdserverpb";
+import type { TopResponse } from "@etcd-ts/api/loadpb";
 import type { UsageResponse } from "@etcd-ts/api/spacepb";
 import type { Answer, Caller, CallOptions } from "./caller.js";
 
@@ -79,6 +80,22 @@ export class MaintenanceClient {
   ): Promise<Answer<UsageResponse>> {
     const { endpoint, depth, limit } = options;
     return this.#caller.unary(space.usage, { depth, limit }, { ...repeatable, endpoint, untimed: true }, options);
+  }
+
+  /**
+   * Measures a member's requests for `durationMs` (default 2000), and resolves with the busiest prefixes, users and
+   * addresses, the slowest requests and the lagging watchers. For root only. Go etcd responds `unimplemented`.
+   */
+  top(
+    options: EndpointOptions & { readonly durationMs?: number; readonly depth?: number; readonly limit?: number } = {},
+  ): Promise<Answer<TopResponse>> {
+    const { endpoint, durationMs = 2000, depth, limit, timeoutMs = durationMs + 10_000 } = options;
+    return this.#caller.unary(
+      load.top,
+      { durationMs, depth, limit },
+      { ...repeatable, endpoint },
+      { ...options, timeoutMs },
+    );
   }
 
   /**

@@ -20,9 +20,11 @@ import { defragCommand, downgradeCommand, moveLeaderCommand } from "./commands/m
 import { makeMirrorCommand } from "./commands/make-mirror.js";
 import { memberCommand } from "./commands/member.js";
 import { putCommand } from "./commands/put.js";
+import { quotaCommand } from "./commands/quota.js";
 import { roleCommand } from "./commands/role.js";
 import { snapshotCommand } from "./commands/snapshot.js";
 import { spaceCommand } from "./commands/space.js";
+import { topCommand } from "./commands/top.js";
 import { txnCommand } from "./commands/txn.js";
 import { userCommand } from "./commands/user.js";
 import { versionCommand } from "./commands/version.js";
@@ -66,6 +68,8 @@ const root: Command = {
     snapshotCommand,
     backupCommand,
     spaceCommand,
+    quotaCommand,
+    topCommand,
     makeMirrorCommand,
     lockCommand,
     electCommand,

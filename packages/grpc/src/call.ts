@@ -155,7 +155,7 @@ export interface CallObserver {
   /** A message is about to be handed to the handler; a view that is valid during the call. */
   received(message: Uint8Array, known: number): void;
   /** The handler has sent a message on a call that had not ended. */
-  sent(sizeBytes: number): void;
+  sent(sizeBytes: number, known?: number): void;
   /** Once for each call that was started: the handler's status, or why it was cancelled. */
   ended(code: StatusCode, known: number): void;
 }

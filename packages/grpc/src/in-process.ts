@@ -382,7 +382,7 @@ class Call {
 
   #respond(sizeBytes: number, write: MessageWriter): void {
     if (this.#serverEnded) return;
-    this.#observer?.sent(sizeBytes);
+    this.#observer?.sent(sizeBytes, this.#known);
     // Whatever becomes of the message, the handler's answer was a good one.
     this.#observeEnd(okStatus.code);
     this.#sendDown(sizeBytes, write);
@@ -400,7 +400,7 @@ class Call {
 
   #sendDown(sizeBytes: number, write: MessageWriter): boolean {
     if (this.#serverEnded) return false;
-    this.#observer?.sent(sizeBytes);
+    this.#observer?.sent(sizeBytes, this.#known);
     if (this.#down.overCap) {
       this.cancel(slowClient);
       return false;

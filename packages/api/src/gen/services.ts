@@ -4,6 +4,7 @@ import type { AnyMethod, MessageCodec, Method } from "../method.js";
 import * as backuppb from "./backuppb.js";
 import * as etcdserverpb from "./etcdserverpb.js";
 import * as healthpb from "./healthpb.js";
+import * as loadpb from "./loadpb.js";
 import * as spacepb from "./spacepb.js";
 import * as v3electionpb from "./v3electionpb.js";
 import * as v3lockpb from "./v3lockpb.js";
@@ -630,6 +631,34 @@ const healthpbHealthListResponseCodec: MessageCodec<healthpb.HealthListResponse,
   decode: healthpb.decodeHealthListResponse,
   size: healthpb.sizeHealthListResponse,
   encode: healthpb.encodeHealthListResponse,
+};
+const loadpbQuotasRequestCodec: MessageCodec<loadpb.QuotasRequest, loadpb.QuotasRequestInit> = {
+  typeName: "loadpb.QuotasRequest",
+  create: loadpb.createQuotasRequest,
+  decode: loadpb.decodeQuotasRequest,
+  size: loadpb.sizeQuotasRequest,
+  encode: loadpb.encodeQuotasRequest,
+};
+const loadpbQuotasResponseCodec: MessageCodec<loadpb.QuotasResponse, loadpb.QuotasResponseInit> = {
+  typeName: "loadpb.QuotasResponse",
+  create: loadpb.createQuotasResponse,
+  decode: loadpb.decodeQuotasResponse,
+  size: loadpb.sizeQuotasResponse,
+  encode: loadpb.encodeQuotasResponse,
+};
+const loadpbTopRequestCodec: MessageCodec<loadpb.TopRequest, loadpb.TopRequestInit> = {
+  typeName: "loadpb.TopRequest",
+  create: loadpb.createTopRequest,
+  decode: loadpb.decodeTopRequest,
+  size: loadpb.sizeTopRequest,
+  encode: loadpb.encodeTopRequest,
+};
+const loadpbTopResponseCodec: MessageCodec<loadpb.TopResponse, loadpb.TopResponseInit> = {
+  typeName: "loadpb.TopResponse",
+  create: loadpb.createTopResponse,
+  decode: loadpb.decodeTopResponse,
+  size: loadpb.sizeTopResponse,
+  encode: loadpb.encodeTopResponse,
 };
 const spacepbUsageRequestCodec: MessageCodec<spacepb.UsageRequest, spacepb.UsageRequestInit> = {
   typeName: "spacepb.UsageRequest",
@@ -1290,6 +1319,34 @@ export const health: {
   },
 };
 
+export const load: {
+  /** The quota rules as this member enforces them, with their use. */
+  readonly quotas: Method<loadpb.QuotasRequest, loadpb.QuotasRequestInit, loadpb.QuotasResponse, loadpb.QuotasResponseInit>;
+  /** Measures this member's requests for a while, and responds with the busiest sources. */
+  readonly top: Method<loadpb.TopRequest, loadpb.TopRequestInit, loadpb.TopResponse, loadpb.TopResponseInit>;
+} = {
+  quotas: {
+    service: "loadpb.Load",
+    name: "Quotas",
+    path: "/loadpb.Load/Quotas",
+    request: loadpbQuotasRequestCodec,
+    response: loadpbQuotasResponseCodec,
+    clientStreaming: false,
+    serverStreaming: false,
+    httpPost: ["/v3/load/quotas"],
+  },
+  top: {
+    service: "loadpb.Load",
+    name: "Top",
+    path: "/loadpb.Load/Top",
+    request: loadpbTopRequestCodec,
+    response: loadpbTopResponseCodec,
+    clientStreaming: false,
+    serverStreaming: false,
+    httpPost: ["/v3/load/top"],
+  },
+};
+
 export const space: {
   /** The prefixes that take the space of the asked member's database, the largest first. */
   readonly usage: Method<spacepb.UsageRequest, spacepb.UsageRequestInit, spacepb.UsageResponse, spacepb.UsageResponseInit>;
@@ -1404,6 +1461,7 @@ export const allMethods: readonly AnyMethod[] = [
   ...Object.values(maintenance),
   ...Object.values(auth),
   ...Object.values(health),
+  ...Object.values(load),
   ...Object.values(space),
   ...Object.values(election),
   ...Object.values(lock),

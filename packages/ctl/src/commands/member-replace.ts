@@ -26,7 +26,7 @@ export const replaceCommand: Command = {
   short: "Replaces a member by a new one, in the order that keeps the quorum",
   long: `Replaces a member by a new one, in the order that keeps the quorum.
 
-A member that does not answer is removed; then the new one is added as a learner. One that answers stays until the new
+A member that does not respond is removed; then the new one is added as a learner. One that responds stays until the new
 one votes. The settings to start the new member with are printed, and the command waits until it has caught up and votes.
 Ended before that, the same command goes on where it was.`,
   examples: `  # A dead member, by one with its name and address, on an empty disk
@@ -67,7 +67,7 @@ class Replacement {
     if (name === "") throw badArguments("the new member's name is not provided");
     const isAlive = old !== undefined && (await this.#answers(old));
     if (isAlive && begun === undefined && sharesUrl(old, peerUrls(urls))) {
-      throw badArguments("the member answers: stop it first, or name the new member's --peer-urls");
+      throw badArguments("the member responds: stop it first, or name the new member's --peer-urls");
     }
     if (old !== undefined && !isAlive) await this.#removeDead(old, members, begun);
     const id = begun?.id ?? (await this.#add(name, urls));
@@ -114,7 +114,7 @@ class Replacement {
     const answers = await Promise.all(others.map((member) => this.#answers(member)));
     const count = answers.filter(Boolean).length;
     if (count < Math.floor(others.length / 2) + 1) {
-      const seen = `neither it nor enough of the others answer at their client URLs (${count} of ${others.length})`;
+      const seen = `neither it nor enough of the others respond at their client URLs (${count} of ${others.length})`;
       throw new ExitError(ExitCode.error, `member ${hexId(old.id)} is not removed: ${seen}`);
     }
     const learner = members.find((member) => member !== old && member !== begun && member.isLearner);
@@ -122,7 +122,7 @@ class Replacement {
       throw new ExitError(ExitCode.error, `member ${hexId(learner.id)} is a learner: promote or remove it first`);
     }
     await this.#remove(this.#connected.client, old);
-    this.#io.out(`Member ${hexId(old.id)} does not answer: removed\n`);
+    this.#io.out(`Member ${hexId(old.id)} does not respond: removed\n`);
   }
 
   async #add(name: string, urls: string): Promise<bigint> {

@@ -305,7 +305,7 @@ export class Http2Connection {
     const waits = stream.segments.at(-1)?.bytes === target;
     if (!waits && !this.#scheduler.takeBack(target, place)) {
       this.#scheduler.discardOutput();
-      this.fail(ErrorCode.internalError, "an answer could not be written");
+      this.fail(ErrorCode.internalError, "a response could not be written");
       return;
     }
     // To the peer the stream is open, even where we have ended it with this message.

@@ -506,7 +506,7 @@ describe("an exception in a handler ends its call with INTERNAL, and nothing els
     ]);
     const server = MemoryServer.started({ services: table, onError: (error) => errors.push(error) });
     server.receive(headers(1, requestPairs("/t.T/Watch")), request(3, "/t.T/Fault", "a"));
-    expect(server.said()).toEqual(["goAway 3 INTERNAL_ERROR an answer could not be written"]);
+    expect(server.said()).toEqual(["goAway 3 INTERNAL_ERROR a response could not be written"]);
     expect(errors).toEqual([fault]);
   });
 });

@@ -147,14 +147,14 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   send(sizeBytes: number, write: MessageWriter): boolean {
     if (this.ended) return false;
-    this.#observer?.sent(sizeBytes);
+    this.#observer?.sent(sizeBytes, this.#known);
     return this.#send(sizeBytes, write);
   }
 
   sendPieces(pieces: readonly Uint8Array[]): boolean {
     if (this.ended) return false;
     const sizeBytes = sizeOfPieces(pieces);
-    this.#observer?.sent(sizeBytes);
+    this.#observer?.sent(sizeBytes, this.#known);
     return this.#givePieces(sizeBytes, pieces);
   }
 
@@ -178,7 +178,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   respond(sizeBytes: number, write: MessageWriter): void {
     if (this.ended) return;
     if (this.#observer !== undefined) {
-      this.#observer.sent(sizeBytes);
+      this.#observer.sent(sizeBytes, this.#known);
       // Whatever becomes of the message, the handler's answer was a good one.
       this.#observeEnd(StatusCode.ok);
     }
@@ -203,7 +203,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   respondPieces(pieces: readonly Uint8Array[]): void {
     if (this.ended) return;
     const sizeBytes = sizeOfPieces(pieces);
-    this.#observer?.sent(sizeBytes);
+    this.#observer?.sent(sizeBytes, this.#known);
     this.#observeEnd(StatusCode.ok);
     this.#givePieces(sizeBytes, pieces);
     this.end(okStatus);

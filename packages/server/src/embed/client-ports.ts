@@ -18,6 +18,7 @@ import { clusterSurvey } from "../observability/cluster-report/survey.js";
 import { MetricsRegistry } from "../observability/metrics/registry.js";
 import { AuditLog } from "../observability/telemetry/audit-log.js";
 import type { CallListener } from "../observability/telemetry/call-listeners.js";
+import { reportExpiredKeys } from "../observability/telemetry/expired-keys.js";
 import { readSteps } from "../observability/telemetry/slow-requests.js";
 import { Tracing } from "../observability/telemetry/tracing.js";
 import { nodeBase64Writer } from "../platform/base64.js";
@@ -32,6 +33,8 @@ import { registerProcessMetrics } from "../platform/process-metrics.js";
 import type { SpanExporter } from "../platform/span-exporter.js";
 import { tlsGuard } from "../platform/tls.js";
 import { webSocketAcceptor } from "../platform/websocket.js";
+import { quotaMetrics } from "../quotas/quota-metrics.js";
+import { Quotas } from "../quotas/quotas.js";
 import { connectionBacklogBytesMax, connectionsMax } from "../rpc/client-capacity.js";
 import { ClientPressure } from "../rpc/client-pressure.js";
 import { HealthService } from "../rpc/health.js";
@@ -60,6 +63,7 @@ export class ClientPorts {
   readonly #ports: MemberPorts;
   readonly #tls: TlsSource | undefined;
   readonly #auditLines: LineWriter | undefined;
+  readonly #quotas: Quotas;
   /** Loaded only when tracing is on; undefined when that has failed. */
   #spans: Promise<SpanExporter | undefined> | undefined;
 
@@ -71,6 +75,8 @@ export class ClientPorts {
     this.#auditLines = auditLines;
     const pressure = new ClientPressure(env, member.metrics, memoryBytes());
     observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
+    const audit = auditLines && this.#auditLog(member, auditLines);
+    this.#quotas = new Quotas(member);
     const services = memberServices(member, this.#health, {
       maxTxnOps: config.maxTxnOps,
       maxRequestBytes: config.maxRequestBytes,
@@ -78,13 +84,16 @@ export class ClientPorts {
       progressNotifyMs: config.watchProgressNotifyIntervalMs,
       room: pressure,
       onStreamFull: (call) => pressure.reportFullWatchStream(call),
-      listeners: this.#listeners(member),
+      listeners: this.#listeners(member, audit),
+      quotas: this.#quotas,
+      audit,
     });
     const registry = new MetricsRegistry(member.metrics, {
       queue: member.share.scheduler.queues.scrapes,
       refresh: () => {
         member.refreshMetrics();
         pressure.refreshMetrics();
+        member.metrics.quotas = quotaMetrics(this.#quotas.statuses());
       },
       registerProcess: registerProcessMetrics,
     });
@@ -127,6 +136,7 @@ export class ClientPorts {
   }
 
   serve(): void {
+    this.#quotas.start();
     for (const port of this.#ports.clients) {
       this.#server.serve(port.port, this.#serviceOf(port));
       const fields = { traffic: port.only ?? "grpc+http", address: port.address };
@@ -139,15 +149,16 @@ export class ClientPorts {
   async close(graceMs: number): Promise<void> {
     this.#health.setServing(false);
     await Promise.all([this.#server.close(graceMs), this.#metricsServer.close(0)]);
+    this.#quotas.stop();
     await this.#auditLines?.close();
     await (await this.#spans)?.close();
   }
 
   /** Who tells of each call. */
-  #listeners(member: Member): readonly CallListener[] {
+  #listeners(member: Member, audit: AuditLog | undefined): readonly CallListener[] {
     const { tracing } = this.#config;
     return [
-      ...(this.#auditLines === undefined ? [] : [this.#auditLog(member, this.#auditLines)]),
+      ...(audit === undefined ? [] : [audit]),
       ...(tracing === undefined ? [] : [this.#tracing(member, tracing)]),
     ];
   }
@@ -171,7 +182,11 @@ export class ClientPorts {
       member.metrics.auditLinesDropped++;
     };
     const { clock, authentication, mvcc } = member;
-    return new AuditLog({ clock, lines, authentication, currentRevision: () => mvcc.currentRevision() });
+    const audit = new AuditLog({ clock, lines, authentication, currentRevision: () => mvcc.currentRevision() });
+    member.onTxnRan = (call, succeeded) => audit.txnRan(call, succeeded);
+    member.onLeaseExpired = (lease, revision) =>
+      reportExpiredKeys(member, { lease, revision }, (keys) => audit.leaseExpired(lease, revision, keys));
+    return audit;
   }
 
   #serviceOf({ isSecure, isPlain, only }: ClientPort): PortService {

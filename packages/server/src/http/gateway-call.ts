@@ -235,7 +235,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   }
 
   #send(pieces: readonly Uint8Array[]): boolean {
-    this.#observer?.sent(sizeOfPieces(pieces));
+    this.#observer?.sent(sizeOfPieces(pieces), this.#known);
     if (this.unsentBytes <= unsentBytesMax) return this.#answer.send(pieces);
     this.#backlog?.reportUnread();
     this.#fail(slowClient);
@@ -243,7 +243,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   }
 
   #respond(pieces: readonly Uint8Array[]): boolean {
-    this.#observer?.sent(sizeOfPieces(pieces));
+    this.#observer?.sent(sizeOfPieces(pieces), this.#known);
     this.#finish(StatusCode.ok);
     this.#answer.send(pieces);
     this.#answer.end("");

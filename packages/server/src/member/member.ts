@@ -7,6 +7,7 @@
 
 import { bytesFromLatin1, decodeUtf8, InternalField, limits, type Reason } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import type { ServerCall } from "@etcd-ts/grpc";
 import type { ConfChange, Message, Status } from "@etcd-ts/raft";
 import {
   type AlarmStore,
@@ -91,6 +92,9 @@ export class Member {
   readonly headers: AnswerHeaders;
   /** What calls may ask. */
   readonly requests: Requests;
+  /** Called on the leader with the revision after the revoke. */
+  onLeaseExpired: ((id: bigint, revision: number) => void) | undefined;
+  onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
   readonly scheduler: Scheduler;
   /** @deprecated Use `scheduler`. */
   readonly share: TurnShare;
@@ -633,7 +637,10 @@ export class Member {
       confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),
       revoke: (id, done) => {
         this.#ownRequests.revoke(id, (outcome) => {
-          if (outcome.kind === "leaseRevoke") metrics.leasesExpired++;
+          if (outcome.kind === "leaseRevoke") {
+            metrics.leasesExpired++;
+            this.onLeaseExpired?.(id, outcome.revision);
+          }
           done();
         });
       },

@@ -111,12 +111,12 @@ export function openStream(
 export function readHead(bytes: Buffer): (StreamHead & { readonly size: number }) | undefined {
   const end = bytes.indexOf("\r\n\r\n");
   const [first = "", ...lines] = bytes.toString("latin1", 0, end < 0 ? bytes.length : end).split("\r\n");
-  if (!"HTTP/1.".startsWith(first.slice(0, 7))) throw new Error("the answer is not HTTP/1.1");
+  if (!"HTTP/1.".startsWith(first.slice(0, 7))) throw new Error("the response is not HTTP/1.1");
   if (bytes.length > headBytesMax && (end < 0 || end > headBytesMax))
-    throw new Error("the head of the answer is too long");
+    throw new Error("the head of the response is too long");
   if (end < 0) return undefined;
   const status = Number(/^HTTP\/1\.[01] (\d{3})(?: |$)/.exec(first)?.[1]);
-  if (Number.isNaN(status)) throw new Error("the answer has no status");
+  if (Number.isNaN(status)) throw new Error("the response has no status");
   const headers: Record<string, string> = {};
   for (const line of lines) {
     const colon = line.indexOf(":");

@@ -2,7 +2,7 @@
 
 import { decodeForLog, InternalField, kv, type LoggableRequest, messageBytes, type Reason } from "@etcd-ts/api";
 import { PutRequestSpans, scanPutRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
-import { tooLargeToSend } from "@etcd-ts/grpc";
+import { type ServerCall, tooLargeToSend } from "@etcd-ts/grpc";
 import {
   answerBytesMax,
   type CompactionOutcome,
@@ -52,6 +52,7 @@ export interface KvMember {
   readonly headers: Pick<AnswerHeaders, "parts">;
   readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices">;
   readonly backend: Pick<BufferedBackend, "flush">;
+  readonly onTxnRan?: ((call: ServerCall, succeeded: boolean) => void) | undefined;
 }
 
 export function kvServices(member: KvMember, options: KvServiceOptions): Handlers {
@@ -179,6 +180,7 @@ function readOnlyTxn(member: KvMember, context: Context, request: TxnRequest, ke
 const noLeases = { keysOf: (): readonly string[] => [] };
 
 function respondTxn(member: KvMember, { call }: Context, result: TxnResult): void {
+  member.onTxnRan?.(call, result.succeeded);
   const header = member.headers.parts;
   const sizeBytes = sizeTxnResponse(header, result);
   // Not left to the transport: a call within the process has no limit, and would be given ranges that were not read.

@@ -4,7 +4,7 @@
  * Source: etcd server/etcdserver/api/v3rpc/util.go.
  */
 
-import { auth, backup, cluster, election, kv, lease, lock, maintenance, space, watch } from "@etcd-ts/api";
+import { auth, backup, cluster, election, kv, lease, load, lock, maintenance, space, watch } from "@etcd-ts/api";
 
 export interface Rule {
   /**
@@ -19,7 +19,7 @@ export interface Rule {
   readonly access: "anybody" | "user" | "root" | "judged";
 }
 
-const services = { auth, backup, cluster, election, kv, lease, lock, maintenance, space, watch };
+const services = { auth, backup, cluster, election, kv, lease, load, lock, maintenance, space, watch };
 type Services = typeof services;
 
 const judged: Rule = { learner: "refuses", access: "judged" };
@@ -78,6 +78,10 @@ const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Se
     leaseKeepAlive: judged,
     leaseTimeToLive: users,
     leaseLeases: judged,
+  },
+  load: {
+    quotas: root,
+    top: { learner: "answers", access: "root" },
   },
   lock: {
     lock: judged,

@@ -4,6 +4,8 @@ import type { ServiceTable } from "@etcd-ts/grpc";
 import type { Member } from "../member/member.js";
 import type { CallListener } from "../observability/telemetry/call-listeners.js";
 import { SlowCalls } from "../observability/telemetry/slow-requests.js";
+import { LoadMeter } from "../observability/top/load-meter.js";
+import { Quotas } from "../quotas/quotas.js";
 import { Admission } from "./admission.js";
 import { authServices } from "./auth.js";
 import { backupServices } from "./backup.js";
@@ -13,9 +15,11 @@ import { electionServices } from "./election.js";
 import type { HealthService } from "./health.js";
 import { type KvServiceOptions, kvServices } from "./kv.js";
 import { leaseServices } from "./lease.js";
+import { loadServices } from "./load.js";
 import { lockServices } from "./lock.js";
 import { maintenanceServices } from "./maintenance.js";
 import { ownClient } from "./own-client.js";
+import { QuotaChecks } from "./quota-checks.js";
 import { spaceServices } from "./space.js";
 import { type WatchServiceOptions, watchServices } from "./watch.js";
 
@@ -26,20 +30,22 @@ export interface ServiceOptions extends KvServiceOptions, WatchServiceOptions, C
 }
 
 export function memberServices(member: Member, health: HealthService, options: ServiceOptions): ServiceTable {
-  const listeners = [new SlowCalls(member.clock, member.slow), ...(options.listeners ?? [])];
+  const { quotas = new Quotas(member) } = options;
+  const checks = new QuotaChecks(member, quotas);
+  const meter = new LoadMeter(member);
+  const listeners = [new SlowCalls(member.clock, member.slow), checks, meter, ...(options.listeners ?? [])];
   member.quarantine.onChange(() => health.setQuarantined(member.quarantine.isActive));
   const admission = new Admission(member, options.room, listeners);
-  const data = [kvServices(member, options), watchServices(member, options), leaseServices(member)];
-  const client = ownClient(admission.admitOwn(data), member.clock);
+  const data = [kvServices(member, options), watchServices(member, { ...options, quotas }), leaseServices(member)];
+  const client = ownClient(admission.admitOwn(data.map((handlers) => checks.guard(handlers, "own"))), member.clock);
   return admission.admit([
-    ...data,
+    ...[...data, lockServices(client), electionServices(client)].map((handlers) => checks.guard(handlers, "client")),
+    loadServices(member, quotas, meter),
     clusterServices(member, options),
     maintenanceServices(member),
     backupServices(member),
     spaceServices(member),
     authServices(member),
-    lockServices(client),
-    electionServices(client),
     health.handlers(),
   ]);
 }

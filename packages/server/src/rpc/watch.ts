@@ -13,14 +13,19 @@ import type { Quarantine } from "../member/quarantine.js";
 import type { Requests } from "../member/requests.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
+import type { AuditLog } from "../observability/telemetry/audit-log.js";
+import type { Quotas } from "../quotas/quotas.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers } from "./method.js";
+import { userOf } from "./quota-checks.js";
 import { countStreamFailure, malformedStream } from "./stream-failures.js";
 
 export interface WatchServiceOptions {
   readonly maxRequestBytes: number;
   /** 0 = the default. */
   readonly progressNotifyMs: number;
+  readonly quotas?: Quotas | undefined;
+  readonly audit?: Pick<AuditLog, "watchHandled"> | undefined;
   /** Called when a watcher is refused because its stream has too many. */
   readonly onStreamFull?: ((call: ServerCall) => void) | undefined;
 }
@@ -54,7 +59,7 @@ export function watchServices(member: WatchedMember, options: WatchServiceOption
   const fragmentBytes = options.maxRequestBytes + limits.grpcOverheadBytes;
   const open = (context: Context): StreamReceiver => {
     const progressIntervalMs = intervalMs + member.random.integer(Math.ceil(intervalMs * jitter));
-    return openWatch(member, context, { progressIntervalMs, fragmentBytes, onStreamFull: options.onStreamFull });
+    return openWatch(member, context, { progressIntervalMs, fragmentBytes }, options);
   };
   return new Map([[watch.watch.path, { kind: "stream", open }]]);
 }
@@ -64,7 +69,7 @@ function fitsConnection(call: ServerCall, eventBytes: number): boolean {
   return eventBytes === 0 || call.canSend?.(eventBytes) !== false;
 }
 
-interface StreamOptions extends Pick<WatchServiceOptions, "onStreamFull"> {
+interface StreamOptions {
   readonly progressIntervalMs: number;
   readonly fragmentBytes: number;
 }
@@ -72,13 +77,21 @@ interface StreamOptions extends Pick<WatchServiceOptions, "onStreamFull"> {
 function openWatch(
   member: WatchedMember,
   context: Context,
-  { onStreamFull, ...options }: StreamOptions,
+  options: StreamOptions,
+  { onStreamFull, quotas, audit }: WatchServiceOptions,
 ): StreamReceiver {
   const { call } = context;
   const hub = member.watchHub;
   const responseLimits = call.peer.isGateway ? gatewayResponseLimits : undefined;
   const stream = hub.openStream({ nowMs: member.clock.now(), responseLimits, ...options });
+  const user = userOf(context);
+  const registered = quotas?.watchStreams.open(stream, user, call.peer.address);
+  const recount = (): void => registered && quotas?.watchStreams.update(registered);
   const session = new WatchSession(hub, stream, {
+    admit: () => {
+      const refusal = quotas?.admitWatcher(user);
+      return refusal && `rpc error: code = ResourceExhausted desc = ${refusal.message}`;
+    },
     authorize: (key, rangeEnd) => {
       const range = [latin1FromBytes(key), latin1FromBytes(rangeEnd)] as const;
       return member.requests.refusal(context, { refusal: (auth, caller) => auth.refuseRange(caller, ...range) });
@@ -92,12 +105,14 @@ function openWatch(
   const close = (): void => {
     stopListening();
     hub.closeStream(stream);
+    recount();
   };
   const pump = (): void => {
     if (member.quarantine.isActive && !call.ended) context.refuse("corrupt");
     // A call that the server has ended is not cancelled.
     if (call.ended) return close();
     reconsider();
+    recount();
     while (!blocked && !call.ended && fitsConnection(call, stream.nextEventBytes)) {
       const response = stream.next(member.headers.watch);
       if (response === undefined) break;
@@ -129,7 +144,9 @@ function openWatch(
         countStreamFailure(member.metrics, "watch", malformedStream);
         return close();
       }
-      session.handle(request);
+      const refusal = session.handle(request);
+      recount();
+      audit?.watchHandled(call, bytes, refusal);
       if (!stream.isReplyQueueFull) return;
       paused = true;
       call.pauseReceiving();

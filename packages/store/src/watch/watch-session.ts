@@ -20,6 +20,8 @@ export interface WatchSessionOptions {
    */
   readonly authorize: (key: Uint8Array, rangeEnd: Uint8Array) => Reason | undefined;
   readonly currentRevision: () => number;
+  /** Asked last: the text of any other reason against one more watcher. */
+  readonly admit?: () => string | undefined;
   /** How many watchers the stream may have; default in limits.ts. */
   readonly watchersMax?: number;
   /** Called when a watcher is refused because the stream has that many. */
@@ -40,6 +42,7 @@ export class WatchSession {
   readonly #hub: WatchHub;
   readonly #stream: WatchStream;
   readonly #authorize: (key: Uint8Array, rangeEnd: Uint8Array) => Reason | undefined;
+  readonly #admit: (() => string | undefined) | undefined;
   readonly #currentRevision: () => number;
   readonly #watchersMax: number;
   readonly #onFull: (() => void) | undefined;
@@ -50,6 +53,7 @@ export class WatchSession {
     this.#hub = hub;
     this.#stream = stream;
     this.#authorize = options.authorize;
+    this.#admit = options.admit;
     this.#currentRevision = options.currentRevision;
     this.#watchersMax = options.watchersMax ?? streamWatchersMax;
     this.#onFull = options.onFull;
@@ -57,14 +61,13 @@ export class WatchSession {
 
   /**
    * Carries out one request; `request` and its bytes are not kept. One without content is ignored, and so are all once
-   * the stream is closed.
+   * the stream is closed. Returns the reason if a create is refused.
    */
-  handle(request: WatchRequest): void {
-    if (this.#stream.isClosed) return;
+  handle(request: WatchRequest): string | undefined {
+    if (this.#stream.isClosed) return undefined;
     switch (request.requestUnion?.kind) {
       case "createRequest":
-        this.#create(request.requestUnion.value);
-        break;
+        return this.#create(request.requestUnion.value);
       case "cancelRequest":
         this.#cancel(request.requestUnion.value.watchId);
         break;
@@ -74,6 +77,7 @@ export class WatchSession {
       case undefined:
         break;
     }
+    return undefined;
   }
 
   /**
@@ -90,19 +94,20 @@ export class WatchSession {
     }
   }
 
-  #create(request: WatchCreateRequest): void {
+  #create(request: WatchCreateRequest): string | undefined {
     const key = request.key.length === 0 ? new Uint8Array(1) : request.key;
-    const refusal = this.#refusal(key, request);
+    const refusal = this.#refusal(key, request) ?? this.#admit?.();
     const revision = this.#currentRevision();
     if (refusal !== undefined) {
       const body = encodeReply({ id: noWatchId, created: true, canceled: true, cancelReason: refusal });
       this.#stream.pushReply(revision, body);
-      return;
+      return refusal;
     }
     const id = request.watchId === 0n ? this.#takeId() : request.watchId;
     // The reply precedes the watcher's first event, because it is queued first.
     this.#stream.pushReply(revision, encodeReply({ id, created: true }));
     this.#hub.watch(this.#stream, specOf(key, request, id));
+    return undefined;
   }
 
   /** An id that is not watched is passed over without a reply. */

@@ -322,6 +322,14 @@ export const families: readonly Family[] = [
     "What the largest prefixes take of the database, live keys and history apart.",
     (m) => m.prefixes.bytes,
   ),
+  gauges("etcd_ts_quota_used", ["quota", "resource"], "Use of what a quota rule limits.", (m) => m.quotas.used),
+  gauges("etcd_ts_quota_limit", ["quota", "resource"], "Limits of a quota rule.", (m) => m.quotas.limits),
+  counters(
+    "etcd_ts_quota_violations_total",
+    ["quota", "mode"],
+    "Requests that a quota rule refused, or would have refused in report-only mode.",
+    (m) => m.quotas.violations,
+  ),
   gauges("etcd_ts_prefix_keys", ["prefix"], "Keys that exist under the largest prefixes.", (m) => m.prefixes.keys),
   gauge(
     "etcd_ts_prefix_measured_timestamp_seconds",

@@ -87,6 +87,13 @@ export class MemberMetrics {
   /** 1 when on: `with(name, stage)`. */
   readonly featureEnabled: LabelledNumbers = new LabelledNumbers();
 
+  /** `with(quota, resource)`, and for violations `with(quota, mode)`. */
+  quotas: Readonly<Record<"used" | "limits" | "violations", LabelledNumbers>> = {
+    used: new LabelledNumbers(),
+    limits: new LabelledNumbers(),
+    violations: new LabelledNumbers(),
+  };
+
   // Consensus.
   hasLeader = 0;
   isLeader = 0;

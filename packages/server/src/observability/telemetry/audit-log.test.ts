@@ -55,9 +55,10 @@ test("a refused call has no revision", () => {
 });
 
 test("a stream has a line for each watch, and one for its end", () => {
-  const stream = record(watch.watch.path);
+  const call = new FakeCall();
+  const stream = audit.begin(call, watch.watch);
   const request = { requestUnion: { kind: "createRequest", value: { key: text("a"), rangeEnd: text("b") } } } as const;
-  stream.received(messageBytes(watch.watch.request, request));
+  audit.watchHandled(call, messageBytes(watch.watch.request, request), undefined);
   stream.ended(StatusCode.cancelled);
   expect(lines.map(({ request, code }) => [request, code])).toEqual([
     [{ create_request: { key: "a", range_end: "b" } }, undefined],

@@ -5,7 +5,7 @@
  *     {"ts":"2026-12-18T17:20:01.023Z","method":"/etcdserverpb.KV/Put","request":{"key":"a","value_size":3},
  *      "user":"alice","address":"10.0.0.7:51234","code":"OK","revision":42,"took_ms":0.9}
  *
- * A stream has a line for each watch that is asked for, without a code, and one when it ends.
+ * A watch stream has a line for each request, which says whether it was allowed, and one when it ends.
  */
 
 import { type AnyMethod, grpcCodeNames, kv, lease, watch } from "@etcd-ts/api";
@@ -25,6 +25,7 @@ export interface AuditPorts {
 
 export class AuditLog implements CallListener {
   readonly #ports: AuditPorts;
+  readonly #calls = new WeakMap<ServerCall, AuditedCall>();
 
   constructor(ports: AuditPorts) {
     this.#ports = ports;
@@ -35,7 +36,27 @@ export class AuditLog implements CallListener {
   }
 
   begin(call: ServerCall, method: AnyMethod): CallRecord {
-    return new AuditedCall(this.#ports, call, method);
+    const audited = new AuditedCall(this.#ports, call, method);
+    if (method.path === kv.txn.path || method.path === watch.watch.path) this.#calls.set(call, audited);
+    return audited;
+  }
+
+  /** To be called before the transaction's response is sent. */
+  txnRan(call: ServerCall, succeeded: boolean): void {
+    this.#calls.get(call)?.txnRan(succeeded);
+  }
+
+  /** `refusal`: why the watcher that the request asks for was not created. */
+  watchHandled(call: ServerCall, request: Uint8Array, refusal: string | undefined): void {
+    this.#calls.get(call)?.watchHandled(request, refusal);
+  }
+
+  leaseExpired(id: bigint, revision: number, keys: readonly string[]): void {
+    const head = `{"ts":"${timeText(this.#ports.clock.wallTime())}","event":"lease_expired"`;
+    const hexId = BigInt.asUintN(64, id).toString(16).padStart(16, "0");
+    this.#ports.lines.write(
+      `${head},"lease":"${hexId}","revision":${revision},"deleted_keys":${JSON.stringify(keys)}}\n`,
+    );
   }
 }
 
@@ -45,6 +66,7 @@ class AuditedCall implements CallRecord {
   readonly #method: AnyMethod;
   /** As JSON. */
   #request = "";
+  #branch = "";
 
   constructor(ports: AuditPorts, call: ServerCall, method: AnyMethod) {
     this.#ports = ports;
@@ -53,11 +75,19 @@ class AuditedCall implements CallRecord {
   }
 
   received(message: Uint8Array): void {
-    const { path, clientStreaming } = this.#method;
+    const { path } = this.#method;
     // A lease that is kept alive says so every few seconds.
-    if (path === lease.leaseKeepAlive.path) return;
+    if (path === lease.leaseKeepAlive.path || path === watch.watch.path) return;
     this.#request = requestJson(this.#method, message);
-    if (clientStreaming && path === watch.watch.path) this.#write("");
+  }
+
+  txnRan(succeeded: boolean): void {
+    this.#branch = `,"branch":"${succeeded ? "success" : "failure"}"`;
+  }
+
+  watchHandled(request: Uint8Array, refusal: string | undefined): void {
+    this.#request = requestJson(this.#method, request);
+    this.#write(refusal === undefined ? ',"allowed":true' : `,"allowed":false,"reason":${JSON.stringify(refusal)}`);
   }
 
   ended(code: StatusCode): void {
@@ -65,7 +95,7 @@ class AuditedCall implements CallRecord {
     if (this.#method.clientStreaming) this.#request = "";
     const revision = code === 0 ? `,"revision":${currentRevision()}` : "";
     const took = Math.max(0, clock.now() - this.#call.arrivedMs).toFixed(3);
-    this.#write(`,"code":"${grpcCodeNames[code]}"${revision},"took_ms":${took}`);
+    this.#write(`,"code":"${grpcCodeNames[code]}"${this.#branch}${revision},"took_ms":${took}`);
   }
 
   #write(result: string): void {

@@ -11,6 +11,7 @@ import type { CallObserver, ServerCall, StatusCode } from "@etcd-ts/grpc";
 export interface CallRecord {
   /** A message arrived; a view that is valid during the call. */
   received(message: Uint8Array): void;
+  sent?(sizeBytes: number): void;
   ended(code: StatusCode): void;
 }
 
@@ -40,33 +41,39 @@ export class CallListeners implements CallObserver {
     this.#listeners = listeners;
   }
 
+  /** A call that nobody records keeps the number that `counts` gave it, which is not negative; others get one below 0. */
   started(call: ServerCall): number {
-    const records: CallRecord[] = [];
+    let records: CallRecord[] | undefined;
     for (const listener of this.#listeners) {
       const record = listener.begin(call, this.#method);
-      if (record !== undefined) records.push(record);
+      if (record !== undefined) records = [...(records ?? []), record];
     }
-    const known = this.#free.pop() ?? this.#open.length;
-    this.#open[known] = { counted: this.#counts.started(call), records };
-    return known;
+    const counted = this.#counts.started(call);
+    if (records === undefined && counted >= 0) return counted;
+    const place = this.#free.pop() ?? this.#open.length;
+    this.#open[place] = { counted, records: records ?? [] };
+    return ~place;
   }
 
   received(message: Uint8Array, known: number): void {
-    const open = this.#open[known];
+    if (known >= 0) return this.#counts.received(message, known);
+    const open = this.#open[~known];
     if (open === undefined) return;
     this.#counts.received(message, open.counted);
     for (const record of open.records) record.received(message);
   }
 
-  sent(sizeBytes: number): void {
+  sent(sizeBytes: number, known = 0): void {
     this.#counts.sent(sizeBytes);
+    if (known < 0) for (const record of this.#open[~known]?.records ?? []) record.sent?.(sizeBytes);
   }
 
   ended(code: StatusCode, known: number): void {
-    const open = this.#open[known];
+    if (known >= 0) return this.#counts.ended(code, known);
+    const open = this.#open[~known];
     if (open === undefined) return;
-    this.#open[known] = undefined;
-    this.#free.push(known);
+    this.#open[~known] = undefined;
+    this.#free.push(~known);
     this.#counts.ended(code, open.counted);
     for (const record of open.records) record.ended(code);
   }

@@ -1,0 +1,140 @@
+/** `etcdctl quota`: limits on what a prefix may hold and on what a user may do. */
+
+import { quotaNameError, quotaRuleError } from "@etcd-ts/api";
+import { badArguments, ExitCode, ExitError, type FlagValues, flag, humanBytes, stringFlag, table } from "@etcd-ts/cli";
+import { isEtcdError, type Quota, type QuotaRule } from "@etcd-ts/client";
+import type { Command, Context } from "../context.js";
+import { messageOf } from "../error-text.js";
+import { groups } from "./groups.js";
+
+/** Flag, field of the rule, and help. */
+const limits = [
+  ["bytes", "bytes", "with --prefix: bytes of live keys and their values, such as 500MB or 2GiB"],
+  ["keys", "keys", "with --prefix: number of live keys"],
+  ["leases", "leases", "with --for-user: leases granted through each member"],
+  ["watchers", "watchers", "with --for-user: watchers on each member"],
+  ["requests-per-second", "requestsPerSecond", "with --for-user: requests per second on each member"],
+  ["bytes-per-second", "bytesPerSecond", "with --for-user: bytes of requests and responses per second on each member"],
+] as const;
+
+export const quotaCommand: Command = {
+  name: "quota",
+  short: "Quota and rate limit related commands",
+  group: groups.maintenance,
+  commands: [
+    {
+      name: "delete",
+      usage: "<name>",
+      short: "Deletes a quota rule",
+      run: async ({ args, connect, io }) => {
+        const name = nameOf(args, "delete");
+        const { client, timed } = await connect();
+        if (!(await client.quota.delete(name, timed))) throw new ExitError(ExitCode.error, `there is no quota ${name}`);
+        io.out(`Quota ${name} deleted\n`);
+      },
+    },
+    { name: "list", short: "Lists the quota rules and their use, as one member sees it", run: list },
+    {
+      name: "set",
+      usage: "<name> [options]",
+      short: "Creates or replaces a quota rule",
+      examples: `  etcdctl quota set team-a --prefix=/team-a/ --bytes=500MB --keys=100000
+  etcdctl quota set ci --for-user=ci --requests-per-second=200 --watchers=1000 --report-only`,
+      flags: [
+        stringFlag("prefix", "the prefix whose keys are limited"),
+        stringFlag("for-user", "the user, or common name of a client certificate, that is limited"),
+        ...limits.map(([name, , help]) => stringFlag(name, help)),
+        flag("report-only", "count and log what the rule would refuse, and refuse nothing"),
+      ],
+      run: set,
+    },
+  ],
+};
+
+function nameOf(args: readonly string[], command: string): string {
+  if (args.length !== 1) throw badArguments(`quota ${command} command requires the name of a quota as its argument`);
+  return args[0] as string;
+}
+
+async function set({ args, flags, connect, io }: Context): Promise<void> {
+  const name = nameOf(args, "set");
+  const rule = ruleOf(flags);
+  const error = quotaNameError(name) ?? quotaRuleError(rule);
+  if (error !== undefined) throw badArguments(error);
+  const { client, clientOf, timed } = await connect();
+  await client.quota.set(name, rule as QuotaRule, timed).catch(explainUnimplemented);
+  io.out(`Quota ${name} set\n`);
+  const { members } = await client.cluster.memberList(timed);
+  const checks = members.map(async ({ name: member, isLearner, clientUrls: [url] }) => {
+    if (isLearner || url === undefined) return;
+    try {
+      await clientOf(url).quota.list(timed);
+    } catch (failure) {
+      const why = isUnimplemented(failure)
+        ? "does not enforce quotas: it is Go etcd or an older release"
+        : `could not be asked whether it enforces quotas: ${messageOf(failure)}`;
+      io.error(`Warning: member ${JSON.stringify(member)} ${why}\n`);
+    }
+  });
+  await Promise.all(checks);
+}
+
+function ruleOf(flags: FlagValues): object {
+  const given = limits.filter(([name]) => flags.has(name));
+  return {
+    ...(flags.has("prefix") ? { prefix: flags.string("prefix") } : {}),
+    ...(flags.has("for-user") ? { user: flags.string("for-user") } : {}),
+    ...Object.fromEntries(given.map(([name, field]) => [field, amountOf(name, flags.string(name))])),
+    ...(flags.bool("report-only") ? { reportOnly: true } : {}),
+  };
+}
+
+function amountOf(name: string, text: string): number {
+  const isSize = name.startsWith("bytes");
+  const match = (isSize ? /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i?))?b?$/i : /^(\d+)$/).exec(text);
+  if (match === null) {
+    const expected = isSize ? "a size such as 1000, 500MB or 2GiB" : "a whole number";
+    throw badArguments(`--${name} must be ${expected}, not ${JSON.stringify(text)}`);
+  }
+  const [, number, unit = " ", binary] = match;
+  return Math.round(Number(number) * (binary ? 1024 : 1000) ** " kmgt".indexOf(unit.toLowerCase()));
+}
+
+async function list({ args, connect }: Context): Promise<void> {
+  if (args.length > 0) throw badArguments("quota list command accepts no arguments");
+  const { client, printer, timed } = await connect();
+  const quotas = await client.quota.list(timed).catch(explainUnimplemented);
+  const rows = quotas.map(rowOf);
+  printer.print({
+    simple: () => Buffer.from(rows.map((row) => `${row.join(", ")}\n`).join("")),
+    table: () => table(["name", "applies to", "use and limits", "mode", "violations"], rows),
+    json: () => `${JSON.stringify(quotas)}\n`,
+  });
+}
+
+function rowOf(quota: Quota): string[] {
+  const { name, rule, error, counting, violations } = quota;
+  if (rule === undefined) return [JSON.stringify(name), "", error, "invalid", "0"];
+  const set: Readonly<Record<string, unknown>> = { ...rule };
+  const uses = limits.flatMap(([flagName, field]) => {
+    const limit = set[field];
+    if (typeof limit !== "number") return [];
+    const shown = field.startsWith("bytes") ? humanBytes : String;
+    if (field === "requestsPerSecond") return [`${limit} requests/s`];
+    if (field === "bytesPerSecond") return [`${humanBytes(limit)}/s`];
+    return [
+      `${counting ? "at least " : ""}${shown(quota[field])} of ${shown(limit)}${field === "bytes" ? "" : ` ${flagName}`}`,
+    ];
+  });
+  const subject = "prefix" in rule ? `prefix ${JSON.stringify(rule.prefix)}` : `user ${JSON.stringify(rule.user)}`;
+  return [name, subject, uses.join("; "), rule.reportOnly ? "report only" : "enforced", String(violations)];
+}
+
+export function isUnimplemented(error: unknown): boolean {
+  return isEtcdError(error) && error.code === 12;
+}
+
+function explainUnimplemented(error: unknown): never {
+  if (!isUnimplemented(error)) throw error;
+  throw new ExitError(ExitCode.error, "this endpoint has no quotas: it is Go etcd, an older release or a proxy");
+}

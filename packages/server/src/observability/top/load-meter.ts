@@ -1,0 +1,152 @@
+/** Measures who loads the member. It records only while somebody asks, so requests pay nothing for it otherwise. */
+
+import { type AnyMethod, bytesFromLatin1, encodeUtf8, keyPrefix, kv, latin1FromBytes, load, watch } from "@etcd-ts/api";
+import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
+import type { SlowRequest, TopResponse } from "@etcd-ts/api/loadpb";
+import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
+import type { Authentication } from "../../auth/authentication.js";
+import type { Clock } from "../../env.js";
+import type { CallListener, CallRecord } from "../telemetry/call-listeners.js";
+import { addTraffic, type Counts, HeavyHitters, noTraffic } from "./heavy-hitters.js";
+
+export interface LoadMeterPorts {
+  readonly clock: Clock;
+  readonly authentication: Pick<Authentication, "callerOf">;
+}
+
+interface Source {
+  readonly user: string;
+  readonly address: string;
+  /** The first key of the request, as a latin1 string. */
+  readonly key: string | undefined;
+}
+
+const keyBytesMax = 256;
+
+export class Measurement {
+  readonly #depth: number;
+  readonly #limit: number;
+  readonly #total = noTraffic();
+  readonly #prefixes = new HeavyHitters();
+  readonly #users = new HeavyHitters();
+  readonly #addresses = new HeavyHitters();
+  readonly #slowest: SlowRequest[] = [];
+
+  constructor({ depth, limit }: { readonly depth: number; readonly limit: number }) {
+    this.#depth = depth;
+    this.#limit = limit;
+  }
+
+  add({ user, address, key }: Source, counts: Counts): void {
+    addTraffic(this.#total, counts);
+    this.#users.add(latin1FromBytes(encodeUtf8(user)), counts);
+    this.#addresses.add(latin1FromBytes(encodeUtf8(address)), counts);
+    if (key !== undefined) this.#prefixes.add(keyPrefix(key, this.#depth), counts);
+  }
+
+  addLatency(method: string, { user, address, key = "" }: Source, microseconds: number): void {
+    const slowest = this.#slowest;
+    if (microseconds <= (slowest[this.#limit - 1]?.microseconds ?? -1)) return;
+    slowest.push({ method, key: bytesFromLatin1(key), user, address, microseconds });
+    slowest.sort((a, b) => b.microseconds - a.microseconds).splice(this.#limit);
+  }
+
+  result(): Pick<TopResponse, "addresses" | "prefixes" | "slowest" | "total" | "users"> {
+    return {
+      total: { name: new Uint8Array(), ...this.#total },
+      prefixes: this.#prefixes.top(this.#limit),
+      users: this.#users.top(this.#limit),
+      addresses: this.#addresses.top(this.#limit),
+      slowest: this.#slowest,
+    };
+  }
+}
+
+export class LoadMeter implements CallListener {
+  /** Those under way. */
+  readonly measurements: Set<Measurement> = new Set();
+  readonly #ports: LoadMeterPorts;
+
+  constructor(ports: LoadMeterPorts) {
+    this.#ports = ports;
+  }
+
+  hears({ path }: AnyMethod): boolean {
+    return path !== load.top.path;
+  }
+
+  /** A stream may live to see a measurement that begins later. */
+  begin(call: ServerCall, method: AnyMethod): CallRecord | undefined {
+    if (this.measurements.size === 0 && !method.serverStreaming) return undefined;
+    return new MeteredCall(this.#ports, this.measurements, call, method);
+  }
+}
+
+class MeteredCall implements CallRecord {
+  readonly #ports: LoadMeterPorts;
+  readonly #measurements: ReadonlySet<Measurement>;
+  readonly #call: ServerCall;
+  readonly #method: AnyMethod;
+  #key: string | undefined;
+
+  constructor(ports: LoadMeterPorts, measurements: ReadonlySet<Measurement>, call: ServerCall, method: AnyMethod) {
+    this.#ports = ports;
+    this.#measurements = measurements;
+    this.#call = call;
+    this.#method = method;
+  }
+
+  /** A watch stream's events count towards the key of its first watcher. */
+  received(message: Uint8Array): void {
+    this.#key ??= firstKey(this.#method.path, message);
+    this.#add(1, message.length, 0, 0);
+  }
+
+  sent(sizeBytes: number): void {
+    this.#add(0, 0, sizeBytes, 0);
+  }
+
+  ended(code: StatusCode): void {
+    if (this.#measurements.size === 0 || this.#method.serverStreaming) return;
+    if (code !== 0) this.#add(0, 0, 0, 1);
+    const microseconds = Math.round((this.#ports.clock.now() - this.#call.arrivedMs) * 1000);
+    for (const measurement of this.#measurements) measurement.addLatency(this.#method.path, this.#source, microseconds);
+  }
+
+  #add(requests: number, receivedBytes: number, sentBytes: number, errors: number): void {
+    if (this.#measurements.size === 0) return;
+    const source = this.#source;
+    for (const measurement of this.#measurements)
+      measurement.add(source, { requests, receivedBytes, sentBytes, errors });
+  }
+
+  get #source(): Source {
+    const { address, commonName = "" } = this.#call.peer;
+    return { user: this.#ports.authentication.callerOf(this.#call)?.username || commonName, address, key: this.#key };
+  }
+}
+
+function firstKey(path: string, message: Uint8Array): string | undefined {
+  try {
+    const key = firstKeyBytes(path, message);
+    return key === undefined ? undefined : latin1FromBytes(key.subarray(0, keyBytesMax));
+  } catch {
+    // The handler refuses a malformed request.
+    return undefined;
+  }
+}
+
+function firstKeyBytes(path: string, message: Uint8Array): Uint8Array | undefined {
+  for (const method of [kv.put, kv.range, kv.rangeStream, kv.deleteRange]) {
+    if (method.path === path) return method.request.decode(message).key;
+  }
+  if (path === kv.txn.path) return keyOfTxn(kv.txn.request.decode(message));
+  const request = path === watch.watch.path ? watch.watch.request.decode(message).requestUnion : undefined;
+  return request?.kind === "createRequest" ? request.value.key : undefined;
+}
+
+function keyOfTxn({ compare, success, failure }: TxnRequest): Uint8Array | undefined {
+  const request = (success[0] ?? failure[0])?.request;
+  if (request === undefined) return compare[0]?.key;
+  return request.kind === "requestTxn" ? keyOfTxn(request.value) : request.value.key;
+}

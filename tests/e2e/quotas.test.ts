@@ -1,0 +1,133 @@
+/** Quotas, rate limits, `top` and what the audit log says of verdicts, on a member as a process with authentication on. */
+
+import { execFile } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { EtcdClient, op } from "@etcd-ts/client";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Member } from "../../harness/member.js";
+import { repository } from "../../harness/repository.js";
+
+const directory = mkdtempSync(join(tmpdir(), "etcd-quotas-"));
+const auditFile = join(directory, "audit.log");
+const patience = { timeout: 20_000 };
+let member: Member;
+let root: EtcdClient;
+let alice: EtcdClient;
+
+const ctl = async (...args) => {
+  const common = [join(repository, "bin/etcdctl"), `--endpoints=${member.endpoint}`, "--user=root:pw"];
+  return (await promisify(execFile)(process.execPath, [...common, ...args])).stdout;
+};
+const audit = () =>
+  readFileSync(auditFile, "utf8")
+    .split("\n")
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
+const quota = async (name) => (await root.quota.list()).find((each) => each.name === name);
+const exceeded = (name) => ({ code: 8, message: expect.stringContaining(`quota "${name}" exceeded`) });
+const firstOf = (watcher) => watcher[Symbol.asyncIterator]().next();
+
+beforeAll(async () => {
+  const flags = [`--audit-log=${auditFile}`, "--bcrypt-cost=4"];
+  member = await Member.start({ name: "quotas", command: ["node", join(repository, "bin/etcd")], flags });
+  const as = (username) => new EtcdClient({ endpoints: [member.endpoint], credentials: { username, password: "pw" } });
+  await ctl("user", "add", "root:pw");
+  root = as("root");
+  await root.auth.userAdd("alice", "pw");
+  await root.auth.roleAdd("a");
+  await ctl("role", "grant-permission", "a", "readwrite", "/a/", "--prefix");
+  await root.auth.userGrantRole("alice", "a");
+  await ctl("auth", "enable");
+  root.close();
+  [root, alice] = [as("root"), as("alice")];
+}, 60_000);
+
+afterAll(async () => {
+  root?.close();
+  alice?.close();
+  await member?.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+test("a full prefix refuses growth only, also of concurrent writes, and nobody else notices", async () => {
+  await alice.kv.put("/a/q/old", "12");
+  expect(await ctl("quota", "set", "q", "--prefix=/a/q/", "--keys=5", "--bytes=1kB")).toBe("Quota q set\n");
+  const puts = await Promise.allSettled(Array.from({ length: 50 }, (_, i) => alice.kv.put(`/a/q/k${10 + i}`, "12")));
+  expect(puts.filter(({ status }) => status === "fulfilled")).toHaveLength(4);
+  expect(await ctl("quota", "list")).toBe('q, prefix "/a/q/", 50 B of 1.0 kB; 5 of 5 keys, enforced, 46\n');
+  await expect(alice.kv.txn({ failure: [op.put("/a/q/new", "")] })).rejects.toMatchObject(exceeded("q"));
+  await expect(alice.kv.put("/a/q/old", "x".repeat(1000))).rejects.toMatchObject(exceeded("q"));
+  await alice.kv.put("/a/q/old", "34");
+  await alice.kv.put("/a/other", "x".repeat(2000));
+  await alice.kv.delete("/a/q/old");
+  await alice.kv.put("/a/q/new", "");
+  expect((await root.maintenance.alarmList()).alarms).toEqual([]);
+  const metrics = await (await fetch(`http://${member.endpoint}/metrics`)).text();
+  expect(metrics).toContain('etcd_ts_quota_violations_total{quota="q",mode="enforced"} 48');
+});
+
+test("report-only refuses nothing, an invalid rule is ignored, and a stranger learns nothing", async () => {
+  await root.quota.set("trial", { prefix: "/a/t/", keys: 0, reportOnly: true });
+  await alice.kv.put("/a/t/1", "");
+  expect(await quota("trial")).toMatchObject({ keys: 1, violations: 1 });
+  await root.kv.put("__etcd-ts/quotas/bad", '{"prefix":"/a/","key":0}');
+  expect((await quota("bad")).error).toContain('not "key"');
+  await root.quota.set("secret", { prefix: "/b/", keys: 0 });
+  const denied = { reason: "permissionDenied" };
+  await expect(alice.kv.put("/b/1", "")).rejects.toMatchObject(denied);
+  await expect(alice.quota.list()).rejects.toMatchObject(denied);
+  await expect(alice.maintenance.top()).rejects.toMatchObject(denied);
+});
+
+test("a user's leases and watchers are limited until some are given up", async () => {
+  await root.quota.set("u", { user: "alice", leases: 1, watchers: 1 });
+  const { id } = await alice.lease.grant(600);
+  await expect(alice.lease.grant(600)).rejects.toMatchObject(exceeded("u"));
+  await alice.lease.revoke(id);
+  await alice.lease.grant(600);
+  const ending = new AbortController();
+  firstOf(alice.watch("/a/w", { signal: ending.signal })).catch(() => {});
+  await expect.poll(async () => (await quota("u")).watchers, patience).toBe(1);
+  await expect(firstOf(alice.watch("/a/w2"))).rejects.toThrow('quota "u" exceeded');
+  ending.abort();
+  await expect.poll(async () => (await quota("u")).watchers, patience).toBe(0);
+  expect(await root.quota.delete("u")).toBe(true);
+});
+
+test("responses count towards a user's bytes per second", async () => {
+  await root.kv.put("/a/large", "x".repeat(100_000));
+  await root.quota.set("rate", { user: "alice", bytesPerSecond: 100 });
+  await alice.kv.get("/a/large");
+  await expect(alice.kv.get("/a/large")).rejects.toMatchObject(exceeded("rate"));
+  await root.kv.get("/a/large");
+  await root.quota.delete("rate");
+  expect(await quota("rate")).toBeUndefined();
+  await alice.kv.get("/a/large");
+});
+
+test("top names the busiest prefix and user, and shows control characters as text", async () => {
+  let isDone = false;
+  const measuring = ctl("top", "--duration=500ms");
+  void Promise.allSettled([measuring]).then(() => {
+    isDone = true;
+  });
+  while (!isDone) await alice.kv.put("/a/\u001b[2J/k", "x".repeat(5000));
+  expect(await measuring).toMatch(/PREFIX.*\n.*\n│ +\/a\/\\u\{1b\}\[2J\/ │[\s\S]*USER.*\n.*\n│ +alice │/);
+});
+
+test("the audit log has the verdict on a watch, the branch of a transaction, and expired keys", async () => {
+  await expect(firstOf(alice.watch("/b/x"))).rejects.toThrow("permission denied");
+  await alice.kv.txn({ success: [op.put("/a/branch", "")] });
+  const { id } = await alice.lease.grant(2);
+  await alice.kv.put("/a/expiring", "", { lease: id });
+  await alice.lease.grant(2);
+  const expired = () => audit().filter(({ event }) => event === "lease_expired");
+  await expect.poll(expired, patience).toMatchObject([{ deleted_keys: ["/a/expiring"] }]);
+  const watchOf = (key) => audit().find(({ request }) => request?.create_request?.key === key);
+  expect(watchOf("/a/w")).toMatchObject({ allowed: true });
+  expect(watchOf("/b/x")).toMatchObject({ allowed: false, reason: expect.stringContaining("permission denied") });
+  expect(audit().findLast(({ method }) => method?.endsWith("/Txn"))).toMatchObject({ branch: "success" });
+}, 40_000);
