@@ -7,8 +7,7 @@ import type { Caller, RequestContext } from "../member/request-context.js";
 import type { Refusal } from "../refusal.js";
 import type { Flow } from "../scheduler/fair-queue.js";
 import { isDamage } from "../storage/checksums/damage.js";
-import { flowOfPeer } from "./flow.js";
-import { flowHeader } from "./own-client.js";
+import { flowHeader, flowOfPeer } from "./flow.js";
 import { internalError, statusOf } from "./status.js";
 
 export interface ContextMember {

@@ -5,13 +5,13 @@ import type { LeaderKey } from "@etcd-ts/api/v3electionpb";
 import { Election, type EtcdClient, type LeaseHolder } from "@etcd-ts/client";
 import type { ServerCall } from "@etcd-ts/grpc";
 import { decodeRequest, type Handlers, sendWith, unary } from "./method.js";
-import { type CallerContext, leaseHolder, serve } from "./own-client.js";
+import { type CallerContext, leaseHolder, type OwnClient, serve } from "./own-client.js";
 
-export function electionServices(client: EtcdClient): Handlers {
+export function electionServices(client: OwnClient): Handlers {
   return new Map([
-    unary(election.campaign, ({ call }, request, respond) => {
+    unary(election.campaign, (requester, request, respond, bytes) => {
       const [name, value] = [request.name.slice(), request.value.slice()];
-      serve(call, async (context) => {
+      serve(client, requester, bytes.length, async (context) => {
         const holder = await leaseHolder(client, request.lease, context);
         const candidate = new Election(holder, name);
         await candidate.campaign(value, context);
@@ -21,27 +21,27 @@ export function electionServices(client: EtcdClient): Handlers {
       });
     }),
 
-    unary(election.proclaim, ({ call }, request, respond) => {
+    unary(election.proclaim, (requester, request, respond, bytes) => {
       const [leader, value] = [copyOf(request.leader), request.value.slice()];
-      serve(call, async (context) => {
+      serve(client, requester, bytes.length, async (context) => {
         const candidate = await resumed(client, leader, context);
         await candidate.proclaim(value, context);
         respond({ header: candidate.header });
       });
     }),
 
-    unary(election.resign, ({ call }, request, respond) => {
+    unary(election.resign, (requester, request, respond, bytes) => {
       const leader = copyOf(request.leader);
-      serve(call, async (context) => {
+      serve(client, requester, bytes.length, async (context) => {
         const candidate = await resumed(client, leader, context);
         await candidate.resign(context);
         respond({ header: candidate.header });
       });
     }),
 
-    unary(election.leader, ({ call }, request, respond) => {
+    unary(election.leader, (requester, request, respond, bytes) => {
       const name = request.name.slice();
-      serve(call, async (context) => {
+      serve(client, requester, bytes.length, async (context) => {
         respond(await new Election(onlooker(client), name).leader(context));
       });
     }),
@@ -50,11 +50,14 @@ export function electionServices(client: EtcdClient): Handlers {
       election.observe.path,
       {
         kind: "request",
-        handle: ({ call }, bytes) => {
+        handle: (requester, bytes) => {
+          const { call } = requester;
           const request = decodeRequest(call, election.observe.request, bytes);
           if (request === undefined) return;
           const name = request.name.slice();
-          serve(call, (context) => observe(call, new Election(onlooker(client), name), context));
+          serve(client, requester, bytes.length, (context) =>
+            observe(call, new Election(onlooker(client), name), context),
+          );
         },
       },
     ],

@@ -7,13 +7,18 @@
 
 import { errorSpecs, isEtcdError } from "@etcd-ts/api";
 import { EtcdClient, type LeaseHolder, singleConnection } from "@etcd-ts/client";
-import { connectInProcess, type MetadataEntries, type ServerCall, type ServiceTable, type Status } from "@etcd-ts/grpc";
+import { connectInProcess, type MetadataEntries, type ServiceTable, type Status } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
-import { flowOfPeer } from "./flow.js";
+import { Scheduler, schedulerOf, type WorkQueue } from "../scheduler/scheduler.js";
+import type { Context } from "./context.js";
+import { flowHeader } from "./flow.js";
+
+/** `queue` paces the calls that are served with it. */
+export type OwnClient = EtcdClient & { readonly queue: WorkQueue };
 
 /** Nothing is repeated here: failures are the caller's to judge. */
-export function ownClient(services: ServiceTable, clock: Clock): EtcdClient {
-  return new EtcdClient({
+export function ownClient(services: ServiceTable, clock: Clock): OwnClient {
+  const client = new EtcdClient({
     transport: singleConnection(connectInProcess(services, clock)),
     clock: {
       now: () => clock.now(),
@@ -23,6 +28,7 @@ export function ownClient(services: ServiceTable, clock: Clock): EtcdClient {
     timeoutMs: 0,
     attemptsMax: 1,
   });
+  return Object.assign(client, { queue: (schedulerOf(clock) ?? new Scheduler(clock)).queues.locks });
 }
 
 /** Seconds of a lease that is granted because the caller named none; nobody renews it. */
@@ -32,8 +38,6 @@ const tokenNames: ReadonlySet<string> = new Set(["token", "authorization"]);
 
 /** Carries the common name of the caller's certificate to `Admission.admitOwn`, which alone believes it. */
 export const commonNameHeader = "caller-common-name";
-/** The same for the flow that is charged for the call. */
-export const flowHeader = "caller-flow";
 
 /**
  * Says to `Admission.admitOwn`, which alone believes it, that the member itself calls: it takes back what a caller has left
@@ -58,19 +62,31 @@ let callIsOver: Error | undefined;
 
 /**
  * Does a call's work and ends the call with its error, if any. Errors of the client's table arrive as Unknown, their
- * texts unchanged, as from etcd, whose in-process client gives them no code.
+ * texts unchanged, as from etcd, whose in-process client gives them no code. Beginning and giving up wait for the scheduler,
+ * because thousands of waiters may come or go at once. `work` keeps `keptBytes` of the request meanwhile.
  */
-export function serve(call: ServerCall, work: (context: CallerContext) => Promise<void>): void {
-  const controller = new AbortController();
-  call.onCancel(() => {
-    callIsOver ??= new Error("the caller has gone");
-    controller.abort(callIsOver);
-  });
-  const { commonName } = call.peer;
-  const metadata = call.metadata.filter(([name]) => tokenNames.has(name));
-  if (commonName !== undefined) metadata.push([commonNameHeader, commonName]);
-  metadata.push([flowHeader, flowOfPeer(call.peer)]);
-  work({ signal: controller.signal, metadata }).catch((error: unknown) => call.end(statusOfError(error)));
+export function serve(
+  { queue }: OwnClient,
+  requester: Context,
+  keptBytes: number,
+  work: (context: CallerContext) => Promise<void>,
+): void {
+  const { call, flow } = requester;
+  if (queue.rejects(flow)) return requester.refuse("requestTooManyRequests");
+  const begin = async (): Promise<void> => {
+    if (call.ended) return;
+    const controller = new AbortController();
+    call.onCancel(() => {
+      callIsOver ??= new Error("the caller has gone");
+      queue.run(() => controller.abort(callIsOver), 0, flow);
+    });
+    const { commonName } = call.peer;
+    const metadata = call.metadata.filter(([name]) => tokenNames.has(name));
+    if (commonName !== undefined) metadata.push([commonNameHeader, commonName]);
+    metadata.push([flowHeader, flow]);
+    await work({ signal: controller.signal, metadata });
+  };
+  queue.run(() => void begin().catch((error: unknown) => call.end(statusOfError(error))), keptBytes, flow);
 }
 
 function statusOfError(error: unknown): Status {

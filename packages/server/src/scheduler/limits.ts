@@ -27,13 +27,14 @@ export interface WorkLimits extends QueueLimits {
 export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
   json: { weight: 4, costMsMin: 0.01 },
+  locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
   bulk: { weight: 2, costMsMin: 0.5 },
   "watch-sync": { weight: 2, costMsMin: 1 },
   scrapes: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 1000 },
   console: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 256 },
   background: { weight: 1, costMsMin: iterationBudgetMs },
 };
-export type WorkQueueName = "reads" | "json" | "bulk" | "watch-sync" | "scrapes" | "console" | "background";
+export type WorkQueueName = "reads" | "json" | "locks" | "bulk" | "watch-sync" | "scrapes" | "console" | "background";
 
 /** All queues. Those added here wait for something other than time: memory, a thread or room in the log. */
 export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {
