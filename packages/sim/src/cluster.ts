@@ -20,10 +20,12 @@ import {
   memberServices,
   publishAttributes,
 } from "@etcd-ts/server/internal";
+import { isDamaged } from "./damage.js";
 import { Incarnation } from "./incarnation.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
 import { restoreMember } from "./restore.js";
+import { DatabaseContent } from "./sim-database.js";
 import { DiskContent, type DiskFaults, quietDisk } from "./sim-disk.js";
 import { createSimEnv, type Machine } from "./sim-env.js";
 import { SimNetworkFabric } from "./sim-network.js";
@@ -54,6 +56,8 @@ export class Node {
   removed = false;
   restarts = 0;
   isRestored = false;
+  /** Its database was damaged or lost at some time. No other member may ever be quarantined. */
+  wasDamaged = false;
   /** What the databases held before they were lost: the operator brings it back if the member refuses to start. */
   lostDatabases: Machine["databases"] | undefined;
 
@@ -157,10 +161,11 @@ export class Cluster {
 
   /** Kills a serving member, whose databases are empty at its next start. */
   loseDatabase(node: Node, downMs: number): void {
-    if (!node.serving) return;
+    if (!node.serving || this.nodes.some((other) => other !== node && isDamaged(other))) return;
+    node.wasDamaged = true;
     this.crash(node, { losesPower: false, downMs });
     node.lostDatabases = new Map(node.machine.databases);
-    node.machine.databases.clear();
+    for (const path of node.lostDatabases.keys()) node.machine.databases.set(path, DatabaseContent.lost());
   }
 
   /** The member was removed: its machine is switched off before long, if it has not noticed by then. */
@@ -175,7 +180,11 @@ export class Cluster {
     const incarnation = new Incarnation(this.world, {
       crashed: (error) => this.#events.violation(`${node.name} crashed: ${error.stack ?? error.message}`),
       turned: () => {
-        if (node.running?.member !== undefined) this.#events.turned(node, node.running);
+        if (node.running?.member === undefined) return;
+        this.#events.turned(node, node.running);
+        const { finding } = node.running.member.quarantine;
+        const isExplained = finding === undefined || (node.wasDamaged && !finding.includes("of the majority"));
+        if (!isExplained) this.#events.violation(`${node.name} is quarantined: ${finding}`);
       },
     });
     const running: Running = { incarnation, member: undefined, log: undefined, connection: undefined };
@@ -245,7 +254,7 @@ export class Cluster {
       },
     });
     if (!incarnation.alive) return;
-    const { member, versions, corruption } = opened;
+    const { member, versions, corruption, repairer } = opened;
     running.log = opened.log;
     node.lostDatabases = undefined;
     const health = new HealthService();
@@ -262,8 +271,10 @@ export class Cluster {
     if (!incarnation.alive) return;
     running.member = member;
     member.start();
-    versions.start();
     corruption.start();
+    repairer.start();
+    await repairer.whenWhole();
+    versions.start();
     await publishAttributes(member, { name: node.name, clientUrls: [`http://${node.name}:2379`] }, () => false);
     if (!incarnation.alive) return;
     const { clientBufferBytes } = this.#options;

@@ -6,6 +6,7 @@ import { cluster as clusterService, maintenance } from "@etcd-ts/api";
 import { RaftState } from "@etcd-ts/raft";
 import { Caller } from "./client.js";
 import { type Cluster, type Node, peerUrlOf } from "./cluster.js";
+import { injectDamage } from "./damage.js";
 import { drawDiskDisturbance, drawNetworkDisturbance } from "./disturbances.js";
 import type { Answer, Request } from "./history.js";
 import type { FaultKind, OperationKind, SimOptions } from "./options.js";
@@ -256,6 +257,8 @@ export class Nemesis {
         });
         return `${kind}${when}`;
       }
+      case "damage":
+        return injectDamage(this.#cluster, node, durationMs, random);
       case "lose-database":
         this.#cluster.loseDatabase(node, durationMs);
         break;

@@ -23,8 +23,9 @@ export const faultKinds = [
   "mute",
   "silence",
   "reject",
+  "damage",
 ] as const;
-/** Only `overrides` choose `lose-database`: no member can survive it without an operator. */
+/** Only `overrides` choose `lose-database`, which also strikes a member that has no peer to be repaired from. */
 export type FaultKind = (typeof faultKinds)[number] | "lose-database";
 
 /** Those under which a leader that still takes itself for one has not been replaced. */

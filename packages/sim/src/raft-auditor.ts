@@ -111,7 +111,10 @@ export class RaftAuditor {
       seen.applied = appliedIndex;
       seen.revision = revision;
       const expected = this.#ports.revisionAt(appliedIndex);
-      if (appliedIndex >= seen.durableIndex && expected !== undefined && revision !== expected) {
+      // A repaired database may be ahead of the applier, as one is after a start.
+      const isLevel = appliedIndex >= Math.max(seen.durableIndex, node.wasDamaged ? member.backend.durableIndex : 0);
+      const isWhole = !node.wasDamaged || member.quarantine.finding === undefined;
+      if (isLevel && isWhole && expected !== undefined && revision !== expected) {
         this.#fail(`${node.name} has revision ${revision} at applied index ${appliedIndex} instead of ${expected}`);
       }
     }

@@ -8,6 +8,7 @@ import type { Member } from "@etcd-ts/server/internal";
 import type { Auditor } from "./auditor.js";
 import type { Caller } from "./client.js";
 import type { Cluster, Node } from "./cluster.js";
+import { scrub } from "./damage.js";
 import type { SimOptions } from "./options.js";
 import type { RaftAuditor } from "./raft-auditor.js";
 import { textOf } from "./text.js";
@@ -87,6 +88,8 @@ export class Recovery {
     for (const node of members) {
       const { member } = node;
       if (member === undefined || !node.serving) return `${node.name} is not serving`;
+      scrub(node);
+      if (member.quarantine.finding !== undefined) return `${node.name} is not repaired`;
       if (member.leader !== leaders[0]?.member?.memberId) return `${node.name} does not know the leader`;
       if (member.appliedIndex < raft.commitIndex)
         return `${node.name} has applied ${member.appliedIndex} of ${raft.commitIndex}`;

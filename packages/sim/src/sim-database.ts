@@ -19,10 +19,14 @@ import type { SimRandom } from "./random.js";
 
 const keySizeMax = 1978;
 
+export type RowDamage = "flipped bit" | "missing row" | "stale row";
+
 /** Sorted rows of one table. Most are appended at the end: revisions ascend. */
 class Table {
   readonly keys: Uint8Array[] = [];
   readonly values: Uint8Array[] = [];
+  /** The row that was last overwritten or deleted, as it was. */
+  replaced: readonly [key: Uint8Array, value: Uint8Array] | undefined;
 
   /** The same rows; their bytes never change. */
   copy(): Table {
@@ -68,8 +72,10 @@ class Table {
 
   put(key: Uint8Array, value: Uint8Array): void {
     const at = this.position(key);
-    if (this.has(at, key)) this.values[at] = value;
-    else {
+    if (this.has(at, key)) {
+      this.replaced = [key, this.values[at] as Uint8Array];
+      this.values[at] = value;
+    } else {
       this.keys.splice(at, 0, key);
       this.values.splice(at, 0, value);
     }
@@ -78,6 +84,7 @@ class Table {
   delete(key: Uint8Array): void {
     const at = this.position(key);
     if (!this.has(at, key)) return;
+    this.replaced = [key, this.values[at] as Uint8Array];
     this.keys.splice(at, 1);
     this.values.splice(at, 1);
   }
@@ -90,6 +97,32 @@ export class DatabaseContent {
   commits = 0;
   /** The transaction under way. */
   #pending: Batch | undefined;
+
+  isDamaged = false;
+
+  /** What is found in the place of a database that was lost. */
+  static lost(): DatabaseContent {
+    const content = new DatabaseContent();
+    content.isDamaged = true;
+    return content;
+  }
+
+  /** Changes one row, mostly of the largest table and mostly a recent one, which requests are likely to meet. */
+  damage(kind: RowDamage, random: SimRandom): void {
+    const tables = this.tables.filter(({ keys }, number) => keys.length > 0 && number !== checksumsTable);
+    const [largest] = tables.toSorted((a, b) => b.keys.length - a.keys.length);
+    if (largest === undefined) return;
+    this.isDamaged = true;
+    const table = random.chance(0.7) ? largest : random.pick(tables);
+    const count = table.keys.length;
+    const at = count - 1 - random.integer(random.chance(0.7) ? Math.min(count, 10) : count);
+    const value = Uint8Array.from(table.values[at] as Uint8Array);
+    if (kind === "stale row" && table.replaced !== undefined) return table.put(...table.replaced);
+    if (kind !== "flipped bit" || value.length === 0) return table.delete(table.keys[at] as Uint8Array);
+    const byte = random.integer(value.length);
+    value[byte] = (value[byte] as number) ^ (1 << random.integer(8));
+    table.values[at] = value;
+  }
 
   begin(batch: Batch): void {
     this.#pending = batch;

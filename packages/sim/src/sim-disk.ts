@@ -188,6 +188,7 @@ export interface SimDiskPorts {
   began(step: StorageStep): void;
   /** Told of what was removed, for what lies there besides files. */
   removed(path: string): void;
+  renamed?(from: string, to: string): void;
 }
 
 export class SimDisk implements Disk {
@@ -276,6 +277,7 @@ export class SimDisk implements Disk {
         this.#content.directories.delete(name);
         this.#content.directories.add(target);
       }
+      this.#ports.renamed?.(from, to);
     });
   }
 

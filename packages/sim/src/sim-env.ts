@@ -86,6 +86,10 @@ export function createSimEnv(options: SimEnvOptions): Env {
     disk: new SimDisk(machine.disk, incarnation, random.split("disk"), diskFaults, {
       holdsUpLoop: options.holdsUpLoop,
       began,
+      renamed: (from, to) => {
+        const content = machine.databases.get(from);
+        if (content !== undefined && machine.databases.delete(from)) machine.databases.set(to, content);
+      },
       removed: (path) => {
         for (const directory of [...machine.databases.keys()]) {
           if (directory === path || directory.startsWith(`${path}/`)) machine.databases.delete(directory);

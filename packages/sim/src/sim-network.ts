@@ -469,13 +469,17 @@ function servedRequest(
   body: () => AsyncIterable<Uint8Array>,
   answer: (status: number, headers: Readonly<Record<string, string>>, body: Uint8Array) => void,
 ): ServedRequest {
+  let trailers: ReturnType<ServedRequest["trailers"]> | undefined;
   return {
     method: request.method,
     target,
     headers: request.headers,
     remoteAddress: from,
     body,
-    trailers: () => request.trailers?.() ?? {},
+    trailers: () => {
+      trailers ??= request.trailers?.() ?? {};
+      return trailers;
+    },
     showLife: () => {},
     respond: (status, headers, body) => {
       answer(status, headers, typeof body === "string" ? new TextEncoder().encode(body) : body.slice());

@@ -128,5 +128,6 @@ export class RepairService {
     if (peerUrls.length === 0) return;
     this.#learned.set(id, peerUrls);
     this.#options.connect({ id, peerUrls });
+    this.repairer.retryNow();
   }
 }

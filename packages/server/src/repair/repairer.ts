@@ -37,6 +37,8 @@ const relapseMs = 600_000;
 /** How long a complete copy waits for the log to reach it, and how often that is checked. */
 const installMsMax = 60_000;
 const pollMs = 20;
+/** Peers that are only starting or dialling are not worth a warning. */
+const quietMs = 5000;
 /** The same failure is logged again after this long. */
 const repeatLogMs = 60_000;
 /** Entries that are not applied stay in memory. A member that has appended this much without applying stops. */
@@ -56,6 +58,7 @@ export class Repairer {
   #recent = { repairs: 0, endedMs: Number.NEGATIVE_INFINITY };
   #logged = { text: "", atMs: 0 };
   #rounds = 0;
+  #beganMs = 0;
   #stopped = false;
 
   constructor(ports: RepairerPorts) {
@@ -85,6 +88,11 @@ export class Repairer {
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
+  /** There is a new peer to ask. */
+  retryNow(): void {
+    this.#wake();
+  }
+
   get #isNeeded(): boolean {
     return !this.#stopped && this.#member.quarantine.finding !== undefined;
   }
@@ -105,6 +113,7 @@ export class Repairer {
   async #run(): Promise<void> {
     const { clock, logger, metrics } = this.#member;
     const beganMs = clock.now();
+    this.#beganMs = beganMs;
     this.#watchBacklog(metrics.walWriteBytes);
     const repairs = beganMs - this.#recent.endedMs < relapseMs ? this.#recent.repairs : 0;
     this.#setState("waiting");
@@ -204,6 +213,7 @@ export class Repairer {
       this.#settleWaiting(`${quarantine.finding}; ${text}; ${guide}`);
     } else {
       this.#setState("waiting");
+      if (this.#member.clock.now() - this.#beganMs < quietMs && !kinds.includes("failed")) return;
       const advice = `if none will, ${replace} or, without a quorum, ${restore}`;
       this.#log("warn", `no member has sent a copy of the database yet; ${advice}`, fields);
     }

@@ -9,10 +9,12 @@ import { networkBugs } from "./bugs/network.js";
 import { permissionsBugs } from "./bugs/permissions.js";
 import { raftBugs } from "./bugs/raft.js";
 import { readsBugs } from "./bugs/reads.js";
+import { repairBugs } from "./bugs/repair.js";
 import { watchBugs } from "./bugs/watch.js";
 
 export const bugs: readonly Bug[] = [
   ...diskBugs,
+  ...repairBugs,
   ...raftBugs,
   ...readsBugs,
   ...applyBugs,

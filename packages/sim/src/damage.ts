@@ -1,0 +1,58 @@
+/**
+ * Damage to the stored rows of a member, below its checksums and whatever their layout. One member is damaged at a
+ * time, and only while it has another voter: the cluster must then repair it without an operator.
+ */
+
+import { emptyBytes } from "@etcd-ts/api";
+import { isDamage, tableNames } from "@etcd-ts/server/internal";
+import type { Cluster, Node } from "./cluster.js";
+import type { SimRandom } from "./random.js";
+import { DatabaseContent, type RowDamage } from "./sim-database.js";
+
+const kinds: readonly (RowDamage | "lost database")[] = [
+  "flipped bit",
+  "flipped bit",
+  "missing row",
+  "stale row",
+  "lost database",
+];
+/** How long damage that no request meets stays unnoticed, on average. */
+const scrubMs = 2000;
+
+/** Damages `drawn`, or the member that is damaged already. Returns what was done, in words. */
+export function injectDamage(cluster: Cluster, drawn: Node, downMs: number, random: SimRandom): string {
+  const node = cluster.nodes.find((one) => !one.removed && isDamaged(one)) ?? drawn;
+  const { member } = node;
+  const [live, ...others] = databasesOf(node);
+  const voters = Math.min(...cluster.serving.map((one) => one.member?.membership.voters().length ?? 0));
+  if (member === undefined || !node.serving || live === undefined || others.length > 0 || voters < 2)
+    return "no damage";
+  const [path, content] = live;
+  const kind = random.pick(kinds);
+  node.wasDamaged = true;
+  if (kind === "lost database" || random.chance(0.3)) cluster.crash(node, { losesPower: random.chance(0.5), downMs });
+  if (kind === "lost database") node.machine.databases.set(path, DatabaseContent.lost());
+  else content.damage(kind, random);
+  cluster.world.schedule(random.exponential(scrubMs), () => scrub(node));
+  return `damage ${node.name}: ${kind}${node.serving ? "" : `, down for ${downMs.toFixed(0)} ms`}`;
+}
+
+/** Whether it may hold damage that it has not repaired. */
+export function isDamaged(node: Node): boolean {
+  return node.member?.quarantine.finding !== undefined || databasesOf(node).some(([, content]) => content.isDamaged);
+}
+
+/** Reads all rows, as the member's scrubber does in steps. */
+export function scrub({ member, running, wasDamaged }: Node): void {
+  if (member === undefined || !wasDamaged || running?.incarnation.paused !== false) return;
+  try {
+    for (const table of tableNames.keys()) member.database.scan(table, emptyBytes, undefined, () => true);
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+  }
+}
+
+/** Without those that a repair is building or has moved aside. */
+function databasesOf(node: Node): readonly (readonly [string, DatabaseContent])[] {
+  return [...node.machine.databases].filter(([path]) => /\/member\/lmdb-\d+$/.test(path));
+}
