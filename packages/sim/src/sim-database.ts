@@ -109,7 +109,7 @@ export class DatabaseContent {
 
   /** Changes one row, mostly of the largest table and mostly a recent one, which requests are likely to meet. */
   damage(kind: RowDamage, random: SimRandom): void {
-    const tables = this.tables.filter(({ keys }, number) => keys.length > 0 && number !== checksumsTable);
+    const tables = this.tables.filter(({ keys }) => keys.length > 0);
     const [largest] = tables.toSorted((a, b) => b.keys.length - a.keys.length);
     if (largest === undefined) return;
     this.isDamaged = true;

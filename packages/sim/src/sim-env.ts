@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { crc32c } from "@etcd-ts/api";
-import { type Bcrypt, type Clock, type Digest, type Env, type Logger, openChecked } from "@etcd-ts/server/internal";
+import { type Bcrypt, type Clock, type Digest, type Env, type Logger, openBlocks } from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
 import type { SimRandom } from "./random.js";
 import { DatabaseContent, SimDatabase } from "./sim-database.js";
@@ -50,6 +50,8 @@ export interface SimEnvOptions {
   readonly diskFaults: () => DiskFaults;
   /** Whether a disk write within a loop turn takes time. */
   readonly holdsUpLoop: boolean;
+  /** Whether blocks are never cached, so that reads meet damage. */
+  readonly readsFromDisk?: boolean;
   readonly logger: Logger;
   exited(code: number): void;
 }
@@ -106,7 +108,7 @@ export function createSimEnv(options: SimEnvOptions): Env {
         latencyMs: () => diskFaults().latencyMs * 4,
         began: () => began("commit"),
       });
-      return openChecked(database, { path: directory, crc32c, pause: () => new Promise((next) => clock.defer(next)) });
+      return openBlocks(database, { path: directory, crc32c, ...(options.readsFromDisk ? { cacheBytes: 0 } : {}) });
     },
     network: fabric.connect(machine.host, incarnation),
     dns: names,

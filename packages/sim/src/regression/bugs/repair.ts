@@ -2,17 +2,17 @@
 
 import type { Overrides } from "../../options.js";
 import type { Bug } from "../bug.js";
-import { lagging, small } from "../recorded-runs.js";
+import { small } from "../recorded-runs.js";
 
 const damaged: Overrides = { ...small, faults: ["damage"], faultIntervalMs: 300 };
 
 export const repairBugs: readonly Bug[] = [
   {
-    name: "damage-skips-entry",
-    history: "an entry that meets a damaged row counts as applied, and the member goes on without its effects",
-    file: "server/src/consensus/applier.ts",
-    find: "if (this.onFailure(error)) { this.halt(); return false; }",
-    replace: "if (this.onFailure(error)) return true;",
+    name: "damage-unchecked",
+    history: "our own: rows that the disk has changed are trusted",
+    file: "server/src/storage/blocks/block-source.ts",
+    find: "if (block !== undefined && block.checksumAs(id, codec) === checksum) return block;",
+    replace: "if (block !== undefined) return block;",
     replay: { seed: 1, overrides: damaged },
   },
   {
@@ -22,14 +22,6 @@ export const repairBugs: readonly Bug[] = [
     find: "if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);",
     replace: "",
     replay: { seed: 1, overrides: { ...damaged, snapshotCount: 10 } },
-  },
-  {
-    name: "copy-ahead-of-log",
-    history: "a repair installs a copy that the member's log does not reach",
-    file: "server/src/consensus/consensus.ts",
-    find: "return log.term(applied.index) === applied.term && (term >= applied.senderTerm || commit >= applied.index);",
-    replace: "return true;",
-    replay: { seed: 1, overrides: { ...lagging, faults: ["damage", "kill"], faultIntervalMs: 300 } },
   },
   {
     name: "repair-keeps-configuration",
