@@ -5,8 +5,8 @@ import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { repository } from "../repository.js";
 
-/** That of 2026-12-17, whose data lie in tests/e2e/kept-data, too. */
-const commit = "b0d1876";
+/** The last release, whose data lie in tests/e2e/kept-data, too. */
+const commit = "b0a6836";
 
 /** Its directory, laid out like this repository. */
 export const earlierBuild: string = join(repository, "build/earlier", commit);

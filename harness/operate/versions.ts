@@ -1,7 +1,7 @@
 /** Members of several versions in one cluster: of Go etcd 3.6 and 3.7, and of an earlier build of ours. */
 
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { Load } from "../cluster/load.js";
@@ -71,6 +71,14 @@ async function downAndUp(kind: Kind): Promise<string> {
   return seen.join(", ");
 }
 
+/** Whether the earlier build refuses the migrated directory of a stopped member, and leaves its files. */
+async function refusesOurData(member: Program, cluster: Record<string, string>): Promise<boolean> {
+  const files = (): string => readdirSync(member.dataDirectory, { recursive: true }).sort().join();
+  const before = files();
+  const end = await member.start(cluster, { as: "earlier" }).ended();
+  return end === "exit 1" && member.reason.includes("written by a newer build") && files() === before;
+}
+
 /** An earlier build is replaced by this one and comes back, member by member, while clients write through all of them. */
 async function builtApart(): Promise<string> {
   buildEarlier();
@@ -88,9 +96,11 @@ async function builtApart(): Promise<string> {
     for (const as of ["ours", "earlier"] as const) {
       for (const member of members) {
         await member.stop();
-        // The earlier build does not read format 2, but imports Go etcd's.
-        if (as === "earlier")
+        if (as === "earlier") {
+          if (!(await refusesOurData(member, cluster))) return `${member.name} was not refused: ${member.reason}`;
+          // The earlier build imports Go etcd's format.
           execFileSync(join(repository, "bin/etcdutl"), ["convert", "--data-dir", member.dataDirectory]);
+        }
         if (!(await member.start(cluster, { as }).ready())) return `${member.name} as ${as}: ${member.reason}`;
         await load.more(100);
       }

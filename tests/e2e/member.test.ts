@@ -1,6 +1,7 @@
 /** One real member: what its operator meets besides requests. */
 
 import { spawn, spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -89,7 +90,7 @@ test("in memory: it serves, defragments, and touches no disk", async () => {
 test("defragmentation gives pages back while a writer and a reader go on, and nothing is lost", async () => {
   await withMember(async (member) => {
     const { process, client } = member;
-    for (let i = 0; i < 400; i++) await client.kv.put(`k${i % 20}`, `${i}-${"x".repeat(10_000)}`);
+    for (let i = 0; i < 400; i++) await client.kv.put(`k${i % 20}`, `${i}-${randomBytes(7500).toString("base64")}`);
     const { header } = await client.kv.put("k", "");
     await client.kv.compact(header.revision, { physical: true });
     const before = { file: databaseFile(member), size: statSync(databaseFile(member)).size };

@@ -179,7 +179,8 @@ async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surr
 /** Source: etcd server/etcdserver/bootstrap.go maybeDefragBackend. */
 async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes }: MemberConfig): Promise<void> {
   // The migration of format 1 defragments, after the data was compared with the peers'.
-  if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined || member.database.format === 1) return;
+  if (bootstrapDefragThresholdBytes === 0 || member.quarantine.finding !== undefined || member.database.format === 1)
+    return;
   const size = member.backend.sizeBytes();
   const inUse = member.backend.sizeInUseBytes();
   if (size - inUse < bootstrapDefragThresholdBytes) {
