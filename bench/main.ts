@@ -34,6 +34,7 @@ import type { LoopResult } from "../harness/generator/closed-loop.js";
 import { Member, splitCommand } from "../harness/member.js";
 import { type Server, Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
+import { measureFailover } from "./failover.js";
 import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
 import { isLarge, measureLarge } from "./large/measure.js";
 import { measureQuiet } from "./quiet.js";
@@ -131,6 +132,7 @@ for (const tokens of ["simple", "jwt"] as const) {
   progress(`${tokens} token beside none`);
   add(await measureTokens(tokens, { ...options, flags: memberFlags }));
 }
+if (isWanted("3 members: write gap after kill -9 of the leader", "failover")) add(await measureFailover(options));
 await measureQuiet(options, (name) => isWanted(name, "quiet"), add);
 for (const name of sdkRowNames) {
   if (!isWanted(name, "sdk")) continue;

@@ -1,10 +1,11 @@
 /** Early elections: when they happen, when they must not, and what they mean for leases. */
 
-import { lease, maintenance } from "@etcd-ts/api";
+import { kv, lease, maintenance } from "@etcd-ts/api";
 import { describe, expect, test } from "vitest";
 import type { Node } from "./cluster.js";
 import type { Overrides } from "./options.js";
 import { electionMs, heartbeatMs, Scenario } from "./testing/scenario.js";
+import { bytesOf } from "./text.js";
 
 const forGood = { losesPower: false, downMs: 1e9 };
 
@@ -172,3 +173,39 @@ describe.each([1, 2, 3])("the leader is alive behind a rejecting firewall, seed 
     expect(scenario.world.now).toBeGreaterThan(rejectedAt + 2 * electionMs + ttl * 1000);
   });
 });
+
+test.each([1, 2, 3])(
+  "no write or read fails or is repeated while the leader resigns and stops, seed %i",
+  async (seed) => {
+    const { scenario, nodes, leader, followers } = await started(seed);
+    const key = bytesOf("k");
+    const outcomes: string[] = [];
+    let calls = 0;
+    let drained = 0;
+    let hasResigned = false;
+    leader.running?.incarnation.schedule(10, () => {
+      void leader.member?.resign().then(() => {
+        hasResigned = true;
+      });
+    });
+    for (let ms = 0; ms < 50; ms++) {
+      for (const node of nodes) {
+        const record = ({ kind }: { kind: string }): void => {
+          outcomes.push(kind);
+          if (node === leader) drained++;
+        };
+        scenario.begin(node, kv.put, { key }, record);
+        scenario.begin(node, kv.range, { key }, record);
+        calls += 2;
+      }
+      await scenario.run(1);
+    }
+    await scenario.until("it has resigned and drained", electionMs, () => hasResigned && drained === calls / 3);
+    expect(scenario.cluster.leader).not.toBe(leader);
+    scenario.cluster.crash(leader, forGood);
+    await scenario.until("all calls end", electionMs, () => outcomes.length === calls);
+    expect(new Set(outcomes)).toEqual(new Set(["ok"]));
+    const stored = await scenario.call(followers[0], kv.range, { key });
+    expect(stored).toMatchObject({ response: { kvs: [{ version: calls / 2 }] } });
+  },
+);

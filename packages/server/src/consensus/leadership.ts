@@ -54,6 +54,9 @@ export class Leadership {
   #softState: SoftState = { lead: 0n, raftState: 0 };
   /** When this member last became leader. */
   #ledSince: number | undefined;
+  /** The term of the last leader that this member knew, and when it lost that leader. */
+  #leaderTerm = 0;
+  #lostLeaderAt = Number.NEGATIVE_INFINITY;
   /** Ticks that came late, which may mean that another member was elected meanwhile. */
   #lateTicks = 0;
   /** What `#lateTicks` was when this member last asked a quorum whether it leads, and the quorum said yes. */
@@ -77,6 +80,17 @@ export class Leadership {
   get isLeader(): boolean {
     const { loop } = this.#ports;
     return loop.isLeader && !loop.isSuspended;
+  }
+
+  /** Whether the leader has just given way to a candidate, as in a transfer, so that a request can wait for the next. */
+  get isChangingLeader(): boolean {
+    const { clock, loop, electionTimeoutMs } = this.#ports;
+    if (loop.isSuspended || loop.softState.lead !== 0n || loop.term <= this.#leaderTerm) return false;
+    return clock.now() - this.#lostLeaderAt < electionTimeoutMs;
+  }
+
+  get isTransferring(): boolean {
+    return this.#ports.loop.isTransferring;
   }
 
   /** What a new leader adds to every lease, so that it outlasts the renewals which its predecessor can still grant. */
@@ -163,6 +177,14 @@ export class Leadership {
     }
   }
 
+  /** The first step of a shutdown. A leader hands over, and passes on what followers sent before they learnt of that. */
+  async resign(): Promise<void> {
+    const { clock, heartbeatMs } = this.#ports;
+    if (!this.isLeader) return;
+    await this.transferBeforeStop();
+    if (!this.isLeader) await new Promise<void>((resolve) => void clock.setTimer(heartbeatMs, resolve));
+  }
+
   #connectedLongest(except: ReadonlySet<bigint>): bigint | undefined {
     const { memberId, membership, activeSince } = this.#ports;
     let longest: { readonly id: bigint; readonly since: number } | undefined;
@@ -184,6 +206,8 @@ export class Leadership {
     if (!isLeader) lessor.demote();
     if (state.lead === previous.lead) return;
     if (isLeader) this.#ledSince = clock.now();
+    if (state.lead === 0n) this.#lostLeaderAt = clock.now();
+    else this.#leaderTerm = this.#ports.loop.term;
     logger.log("info", this.#toldOfLeader(previous.lead, state.lead));
     if (state.lead !== 0n) this.#ports.leaderFound();
     for (const listener of this.#leaderListeners) listener();

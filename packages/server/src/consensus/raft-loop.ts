@@ -40,6 +40,7 @@ import type { Clock, Logger } from "../env.js";
 import { inLoopBytesMax } from "../storage/wal/wal.js";
 import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
 import { DiskStall } from "./disk-stall.js";
+import { ForwardedProposals } from "./forwarded-proposals.js";
 import { LogLostError } from "./log-lost-error.js";
 import { Pacing, type PacingLimits, quietAnswer } from "./pacing.js";
 import { WritePlace } from "./write-place.js";
@@ -123,6 +124,10 @@ export class RaftLoop {
   readonly #events: RaftLoopEvents;
   readonly #batchBytesMax: number;
   #proposals: PendingProposal[] = [];
+  readonly #forwarded = new ForwardedProposals();
+  /** Raft gives a transferee one election timeout, and an election may take another. */
+  readonly #forwardedHoldMs: number;
+  #isTransferring = false;
   /** The term in which raft took the last proposal, its key, and the key of the last one of an earlier term. */
   #taken = { term: 0, key: 0, earlierKey: 0 };
   #appendWork: Message[] = [];
@@ -152,6 +157,7 @@ export class RaftLoop {
     this.#clock = options.clock;
     this.#events = options.events;
     this.#batchBytesMax = options.proposalBatchBytesMax;
+    this.#forwardedHoldMs = 2 * options.electionTimeoutMs;
     this.#stall = new DiskStall(options);
     const { raft, clock } = options;
     this.#pacing = new Pacing({ raft, clock, released: () => this.#pokeIfNeeded() }, options.pacing);
@@ -179,8 +185,15 @@ export class RaftLoop {
     return this.#stall.isSuspended;
   }
 
+  /** Whether this member has asked another to take over, which has not yet. Proposals wait meanwhile. */
+  get isTransferring(): boolean {
+    this.#isTransferring &&= this.#raft.basicStatus().leadTransferee !== none;
+    return this.#isTransferring || this.#stall.isHandingOver;
+  }
+
   tick(): void {
     if (this.#stopped) return;
+    if (!this.#forwarded.isEmpty) this.#forwarded.dropExpired(this.#clock.now());
     if (this.#stall.beforeTick()) this.#raft.tick();
     this.#pokeIfNeeded();
   }
@@ -208,6 +221,10 @@ export class RaftLoop {
     const isRequest = message.type === MessageType.prop || message.type === MessageType.readIndex;
     if (isRequest && this.isSuspended) return;
     if (this.isLeader && (isRequest || message.type === MessageType.heartbeatResp)) this.#pacing.heard(message);
+    if (message.type === MessageType.prop && (!this.#takesProposals || !this.#forwarded.isEmpty)) {
+      this.#forwarded.hold(message, this.#clock.now() + this.#forwardedHoldMs);
+      return this.poke();
+    }
     const { committed } = this.#raft;
     const refusal = this.#raft.step(message);
     if (message.type === MessageType.appResp && this.#raft.committed > committed) this.#pacing.committed(message.from);
@@ -270,7 +287,10 @@ export class RaftLoop {
 
   transferLeader(to: NodeId): void {
     this.#pacing.release();
+    // What was proposed before, such as the revocation of an expired lease, was decided by this leader.
+    this.#flushProposals();
     this.#raft.transferLeader(to);
+    this.#isTransferring = true;
     this.poke();
   }
 
@@ -294,7 +314,8 @@ export class RaftLoop {
   /** Most ticks, and most acknowledgements beyond a quorum's, leave nothing to decide. */
   #pokeIfNeeded(): void {
     if (this.#turnPending) return;
-    if (this.#raft.hasReady() || this.#proposals.length > 0 || this.#events.wantsTurn()) this.poke();
+    if (this.#raft.hasReady() || this.#proposals.length > 0 || !this.#forwarded.isEmpty || this.#events.wantsTurn())
+      this.poke();
   }
 
   /** No turn runs after this; a write under way ends without effect. */
@@ -326,6 +347,9 @@ export class RaftLoop {
     if (this.isSuspended) {
       for (const { key } of this.#proposals.splice(0)) this.#events.proposalDropped(key, "no leader");
     }
+    if (!this.#forwarded.isEmpty && this.#takesProposals) {
+      for (const message of this.#forwarded.take(this.#clock.now())) this.step(message);
+    }
     if (this.#proposals.length === 0 || !this.#takesProposals) return;
     const { term } = this;
     if (term !== this.#taken.term) this.#taken = { term, key: 0, earlierKey: this.#taken.key };
@@ -346,7 +370,7 @@ export class RaftLoop {
 
   /** By raft's own word: the last Ready may speak of a leader that a tick or a message of this turn has ended. */
   get #takesProposals(): boolean {
-    return this.#raft.lead !== none && !this.#stall.isHandingOver && this.#events.holdsProposals?.() !== true;
+    return this.#raft.lead !== none && !this.isTransferring && this.#events.holdsProposals?.() !== true;
   }
 
   #handle(ready: Ready): void {

@@ -43,18 +43,15 @@ test("a reader that comes after the request waits for the next round", () => {
   expect(loop.wantsRound).toBe(true);
 });
 
-test("an answer to an id of an earlier round is ignored", () => {
+test("after a change of leader the round asks again, and the response to the earlier request is ignored", () => {
   const { state, loop, results, read, counts } = setUp();
   read();
   loop.startRound();
   loop.leaderChanged();
-  expect(results).toEqual(["leaderChanged"]);
-  read();
-  loop.startRound();
   loop.confirmed(state.asked[0]!, 0);
-  expect(results).toHaveLength(1);
+  expect(results).toEqual([]);
   loop.confirmed(state.asked[1]!, 0);
-  expect(results).toHaveLength(2);
+  expect(results).toEqual([undefined]);
   expect(counts).toEqual({ readIndexesFailed: 1, slowReadIndexes: 1 });
 });
 

@@ -100,8 +100,13 @@ export class ReadIndexLoop {
 
   /** To be called, before any confirmation of the same Ready, whenever the leader this member knows has changed. */
   leaderChanged(): void {
-    if (this.#round !== undefined) this.#ports.counts.readIndexesFailed++;
-    this.#fail("leaderChanged");
+    const round = this.#round;
+    if (round === undefined) return;
+    this.#ports.counts.readIndexesFailed++;
+    // The new leader is asked instead of failing the readers: Go's client does not repeat a read-only transaction.
+    round.ids.clear();
+    round.askedAt = this.#ports.clock.now();
+    this.#ask(round);
   }
 
   /** A new leader answers reads only after its first commit: ask again as soon as that is applied. */

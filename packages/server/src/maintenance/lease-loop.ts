@@ -14,6 +14,8 @@ export interface LeaseLoopPorts {
   readonly lessor: Lessor;
   /** Asks a quorum whether this member still leads. */
   confirmLeadership(done: (leads: boolean) => void): void;
+  /** While leadership is being transferred, a proposal would reach a successor that may have renewed the lease. */
+  isTransferring?(): boolean;
   /** Proposes a revoke; `done` when it has been applied, refused or has timed out. */
   revoke(id: bigint, done: () => void): void;
   checkpoint(checkpoints: readonly { readonly id: bigint; readonly remainingTtl: number }[]): void;
@@ -62,7 +64,7 @@ export class LeaseLoop {
     if (expired.length === 0 && checkpoints.length === 0) return;
     this.#ports.confirmLeadership((leads) => {
       // What is given up here is handed out again after the lessor's retry interval.
-      if (!leads || this.#stopped) return;
+      if (!leads || this.#stopped || this.#ports.isTransferring?.() === true) return;
       if (checkpoints.length > 0) this.#ports.checkpoint(checkpoints);
       for (const id of expired) this.#queue.push(id);
       this.#pump();
@@ -71,6 +73,7 @@ export class LeaseLoop {
 
   #pump(): void {
     const { lessor, clock } = this.#ports;
+    if (this.#ports.isTransferring?.() === true) this.#queue = [];
     while (this.#inFlight < revokesInFlightMax && !this.#stopped) {
       const id = this.#queue.shift();
       if (id === undefined) return;

@@ -210,10 +210,15 @@ export class Member {
     this.#autoCompactor?.start();
   }
 
+  /** Hands leadership to another member, if this one leads. It goes on serving as a follower. */
+  resign(): Promise<void> {
+    return this.#consensus.leadership.resign();
+  }
+
   /** Ends everything that runs, flushes and closes what it owns. Callers that wait get "server stopped". */
   async stop(): Promise<void> {
     if (this.#stopped) return;
-    await this.#consensus.leadership.transferBeforeStop();
+    await this.resign();
     this.#stopped = true;
     this.quarantine.stop();
     this.#leaseLoop.stop();
@@ -269,6 +274,11 @@ export class Member {
 
   get isLeader(): boolean {
     return this.#consensus.leadership.isLeader;
+  }
+
+  /** Whether no leader is known only because the next one is being elected right now. */
+  get isChangingLeader(): boolean {
+    return this.#consensus.leadership.isChangingLeader;
   }
 
   get isLearner(): boolean {
@@ -635,6 +645,7 @@ export class Member {
       clock,
       lessor,
       confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),
+      isTransferring: () => this.#consensus.leadership.isTransferring,
       revoke: (id, done) => {
         this.#ownRequests.revoke(id, (outcome) => {
           if (outcome.kind === "leaseRevoke") {

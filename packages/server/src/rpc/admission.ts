@@ -32,6 +32,8 @@ export interface AdmittingMember {
   readonly requests: Pick<Requests, "refusalTo">;
   /** 0n while none is known. */
   readonly leader: bigint;
+  /** Whether the next leader is being elected right now, so that a request can wait for it. */
+  readonly isChangingLeader?: boolean;
   readonly isLearner: boolean;
   readonly quarantine?: QuarantineState;
   readonly electionTimeoutMs: number;
@@ -133,7 +135,7 @@ export class Admission {
     if (this.#member.isLearner && learner !== "answers" && !(learner === "serializable" && isSerializable(request))) {
       return "notSupportedForLearner";
     }
-    if (requiresLeader(context.call) && this.#member.leader === 0n) return "noLeader";
+    if (requiresLeader(context.call) && this.#member.leader === 0n && !this.#member.isChangingLeader) return "noLeader";
     return access === "user" || access === "root" ? this.#member.requests.refusalTo(context, access) : undefined;
   }
 }

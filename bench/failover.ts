@@ -1,0 +1,67 @@
+/** The rows `--only failover`: for how long no write succeeds after `kill -9` of the leader of three. */
+
+import { setTimeout as delay } from "node:timers/promises";
+import { EtcdClient } from "@etcd-ts/client";
+import { Load } from "../harness/cluster/load.js";
+import { Trio } from "../harness/trio.js";
+import { type Line, median } from "./table.js";
+
+export interface FailoverOptions {
+  readonly ours: readonly string[];
+  readonly peer: readonly string[];
+  readonly runs: number;
+  readonly directory: string;
+}
+
+/** With fewer than 100 kills, the 99th percentile is the longest gap. */
+const killsPerRun = 4;
+const writers = 40;
+/** Time for the streams between the members to open. */
+const settleMs = 500;
+
+export async function measureFailover(options: FailoverOptions): Promise<Line[]> {
+  const gaps = { ours: [] as number[], peer: [] as number[] };
+  for (let kill = 0; kill < options.runs * killsPerRun; kill++) {
+    for (const name of ["ours", "peer"] as const) gaps[name].push(await gapMs(name, options));
+  }
+  const line = (what: string, figure: (values: readonly number[]) => number, target: number): Line => {
+    const [ours, peer] = [figure(gaps.ours), figure(gaps.peer)];
+    const name = `3 members: write gap after kill -9 of the leader, ${what}`;
+    return {
+      name,
+      unit: "ms",
+      ours: { value: ours },
+      peer: { value: peer },
+      ratio: ours / peer,
+      target,
+      lessIsBetter: true,
+    };
+  };
+  return [line("median", median, 0.15), line("p99", p99, 0.3)];
+}
+
+function p99(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.ceil(values.length * 0.99) - 1] ?? Number.NaN;
+}
+
+async function gapMs(name: "ours" | "peer", options: FailoverOptions): Promise<number> {
+  const trio = await Trio.start({ name, command: options[name], directory: options.directory });
+  const clients = trio.followers.map(({ endpoint }) => new EtcdClient({ endpoints: [endpoint], waitForReady: true }));
+  // Short and different timeouts let some writer try at any time, so that the gap ends as soon as writes are possible.
+  const timeoutMs = (writer: number): number => 100 + 10 * writer;
+  const load = new Load({ clients: () => clients, writers, prefix: "gap/", timeoutMs, pauseMs: 20 });
+  try {
+    load.start();
+    await Promise.all([load.more(200), delay(settleMs)]);
+    const killedAt = performance.now();
+    await trio.leader.stop({ force: true });
+    // More than the puts that were already committed.
+    await load.more(3 * writers);
+    return load.gapAfter(killedAt);
+  } finally {
+    await load.stop();
+    for (const client of clients) client.close();
+    await Promise.all(trio.members.map((member) => member.stop({ force: true })));
+    await trio.close();
+  }
+}
