@@ -91,6 +91,8 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     close = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", named);
+      // Before clients are drained, which takes the whole grace period when they have watches.
+      await member.resign();
       survey.stop();
       scrubber.stop();
       await backups?.stop();
