@@ -1,0 +1,126 @@
+/** kube-apiserver from conda-forge, with the member as its storage. */
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { request } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
+import { freePort } from "../ports.js";
+import { foreignPrograms } from "../repository.js";
+import { linesOf } from "./libraries.js";
+import type { ClientProgram, Secured } from "./secured.js";
+
+const version = "1.34.3";
+const prefix = join(foreignPrograms, `kubernetes-${version}`);
+const program = join(prefix, "bin/kube-apiserver");
+const token = "administrator";
+const readyTimeoutMs = 300_000;
+
+type Call = (
+  method: string,
+  path: string,
+  body?: object,
+) => Promise<{ readonly status: number; readonly body: string }>;
+
+export const kubeApiserver: ClientProgram = {
+  name: "kube-apiserver",
+  logsInByCertificate: true,
+  async prepare() {
+    if (existsSync(program)) return;
+    await linesOf([
+      "micromamba",
+      "create",
+      "-y",
+      "-q",
+      "-p",
+      prefix,
+      "-c",
+      "conda-forge",
+      `kubernetes-server=${version}`,
+    ]);
+  },
+  async use(member) {
+    const port = await freePort();
+    const child = spawn(program, flagsFor(member, port), { stdio: ["ignore", "ignore", "pipe"] });
+    const closed = once(child, "close");
+    let log = "";
+    child.stderr.on("data", (piece: Buffer) => {
+      log = (log + piece.toString()).slice(-2000);
+    });
+    const call: Call = async (method, path, body) => {
+      const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+      const sent = request({
+        host: "127.0.0.1",
+        port,
+        method,
+        path,
+        headers,
+        ca: readFileSync(member.ca),
+        agent: false,
+      });
+      const [response] = (await once(sent.end(body && JSON.stringify(body)), "response")) as [IncomingMessage];
+      return { status: response.statusCode ?? 0, body: await text(response) };
+    };
+    try {
+      const deadlineMs = performance.now() + readyTimeoutMs;
+      while ((await call("GET", "/readyz").catch(() => undefined))?.status !== 200) {
+        assert(child.exitCode === null && performance.now() < deadlineMs, `kube-apiserver is not ready:\n${log}`);
+        await delay(250);
+      }
+      await useConfigMaps(call);
+      return ["readiness", "create", "paginated list", "update with a conflict", "delete", "watch"];
+    } finally {
+      child.kill("SIGKILL");
+      await closed;
+    }
+  },
+};
+
+function flagsFor({ url, ca, certificate, key, directory }: Secured, port: number): string[] {
+  const tokens = join(directory, "tokens.csv");
+  writeFileSync(tokens, `${token},admin,1,system:masters\n`);
+  return Object.entries({
+    "etcd-servers": url,
+    "etcd-cafile": ca,
+    "etcd-certfile": certificate,
+    "etcd-keyfile": key,
+    "bind-address": "127.0.0.1",
+    "advertise-address": "127.0.0.1",
+    "endpoint-reconciler-type": "none",
+    "secure-port": port,
+    "tls-cert-file": certificate,
+    "tls-private-key-file": key,
+    "token-auth-file": tokens,
+    "service-account-issuer": "https://localhost",
+    "service-account-key-file": certificate,
+    "service-account-signing-key-file": key,
+    "service-cluster-ip-range": "10.0.0.0/24",
+  }).map(([name, value]) => `--${name}=${value}`);
+}
+
+async function useConfigMaps(call: Call): Promise<void> {
+  const expect = async (status: number, ...parts: Parameters<Call>): Promise<string> => {
+    const response = await call(...parts);
+    assert.equal(response.status, status, response.body);
+    return response.body;
+  };
+  await expect(201, "POST", "/api/v1/namespaces", { metadata: { name: "check" } });
+  const maps = "/api/v1/namespaces/check/configmaps";
+  for (let n = 0; n < 25; n++) await expect(201, "POST", maps, { metadata: { name: `map-${n}` } });
+  const first = JSON.parse(await expect(200, "GET", `${maps}?limit=20`));
+  const rest = JSON.parse(await expect(200, "GET", `${maps}?limit=20&continue=${first.metadata.continue}`));
+  assert.deepEqual([first.items.length, rest.items.length], [20, 5]);
+  await expect(200, "PUT", `${maps}/map-0`, { ...first.items[0], data: { a: "1" } });
+  await expect(409, "PUT", `${maps}/map-0`, { ...first.items[0], data: { a: "2" } });
+  await expect(200, "DELETE", `${maps}/map-0`);
+  const since = `resourceVersion=${first.metadata.resourceVersion}`;
+  const events = (await expect(200, "GET", `${maps}?watch=1&timeoutSeconds=3&${since}`)).trim().split("\n");
+  assert.deepEqual(
+    events.map((line) => JSON.parse(line).type),
+    ["MODIFIED", "DELETED"],
+  );
+}
