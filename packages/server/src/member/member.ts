@@ -33,6 +33,7 @@ import { type AutoCompactor, createAutoCompactor } from "../maintenance/auto-com
 import { BackgroundWork } from "../maintenance/background-work.js";
 import { defragment } from "../maintenance/defragment.js";
 import { LeaseLoop } from "../maintenance/lease-loop.js";
+import { MemoryQuota } from "../maintenance/memory-quota.js";
 import { LastHour } from "../observability/metrics/last-hour.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { mirrorState } from "../observability/metrics/mirror-state.js";
@@ -46,6 +47,7 @@ import { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, sliceUnits } from "../scheduler/slices.js";
 import { WriteQueue } from "../scheduler/write-queue.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
 import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
@@ -110,6 +112,8 @@ export class Member {
   readonly #leaseLoop: LeaseLoop;
   readonly #installer: SnapshotInstaller;
   readonly #autoCompactor: AutoCompactor | undefined;
+  readonly #checkpointer: Checkpointer | undefined;
+  readonly #memoryQuota: MemoryQuota | undefined;
   readonly #whenReplaced: (() => void)[] = [];
   #stopped = false;
 
@@ -163,6 +167,8 @@ export class Member {
     this.#leaseLoop = this.#makeLeaseLoop();
     this.#installer = this.#makeInstaller();
     this.#autoCompactor = this.#makeAutoCompactor();
+    this.#checkpointer = this.#makeCheckpointer();
+    this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
     this.#consensus.applier.onFailure = (error) => isDamage(error) && this.halt(error);
   }
 
@@ -204,6 +210,7 @@ export class Member {
 
   /** Votes, applies and answers from now on. */
   start(): void {
+    this.#memoryQuota?.update();
     this.#consensus.start();
     this.quarantine.update();
     this.#leaseLoop.start();
@@ -232,6 +239,7 @@ export class Member {
     this.images.abort();
     await this.#parts.received.stop();
     await this.#parts.defragmentation.stop();
+    await this.#checkpointer?.stop();
     await this.#parts.wal.close();
     await this.backend.close();
   }
@@ -474,8 +482,10 @@ export class Member {
    * Gives the database's free pages back to the disk while it serves. Resolves when that is done, or with the reason
    * why it was not, and then everything is as before.
    */
-  defragment(): Promise<Refusal | undefined> {
-    return this.#installer.isReplacing ? Promise.resolve(snapshotComes) : defragment(this.#live, this.#parts);
+  async defragment(): Promise<Refusal | undefined> {
+    const refusal = this.#installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts);
+    if (refusal === undefined) this.#checkpointer?.discard();
+    return refusal;
   }
 
   /** Keeps the raft log as it is until the returned function is called: a follower will need it after its snapshot. */
@@ -531,6 +541,8 @@ export class Member {
         this.#writes.tick(now, this.requestTimeoutMs);
         this.#notifyProgress(now);
         this.lastHour.ticked(now);
+        this.#checkpointer?.update();
+        this.#memoryQuota?.update();
         this.journal.noteTime(this.clock.wallTime());
       },
       eventsTotal: () => this.watchHub.eventsTotal,
@@ -680,6 +692,12 @@ export class Member {
     });
   }
 
+  #makeCheckpointer(): Checkpointer | undefined {
+    const { checkpoints, mvcc, machine } = this.#parts;
+    const isUsable = (): boolean => !this.#installer.isReplacing && this.quarantine.finding === undefined;
+    return checkpoints && new Checkpointer(checkpoints, { mvcc, machine, backend: () => this.backend, isUsable });
+  }
+
   #makeAutoCompactor(): AutoCompactor | undefined {
     const { clock, logger, settings } = this.#parts;
     const ports = {
@@ -699,6 +717,7 @@ export class Member {
       this.#writes.sawOtherMember(this.#consensus.applier.appliedAtMs);
     }
     if (outcome.kind === "alarm") this.quarantine.update();
+    if (outcome.kind === "compaction") this.#checkpointer?.update();
     // A damaged database is not compacted any more; that it fills up must not stop the writes of the others.
     const refusedForSpace =
       outcome.kind === "refused" && outcome.reason === "noSpace" && !this.quarantine.hasFailedChecksum;

@@ -1,0 +1,54 @@
+/** The key index of a whole member: its quota in memory, and its checkpoint across restarts. */
+
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { Cluster, until } from "../../harness/cluster/cluster.js";
+
+test("a member at its memory quota refuses growth, restarts from its checkpoint, and recovers", async () => {
+  const cluster = await Cluster.start({
+    kinds: ["ours"],
+    flags: ["--log-level=info", `--memory-limit-bytes=${32 << 20}`],
+  });
+  try {
+    const [member] = cluster.members;
+    if (member === undefined) throw new Error("no such member");
+    const { client, process } = member;
+    const post = async (path: string, body: object): Promise<Record<string, unknown>> => {
+      const response = await fetch(`http://${process.endpoint}/v3/${path}`, {
+        method: "POST",
+        body: JSON.stringify(body),
+      });
+      return (await response.json()) as Record<string, unknown>;
+    };
+    const all = { key: btoa("\0"), range_end: btoa("\0") };
+    const putMany = (round: number): ReturnType<typeof post> => {
+      const keyOf = (at: number): string => btoa(`${at}/${round}/`.padEnd(100, "x"));
+      return post("kv/txn", { success: Array.from({ length: 128 }, (_, at) => ({ request_put: { key: keyOf(at) } })) });
+    };
+    let round = 0;
+    while (round < 2000 && (await putMany(round)).succeeded === true) round++;
+    expect(await putMany(round)).toMatchObject({ message: "etcdserver: mvcc: database space exceeded" });
+    const { count } = await post("kv/range", { ...all, count_only: true });
+    expect(Number(count)).toBeGreaterThan(20_000);
+    const base = join(process.dataDirectory, "member/index/keys");
+    await until("a checkpoint", 60_000, async () => (existsSync(base) ? true : undefined));
+    const hashes = await cluster.hashes();
+
+    await process.stop({ force: true });
+    await process.boot();
+    expect(readFileSync(process.logFile, "utf8")).toContain("memory quota exceeded");
+    expect(readFileSync(process.logFile, "utf8")).toContain("loaded the index checkpoint");
+    expect(await cluster.hashes()).toEqual(hashes);
+
+    const { header, deleted } = await post("kv/deleterange", all);
+    expect(deleted).toBe(count);
+    await post("kv/compaction", { revision: (header as { revision: string }).revision, physical: true });
+    await until("a put", 60_000, async () => {
+      await post("maintenance/alarm", { action: "DEACTIVATE", memberID: String(member.id), alarm: "NOSPACE" });
+      return client.kv.put("again", "v").catch(() => undefined);
+    });
+  } finally {
+    await cluster.close();
+  }
+});
