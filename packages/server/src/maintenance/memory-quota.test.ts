@@ -34,6 +34,29 @@ test("keys count until they are deleted and compacted", () => {
   expect(compacted).toEqual([900, true]);
 });
 
+test.each([false, true])(
+  "a compaction at the revision of the deletion lets writes go on, restarted: %s",
+  (restarts) => {
+    const store = new StoreFixture();
+    for (let at = 0; at < 1100; at++) store.put(`${at}`.padEnd(1000, "x"), "");
+    store.deleteRange("\0", "\0");
+    store.compact(store.mvcc.currentRevision());
+    if (restarts) store.restart();
+    const quota = new Quota(-1);
+    const parts = { logger: { log() {} }, mvcc: store.mvcc, lessor: store.leases, quota };
+    const memory = new MemoryQuota(parts, { totalBytes: 8 << 20, heapBytes: 1 << 30 });
+    let count = 0;
+    for (memory.update(); count < 1000 && !quota.isOutOfMemory; memory.update())
+      store.put(`new${count++}`.padEnd(1000, "x"), "");
+    // The deleted keys still take their memory, until the next compaction.
+    expect(count).toBeGreaterThan(0);
+    expect(count).toBeLessThan(100);
+    store.compact(store.mvcc.currentRevision());
+    memory.update();
+    expect(quota.isOutOfMemory).toBe(false);
+  },
+);
+
 test("keys with a lease count against the heap until it is revoked", () => {
   const limits = { totalBytes: 1 << 30, heapBytes: 1 << 20 };
   expect(fill(limits, 1n, (store) => store.apply({ leaseRevoke: { id: 1n } }))).toEqual([400, true]);

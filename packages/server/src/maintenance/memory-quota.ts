@@ -22,7 +22,7 @@ export interface LimitedProcess extends ProcessPort {
 
 export interface MemoryQuotaParts {
   readonly logger: Logger;
-  readonly mvcc: Pick<Mvcc, "counts" | "indexBytes">;
+  readonly mvcc: Pick<Mvcc, "compactedShare" | "counts" | "indexBytes">;
   readonly lessor: Pick<Lessor, "sizeBytes">;
   readonly quota: Pick<Quota, "isOutOfMemory">;
 }
@@ -60,6 +60,8 @@ export class MemoryQuota {
   #indexBytes = 0;
   #growthAtMeasure = 0;
   #updatesLeft = 0;
+  /** The size up to which writes go on above the quota; see `#fits`. */
+  #graceBytes: number | undefined;
 
   constructor(parts: MemoryQuotaParts, limits: MemoryLimits) {
     this.#parts = parts;
@@ -79,7 +81,7 @@ export class MemoryQuota {
       this.#updatesLeft = updatesPerMeasure;
     }
     const leaseQuotaBytes = Math.floor(heapBytes * heapShare);
-    const isExceeded = this.#indexBytes + leaseBytes >= quotaBytes || leaseBytes >= leaseQuotaBytes;
+    const isExceeded = !this.#fits(leaseBytes, quotaBytes) || leaseBytes >= leaseQuotaBytes;
     if (isExceeded === quota.isOutOfMemory) return;
     quota.isOutOfMemory = isExceeded;
     logger.log(isExceeded ? "warn" : "info", isExceeded ? exceededMessage : "memory is below its quota again", {
@@ -89,6 +91,18 @@ export class MemoryQuota {
       "lease-quota-bytes": leaseQuotaBytes,
       "memory-limit-bytes": totalBytes,
     });
+  }
+
+  /**
+   * A compaction keeps the keys that were deleted at its very revision. Removing them takes a later revision, and so a
+   * write. If the rest fits the quota, a little growth is allowed for that.
+   */
+  #fits(leaseBytes: number, quotaBytes: number): boolean {
+    const usedBytes = this.#indexBytes + leaseBytes;
+    const needsGrace =
+      usedBytes >= quotaBytes && usedBytes - this.#indexBytes * this.#parts.mvcc.compactedShare < quotaBytes;
+    this.#graceBytes = needsGrace ? (this.#graceBytes ?? usedBytes + quotaBytes / 16) : undefined;
+    return usedBytes < (this.#graceBytes ?? quotaBytes);
   }
 }
 

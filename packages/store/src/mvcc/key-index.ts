@@ -98,6 +98,11 @@ export class KeyIndex {
     return this.#keys.size + this.#history.endId - this.#history.firstId;
   }
 
+  /** About the share of the keys that are left only for their tombstones at the compacted revision. */
+  get compactedShare(): number {
+    return Math.min(1, Math.max(0, this.#compactedId - this.#history.firstId) / Math.max(1, this.#keys.size));
+  }
+
   /** The memory in use, without what is allocated for keys that were removed; adds up the chunks. */
   get sizeBytes(): number {
     return this.#rows.sizeBytes - this.#rows.freeBytes + this.#keys.sizeBytes + this.#history.sizeBytes;
@@ -347,7 +352,11 @@ export class KeyIndex {
     if (slot < 0 && !tombstone) slot = this.#insert(key, main, sub, created, Math.max(1, version));
     else {
       // A compaction may have removed the put before a tombstone.
-      if (slot < 0) slot = this.#insert(key, 0, 0, 0, 0);
+      if (slot < 0) {
+        slot = this.#insert(key, 0, 0, 0, 0);
+        const { firstId, endId } = this.#history;
+        if (Math.max(this.#compactedId, firstId) === endId) this.#compactedId = endId + 1;
+      }
       this.#advance(slot, main, sub, tombstone);
       this.#rows.page(slot)[rowOf(slot) + columnPosition] = noPosition;
     }

@@ -132,6 +132,11 @@ export class Mvcc implements WatchSource {
     return this.#index.sizeBytes;
   }
 
+  /** About the share of `indexBytes` that only a compaction at a later revision can free. */
+  get compactedShare(): number {
+    return this.#index.compactedShare;
+  }
+
   /** Throws unless the index keeps its invariants; for tests. */
   validate(): void {
     this.#index.validate();
