@@ -236,6 +236,7 @@ export class Cluster {
       fabric: this.fabric,
       diskFaults: () => node.diskFaults,
       holdsUpLoop: this.#options.holdsUpLoop,
+      rowStreams: this.#options.rowStreams,
       readsFromDisk: this.#options.faults.includes("damage"),
       logger,
       exited: () => {},

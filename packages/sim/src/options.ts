@@ -74,6 +74,8 @@ export interface SimOptions {
   readonly compactionBatchLimit: number;
   readonly maxWals: number;
   readonly walBytesMax: number;
+  /** Whether snapshots travel as row streams and not as bbolt images. */
+  readonly rowStreams: boolean;
   /** A follower that has missed more gets a snapshot. */
   readonly walCatchUpBytesMax: number;
   readonly preVote: boolean;
@@ -168,6 +170,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     maxWals: pick("maxWals", [0, 1, 5]),
     walBytesMax: pick("walBytes", [100_000, 1e9, 1e9]),
     walCatchUpBytesMax: pick("walCatchUpBytes", [0, 20_000, 1e9, 1e9]),
+    rowStreams: draw("rowStreams").chance(0.7),
     preVote: draw("preVote").chance(0.8),
     headStart: draw("headStart").chance(0.5),
     progressNotifyMs: pick("progressNotify", [100, 600, 10_000]),

@@ -39,6 +39,9 @@ const bcrypt: Bcrypt = {
   verify: async (password, hash) => Buffer.from(hash).equals(Buffer.from(await bcrypt.hash(password, 4))),
 };
 
+/** Nothing shrinks, so blocks travel as they are: what zlib returns may differ between versions of Node. */
+const compression: Env["compression"] = { compress: async (bytes) => bytes, decompress: async (bytes) => bytes };
+
 /** Wall time of the world's beginning. */
 const epochMs = 1_700_000_000_000;
 
@@ -50,6 +53,8 @@ export interface SimEnvOptions {
   readonly diskFaults: () => DiskFaults;
   /** Whether a disk write within a loop turn takes time. */
   readonly holdsUpLoop: boolean;
+  /** Whether the member sends and takes snapshots as row streams. */
+  readonly rowStreams?: boolean;
   /** Whether blocks are never cached, so that reads meet damage. */
   readonly readsFromDisk?: boolean;
   readonly logger: Logger;
@@ -113,6 +118,7 @@ export function createSimEnv(options: SimEnvOptions): Env {
     network: fabric.connect(machine.host, incarnation),
     dns: names,
     digest,
+    compression: options.rowStreams === true ? compression : undefined,
     bcrypt,
     openJwtKey: async () => Promise.reject(new Error("no keys here")),
     logger,

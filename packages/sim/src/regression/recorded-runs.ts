@@ -11,6 +11,7 @@ export const regressionOverrides: Overrides = {
   heldMsMax: 0,
   headStart: false,
   walBytesMax: 1e9,
+  rowStreams: false,
   walCatchUpBytesMax: 0,
 };
 
