@@ -1,9 +1,9 @@
-/** Backup directories in every format that was ever written. `scripts/keep-backups.ts` makes them. */
+/** Backup directories in every format that was ever written. `scripts/keep-*backups.ts` make them. */
 
-import { mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findRestorePoint, historiesIn, listBackups, takeBackup, verifyBackups } from "@etcd-ts/backup";
+import { findRestorePoint, historiesIn, listBackups, Repository, takeBackup, verifyBackups } from "@etcd-ts/backup";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { missingLeases, restoredStateOf, stateOf } from "../../harness/backups/state.js";
 import { Subject } from "../../harness/backups/subject.js";
@@ -39,6 +39,21 @@ test("format 2 restores every revision exactly", async () => {
   const states = unpack("format-2");
   expect(await approximations(states)).toEqual(Array(10).fill(""));
   expect(await verifyBackups(directory)).toMatchObject([{ problems: [], ranges: [{ format: 2 }, { format: 2 }] }]);
+});
+
+test("format 2, compressed, encrypted and merged, restores every revision exactly", async () => {
+  const { identity, states } = unpack("format-2-encoded");
+  const identityFile = join(root, "key");
+  writeFileSync(identityFile, identity);
+  const extensions = new Set(readdirSync(directory).map((name) => /\.[dp]b.*/.exec(name)[0]));
+  expect([states.length, [...extensions].sort()]).toEqual([9, [".db.gz", ".pb.gz", ".pb.gz.age"]]);
+  await Repository.use(directory, { identityFile }, async (backups) => {
+    expect(await verifyBackups(backups)).toMatchObject([{ problems: [] }]);
+    for (const state of states) {
+      const point = await findRestorePoint(backups, state.revision);
+      expect([await restoredStateOf(point), point.approximate]).toEqual([state, []]);
+    }
+  });
 });
 
 test("format 1 restores the keys of every revision, and says what else is approximate", async () => {
