@@ -8,6 +8,7 @@ import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { MemberUrl } from "@etcd-ts/store";
 import { cipherSuiteFault } from "../tls/cipher-suites.js";
 import { parseAutoCompaction } from "./auto-compaction.js";
+import { backupSettingsFault } from "./backup-settings.js";
 import type { Note } from "./environment.js";
 import { type FlagValues, parseFlagText } from "./flag-values.js";
 import { type FlagName, flagNames, flagTable } from "./flags.js";
@@ -265,9 +266,8 @@ function buildDiscovery(values: FlagValues, initialCluster: string): DiscoveryCo
 function checkTicks(values: FlagValues): void {
   const heartbeat = values.get("heartbeat-interval");
   const election = values.get("election-timeout");
-  if (values.get("backup-dir") !== "" && values.get("backup-interval") <= 0) {
-    throw new InvalidConfig("--backup-interval must be >0");
-  }
+  const backupFault = backupSettingsFault(values);
+  if (backupFault !== undefined) throw new InvalidConfig(backupFault);
   if (heartbeat === 0) throw new InvalidConfig("--heartbeat-interval must be >0 (set to 0ms)");
   if (election === 0) throw new InvalidConfig("--election-timeout must be >0 (set to 0ms)");
   if (election < 5 * heartbeat) {

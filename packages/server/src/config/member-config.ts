@@ -130,6 +130,10 @@ export interface MemberConfig {
   readonly backupIntervalMs: number;
   /** 0 = all are kept. */
   readonly backupRetentionMs: number;
+  /** Where the leader ships changes continuously; "" = nowhere. */
+  readonly backupUrl?: string;
+  /** Public keys of age; none = the files in `backupUrl` are not encrypted. */
+  readonly backupRecipients?: readonly string[];
   /** Undefined = no traces. */
   readonly tracing: TracingConfig | undefined;
 }

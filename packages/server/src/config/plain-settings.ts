@@ -47,6 +47,8 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     backupCopyTimeoutMs: values.get("backup-copy-timeout"),
     backupIntervalMs: values.get("backup-interval"),
     backupRetentionMs: values.get("backup-retention"),
+    backupUrl: values.get("backup-url"),
+    backupRecipients: values.get("backup-recipient"),
     dataDir: values.get("data-dir") || `${values.get("name")}.etcd`,
     walDir: values.get("wal-dir") || undefined,
     memory: values.get("memory"),

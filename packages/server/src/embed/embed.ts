@@ -33,6 +33,7 @@ import { loadJournal, saveJournal } from "../storage/saved-journal.js";
 import { supervisedClock } from "../supervised-clock.js";
 import { type AssembledMember, assembleMember, requestTimeoutMs } from "./assembly.js";
 import { type ClientAccess, ClientPorts } from "./client-ports.js";
+import { openContinuousBackup } from "./continuous-backup.js";
 import { completeConfig, completeEnv, type GivenConfig, type GivenEnv } from "./deprecated.js";
 import { MemberEnd } from "./member-end.js";
 
@@ -68,6 +69,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   env.logger.log("info", "starting an etcd server", startFields(config));
   const crashes = new CrashCounter(env, probeLmdb);
   try {
+    const continuousBackup = await openContinuousBackup(env, config, fullIntervalMs);
     const assembled = await assembleMember(env, config, {
       metrics: createMetrics(config),
       connectDiscovery: discoveryService,
@@ -96,6 +98,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       survey.stop();
       scrubber.stop();
       await backups?.stop();
+      await continuousBackup?.stop();
       assembled.versions.stop();
       assembled.corruption.stop();
       await assembled.repairer.stop();
@@ -120,6 +123,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     clients.serve();
     crashes.serving();
     backups?.start();
+    await continuousBackup?.start(member);
     if (!config.memory) scrubber.start();
     if (config.metricsLargestPrefixes > 0) survey.start();
     env.logger.log("info", "ready to serve client requests");

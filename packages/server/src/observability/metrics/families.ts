@@ -313,6 +313,11 @@ export const families: readonly Family[] = [
     "Unix time of the last backup, 0 without one since the start.",
     (m) => m.backup.lastSuccessSeconds,
   ),
+  gauge(
+    "etcd_ts_backup_lag_seconds",
+    "Time since the continuous backup last had all changes, or since this member became the leader; 0 on other members.",
+    (m) => m.backup.lagSeconds,
+  ),
   gauge("etcd_ts_backup_revision", "Last revision that is backed up.", (m) => m.backup.revision),
   gauge("etcd_ts_backup_size_bytes", "Size of all backups that are kept.", (m) => m.backup.bytes),
   counter("etcd_ts_backup_failures_total", "Backups that failed.", (m) => m.backup.failures),

@@ -152,7 +152,7 @@ export class MemberMetrics {
   /** Of the background check of all rows. Unix time in seconds. */
   readonly scrub = { bytes: 0, lastCompletedSeconds: 0 };
   /** Of the backups that the member takes. Unix time in seconds; what the directory has. */
-  readonly backup = { lastSuccessSeconds: 0, revision: 0, bytes: 0, failures: 0 };
+  readonly backup = { lastSuccessSeconds: 0, revision: 0, bytes: 0, failures: 0, lagSeconds: 0 };
   /** The largest, as they were measured last. */
   prefixes: PrefixMetrics = { bytes: new LabelledNumbers(), keys: new LabelledNumbers(), measuredSeconds: 0 };
   /** 1 while on: `with(alarmType, memberId)`, the id in lower-case hexadecimal. */

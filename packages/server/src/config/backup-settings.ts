@@ -1,0 +1,14 @@
+/** Which settings of backups go together. */
+
+import type { FlagValues } from "./flag-values.js";
+
+/** Undefined when they are valid. */
+export function backupSettingsFault(values: FlagValues): string | undefined {
+  const [hasDirectory, hasUrl] = [values.get("backup-dir") !== "", values.get("backup-url") !== ""];
+  if (hasDirectory && values.get("backup-interval") <= 0) return "--backup-interval must be >0";
+  // They share their metrics, so the success of one would hide the failure of the other.
+  if (hasUrl && hasDirectory) return "--backup-url cannot be combined with --backup-dir";
+  if (hasUrl && values.get("backup-copy-command") !== "") return "--backup-url cannot be combined with --backup-copy-command";
+  if (!hasUrl && values.get("backup-recipient").length > 0) return "--backup-recipient needs --backup-url";
+  return undefined;
+}

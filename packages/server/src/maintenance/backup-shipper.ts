@@ -1,0 +1,115 @@
+/** Runs the continuous backup of `--backup-url` for as long as this member is the leader. */
+
+import type { ContinuousBackup, ContinuousListener } from "@etcd-ts/backup";
+import type { Timer } from "../env.js";
+import type { Member } from "../member/member.js";
+
+export interface ShipperPorts {
+  readonly member: Pick<Member, "clock" | "logger" | "metrics" | "isLeader" | "onLeaderChange">;
+  /** Called for each period of leadership, after the backup of the last one has been closed. */
+  create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "close">;
+  /** Called last. */
+  close(): Promise<void>;
+}
+
+const lagIntervalMs = 1000;
+/** A store that is absent fails once a second. */
+const failureLogIntervalMs = 60_000;
+/** A directory on a file system that hangs cannot be cancelled, and must not keep the member from stopping. */
+const stopMsMax = 5000;
+
+export class BackupShipper {
+  readonly #ports: ShipperPorts;
+  #backup: ReturnType<ShipperPorts["create"]> | undefined;
+  #switching: Promise<void> | undefined;
+  #isStopped = false;
+  #unsubscribe: (() => void) | undefined;
+  #timer: Timer | undefined;
+  /** Unix time in milliseconds since which this member leads and has changes that the store may lack. */
+  #behindSince: number | undefined;
+  #failureLoggedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(ports: ShipperPorts) {
+    this.#ports = ports;
+  }
+
+  start(): void {
+    this.#unsubscribe = this.#ports.member.onLeaderChange(() => this.#update());
+    this.#tick();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#unsubscribe?.();
+    this.#timer?.cancel();
+    this.#update();
+    await new Promise<void>((resolve) => {
+      this.#timer = this.#ports.member.clock.setTimer(stopMsMax, resolve);
+      void Promise.resolve(this.#switching)
+        .then(() => this.#ports.close())
+        .catch((error: unknown) => this.#fail(error))
+        .then(resolve);
+    });
+    this.#timer?.cancel();
+  }
+
+  #tick(): void {
+    this.#update();
+    this.#timer = this.#ports.member.clock.setTimer(lagIntervalMs, () => this.#tick());
+  }
+
+  #update(): void {
+    const { isLeader, clock, metrics } = this.#ports.member;
+    const shouldShip = isLeader && !this.#isStopped;
+    const now = clock.wallTime();
+    this.#behindSince = shouldShip ? (this.#behindSince ?? now) : undefined;
+    metrics.backup.lagSeconds = Math.max(0, now - (this.#behindSince ?? now)) / 1000;
+    if (this.#switching !== undefined || shouldShip === (this.#backup !== undefined)) return;
+    if (this.#backup === undefined) {
+      this.#backup = this.#ports.create(this.#listener());
+      this.#backup.start();
+      return;
+    }
+    this.#switching = this.#backup
+      .close()
+      .catch((error: unknown) => this.#fail(error))
+      .then(() => {
+        this.#backup = undefined;
+        this.#switching = undefined;
+        this.#update();
+      });
+  }
+
+  #listener(): ContinuousListener {
+    const { logger, metrics } = this.#ports.member;
+    return {
+      started: (history, revision, reason) => {
+        logger.log("info", "started the continuous backup", { history, revision });
+        const message = "the backup begins a new history; earlier ones are kept";
+        if (reason !== undefined) logger.log("warn", message, { history, reason });
+      },
+      caughtUp: (timeMs, revision) => {
+        if (this.#behindSince !== undefined) this.#behindSince = timeMs;
+        metrics.backup.lastSuccessSeconds = Math.floor(timeMs / 1000);
+        metrics.backup.revision = revision;
+        this.#update();
+      },
+      stored: ({ path, last: revision, sizeBytes: size }, reason) => {
+        if (reason === undefined) return;
+        logger.log("info", "took a backup", { path, revision, size, "full-backup-reason": reason });
+      },
+      listed: (totalBytes) => {
+        metrics.backup.bytes = totalBytes;
+      },
+      failed: (error) => this.#fail(error),
+    };
+  }
+
+  #fail(error: unknown): void {
+    const { clock, logger, metrics } = this.#ports.member;
+    metrics.backup.failures++;
+    if (clock.now() - this.#failureLoggedAt < failureLogIntervalMs) return;
+    this.#failureLoggedAt = clock.now();
+    logger.log("error", "failed to take a backup", { error: error instanceof Error ? error.message : String(error) });
+  }
+}
