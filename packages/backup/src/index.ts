@@ -9,6 +9,7 @@ export type { NewHistoryPolicy } from "./backup-run.js";
 export { type Chain, chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
 export { ContinuousBackup, type ContinuousListener, type ContinuousOptions } from "./continuous/continuous-backup.js";
 export { BackupError } from "./error.js";
+export { type FoundingBackup, type FoundingChoice, findFoundingBackup } from "./founding.js";
 export {
   type HistoryReport,
   type InspectOptions,

@@ -8,7 +8,14 @@ export function backupSettingsFault(values: FlagValues): string | undefined {
   if (hasDirectory && values.get("backup-interval") <= 0) return "--backup-interval must be >0";
   // They share their metrics, so the success of one would hide the failure of the other.
   if (hasUrl && hasDirectory) return "--backup-url cannot be combined with --backup-dir";
-  if (hasUrl && values.get("backup-copy-command") !== "") return "--backup-url cannot be combined with --backup-copy-command";
+  if (hasUrl && values.get("backup-copy-command") !== "")
+    return "--backup-url cannot be combined with --backup-copy-command";
   if (!hasUrl && values.get("backup-recipient").length > 0) return "--backup-recipient needs --backup-url";
+  if (values.get("restore-from") === "") {
+    const stray = (["restore-history", "restore-identity-file"] as const).find((name) => values.get(name) !== "");
+    return stray && `--${stray} needs --restore-from`;
+  }
+  if (values.get("memory")) return "--restore-from cannot be combined with --memory";
+  if (values.get("discovery-token") !== "") return "--restore-from cannot be combined with --discovery-token";
   return undefined;
 }

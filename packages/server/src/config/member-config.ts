@@ -134,6 +134,11 @@ export interface MemberConfig {
   readonly backupUrl?: string;
   /** Public keys of age; none = the files in `backupUrl` are not encrypted. */
   readonly backupRecipients?: readonly string[];
+  /** The backups that a founder without data starts from; "" = it starts empty. */
+  readonly restoreFrom?: string;
+  /** "" = the only current history. */
+  readonly restoreHistory?: string;
+  readonly restoreIdentityFile?: string;
   /** Undefined = no traces. */
   readonly tracing: TracingConfig | undefined;
 }

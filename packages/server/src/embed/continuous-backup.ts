@@ -1,5 +1,6 @@
 /** Connects `--backup-url` to a member. The backup package is loaded only when the flag is set. */
 
+import { readRestoredHistory } from "../bootstrap/restored-history.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -35,8 +36,9 @@ export async function openContinuousBackup(
         await disk.makeDirectory(scratchParent);
       }
       const client = trustedOwnClient(member, config);
+      const predecessor = await readRestoredHistory(disk, `${dataDir}/member`);
       // A member in memory is another cluster at each start.
-      const options = { fullIntervalMs, keptMs, newHistory: memory ? "allow" : "same-cluster" } as const;
+      const options = { fullIntervalMs, keptMs, predecessor, newHistory: memory ? "allow" : "same-cluster" } as const;
       shipper = new BackupShipper({
         member,
         create: (listener) => new ContinuousBackup(client, repository, { ...options, listener }),

@@ -70,6 +70,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   const crashes = new CrashCounter(env, probeLmdb);
   try {
     const continuousBackup = await openContinuousBackup(env, config, fullIntervalMs);
+    if (config.restoreFrom) await (await import("../bootstrap/restore-from.js")).restoreFounder(env, config);
     const assembled = await assembleMember(env, config, {
       metrics: createMetrics(config),
       connectDiscovery: discoveryService,

@@ -43,6 +43,8 @@ export interface RestoreOptions {
   readonly time?: Date | undefined;
   /** How a directory or a URL of backups is read. */
   readonly repository?: RepositoryOptions | undefined;
+  /** In place of `file`: what the caller has chosen from backups that it keeps open. */
+  readonly point?: FoundRestorePoint | undefined;
   readonly name: string;
   readonly initialCluster: string;
   readonly initialClusterToken: string;
@@ -118,6 +120,12 @@ interface Source {
 async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Source> {
   const { file: path, revision, history, time, skipHashCheck } = options;
   const { clock, digest, disk } = env;
+  const sourceOf = (point: FoundRestorePoint, close: () => Promise<void>): Source => ({
+    backup: point,
+    fill: (database) => importRows({ digest, database }, (add) => eachRow(point, add)),
+    close,
+  });
+  if (options.point !== undefined) return sourceOf(options.point, async () => {});
   const isDirectory = path.includes("://") || (await disk.exists(`${path}/.`));
   if (!isDirectory && (revision ?? history ?? time) !== undefined) {
     throw new BootstrapError(`${path} is a file; --revision, --time and --history need a directory of backups`);
@@ -128,11 +136,7 @@ async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Sou
       await backups.close();
       throw error;
     });
-    return {
-      backup: point,
-      fill: (database) => importRows({ digest, database }, (add) => eachRow(point, add)),
-      close: () => backups.close(),
-    };
+    return sourceOf(point, () => backups.close());
   }
   const file = await disk.open(path, "read");
   try {

@@ -1,0 +1,120 @@
+/**
+ * `--restore-from`: a founder of a new cluster gets its data directory from the latest backup.
+ *
+ * The backup's fingerprint is part of the cluster token, and so of the cluster id and the member ids. Founders that have
+ * restored different states are therefore different clusters, and refuse each other's messages.
+ */
+
+import { findFoundingBackup, Repository } from "@etcd-ts/backup";
+import { BootstrapError } from "../config/bootstrap-error.js";
+import { checkedInitialCluster, newCluster } from "../config/initial-cluster.js";
+import type { MemberConfig } from "../config/member-config.js";
+import type { Env } from "../env.js";
+import { hexId } from "../peers/identity.js";
+import { restoreSnapshot } from "../storage/snapshot/restore-snapshot.js";
+import { Wal } from "../storage/wal/wal.js";
+import { type ExistingCluster, fetchCluster } from "./join.js";
+import { writeRestoredHistory } from "./restored-history.js";
+
+/** More revisions than the old cluster can have made since its last backup. */
+const bumpRevision = 1_000_000_000;
+const peerTimeoutMs = 2000;
+
+/** Does nothing for a member that has data or joins a cluster. Rejects with `BootstrapError`. */
+export async function restoreFounder(env: Env, config: MemberConfig): Promise<void> {
+  const { disk, logger } = env;
+  const { dataDir } = config;
+  if (config.initialClusterState === "existing" || (await hasStarted(env, config))) {
+    logger.log("info", "--restore-from is ignored: the member has data or joins an existing cluster");
+    return;
+  }
+  await disk.makeDirectory(dataDir);
+  const lockPath = `${dataDir}/restore.lock`;
+  const lock = await disk.lock(lockPath);
+  if (lock === undefined) throw new BootstrapError(`data directory ${dataDir} is in use by another process`);
+  try {
+    // Another process may have finished before the lock was taken.
+    if (!(await hasStarted(env, config))) await restoreUnderLock(env, config);
+    await disk.remove(lockPath);
+  } catch (error) {
+    throw new BootstrapError(`--restore-from failed: ${error instanceof Error ? error.message : String(error)}`);
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Rejects when the directories are neither a member's nor empty: a normal start might found an empty cluster in them. */
+async function hasStarted({ disk }: Env, { dataDir, walDir }: MemberConfig): Promise<boolean> {
+  const member = `${dataDir}/member`;
+  const isEmpty = (await disk.list(member)).every((name) => name === "LOCK");
+  const hasLog = await Wal.exists(disk, walDir ?? `${member}/wal`);
+  if (isEmpty !== hasLog) return hasLog;
+  const finding = hasLog
+    ? `${walDir} has a write-ahead log, but ${member} is empty`
+    : `${member} has no write-ahead log`;
+  throw new BootstrapError(`--restore-from needs a member's complete data or none: ${finding}`);
+}
+
+async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
+  const { disk, logger } = env;
+  const { name, dataDir, walDir, initialCluster } = config;
+  const founders = {
+    name,
+    initialCluster,
+    advertisedPeerUrls: config.initialAdvertisePeerUrls.map(({ text }) => text),
+  };
+  const cluster = await checkedInitialCluster(env, founders);
+  const otherUrls = [...cluster].flatMap(([other, urls]) => (other === name ? [] : urls));
+  const running = await runningClusters(env, otherUrls, name);
+  // The member's directory gets its name when it is complete, so an interrupted restore begins again.
+  const staging = `${dataDir}/restoring`;
+  await disk.remove(staging);
+  await disk.makeDirectory(staging);
+  logger.log("info", "restoring the latest backup");
+  const options = { identityFile: config.restoreIdentityFile || undefined, scratchParent: staging };
+  try {
+    await Repository.use(config.restoreFrom ?? "", options, async (backups) => {
+      const choice = { history: config.restoreHistory || undefined, runningClusterId: running[0]?.clusterId };
+      const { point, fingerprint } = await findFoundingBackup(backups, choice);
+      const token = `${config.initialClusterToken}/${fingerprint}`;
+      const { clusterId } = newCluster(env.digest, cluster, { name, token });
+      const { revision, history, takenAt } = point;
+      const other = (await runningClusters(env, otherUrls, name)).find((each) => each.clusterId !== clusterId);
+      if (other !== undefined) {
+        throw new Error(
+          `another founder runs cluster ${hexId(other.clusterId)}, which was not founded from revision ${revision} of ` +
+            `history ${history.id}; all founders must be empty and have the same settings, and the old cluster must be stopped`,
+        );
+      }
+      if (walDir !== undefined && (await disk.list(walDir)).length === 0) await disk.remove(walDir);
+      await restoreSnapshot(env, {
+        ...{ ...founders, initialClusterToken: token, dataDir: `${staging}/data`, walDir },
+        ...{ file: backups.store.location, point, skipHashCheck: false, bumpRevision, markCompacted: true },
+      });
+      await writeRestoredHistory(disk, `${staging}/data/member`, history.id);
+      await disk.remove(`${dataDir}/member/LOCK`);
+      await disk.rename(`${staging}/data/member`, `${dataDir}/member`);
+      await disk.syncDirectory(dataDir);
+      for (const warning of point.warnings) logger.log("warn", warning, { revision });
+      logger.log("info", "restored the latest backup", {
+        ...{ "source-cluster-id": history.clusterId?.toString(16) ?? "unknown", history: history.id, revision },
+        ...{ "backup-time": takenAt.toISOString(), "cluster-id": hexId(clusterId) },
+      });
+    });
+  } finally {
+    await disk.remove(staging);
+  }
+}
+
+/** What the other founders run. Rejects when this member has served one of those clusters: it has lost its data. */
+async function runningClusters(env: Env, urls: readonly string[], name: string): Promise<readonly ExistingCluster[]> {
+  const options = { timeoutMs: peerTimeoutMs, logsFailures: false };
+  const responses = await Promise.all(urls.map((url) => fetchCluster(env, [url], options)));
+  const clusters = responses.filter((cluster) => cluster !== undefined);
+  const served = clusters.find(({ members }) => members.some((m) => m.name === name && m.clientUrls.length > 0));
+  if (served === undefined) return clusters;
+  throw new Error(
+    `cluster ${hexId(served.clusterId)} is running and member ${name} has served it; ` +
+      'replace the member ("etcdctl member replace"), or stop and empty all members',
+  );
+}
