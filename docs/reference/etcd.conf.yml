@@ -232,6 +232,21 @@ backup-interval: 3600000000000
 # How far back any revision that was backed up can be restored; older backups are removed. 0 keeps all.
 backup-retention: 604800000000000
 
+# s3://bucket/prefix, or a directory that all members share, to which the leader ships the changes every second. Empty: none.
+backup-url:
+
+# Public age keys (age1...) that the files in --backup-url are encrypted to.
+backup-recipient: []
+
+# URL or directory of backups. A founder of a new cluster that has no data starts from the latest one, or not at all.
+restore-from:
+
+# Which history of --restore-from, if it has several.
+restore-history:
+
+# File with the private age key of the backups in --restore-from.
+restore-identity-file:
+
 # How many of the prefixes that take most space are in the metrics, up to 100. They are parts of keys, which whoever may read the metrics then sees. 0 measures none.
 metrics-largest-prefixes: 0
 
