@@ -28,7 +28,7 @@ function without(name: string) {
   return [process.execPath, "--require", preload, join(repository, "bin/etcd")];
 }
 
-test.each(["bcrypt", "crc32", "node-unix-socket"])("a member works without %s", async (name) => {
+test.each(["bcrypt", "crc32", "lz4-napi", "node-unix-socket"])("a member works without %s", async (name) => {
   const environment = { NOTIFY_SOCKET: join(directory, "nobody.sock") };
   const member = await Member.start({ name, command: without(name), flags: ["--bcrypt-cost=4"], environment });
   const post = async (path: string, body: object) => (await member.post(`/v3/${path}`, JSON.stringify(body))) ?? {};
