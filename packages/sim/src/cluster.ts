@@ -296,6 +296,17 @@ export class Cluster {
       inflightMessagesMax: options.inflightMessagesMax,
       applyUnitsPerTurn: options.applyUnitsPerTurn,
       pacing: { heldMsMax: options.heldMsMax, quietAfterMs: options.heldMsMax > 10 ? 0 : 1000 },
+      // Small, so that runs write several bases and most restarts load one.
+      checkpoint: {
+        revisionsMin: 10,
+        dataBytesMin: 1 << 20,
+        appendMs: 500,
+        appendBytes: 512,
+        appendValueBytes: 1 << 20,
+        changesBytesMin: 1024,
+        pieceBytes: 128,
+        retryMs: 1000,
+      },
       // Small, so that records are also read from the database.
       recordRing: { ringSizeBytes: 64 * 1024, ringBufferBytes: 16 * 1024 },
       watch: {
