@@ -85,7 +85,8 @@ test("a running leader sends no damaged snapshot: it is quarantined, and a healt
   await restart(victim);
   await cluster.moveLeader(victim);
   await behind.process.stop();
-  for (let i = 0; i < 30; i++) await healthy.client.kv.put(`filler${i}`, "x");
+  // The log in memory is cut after 100 entries at the earliest.
+  await Promise.all(Array.from({ length: 150 }, (_, i) => healthy.client.kv.put(`filler${i}`, "x")));
   const watch = expect(drain(victim.client.watch("good"))).rejects.toMatchObject(dataLoss);
   await until("a cut log", 20_000, async () => {
     await healthy.client.kv.put("filler", "x");
