@@ -16,6 +16,10 @@ const settledMs = 600_000;
 
 type CounterEnv = Pick<Env, "clock" | "disk" | "logger">;
 
+export function crashCountPath(memberDirectory: string): string {
+  return `${memberDirectory}/STARTS`;
+}
+
 export class CrashCounter {
   readonly #env: CounterEnv;
   readonly #probe: (databaseDirectory: string) => Promise<void>;
@@ -34,7 +38,7 @@ export class CrashCounter {
   /** Before the database is opened. Rejects as the probe does. */
   async starting(memberDirectory: string): Promise<void> {
     const { disk, logger } = this.#env;
-    const path = `${memberDirectory}/STARTS`;
+    const path = crashCountPath(memberDirectory);
     const stored = await disk.readFile(path).catch(() => undefined);
     let crashes = Number(/^\d/.exec(stored === undefined ? "" : latin1FromBytes(stored))?.[0] ?? 0);
     this.#path = path;

@@ -20,6 +20,7 @@ import type { ImageFacts } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
 import { findLatestMark } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
+import { crashCountPath } from "./crash-counter.js";
 import { liveDirectory } from "./find-database.js";
 import { type OfflineEnv, withStoppedMember } from "./stopped-member.js";
 
@@ -74,6 +75,7 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
     `${member}/LOCK`,
     savedJournalPath(config.dataDir),
     checkpointDirectory(member),
+    crashCountPath(member),
   ])
     await disk.remove(path);
   await disk.syncDirectory(config.dataDir);
