@@ -17,6 +17,7 @@ import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 
 const damagedRows = "../../../tests/e2e/damaged-rows.test.ts";
+const quotas = "../../../tests/e2e/quotas.test.ts";
 const repair = "../../../tests/e2e/repair.test.ts";
 
 /** What rare failures count is driven by the tests of the parts that fail. */
@@ -34,6 +35,9 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_repair_blocked: [repair, "etcd_ts_repair_blocked"],
   etcd_ts_repair_received_bytes_total: [repair, "etcd_ts_repair_received_bytes_total"],
   etcd_ts_repair_sent_bytes_total: [repair, "etcd_ts_repair_sent_bytes_total"],
+  etcd_ts_quota_used: [quotas, "etcd_ts_quota_used"],
+  etcd_ts_quota_limit: [quotas, "etcd_ts_quota_limit"],
+  etcd_ts_quota_violations_total: [quotas, "etcd_ts_quota_violations_total"],
   etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],
@@ -177,9 +181,12 @@ test("every family is fed", async () => {
   Object.defineProperty(simulated, "snapshotApplyInProgress", {
     set: () => fed.add("etcd_server_snapshot_apply_in_progress_total"),
   });
-  // The first seed does it today.
-  for (let seed = 13; seed < 60; seed++) {
-    await simulate(drawOptions(seed, {}), { metrics: simulated });
+  // An isolated member soon needs a snapshot when the leader keeps a short log and does not read its WAL for it.
+  const shortLog = { snapshotCount: 10, snapshotCatchupEntries: 5, walCatchUpBytesMax: 0 };
+  const isolations = { seconds: 8, members: 3, faults: ["isolate"], faultIntervalMs: 1000 } as const;
+  // The first two seeds do it today.
+  for (let seed = 16; seed < 40; seed++) {
+    await simulate(drawOptions(seed, { ...shortLog, ...isolations }), { metrics: simulated });
     look(simulated);
     if (fedBySimulator.every((family) => fed.has(family))) break;
   }

@@ -67,6 +67,8 @@ test("a full prefix refuses growth only, also of concurrent writes, and nobody e
   expect((await root.maintenance.alarmList()).alarms).toEqual([]);
   const metrics = await (await fetch(`http://${member.endpoint}/metrics`)).text();
   expect(metrics).toContain('etcd_ts_quota_violations_total{quota="q",mode="enforced"} 48');
+  expect(metrics).toContain('etcd_ts_quota_limit{quota="q",resource="keys"} 5');
+  expect(metrics).toMatch(/^etcd_ts_quota_used\{quota="q",resource="keys"\} [1-9]/m);
 });
 
 test("report-only refuses nothing, an invalid rule is ignored, and a stranger learns nothing", async () => {

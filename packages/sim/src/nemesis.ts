@@ -234,14 +234,9 @@ export class Nemesis {
         return `mute candidates and new leaders for ${(4 * durationMs).toFixed(0)} ms`;
       case "disk-slow":
       case "disk-stall":
-      case "sync-error": {
-        const { begin, end } = drawDiskDisturbance(kind, random);
-        node.diskFaults = { ...node.diskFaults, ...begin };
-        this.#later(durationMs, () => {
-          node.diskFaults = { ...node.diskFaults, ...end };
-        });
+      case "sync-error":
+        this.#disturbDisk(node, drawDiskDisturbance(kind, random), durationMs);
         break;
-      }
       case "kill":
       case "power-loss": {
         const losesPower = kind === "power-loss";
@@ -272,6 +267,13 @@ export class Nemesis {
         return `wall-jump ${node.name}`;
     }
     return `${kind} ${node.name} ${forSoLong}`;
+  }
+
+  #disturbDisk(node: Node, { begin, end }: ReturnType<typeof drawDiskDisturbance>, durationMs: number): void {
+    node.diskFaults = { ...node.diskFaults, ...begin };
+    this.#later(durationMs, () => {
+      node.diskFaults = { ...node.diskFaults, ...end };
+    });
   }
 
   /**

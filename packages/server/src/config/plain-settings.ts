@@ -42,16 +42,7 @@ type PlainSettings = Omit<
 export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSettings {
   return {
     auditLog: values.get("audit-log"),
-    backupDir: values.get("backup-dir"),
-    backupCopyCommand: values.get("backup-copy-command"),
-    backupCopyTimeoutMs: values.get("backup-copy-timeout"),
-    backupIntervalMs: values.get("backup-interval"),
-    backupRetentionMs: values.get("backup-retention"),
-    backupUrl: values.get("backup-url"),
-    backupRecipients: values.get("backup-recipient"),
-    restoreFrom: values.get("restore-from"),
-    restoreHistory: values.get("restore-history"),
-    restoreIdentityFile: values.get("restore-identity-file"),
+    ...buildBackupSettings(values),
     dataDir: values.get("data-dir") || `${values.get("name")}.etcd`,
     walDir: values.get("wal-dir") || undefined,
     memory: values.get("memory"),
@@ -110,6 +101,23 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     authTokenTtlSeconds: values.get("auth-token-ttl"),
     selfSignedCertValidityYears: values.get("self-signed-cert-validity") || 1,
     cipherSuites: values.get("cipher-suites"),
+  };
+}
+
+function buildBackupSettings(
+  values: FlagValues,
+): Pick<PlainSettings, keyof PlainSettings & `${"backup" | "restore"}${string}`> {
+  return {
+    backupDir: values.get("backup-dir"),
+    backupCopyCommand: values.get("backup-copy-command"),
+    backupCopyTimeoutMs: values.get("backup-copy-timeout"),
+    backupIntervalMs: values.get("backup-interval"),
+    backupRetentionMs: values.get("backup-retention"),
+    backupUrl: values.get("backup-url"),
+    backupRecipients: values.get("backup-recipient"),
+    restoreFrom: values.get("restore-from"),
+    restoreHistory: values.get("restore-history"),
+    restoreIdentityFile: values.get("restore-identity-file"),
   };
 }
 

@@ -84,16 +84,10 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     const clients = new ClientPorts(env, config, member, access);
     const backups = scheduledBackups(member, config);
     const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
-    const scrubber = new Scrubber({
-      clock: member.clock,
-      counts: member.metrics.scrub,
-      intervalMs: config.scrubIntervalMs ?? 0,
-      database: () => member.database,
-    });
-    const named = { name: config.name, "data-dir": config.dataDir };
+    const scrubber = scrubberOf(member, config);
     close = async () => {
       end.expect();
-      env.logger.log("info", "closing etcd server", named);
+      env.logger.log("info", "closing etcd server", nameFields(config));
       // Before clients are drained, which takes the whole grace period when they have watches.
       await member.resign();
       survey.stop();
@@ -109,7 +103,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       await access.ports.close();
       await crashes.ended();
       await assembled.lock.release();
-      env.logger.log("info", "closed etcd server", named);
+      env.logger.log("info", "closed etcd server", nameFields(config));
     };
     await loadJournal(env, config.dataDir, member);
     await defragmentAtStart(member, config);
@@ -135,6 +129,19 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await crashes.ended();
     throw error;
   }
+}
+
+function nameFields({ name, dataDir }: MemberConfig): Record<string, string> {
+  return { name, "data-dir": dataDir };
+}
+
+function scrubberOf(member: Member, config: MemberConfig): Scrubber {
+  return new Scrubber({
+    clock: member.clock,
+    counts: member.metrics.scrub,
+    intervalMs: config.scrubIntervalMs ?? 0,
+    database: () => member.database,
+  });
 }
 
 /** Throws when a certificate cannot be read. */

@@ -78,27 +78,16 @@ function openWatch(
   member: WatchedMember,
   context: Context,
   options: StreamOptions,
-  { onStreamFull, quotas, audit }: WatchServiceOptions,
+  service: WatchServiceOptions,
 ): StreamReceiver {
+  const { quotas, audit } = service;
   const { call } = context;
   const hub = member.watchHub;
   const responseLimits = call.peer.isGateway ? gatewayResponseLimits : undefined;
   const stream = hub.openStream({ nowMs: member.clock.now(), responseLimits, ...options });
-  const user = userOf(context);
-  const registered = quotas?.watchStreams.open(stream, user, call.peer.address);
+  const registered = quotas?.watchStreams.open(stream, userOf(context), call.peer.address);
   const recount = (): void => registered && quotas?.watchStreams.update(registered);
-  const session = new WatchSession(hub, stream, {
-    admit: () => {
-      const refusal = quotas?.admitWatcher(user);
-      return refusal && `rpc error: code = ResourceExhausted desc = ${refusal.message}`;
-    },
-    authorize: (key, rangeEnd) => {
-      const range = [latin1FromBytes(key), latin1FromBytes(rangeEnd)] as const;
-      return member.requests.refusal(context, { refusal: (auth, caller) => auth.refuseRange(caller, ...range) });
-    },
-    currentRevision: () => member.mvcc.currentRevision(),
-    onFull: () => onStreamFull?.(call),
-  });
+  const session = openSession(member, context, stream, service);
   const reconsider = permissionCheck(member, context, session);
   let blocked = false;
   let paused = false;
@@ -154,6 +143,27 @@ function openWatch(
     // A client that will ask no more still gets its events, until it goes away.
     onHalfClose() {},
   };
+}
+
+function openSession(
+  member: WatchedMember,
+  context: Context,
+  stream: ReturnType<WatchHub["openStream"]>,
+  { onStreamFull, quotas }: WatchServiceOptions,
+): WatchSession {
+  const user = userOf(context);
+  return new WatchSession(member.watchHub, stream, {
+    admit: () => {
+      const refusal = quotas?.admitWatcher(user);
+      return refusal && `rpc error: code = ResourceExhausted desc = ${refusal.message}`;
+    },
+    authorize: (key, rangeEnd) => {
+      const range = [latin1FromBytes(key), latin1FromBytes(rangeEnd)] as const;
+      return member.requests.refusal(context, { refusal: (auth, caller) => auth.refuseRange(caller, ...range) });
+    },
+    currentRevision: () => member.mvcc.currentRevision(),
+    onFull: () => onStreamFull?.(context.call),
+  });
 }
 
 /** Returns a check that ends the watches whose user has lost the permission or was deleted; etcd would go on. */
