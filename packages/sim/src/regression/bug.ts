@@ -21,6 +21,8 @@ export interface Bug {
 /** A recorded run; draws change, so that seeds behind it may be needed once the code has moved on. */
 export interface Replay {
   readonly seed: number;
+  /** The seed does not find the bug any more. `regressions-main.js --recorded NAME` searches for the next one. */
+  readonly isOutdated?: true;
   readonly overrides: Overrides;
 }
 

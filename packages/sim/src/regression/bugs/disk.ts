@@ -69,7 +69,7 @@ export const diskBugs: readonly Bug[] = [
     find: "await file.writeAndSync(end.batchOffset, [lastBatch]);",
     replace: "await file.write(end.batchOffset, [lastBatch]);",
     replay: {
-      seed: 23,
+      seed: 24,
       overrides: { ...small, faults: ["sync-error", "power-loss"], faultIntervalMs: 300, clients: 10 },
     },
   },
@@ -81,6 +81,7 @@ export const diskBugs: readonly Bug[] = [
     replace: "!isOneFlipFromZero",
     replay: {
       seed: 719,
+      isOutdated: true,
       // Values that make the length of most records a power of two.
       overrides: {
         ...alone,

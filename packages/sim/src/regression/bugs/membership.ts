@@ -52,6 +52,7 @@ export const membershipBugs: readonly Bug[] = [
     replace: "throw error;",
     replay: {
       seed: 9015,
+      isOutdated: true,
       overrides: { seconds: 20, requestsPerSecond: 20, faults: ["disk-stall", "kill", "break"], txnReads: 0 },
     },
   },

@@ -31,7 +31,7 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/authorize.ts",
     find: "if (refused !== undefined || put.lease === 0n || isRoot(standing)) return refused;",
     replace: "return refused;",
-    replay: { seed: 26, overrides: { ...alone, ...changing, ...attached } },
+    replay: { seed: 39, overrides: { ...alone, ...changing, ...attached } },
   },
   {
     name: "revocation-unjudged",
@@ -63,7 +63,7 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/auth-table.ts",
     find: "this.#rows = new AuthRows(backend); this.#grants.clear();",
     replace: "this.#rows = new AuthRows(backend);",
-    replay: { seed: 377, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
+    replay: { seed: 377, isOutdated: true, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
   },
   {
     name: "auth-revision-not-stored",

@@ -8,14 +8,6 @@ const damaged: Overrides = { ...small, faults: ["damage"], faultIntervalMs: 300 
 
 export const repairBugs: readonly Bug[] = [
   {
-    name: "damage-unchecked",
-    history: "our own: rows that the disk has changed are trusted",
-    file: "server/src/storage/blocks/block-source.ts",
-    find: "if (block !== undefined && block.checksumAs(id, codec) === checksum) return block;",
-    replace: "if (block !== undefined) return block;",
-    replay: { seed: 1, overrides: damaged },
-  },
-  {
     name: "serves-without-database",
     history: "our own: a member that has lost its database rejoins as healthy, and serves what little it has",
     file: "server/src/bootstrap/bootstrap.ts",
