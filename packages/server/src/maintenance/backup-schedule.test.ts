@@ -47,11 +47,11 @@ test("a backup that fails is counted and tried again soon, one that succeeds fol
     () => Promise.resolve(report),
   );
   expect(await delays()).toEqual([60_000]);
-  expect(backup).toEqual({ lastSuccessSeconds: 0, revision: 0, bytes: 0, failures: 1 });
+  expect(backup).toEqual({ lagSeconds: 0, lastSuccessSeconds: 0, revision: 0, bytes: 0, failures: 1 });
   expect(lines).toEqual(["error: failed to take a backup"]);
   fire();
   expect(await delays()).toEqual([2 * hour]);
-  expect(backup).toEqual({ lastSuccessSeconds: 5, revision: 7, bytes: 100, failures: 1 });
+  expect(backup).toEqual({ lagSeconds: 0, lastSuccessSeconds: 5, revision: 7, bytes: 100, failures: 1 });
   await schedule.stop();
   expect(await delays()).toEqual([]);
 });
@@ -59,7 +59,7 @@ test("a backup that fails is counted and tried again soon, one that succeeds fol
 test("a backup whose copy fails is a failure, although the directory has it", async () => {
   const { backup, delays } = started(() => Promise.reject(Object.assign(new Error("no bucket"), { backup: report })));
   expect(await delays()).toEqual([60_000]);
-  expect(backup).toEqual({ lastSuccessSeconds: 0, revision: 7, bytes: 100, failures: 1 });
+  expect(backup).toEqual({ lagSeconds: 0, lastSuccessSeconds: 0, revision: 7, bytes: 100, failures: 1 });
 });
 
 test("a backup without a quorum is no success, but a learner's is", async () => {
