@@ -128,7 +128,7 @@ async function openUnderLock(
     const made = liveDatabase(env, config, database, { metrics: options.metrics, failed: commitFailed });
     return made;
   };
-  const login = await openLogin(env, config);
+  const login = await openLogin(env, config, options.metrics.queues);
   const directories = { memberDirectory, walDirectory };
   const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(env, config, options) };
   const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(

@@ -10,6 +10,8 @@ import { noTokens, type Tokens } from "../auth/tokens.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
+import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import { FairQueue } from "../scheduler/fair-queue.js";
 
 export interface OpenedLogin extends LoginMeans {
   /** Where apply puts the tokens that it assigns; undefined when it assigns none. */
@@ -17,8 +19,8 @@ export interface OpenedLogin extends LoginMeans {
 }
 
 /** Throws `BootstrapError` when the flags or the keys that they name will not do. */
-export async function openLogin(env: Env, config: MemberConfig): Promise<OpenedLogin> {
-  const passwords = new Passwords(env.bcrypt, config.bcryptCost);
+export async function openLogin(env: Env, config: MemberConfig, queues?: QueueMetrics): Promise<OpenedLogin> {
+  const passwords = new Passwords(env.bcrypt, config.bcryptCost, new FairQueue("passwords", env.clock, queues));
   const means = { passwords, trustsCertificates: config.clientTls.clientCertAuth };
   const options = parseTokenOptions(config.authToken);
   switch (options.kind) {

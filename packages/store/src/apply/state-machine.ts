@@ -337,8 +337,8 @@ export class StateMachine {
   }
 
   *#largeTransaction(bytes: Uint8Array, wantsResult: boolean): Task<Outcome> {
-    const dispatched = this.#decodedTransaction(yield* decodeTxnTask(bytes, this.#budget), wantsResult);
-    return "kind" in dispatched ? dispatched : yield* dispatched;
+    const begun = this.#decodedTransaction(yield* decodeTxnTask(bytes, this.#budget), wantsResult);
+    return "kind" in begun ? begun : yield* begun;
   }
 
   #decodedTransaction(request: TxnRequest, wantsResult: boolean): Outcome | Task<Outcome> {
