@@ -131,7 +131,7 @@ async function runCluster(containers: Containers): Promise<void> {
 }
 
 function checkVersions(): void {
-  match(call("etcd", "--version"), /^etcd Version: 3\.7\.3\n/);
+  match(call("etcd", "--version"), /^etcd Version: 3\.7\.5\n/);
   for (const tool of ["etcdctl", "etcdutl"])
     strictEqual(call(tool, "version"), `${tool} version: 3.7.5\nAPI version: 3.7\n`);
 }

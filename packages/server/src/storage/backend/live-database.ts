@@ -270,7 +270,7 @@ async function readBack({ integrity }: Database, { pace, checkpoint }: MoveOptio
   let from: ScrubPosition | undefined;
   do {
     from = (await integrity?.scrub?.(from, chunkBytes))?.next;
-    if (pace.isOver) await pace.next();
+    if (from !== undefined && pace.isOver) await pace.next();
     checkpoint();
   } while (from !== undefined);
 }
