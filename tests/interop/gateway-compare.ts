@@ -391,6 +391,8 @@ function normalize(body: string): string {
       .replace(incomparable, '"$1":X')
       .replace(/127\.0\.0\.1:\d{4,5}/g, "ENDPOINT")
       // What a JSON parser says is its own, and Go's changes a blank from build to build.
+      // Go's protojson puts a space after commas or not, depending on a hash of the program.
+      .replace(/(?<=["\d}\]eX]), (?=["{\d])/g, ",")
       .replace(/proto:[\s\u00a0](\(line[^)]*\): )?[^"]*/g, "proto: SOMETHING")
       .replace(/"TTL":"(59\d|600)"/g, '"TTL":"600"')
       // The checks come in the order of a Go map.
