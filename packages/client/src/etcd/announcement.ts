@@ -43,6 +43,8 @@ class Announcer implements Announcement {
   readonly #ttl: number;
   readonly #over: AbortController = new AbortController();
   #running: Promise<void> = Promise.resolve();
+  /** Revokes the lease of the last put that failed or was aborted, which may have been applied all the same. */
+  #abandoned: Promise<void> = Promise.resolve();
 
   constructor(client: EtcdClient, key: string, value: string, ttl: number) {
     this.#client = client;
@@ -76,7 +78,7 @@ class Announcer implements Announcement {
       const { header } = await this.#client.kv.txn({ success: [put] }, { signal, idempotent: true });
       return { session, header };
     } catch (error) {
-      void endSession(session, this.#ttl);
+      this.#abandoned = endSession(session, this.#ttl);
       throw error;
     }
   }
@@ -95,7 +97,7 @@ class Announcer implements Announcement {
         current = await persistently(this.#client, signal, () => this.#put(signal), anyError);
       }
     } catch {
-      await endSession(current.session, this.#ttl);
+      await Promise.all([endSession(current.session, this.#ttl), this.#abandoned]);
     }
   }
 
