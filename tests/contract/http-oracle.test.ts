@@ -98,8 +98,11 @@ function pick(headers: IncomingHttpHeaders): Answered["headers"] {
   return Object.fromEntries(comparedHeaders.map((name) => [name, headers[name]?.toString()]));
 }
 
+/** Go's protojson puts a space after commas or not, depending on a hash of the program. */
 function normal(body: string): string {
   return body
+    .replace(/(?<=["\d}\]e]), (?=["{\d])/g, ",")
+    .replaceAll("proto:\u00a0", "proto: ")
     .replace(/"(cluster_id|member_id|leader|raft_term|raftTerm|dbSize|dbSizeInUse|remaining_bytes)":"\d+"/g, '"$1":"…"')
     .replace(/("ID":"\d{10,}"|"(peer|client)URLs":\[[^\]]*\])/g, "…")
     .replace(/"hash":\d+/g, '"hash":…')
