@@ -37,7 +37,7 @@ export interface MemberOptions {
   readonly tls?: CertificateFiles;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly body: string;
 }
@@ -237,16 +237,16 @@ export class Member {
   }
 
   /** A GET over HTTP/1.1, with TLS if the member has it; undefined when nobody answers. */
-  get(path: string): Promise<HttpAnswer | undefined> {
+  get(path: string): Promise<HttpResponse | undefined> {
     return this.#ask("GET", path, "");
   }
 
   /** The same, for calls of the JSON gateway. */
-  post(path: string, body: string): Promise<HttpAnswer | undefined> {
+  post(path: string, body: string): Promise<HttpResponse | undefined> {
     return this.#ask("POST", path, body);
   }
 
-  #ask(method: string, path: string, sent: string): Promise<HttpAnswer | undefined> {
+  #ask(method: string, path: string, sent: string): Promise<HttpResponse | undefined> {
     return new Promise((resolve) => {
       const target = { host: this.host, port: this.port, method, path, agent: false, timeout: 5_000 };
       const onResponse = (response: IncomingMessage): void => {

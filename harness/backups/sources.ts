@@ -25,7 +25,7 @@ export async function checkMembersAsSources(kind: Kind): Promise<void> {
 
     await lease.grant(1000, { id: 1n });
     await kv.put("a", "2", { lease: 1n });
-    assert.match(await backUp(voter), /^Revisions 3 to 3 saved .* found to be alike\n/);
+    assert.match(await backUp(voter), /^Revisions 3 to 3 saved .* found identical\n/);
 
     // Two voters, of which one stops: the other has no quorum.
     const second = learner;

@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { repository } from "../repository.js";
 
 /** Milliseconds an answer may take. */
-const answerMsMax = 60_000;
+const responseMsMax = 60_000;
 
 export class Checker {
   readonly #child;
@@ -23,7 +23,7 @@ export class Checker {
 
   /** What is wrong, or ""; undefined when the process died, or was killed since it did not answer. One at a time. */
   async check(question: object): Promise<string | undefined> {
-    const timer = setTimeout(() => this.#child.kill("SIGKILL"), answerMsMax);
+    const timer = setTimeout(() => this.#child.kill("SIGKILL"), responseMsMax);
     try {
       this.#child.stdin.write(`${JSON.stringify(question)}\n`);
       const answer = await this.#answers.next();

@@ -510,7 +510,7 @@ test("etcdctl backs up, lists and verifies; etcdutl restores a revision with its
   await subject.client.lease.revoke(77n);
   await subject.client.auth.userChangePassword("root", "changed");
   const asRoot = (...words) => etcdctl("--user=root:changed", ...words);
-  expect(await asRoot("backup", directory)).toMatch(/^Revisions 3 to 3 saved as .* found to be alike\n$/);
+  expect(await asRoot("backup", directory)).toMatch(/^Revisions 3 to 3 saved as .* found identical\n$/);
   expect(await asRoot("backup", directory)).toBe("Nothing has changed since revision 3\n");
   expect(await etcdctl("backup", "list", directory)).toMatch(
     /^History \w+ of cluster \w+, .*\n {2}Revisions 1 to 3, .* 3 files, .*\n$/,

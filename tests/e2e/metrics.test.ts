@@ -6,7 +6,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { EtcdClient, op } from "@etcd-ts/client";
 import { type Etcd, startEtcd } from "@etcd-ts/server";
 import { families, MemberMetrics } from "@etcd-ts/server/internal";
@@ -125,7 +125,7 @@ async function driveKeys(etcd: Etcd, client: EtcdClient): Promise<void> {
   await lease.grant(1);
   const defragmented = maintenance.defragment();
   // It is over within milliseconds.
-  while (member.metrics.defragInflight !== 1) await nextTurn();
+  while (member.metrics.defragInflight !== 1) await nextIteration();
   glance(etcd);
   await defragmented;
   await maintenance.hash();

@@ -31,7 +31,7 @@ interface Answer {
 
 /** Etcd's defaults, which ours are not. */
 const flags = ["--cors=*", "--host-whitelist=*"];
-const answerTimeoutMs = 3_000;
+const responseTimeoutMs = 3_000;
 /** Headers that are part of the contract; the others are the HTTP library's. */
 const comparedHeaders = [
   "content-type",
@@ -357,7 +357,7 @@ function ask(member: Member, question: Question): Promise<Answer> {
         const timer = setTimeout(() => {
           body += "\n(no end)";
           finish();
-        }, answerTimeoutMs);
+        }, responseTimeoutMs);
         response.setEncoding("utf8");
         response.on("data", (text: string) => {
           body += text;
@@ -370,7 +370,7 @@ function ask(member: Member, question: Question): Promise<Answer> {
         response.on("error", finish);
       },
     );
-    call.setTimeout(answerTimeoutMs, () => call.destroy(new Error("no answer")));
+    call.setTimeout(responseTimeoutMs, () => call.destroy(new Error("no answer")));
     // After an answer was taken this comes too late to matter.
     call.on("error", (error) => resolve({ status: 0, headers: {}, body: error.message }));
     call.end(question.body);

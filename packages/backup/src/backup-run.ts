@@ -197,8 +197,7 @@ export class BackupRun {
       throw new BackupError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
     }
     const isNewHistory = histories.length > 0;
-    const reason =
-      first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "as asked for" : "the first");
+    const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
     return {
       ...(await this.#saveFull(newHistoryId ?? randomBytes(4).toString("hex"), taken, undefined)),
       reason,
@@ -258,7 +257,7 @@ export class BackupRun {
   /** Why the changes since the last backup would not do. */
   #reasonForFull({ history, readable, unreadable }: Target): string | undefined {
     const { isFull, fullIntervalMs } = this.#options;
-    if (isFull) return "as asked for";
+    if (isFull) return "requested";
     if (unreadable instanceof EncryptedFileError)
       return "the last backup is encrypted, so the changes cannot be verified";
     if (unreadable !== undefined) return unreadable.message;

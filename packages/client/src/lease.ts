@@ -103,6 +103,6 @@ export class LeaseClient {
       this.#keepAlives.forget(id);
       return withHeader(answer);
     }
-    throw new EtcdError({ code: 14, message: "the keepalive stream ended without an answer" });
+    throw new EtcdError({ code: 14, message: "the keepalive stream ended without a response" });
   }
 }

@@ -372,7 +372,7 @@ const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; read
     text: "does the server want tls.cert and tls.key of a client it knows?",
   },
   {
-    sign: /before the server answered|peer closed|ECONNRESET|_ERROR: /,
+    sign: /before the server responded|peer closed|ECONNRESET|_ERROR: /,
     isSecure: false,
     text: "does the server want TLS (https://)?",
   },

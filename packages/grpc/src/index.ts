@@ -1,12 +1,4 @@
 export {
-  type AnswerBudget,
-  AnswerGate,
-  answerBudget,
-  type GateClock,
-  type Reader,
-  type ResponseHolder,
-} from "./answer-gate.js";
-export {
   type CallObserver,
   type MessageWriter,
   type MetadataEntries,
@@ -32,7 +24,18 @@ export {
   type LimitName,
   serverLimits,
 } from "./core/limits.js";
-export { TlsDoor, type TlsDoorOptions, writeDirectly } from "./deprecated.js";
+export {
+  type AnswerBudget,
+  AnswerGate,
+  answerBudget,
+  flushAnswers,
+  flushAnswersAfter,
+  inTurn,
+  TlsDoor,
+  type TlsDoorOptions,
+  type UnaryAnswer,
+  writeDirectly,
+} from "./deprecated.js";
 export type { HttpBodyReceiver, HttpExchange, HttpHandler, HttpHeaders, UpgradedConnection } from "./http.js";
 export {
   connectInProcess,
@@ -40,12 +43,20 @@ export {
   type InProcessLimits,
   type InProcessScheduler,
 } from "./in-process.js";
+export {
+  type GateClock,
+  type Reader,
+  type ResponseBudget,
+  ResponseGate,
+  type ResponseHolder,
+  responseBudget,
+} from "./response-gate.js";
 export { BoundPort, type BoundPortOptions, type PortPlace } from "./sockets/bound-port.js";
 export { type ChannelOptions, type ChannelState, GrpcChannel } from "./sockets/channel.js";
 export type { PlacesObserver } from "./sockets/connection-places.js";
-export { inTurn } from "./sockets/in-turn.js";
+export { flushResponses, flushResponsesAfter } from "./sockets/flush-batch.js";
 export { enableKeepAlive } from "./sockets/keep-alive.js";
+export { serializePipelined } from "./sockets/pipelined-requests.js";
 export { GrpcServer, type GrpcServerOptions, type ListenTarget, type PortService } from "./sockets/server.js";
 export { TlsAcceptor, type TlsAcceptorOptions, type TlsGuard, type TlsSource } from "./sockets/tls-acceptor.js";
-export { flushAnswers, flushAnswersAfter } from "./sockets/turn-flush.js";
-export { GrpcError, type UnaryAnswer, type UnaryRequest, unary } from "./unary.js";
+export { GrpcError, type UnaryRequest, type UnaryResponse, unary } from "./unary.js";

@@ -19,7 +19,7 @@ export class GrpcError extends Error {
 }
 
 /** The answer to a unary call. */
-export interface UnaryAnswer<T> {
+export interface UnaryResponse<T> {
   readonly message: T;
   readonly headers: MetadataEntries;
   readonly trailers: MetadataEntries;
@@ -39,7 +39,7 @@ export function unary<T>(
   path: string,
   request: UnaryRequest<T>,
   options: ClientCallOptions = {},
-): Promise<UnaryAnswer<T>> {
+): Promise<UnaryResponse<T>> {
   return new Promise((resolve, reject) => {
     let headers: MetadataEntries = [];
     let answer: { readonly value: T } | undefined;

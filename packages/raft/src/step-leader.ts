@@ -225,10 +225,10 @@ function readIndex(raft: Raft, message: Message): void {
   if (raft.readsBeforeFirstCommit.length + raft.readOnly.pendingCount >= maxPendingReads) return;
   // Until then the leader does not know how far its predecessors have committed (thesis §6.4).
   if (!raft.committedInOwnTerm()) raft.readsBeforeFirstCommit.push(message);
-  else confirmAndAnswer(raft, message);
+  else confirmAndRespond(raft, message);
 }
 
-function confirmAndAnswer(raft: Raft, message: Message): void {
+function confirmAndRespond(raft: Raft, message: Message): void {
   const index = raft.log.committed;
   if (raft.tracker.isOnlyVoter(raft.id) || raft.config.readOnlyOption === "lease-based") {
     raft.answerRead(message, index);
@@ -254,7 +254,7 @@ function releaseReads(raft: Raft): void {
   }
   const messages = raft.readsBeforeFirstCommit;
   raft.readsBeforeFirstCommit = [];
-  for (const message of messages) confirmAndAnswer(raft, message);
+  for (const message of messages) confirmAndRespond(raft, message);
 }
 
 // ---- Leadership transfer --------------------------------------------------------------------------------------------

@@ -34,12 +34,12 @@ export type {
 } from "./env.js";
 export { type Disk, DiskError, type DiskFile, type DiskLock, type Env, type Logger, type OpenMode } from "./env.js";
 export { withAccess } from "./http/access.js";
-export { answeringGet, type HttpAnswer, plainError } from "./http/answer.js";
 export { compressed } from "./http/compression.js";
 export { createConsole, reportHandler } from "./http/console.js";
 export { createGateway } from "./http/gateway.js";
 export { guarding, type MemberExchange, type MemberHandler } from "./http/guarded-exchange.js";
 export { hostRule } from "./http/hosts.js";
+export { answeringGet, type HttpResponse, plainError } from "./http/response.js";
 export { createRouter } from "./http/router.js";
 export type { Member } from "./member/member.js";
 export {

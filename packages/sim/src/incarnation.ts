@@ -6,7 +6,7 @@
 import type { Life, Scheduled, World } from "./world.js";
 
 /** A loop turn takes a little time. */
-const loopTurnMs = 0.02;
+const loopIterationMs = 0.02;
 /** After a pause a loop first runs the timers that are due; what disks and the network have done it learns next. */
 const afterTimersMs = 0.01;
 
@@ -73,7 +73,7 @@ export class Incarnation implements Life {
   /** Runs `callback` in the next loop turn, with all that is deferred until then. */
   defer(callback: () => void): void {
     this.#deferred.push(callback);
-    if (this.#deferred.length === 1) this.schedule(loopTurnMs, this.#turn);
+    if (this.#deferred.length === 1) this.schedule(loopIterationMs, this.#turn);
   }
 
   /** A promise that settles after `delayMs` of this life with what `operation` returns or throws. */

@@ -1,18 +1,4 @@
 export { AlarmStore } from "./alarm/alarm-store.js";
-export {
-  encodeDeleteRangeResponse,
-  encodeHeaderResponse,
-  encodePutResponse,
-  encodeRangeResponse,
-  encodeTxnResponse,
-  type HeaderParts,
-  sizeDeleteRangeResponse,
-  sizeHeaderResponse,
-  sizeInPieces,
-  sizePutResponse,
-  sizeRangeResponse,
-  sizeTxnResponse,
-} from "./answers/kv-answers.js";
 export { type Applied, readApplied } from "./apply/applied.js";
 export { noAuth, type RequestAuthPort } from "./apply/deprecated.js";
 export { faultOfRequest } from "./apply/entry-check.js";
@@ -112,6 +98,20 @@ export type { SlicedRead } from "./mvcc/sliced-read.js";
 export type { DeleteResult, LeaseAttachments, WriteTxn } from "./mvcc/write-txn.js";
 export { RecordRows } from "./record-rows.js";
 export { type Pieces, Splices, sizePieces, writePieces } from "./records/pieces.js";
+export {
+  encodeDeleteRangeResponse,
+  encodeHeaderResponse,
+  encodePutResponse,
+  encodeRangeResponse,
+  encodeTxnResponse,
+  type HeaderParts,
+  sizeDeleteRangeResponse,
+  sizeHeaderResponse,
+  sizeInPieces,
+  sizePutResponse,
+  sizeRangeResponse,
+  sizeTxnResponse,
+} from "./responses/kv-responses.js";
 export { SortedRows } from "./sorted-rows.js";
 export {
   checkDeleteRange,

@@ -162,7 +162,7 @@ function savedText({ file, revision, isCompared }: TakenBackup): string {
   let what = `Revisions ${first} to ${last}`;
   if (first === 0) what = `All up to revision ${last}`;
   else if (first > last) what = `Changes to leases, users, roles, alarms or compaction at revision ${last}`;
-  const check = isCompared ? "restored and found to be alike" : "checked against the snapshot's checksum";
+  const check = isCompared ? "restored and found identical" : "checked against the snapshot's checksum";
   return `${what} saved as ${basename(path)} (${humanBytes(sizeBytes)}), ${check}`;
 }
 

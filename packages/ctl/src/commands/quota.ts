@@ -72,7 +72,7 @@ async function set({ args, flags, connect, io }: Context): Promise<void> {
     } catch (failure) {
       const why = isUnimplemented(failure)
         ? "does not enforce quotas: it is Go etcd or an older release"
-        : `could not be asked whether it enforces quotas: ${messageOf(failure)}`;
+        : `did not report whether it enforces quotas: ${messageOf(failure)}`;
       io.error(`Warning: member ${JSON.stringify(member)} ${why}\n`);
     }
   });

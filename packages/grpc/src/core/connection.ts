@@ -290,9 +290,9 @@ export class Http2Connection {
     return this.#scheduler.target;
   }
 
-  /** The whole answer in one step, or −1: see `SendScheduler.reserveAnswer`. The stream is finished by it. */
-  reserveAnswer(stream: Http2Stream, head: Uint8Array, size: number, tail: Uint8Array): number {
-    const at = this.#scheduler.reserveAnswer(stream, head, size, tail);
+  /** The whole answer in one step, or −1: see `SendScheduler.reserveResponse`. The stream is finished by it. */
+  reserveResponse(stream: Http2Stream, head: Uint8Array, size: number, tail: Uint8Array): number {
+    const at = this.#scheduler.reserveResponse(stream, head, size, tail);
     if (at >= 0) this.#onLocalEnd(stream);
     return at;
   }

@@ -2,7 +2,7 @@
 import { type MessageWriter, type Status, StatusCode } from "../call.js";
 import type { CancelSignal, ClientCall, ClientCallOptions, ClientReceiver, ClientStatus } from "../client-call.js";
 import type { Http2Connection } from "./connection.js";
-import { type AnswerHeaders, readAnswerHeaders, readTrailers, statusOfResetCode } from "./grpc-response.js";
+import { type ResponseHeaderFields, readResponseHeaders, readTrailers, statusOfResetCode } from "./grpc-response.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { parseResponse, parseTrailers, type ResponseHead } from "./message-head.js";
 import { type Gunzip, MessageReader, messagePrefixBytes } from "./message-reader.js";
@@ -23,7 +23,7 @@ const deadlineStatus: Status = { code: StatusCode.deadlineExceeded, message: "co
 /** What a header block of an answer came to. Kept as the block's memo. */
 interface Judged {
   readonly head: ResponseHead;
-  readonly headers: AnswerHeaders;
+  readonly headers: ResponseHeaderFields;
 }
 
 export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
@@ -329,7 +329,7 @@ function judge(block: HeaderBlock): Judged | undefined {
   if (memo !== undefined) return memo;
   const head = parseResponse(block);
   if (head === undefined) return undefined;
-  const judged = { head, headers: readAnswerHeaders(head) };
+  const judged = { head, headers: readResponseHeaders(head) };
   block.memo = judged;
   return judged;
 }

@@ -53,14 +53,14 @@ export function grpcServices(table: ServiceTable): GrpcServices {
 
 /** Judges a request whose content type may or may not be gRPC's. */
 export function parseGrpcRequest(head: RequestHead, services: GrpcServices): GrpcRequest | RefusedRequest {
-  const contentType = answerContentType(firstValue(head.fields, "content-type") ?? "");
+  const contentType = responseContentType(firstValue(head.fields, "content-type") ?? "");
   const judged = judgeRequest(head, services);
   if ("httpStatus" in judged) return { kind: "refused", contentType, ...judged };
   return { kind: "call", contentType, ...judged };
 }
 
 /** The subtype of the request is that of the answer. */
-function answerContentType(asked: string): string {
+function responseContentType(asked: string): string {
   const lower = asked.toLowerCase();
   return isGrpcContentType(asked) && lower.startsWith(`${grpcContentType}+`) ? lower : grpcContentType;
 }

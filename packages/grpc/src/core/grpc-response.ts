@@ -45,13 +45,13 @@ export function statusOfResetCode(code: ErrorCode): Status {
 }
 
 /** Leading metadata, or the status of an answer that is not gRPC's. */
-export interface AnswerHeaders {
+export interface ResponseHeaderFields {
   readonly metadata: MetadataEntries;
   readonly encoding: string | undefined;
   readonly refused: Status | undefined;
 }
 
-export function readAnswerHeaders(head: ResponseHead): AnswerHeaders {
+export function readResponseHeaders(head: ResponseHead): ResponseHeaderFields {
   const contentType = firstValue(head.fields, "content-type");
   const encoding = firstValue(head.fields, "grpc-encoding");
   if (contentType === undefined || !isGrpcContentType(contentType)) {

@@ -130,7 +130,7 @@ export class SendScheduler {
     stream.waitingHeaders = block;
     stream.headersSent = true;
     stream.localEnding = endStream;
-    if (this.#ready.first === undefined && this.framedBytes < this.#limits.socketBytesMax) this.#writeTurn(stream);
+    if (this.#ready.first === undefined && this.framedBytes < this.#limits.socketBytesMax) this.#writeShare(stream);
     else this.#enqueue(stream);
     this.#owner.onOutput();
   }
@@ -169,7 +169,7 @@ export class SendScheduler {
    * the message goes in `target`, or −1 when it has to wait and nothing was sent. `head` and `tail` are whole HEADERS
    * frames whose stream id is filled in here.
    */
-  reserveAnswer(stream: Http2Stream, head: Uint8Array, size: number, tail: Uint8Array): number {
+  reserveResponse(stream: Http2Stream, head: Uint8Array, size: number, tail: Uint8Array): number {
     if (!this.#fits(stream, size) || this.#announceTableOff) return -1;
     this.wrote = true;
     const at = this.#output.reserve(head.length + frameHeaderBytes + size + tail.length);
@@ -194,7 +194,7 @@ export class SendScheduler {
     this.#beginEnding(stream);
     stream.waitingTrailers = trailers;
     const first = this.#ready.first === undefined && stream.unsentBytes === 0;
-    if (first && this.framedBytes < this.#limits.socketBytesMax) this.#writeTurn(stream);
+    if (first && this.framedBytes < this.#limits.socketBytesMax) this.#writeShare(stream);
     else this.#enqueue(stream);
     this.#owner.onOutput();
   }
@@ -268,10 +268,10 @@ export class SendScheduler {
         const stream = (this.connectionWindow > 0 ? this.#blocked.first : undefined) ?? this.#ready.first;
         if (stream === undefined) break;
         stream.queue?.remove(stream);
-        this.#writeTurn(stream);
+        this.#writeShare(stream);
       }
       // Sinks may send again from here, so the loop looks once more.
-    } while (this.#tellWritable() && this.framedBytes < this.#limits.socketBytesMax);
+    } while (this.#reportWritable() && this.framedBytes < this.#limits.socketBytesMax);
     if (!this.#socketGone) this.#hold(this.#output.sizeBytes);
     return this.#output.take();
   }
@@ -307,7 +307,7 @@ export class SendScheduler {
     this.streaming.sizeBytes -= stream.unsentBytes;
   }
 
-  #tellWritable(): boolean {
+  #reportWritable(): boolean {
     this.streaming.wake();
     const writable = this.#writable;
     if (writable.length > 0) this.#writable = [];
@@ -383,7 +383,7 @@ export class SendScheduler {
   }
 
   /** One turn of a stream: its headers, one DATA frame, its trailers, as far as they are due. */
-  #writeTurn(stream: Http2Stream): void {
+  #writeShare(stream: Http2Stream): void {
     if (stream.closed) return;
     if (stream.waitingHeaders !== undefined) {
       const block = stream.waitingHeaders;
@@ -491,7 +491,7 @@ function copyFrame(target: Uint8Array, at: number, frame: Uint8Array, streamId: 
   target[at + 8] = streamId;
 }
 
-/** A whole HEADERS frame around a block, for `reserveAnswer`. */
+/** A whole HEADERS frame around a block, for `reserveResponse`. */
 export function headersFrame(block: Uint8Array, endStream: boolean): Uint8Array {
   assert(block.length <= framePayloadBytesMax, "a prepared block fits into one frame");
   const frame = new Uint8Array(frameHeaderBytes + block.length);

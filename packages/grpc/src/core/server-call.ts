@@ -14,12 +14,12 @@ import {
   tooLargeToSend,
 } from "../call.js";
 import type { Http2Connection } from "./connection.js";
-import { type AnswerHead, answerHead, okFrame, trailersBlock, trailersOnlyBlock } from "./grpc-answer.js";
 import type { GrpcRequest } from "./grpc-request.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { parseTrailers } from "./message-head.js";
 import { type Gunzip, MessageReader, messagePrefixBytes } from "./message-reader.js";
 import { ErrorCode, frameHeaderBytes, readUint32, writeUint32 } from "./protocol.js";
+import { okFrame, type ResponseHead, responseHead, trailersBlock, trailersOnlyBlock } from "./response-head.js";
 import type { Http2Stream, StreamClosure, StreamSink } from "./stream.js";
 import type { TimerEntry, TimerWheel } from "./timer-wheel.js";
 
@@ -56,7 +56,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   readonly #config: ServerCallConfig;
   readonly #stream: Http2Stream;
   readonly #request: GrpcRequest;
-  readonly #head: AnswerHead;
+  readonly #head: ResponseHead;
   #headersSent = false;
   /** Made when a message does not lie whole in one frame. */
   #reader: MessageReader | undefined;
@@ -81,7 +81,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#config = config;
     this.#stream = stream;
     this.#request = request;
-    this.#head = answerHead(request.contentType);
+    this.#head = responseHead(request.contentType);
   }
 
   /** Hands the call to its handler. */
@@ -184,7 +184,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     }
     const { connection } = this.#config;
     if (!this.#headersSent && sizeBytes <= connection.limits.sendMessageBytesMax) {
-      const at = connection.reserveAnswer(this.#stream, this.#head.frame, sizeBytes + messagePrefixBytes, okFrame);
+      const at = connection.reserveResponse(this.#stream, this.#head.frame, sizeBytes + messagePrefixBytes, okFrame);
       if (at >= 0) {
         this.#finish(StatusCode.ok);
         const { target } = connection;
@@ -286,7 +286,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     if (this.ended) return;
     const status = closure.kind === "failed" ? { code: StatusCode.internal, message: closure.why } : cancelStatus;
     this.#finish(status.code);
-    this.#tellCancelled(status);
+    this.#reportCancelled(status);
   }
 
   onWritable(): void {
@@ -323,7 +323,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     // Trailers behind data that the client does not read would not reach it.
     if (this.#stream.unsentBytes === 0) this.end(deadlineStatus);
     else this.#abort(ErrorCode.cancel, deadlineStatus.code);
-    this.#tellCancelled(deadlineStatus);
+    this.#reportCancelled(deadlineStatus);
   }
 
   // --- what handlers throw ---
@@ -333,12 +333,12 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#delivering = false;
     if (!this.ended) {
       this.end(internalStatus);
-      this.#tellCancelled(internalStatus);
+      this.#reportCancelled(internalStatus);
     }
     this.#report(error);
   }
 
-  #tellCancelled(status: Status): void {
+  #reportCancelled(status: Status): void {
     const callback = this.#cancelCallback;
     this.#cancelCallback = undefined;
     try {
@@ -453,7 +453,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   /** Ends the call for what the client has sent, and tells the handler if it knows of the call. */
   #refuse(status: Status): void {
     this.end(status);
-    if (this.#requestSeen || this.#receiver !== undefined) this.#tellCancelled(status);
+    if (this.#requestSeen || this.#receiver !== undefined) this.#reportCancelled(status);
   }
 
   // --- sending ---
@@ -468,7 +468,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     }
     if (connection.withinCaps(this.#stream, sizeBytes)) return true;
     this.#abort(ErrorCode.enhanceYourCalm, StatusCode.resourceExhausted);
-    this.#tellCancelled(slowClient);
+    this.#reportCancelled(slowClient);
     return false;
   }
 
@@ -490,7 +490,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       writeMessage(target, at, sizeBytes, write);
     } catch (error) {
       this.#failMessage(error, target, { at, sizeBytes, before: 0, after: 0 });
-      this.#tellCancelled(internalStatus);
+      this.#reportCancelled(internalStatus);
     }
   }
 

@@ -2,7 +2,6 @@
 import type { OnError, PeerInfo } from "../call.js";
 import type { HttpHandler } from "../http.js";
 import { type ConnectionRole, Http2Connection } from "./connection.js";
-import { refusalBlock } from "./grpc-answer.js";
 import {
   type GrpcRequest,
   type GrpcServices,
@@ -17,6 +16,7 @@ import { parseRequest, type RequestHead } from "./message-head.js";
 import type { Gunzip } from "./message-reader.js";
 import type { ChunkPool } from "./output.js";
 import { ErrorCode } from "./protocol.js";
+import { refusalBlock } from "./response-head.js";
 import type { OutputLoad } from "./send-scheduler.js";
 import { GrpcServerCall, type ServerCallConfig } from "./server-call.js";
 import type { Http2Stream } from "./stream.js";

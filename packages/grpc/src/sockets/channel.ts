@@ -141,7 +141,7 @@ export class GrpcChannel implements CallOpener {
       this.#fail(`connection error: ${messageOf(error)}`);
     };
     socket.on("error", onEarlyError);
-    socket.on("close", () => this.#fail("connection closed before the server answered"));
+    socket.on("close", () => this.#fail("connection closed before the server responded"));
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
       // A server that is not trusted: the error follows.
       if (socket.destroyed) return;

@@ -4,10 +4,10 @@ import { connect, createServer, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { gzipSync } from "node:zlib";
 import { afterEach, describe, expect, it } from "vitest";
-import { AnswerGate } from "../answer-gate.js";
 import { serverLimits } from "../core/limits.js";
 import { clientPreface } from "../core/protocol.js";
 import type { HttpExchange } from "../http.js";
+import { ResponseGate } from "../response-gate.js";
 import { testCertificate } from "../testing/certificate.js";
 import {
   concat,
@@ -429,7 +429,7 @@ it("ends the client that leaves most unread while others wait to read", async ()
     defer: (callback: () => void) => void setImmediate(callback),
   };
   const budget = { totalBytes: 2_000_000, connectionBytes: 2_000_000, waitersMax: 10, waitingBytesMax: 1e6 };
-  const answers = new AnswerGate(clock, { ...budget, waitMsMax: 60_000 }, () => undefined);
+  const answers = new ResponseGate(clock, { ...budget, waitMsMax: 60_000 }, () => undefined);
   const services = new Map(echoTable()).set("/test.Echo/Unary", {
     kind: "request",
     handle: (call) => {

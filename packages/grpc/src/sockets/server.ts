@@ -3,7 +3,6 @@ import { randomInt } from "node:crypto";
 import type { Server as HttpServer } from "node:http";
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket, TlsOptions } from "node:tls";
-import type { AnswerGate, ResponseHolder } from "../answer-gate.js";
 import type { OnError, ServiceTable } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { type GrpcServices, grpcServices } from "../core/grpc-request.js";
@@ -11,9 +10,11 @@ import { type ConnectionLimits, type LimitName, serverLimits } from "../core/lim
 import { ErrorCode } from "../core/protocol.js";
 import { ServerConnection } from "../core/server-connection.js";
 import type { HttpHandler } from "../http.js";
+import type { ResponseGate, ResponseHolder } from "../response-gate.js";
 import { BoundPort, type PortPlace } from "./bound-port.js";
 import { ConnectionPlaces, type PlacesObserver, type TrackedConnection } from "./connection-places.js";
 import { AttachedServer } from "./deprecated.js";
+import { flushResponses } from "./flush-batch.js";
 import { createHttp1Server } from "./http1.js";
 import { Http1Connection } from "./http1-connection.js";
 import { enableKeepAlive } from "./keep-alive.js";
@@ -24,7 +25,6 @@ import { detectProtocol } from "./preface.js";
 import { ReadProgress } from "./read-progress.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
 import { TlsAcceptor, type TlsGuard, type TlsSource } from "./tls-acceptor.js";
-import { flushAnswers } from "./turn-flush.js";
 
 export interface GrpcServerOptions {
   /** The methods served. */
@@ -47,7 +47,7 @@ export interface GrpcServerOptions {
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number;
   /** Counts the bytes that are held for clients. While it keeps others waiting, clients that do not read are closed. */
-  readonly answers?: AnswerGate;
+  readonly answers?: ResponseGate;
   /** Called whenever a client reaches a limit, with the client's IP address. */
   readonly onLimit?: (limit: LimitName, address: string) => void;
   /** Hears of exceptions in handlers and elsewhere: they end a call or a connection. Default: a warning of the process. */
@@ -138,9 +138,9 @@ export class GrpcServer {
     this.#attached.add(new AttachedServer(server, guard, (socket) => this.accept(socket)));
   }
 
-  /** @deprecated Use `flushAnswers`. */
+  /** @deprecated Use `flushResponses`. */
   flush(): void {
-    flushAnswers();
+    flushResponses();
   }
 
   /** Serves one connected socket; a TLS socket when its handshake is done. */

@@ -7,8 +7,8 @@ import type { Socket } from "node:net";
 import type { OnError } from "../call.js";
 import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
+import { flushBatch } from "./flush-batch.js";
 import type { NodeTimers } from "./node-timers.js";
-import { turnFlush } from "./turn-flush.js";
 
 /** The pool of all sockets of this process: chunks are of Node's kind, so that writing them makes no copy. */
 export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsafeSlow(size));
@@ -54,8 +54,8 @@ export class SocketDriver {
   wake(): void {
     if (this.#receiving || this.#flushScheduled) return;
     this.#flushScheduled = true;
-    if (this.#hasRoom) turnFlush.refill(this);
-    else turnFlush.add(this);
+    if (this.#hasRoom) flushBatch.refill(this);
+    else flushBatch.add(this);
   }
 
   #onData(chunk: Uint8Array): void {

@@ -16,7 +16,7 @@ import {
   compressed,
   createRouter,
   guarding,
-  type HttpAnswer,
+  type HttpResponse,
   nodeGzip,
   type PressureMetrics,
   plainError,
@@ -47,7 +47,7 @@ export function createProxyHttp({ client, tls, watches, logger, pressure }: Prox
       if (reason !== "") return plainError(503, body);
       return { status: 200, headers: { "content-type": "text/plain; charset=utf-8" }, body };
     });
-  const metrics = (collect: () => Promise<HttpAnswer>) =>
+  const metrics = (collect: () => Promise<HttpResponse>) =>
     answeringGet(async ({ headers }) => compressed(await collect(), headers, nodeGzip));
   const read = (): Promise<string> => whyNoRead(client);
   return guarding(
@@ -94,7 +94,7 @@ async function whyNoWatch(client: EtcdClient): Promise<string> {
   }
 }
 
-function memberMetrics(endpoint: string, tls: TlsOptions | undefined): Promise<HttpAnswer> {
+function memberMetrics(endpoint: string, tls: TlsOptions | undefined): Promise<HttpResponse> {
   const url = new URL("/metrics", /^https?:/.test(endpoint) ? endpoint : `http${tls ? "s" : ""}://${endpoint}`);
   const signal = AbortSignal.timeout(metricsTimeoutMs);
   return new Promise((resolve) => {

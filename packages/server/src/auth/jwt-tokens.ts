@@ -7,8 +7,8 @@
 
 import type { Sender } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
+import { CachedTime } from "./cached-time.js";
 import type { Issued, Tokens, WaitForIndex } from "./tokens.js";
-import { TurnTime } from "./turn-time.js";
 
 /** What a token says. Times are seconds since the Unix epoch. */
 export interface JwtClaims {
@@ -38,7 +38,7 @@ interface Known {
 export class JwtTokens implements Tokens {
   readonly #key: JwtKey;
   readonly #clock: Clock;
-  readonly #wallTime: TurnTime;
+  readonly #wallTime: CachedTime;
   readonly #ttlMs: number;
   readonly #known = new Map<string, Known>();
   /** Who waits for a token to be checked: a client's first calls all bring the same one. */
@@ -47,7 +47,7 @@ export class JwtTokens implements Tokens {
   constructor(key: JwtKey, clock: Clock, ttlMs: number) {
     this.#key = key;
     this.#clock = clock;
-    this.#wallTime = new TurnTime(clock, () => clock.wallTime());
+    this.#wallTime = new CachedTime(clock, () => clock.wallTime());
     this.#ttlMs = ttlMs;
   }
 

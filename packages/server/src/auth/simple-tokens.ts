@@ -8,8 +8,8 @@
 import { limits } from "@etcd-ts/api";
 import type { AssignedTokens, Sender } from "@etcd-ts/store";
 import type { Clock, Random } from "../env.js";
+import { CachedTime } from "./cached-time.js";
 import type { Issued, Tokens, WaitForIndex } from "./tokens.js";
-import { TurnTime } from "./turn-time.js";
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const prefixLength = 16;
@@ -25,7 +25,7 @@ interface Assigned {
 
 export class SimpleTokens implements Tokens, AssignedTokens {
   readonly #clock: Clock;
-  readonly #time: TurnTime;
+  readonly #time: CachedTime;
   readonly #random: Random;
   readonly #ttlMs: number;
   readonly #assigned = new Map<string, Assigned>();
@@ -35,7 +35,7 @@ export class SimpleTokens implements Tokens, AssignedTokens {
   /** `ttlSeconds` as `--auth-token-ttl`: 0 = the default. */
   constructor({ clock, random }: { readonly clock: Clock; readonly random: Random }, ttlSeconds: number) {
     this.#clock = clock;
-    this.#time = new TurnTime(clock, () => clock.now());
+    this.#time = new CachedTime(clock, () => clock.now());
     this.#random = random;
     this.#ttlMs = (ttlSeconds || limits.authTokenTtlSeconds) * 1000;
   }

@@ -79,7 +79,7 @@ export interface BootstrapOptions {
   /** Called under the directory's lock before the database is opened; rejects as opening a damaged one does. */
   checkDatabase?(memberDirectory: string): Promise<void>;
   /** Sends the answers that are ready; called when the loop is about to be held up. */
-  flushAnswers?(): void;
+  flushResponses?(): void;
   failed(error: Error): void;
 }
 
@@ -165,7 +165,7 @@ async function openUnderLock(
     forgetTokens: () => login.assigned?.forgetAll(),
     metrics: options.metrics,
     transport: options.makeTransport?.(log),
-    flushAnswers: options.flushAnswers ?? (() => {}),
+    flushResponses: options.flushResponses ?? (() => {}),
     failed,
   });
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);

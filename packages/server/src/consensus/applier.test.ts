@@ -9,7 +9,7 @@ test("entries that each fit into a turn share its budget", () => {
   const deferred: (() => void)[] = [];
   let count = 0;
   const ports = {
-    unitsPerTurn: 1000,
+    unitsPerIteration: 1000,
     clock: { now: () => 0, defer: (callback: () => void) => deferred.push(callback) },
     machine: store.machine,
     backend: () => store.backend,

@@ -29,7 +29,7 @@ export type ConfChangeOutcome =
 
 export interface ApplierPorts {
   /** Work of one loop turn; see `applyUnitsPerTurn`. */
-  readonly unitsPerTurn: number;
+  readonly unitsPerIteration: number;
   readonly clock: Clock;
   readonly machine: StateMachine;
   readonly membership: Membership;
@@ -179,7 +179,7 @@ export class Applier {
   }
 
   #run(): void {
-    let units = this.#ports.unitsPerTurn;
+    let units = this.#ports.unitsPerIteration;
     this.#options.nowMs = this.#ports.clock.now();
     this.#lookedAtMs = this.#options.nowMs;
     for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {

@@ -113,9 +113,9 @@ export interface ConsensusPorts {
   /** The leader's snapshot is in the log and must replace the member's state. */
   install(snapshot: Snapshot, installed: () => void): void;
   /** A turn has ended: what it made ready for clients leaves now. */
-  afterTurn(): void;
+  afterIteration(): void;
   /** What is ready for clients is not to wait for the rest of the turn. */
-  flushAnswers(): void;
+  flushResponses(): void;
   ticked(now: number): void;
   /** Watch events since the start, one for each watcher that got it. */
   eventsTotal(): number;
@@ -365,10 +365,10 @@ export class Consensus {
         proposalDropped: (key, reason) => this.#proposals.dropped(key, reason),
         failed: (error) => ports.failed(error),
         beforeTurn: () => this.#reads.startRound(),
-        wantsTurn: () => this.#reads.wantsRound,
+        wantsIteration: () => this.#reads.wantsRound,
         otherWork: () => this.#newEvents() / eventsPerRead,
-        afterTurn: () => ports.afterTurn(),
-        flushAnswers: () => ports.flushAnswers(),
+        afterIteration: () => ports.afterIteration(),
+        flushResponses: () => ports.flushResponses(),
       },
     });
   }
@@ -388,7 +388,7 @@ export class Consensus {
     return new Applier(
       {
         clock,
-        unitsPerTurn: settings.applyUnitsPerTurn,
+        unitsPerIteration: settings.applyUnitsPerTurn,
         machine,
         membership,
         backend: () => ports.backend(),

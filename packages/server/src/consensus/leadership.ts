@@ -208,13 +208,13 @@ export class Leadership {
     if (isLeader) this.#ledSince = clock.now();
     if (state.lead === 0n) this.#lostLeaderAt = clock.now();
     else this.#leaderTerm = this.#ports.loop.term;
-    logger.log("info", this.#toldOfLeader(previous.lead, state.lead));
+    logger.log("info", this.#reportedLeader(previous.lead, state.lead));
     if (state.lead !== 0n) this.#ports.leaderFound();
     for (const listener of this.#leaderListeners) listener();
   }
 
   /** Source: etcd-io/raft node.go. */
-  #toldOfLeader(from: bigint, to: bigint): string {
+  #reportedLeader(from: bigint, to: bigint): string {
     const { memberId, loop } = this.#ports;
     const [self, before, now] = [memberId, from, to].map((id) => id.toString(16));
     const change =
@@ -243,11 +243,11 @@ export class Leadership {
     if (this.#isLate(idleMs)) this.#lateTicks++;
     const successor = this.#successor;
     if (successor !== undefined && this.#ports.activeSince(successor.id) === undefined) successor.giveUp(successorGone);
-    if (idleMs > 2 * this.#ports.heartbeatMs) this.#tellLateHeartbeats(idleMs);
+    if (idleMs > 2 * this.#ports.heartbeatMs) this.#reportLateHeartbeats(idleMs);
   }
 
   /** Source: etcd server/etcdserver/raft.go processMessages. */
-  #tellLateHeartbeats(idleMs: number): void {
+  #reportLateHeartbeats(idleMs: number): void {
     const { logger, membership, heartbeatMs } = this.#ports;
     if (!this.isLeader || membership.members().length <= 1) return;
     this.#ports.heartbeatsLate();

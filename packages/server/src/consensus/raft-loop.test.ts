@@ -51,8 +51,8 @@ const unheard = {
   snapshotPersisted: none,
   failed: none,
   beforeTurn: () => 0,
-  afterTurn: none,
-  flushAnswers: none,
+  afterIteration: none,
+  flushResponses: none,
   written: none,
 };
 
@@ -98,7 +98,7 @@ function follower(work?: () => number, readsWait = () => false) {
         steps.push(`applied ${entries.map(({ index }) => index).join()}`);
         applied();
       },
-      wantsTurn: readsWait,
+      wantsIteration: readsWait,
       otherWork: () => work?.() ?? 0,
       send: (messages) => {
         for (const { type, index } of messages) {

@@ -88,13 +88,13 @@ export interface RaftLoopEvents {
   /** Before each turn's decisions: reads that wait for a round ask for it here; returns how many. */
   beforeTurn(): number;
   /** Whether reads wait for a round that could be asked for now. */
-  wantsTurn(): boolean;
+  wantsIteration(): boolean;
   /** What else the loop did for clients since it was asked last, counted in reads. */
   otherWork(): number;
   /** After them: what the turn made ready for clients leaves now. */
-  afterTurn(): void;
+  afterIteration(): void;
   /** What is ready for clients is to leave now, and not wait for the rest of the turn. */
-  flushAnswers(): void;
+  flushResponses(): void;
 }
 
 export interface RaftLoopOptions {
@@ -135,7 +135,7 @@ export class RaftLoop {
   #applyWork: Message[] = [];
   #writing = false;
   /** A turn is to come, or is still deciding. */
-  #turnPending = false;
+  #isIterationPending = false;
   /** Something waits for a leader that may be there now. */
   #hasNewProposals = false;
   #stopped = false;
@@ -306,15 +306,20 @@ export class RaftLoop {
 
   /** Makes sure that a turn runs after the events of this loop turn. */
   poke(): void {
-    if (this.#turnPending || this.#stopped) return;
-    this.#turnPending = true;
+    if (this.#isIterationPending || this.#stopped) return;
+    this.#isIterationPending = true;
     this.#clock.defer(() => this.#turn());
   }
 
   /** Most ticks, and most acknowledgements beyond a quorum's, leave nothing to decide. */
   #pokeIfNeeded(): void {
-    if (this.#turnPending) return;
-    if (this.#raft.hasReady() || this.#proposals.length > 0 || !this.#forwarded.isEmpty || this.#events.wantsTurn())
+    if (this.#isIterationPending) return;
+    if (
+      this.#raft.hasReady() ||
+      this.#proposals.length > 0 ||
+      !this.#forwarded.isEmpty ||
+      this.#events.wantsIteration()
+    )
       this.poke();
   }
 
@@ -334,10 +339,10 @@ export class RaftLoop {
         while (this.#raft.hasReady()) this.#handle(this.#raft.ready());
       } while (this.#noteCommit() || this.#writeInLoop() || this.#applyNext());
       // What raft was told meanwhile has been decided on.
-      this.#turnPending = false;
-      if (this.#hasNewProposals || this.#events.wantsTurn()) this.poke();
+      this.#isIterationPending = false;
+      if (this.#hasNewProposals || this.#events.wantsIteration()) this.poke();
       this.#startWrite();
-      this.#events.afterTurn();
+      this.#events.afterIteration();
     } catch (error) {
       this.#fail(error instanceof Error ? error : new Error(String(error)));
     }
@@ -415,7 +420,7 @@ export class RaftLoop {
   #apply(message: Message): void {
     this.#events.committed(message.entries, () => {
       // A lone writer is on its way with the next write while raft does its books.
-      if (this.hasPeers && message.entries.length === 1) this.#events.flushAnswers();
+      if (this.hasPeers && message.entries.length === 1) this.#events.flushResponses();
       this.#deliver(message.responses);
     });
   }
@@ -445,7 +450,7 @@ export class RaftLoop {
     if (!this.#writer.canSaveNow || !this.#isLoopTheBetterPlace()) return false;
     const work = takeAppendWork(this.#appendWork);
     // Reads above all should not wait for the disk.
-    this.#events.flushAnswers();
+    this.#events.flushResponses();
     const startedAt = this.#clock.now();
     const synced = this.#writer.saveNow(work.hardState, work.entries);
     if (synced) {

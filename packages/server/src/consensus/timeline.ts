@@ -12,17 +12,17 @@ export interface Stages {
 }
 
 /** A power of two. At full load this is a second; a request that takes longer then has lost its first stages. */
-const turnsKept = 1024;
+const iterationsKept = 1024;
 
 /** Times by index of the last entry they hold for, the oldest forgotten first. */
 class Marks {
-  readonly #last = new Float64Array(turnsKept);
-  readonly #began = new Float64Array(turnsKept);
-  readonly #ended = new Float64Array(turnsKept);
+  readonly #last = new Float64Array(iterationsKept);
+  readonly #began = new Float64Array(iterationsKept);
+  readonly #ended = new Float64Array(iterationsKept);
   #count = 0;
 
   add(lastIndex: number, beganMs: number, endedMs: number): void {
-    const at = this.#count++ & (turnsKept - 1);
+    const at = this.#count++ & (iterationsKept - 1);
     this.#last[at] = lastIndex;
     this.#began[at] = beganMs;
     this.#ended[at] = endedMs;
@@ -31,13 +31,13 @@ class Marks {
   /** Those of the turn that `index` was in. */
   find(index: number): { readonly beganMs: number; readonly endedMs: number } | undefined {
     let found: { readonly beganMs: number; readonly endedMs: number } | undefined;
-    for (let nth = this.#count - 1; nth >= 0 && nth >= this.#count - turnsKept; nth--) {
-      const at = nth & (turnsKept - 1);
+    for (let nth = this.#count - 1; nth >= 0 && nth >= this.#count - iterationsKept; nth--) {
+      const at = nth & (iterationsKept - 1);
       if ((this.#last[at] as number) < index) return found;
       found = { beganMs: this.#began[at] as number, endedMs: this.#ended[at] as number };
     }
     // The turns before are forgotten, and it may have been in one of them.
-    return this.#count > turnsKept ? undefined : found;
+    return this.#count > iterationsKept ? undefined : found;
   }
 }
 

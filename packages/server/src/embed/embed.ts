@@ -1,7 +1,7 @@
 /** A member with its listeners, in this process: what `etcd` runs and what a program embeds (`embedded.ts`). */
 
 import type { BackupReport } from "@etcd-ts/backup";
-import { flushAnswers, type TlsSource } from "@etcd-ts/grpc";
+import { flushResponses, type TlsSource } from "@etcd-ts/grpc";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
 import { markAsOurs } from "../bootstrap/go-directory.js";
@@ -75,7 +75,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       metrics: createMetrics(config),
       connectDiscovery: discoveryService,
       ...(config.memory ? {} : { checkDatabase: (directory) => crashes.starting(directory) }),
-      flushAnswers,
+      flushResponses,
       failed,
       removed: () => end.removed(),
     });

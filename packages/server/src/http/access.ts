@@ -7,9 +7,9 @@
  */
 
 import type { HttpExchange, HttpHeaders } from "@etcd-ts/grpc";
-import { answering, plainError } from "./answer.js";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { type HostRule, hostName } from "./hosts.js";
+import { answering, plainError } from "./response.js";
 import { pathOf } from "./target.js";
 
 export interface AccessOptions {

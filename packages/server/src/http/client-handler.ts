@@ -5,10 +5,10 @@ import { shownCommandLine } from "../config/shown-values.js";
 import type { Logger } from "../env.js";
 import { serverVersion } from "../version.js";
 import { type AccessOptions, withAccess } from "./access.js";
-import { answering, answeringGet, type HttpAnswer, plainError } from "./answer.js";
 import { compressed, type Gzip } from "./compression.js";
 import { guarding, type MemberHandler } from "./guarded-exchange.js";
 import { type HealthCounts, type HealthProbe, healthRoutes } from "./health.js";
+import { answering, answeringGet, type HttpResponse, plainError } from "./response.js";
 import { createRouter } from "./router.js";
 
 /** What the handlers ask the member. */
@@ -145,6 +145,6 @@ function debugVars(process: ProcessFacts, raft: RaftStatus): string {
   return `{\n${lines.join(",\n")}\n}\n`;
 }
 
-function json(contentType: string, body: string): HttpAnswer {
+function json(contentType: string, body: string): HttpResponse {
   return { status: 200, headers: { "content-type": contentType }, body };
 }

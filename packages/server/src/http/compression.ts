@@ -1,16 +1,16 @@
 /** gzip for responses, where the client accepts it. Source: RFC 9110 §12.5.3. */
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
-import type { HttpAnswer } from "./answer.js";
+import type { HttpResponse } from "./response.js";
 
 export type Gzip = (body: Uint8Array | string) => Promise<Uint8Array>;
 
 /** The response, compressed if the request's headers allow it. */
 export async function compressed(
-  response: HttpAnswer,
+  response: HttpResponse,
   request: HttpHeaders,
   gzip: Gzip | undefined,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   if (gzip === undefined || response.status !== 200 || !acceptsGzip(request["accept-encoding"] ?? "")) return response;
   const headers = { ...response.headers, "content-encoding": "gzip" };
   return { ...response, headers, body: await gzip(response.body) };

@@ -9,8 +9,8 @@
  */
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
-import { answering, plainError } from "./answer.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
+import { answering, plainError } from "./response.js";
 import { pathOf } from "./target.js";
 
 /** A file as the build left it. */

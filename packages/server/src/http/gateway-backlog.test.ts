@@ -1,7 +1,7 @@
 import type { AddressInfo } from "node:net";
 import { connect } from "node:net";
 import { kv, messageBytes, writeBase64 } from "@etcd-ts/api";
-import { AnswerGate, answerBudget, GrpcServer, type MethodHandler } from "@etcd-ts/grpc";
+import { GrpcServer, type MethodHandler, ResponseGate, responseBudget } from "@etcd-ts/grpc";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { LogLines } from "../rpc/testing/fake-call.js";
@@ -18,7 +18,7 @@ test("a client that does not read its JSON response is disconnected when others 
       return { cancel: () => clearTimeout(timer) };
     },
   } as Clock;
-  const answers = new AnswerGate(clock, answerBudget(0), (error) => expect.fail(String(error)));
+  const answers = new ResponseGate(clock, responseBudget(0), (error) => expect.fail(String(error)));
   const response = messageBytes(kv.range.response, { kvs: [{ value: new Uint8Array(40_000_000) }] });
   const handler: MethodHandler = { kind: "unary", handle: (call) => call.respondPieces([response]) };
   const unread: string[] = [];

@@ -3,10 +3,10 @@
  * has the same share as one of gRPC and is disconnected by the same rule when it does not read.
  */
 
-import type { AnswerGate, PeerInfo, ResponseHolder } from "@etcd-ts/grpc";
+import type { PeerInfo, ResponseGate, ResponseHolder } from "@etcd-ts/grpc";
 
 export interface GatewayBudget {
-  readonly answers: Pick<AnswerGate, "add" | "holders">;
+  readonly answers: Pick<ResponseGate, "add" | "holders">;
   /** Called when responses are given up because their client does not read. */
   reportUnread(peer: PeerInfo): void;
 }

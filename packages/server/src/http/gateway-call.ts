@@ -20,7 +20,7 @@ import type { Timer } from "../env.js";
 import type { ConnectionBacklog, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";
 import type { MemberExchange } from "./guarded-exchange.js";
-import { type AnswerTools, JsonAnswer } from "./json-answer.js";
+import { JsonResponse, type ResponseTools } from "./json-response.js";
 
 /** What else than OK a status becomes. Source: grpc-gateway runtime/errors.go HTTPStatusFromCode. */
 const httpStatuses: Readonly<Record<StatusCode, number>> = {
@@ -58,7 +58,7 @@ export interface GatewayCallOptions {
   readonly method: AnyMethod;
   readonly exchange: MemberExchange;
   readonly head: CallHead & { readonly kind: "ok" };
-  readonly tools: AnswerTools;
+  readonly tools: ResponseTools;
   /** Counts the responses that wait for the client. */
   readonly backlog: ConnectionBacklog | undefined;
   /** Monotonic milliseconds. */
@@ -83,7 +83,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   ended = false;
   readonly #method: AnyMethod;
   readonly #exchange: MemberExchange;
-  readonly #answer: JsonAnswer;
+  readonly #answer: JsonResponse;
   readonly #backlog: ConnectionBacklog | undefined;
   readonly #setTimer: GatewayCallOptions["setTimer"];
   #observer: CallObserver | undefined;
@@ -109,7 +109,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.#setTimer = setTimer;
     const shape = { typeName: method.response.typeName, headers: answered, streaming: method.serverStreaming };
     this.#backlog = backlog;
-    this.#answer = new JsonAnswer(exchange, shape, tools, {
+    this.#answer = new JsonResponse(exchange, shape, tools, {
       onDrain: () => {
         if (!this.ended) this.#onDrain();
       },
@@ -291,4 +291,4 @@ function written(sizeBytes: number, write: MessageWriter): Uint8Array {
   return bytes;
 }
 
-const noAnswer: Status = { code: StatusCode.internal, message: "the method ended without an answer" };
+const noAnswer: Status = { code: StatusCode.internal, message: "the method ended without a response" };

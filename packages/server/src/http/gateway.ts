@@ -10,13 +10,13 @@ import { type AnyMethod, type Base64Writer, methodsByHttpPath } from "@etcd-ts/a
 import { type MethodHandler, type ServiceTable, StatusCode } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
 import { Scheduler, schedulerOf } from "../scheduler/scheduler.js";
-import { answering } from "./answer.js";
 import { backlogOf, type GatewayBudget } from "./gateway-backlog.js";
 import { RequestReader, StreamBody, WholeBody } from "./gateway-body.js";
 import { deadlineExceeded, GatewayCall, refuseExchange } from "./gateway-call.js";
 import { readCallHead } from "./gateway-metadata.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
-import type { AnswerTools } from "./json-answer.js";
+import type { ResponseTools } from "./json-response.js";
+import { answering } from "./response.js";
 import { pathOf } from "./target.js";
 
 export interface GatewayOptions {
@@ -67,7 +67,7 @@ function startCall(
   { method, handler }: Route,
   exchange: MemberExchange,
   { clock, requestBytesMax, budget }: GatewayOptions,
-  tools: AnswerTools,
+  tools: ResponseTools,
 ): void {
   const head = readCallHead(exchange.headers);
   if (head.kind === "refused") {

@@ -5,8 +5,8 @@
 
 import type { Logger } from "../env.js";
 import type { LabelledNumbers } from "../observability/metrics/labelled.js";
-import { answeringGet, type HttpAnswer, type HttpQuestion, plainError } from "./answer.js";
 import type { MemberHandler } from "./guarded-exchange.js";
+import { answeringGet, type HttpRequest, type HttpResponse, plainError } from "./response.js";
 
 /** What the checks ask the member. */
 export interface HealthProbe {
@@ -50,7 +50,7 @@ export function healthRoutes(parts: HealthParts): readonly (readonly [path: stri
   ];
 }
 
-async function health({ query }: HttpQuestion, { probe, counts, logger }: HealthParts): Promise<HttpAnswer> {
+async function health({ query }: HttpRequest, { probe, counts, logger }: HealthParts): Promise<HttpResponse> {
   const reason = await unhealthyReason(probe, {
     excluded: new Set(query.getAll("exclude")),
     serializable: query.get("serializable") === "true",
@@ -131,9 +131,9 @@ function checkRoutes(
 async function runChecks(
   type: "livez" | "readyz",
   checks: readonly Check[],
-  question: HttpQuestion,
+  question: HttpRequest,
   { counts, logger }: HealthParts,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const errors = await Promise.all(checks.map((check) => check.run()));
   let lines = "";
   let failed = false;

@@ -1,8 +1,8 @@
 /** HTTP work that waits for the scheduler. Over HTTP/2 a few kilobytes hold a thousand requests. */
 
 import type { WorkQueue } from "../scheduler/scheduler.js";
-import { answering, plainError } from "./answer.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
+import { answering, plainError } from "./response.js";
 
 const busy = answering(() => plainError(503, "too many requests at once"));
 

@@ -116,7 +116,7 @@ export interface MemberParts extends MemberState {
   readonly metrics: MemberMetrics;
   readonly transport: PeerTransport | undefined;
   /** Sends the answers that are ready, without waiting for the end of the turn. */
-  flushAnswers(): void;
+  flushResponses(): void;
   /** The member cannot go on; called once. */
   failed(error: Error): void;
 }

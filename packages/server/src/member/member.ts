@@ -52,9 +52,9 @@ import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import { StateJournal } from "../storage/state-journal.js";
-import { AnswerHeaders } from "./answer-headers.js";
 import { FlushQueue } from "./flush-queue.js";
 import { Leases } from "./leases.js";
+import { MemberHeaders } from "./member-headers.js";
 import type { Live, MemberParts, MemberSettings, Promoted, Promotion } from "./member-parts.js";
 import { logMembership } from "./membership-log.js";
 import { OwnRequests } from "./own-requests.js";
@@ -91,7 +91,7 @@ export class Member {
   readonly quarantine: Quarantine;
   readonly flushQueue: FlushQueue;
   readonly watchSends: WatchSendTimes;
-  readonly headers: AnswerHeaders;
+  readonly headers: MemberHeaders;
   /** What calls may ask. */
   readonly requests: Requests;
   /** Called on the leader with the revision after the revoke. */
@@ -147,7 +147,7 @@ export class Member {
     this.watchHub.follow(parts.mvcc);
     this.watchSends = new WatchSendTimes(parts.metrics);
     this.flushQueue = new FlushQueue(parts.clock, (ms) => this.watchSends.took(ms));
-    this.headers = new AnswerHeaders(parts, () => this.appliedTerm);
+    this.headers = new MemberHeaders(parts, () => this.appliedTerm);
     this.#background = new BackgroundWork({
       ...parts,
       ...parts.settings,
@@ -175,7 +175,7 @@ export class Member {
   // What earlier releases offered.
 
   /** @deprecated Use `headers.parts`. */
-  get headerParts(): AnswerHeaders["parts"] {
+  get headerParts(): MemberHeaders["parts"] {
     return this.headers.parts;
   }
 
@@ -327,7 +327,7 @@ export class Member {
   }
 
   /** Fields of a ResponseHeader; revision 0 is left out. */
-  headerFields(revision: number): ReturnType<AnswerHeaders["fields"]> {
+  headerFields(revision: number): ReturnType<MemberHeaders["fields"]> {
     return this.headers.fields(revision);
   }
 
@@ -535,8 +535,8 @@ export class Member {
       applied: (id, outcome) => this.#applied(id, outcome),
       termBegan: () => this.#termBegan(),
       install: (snapshot, installed) => this.#installer.install(snapshot, installed),
-      afterTurn: () => this.flushQueue.runNow(),
-      flushAnswers: () => this.#parts.flushAnswers(),
+      afterIteration: () => this.flushQueue.runNow(),
+      flushResponses: () => this.#parts.flushResponses(),
       ticked: (now) => {
         this.#writes.tick(now, this.requestTimeoutMs);
         this.#notifyProgress(now);

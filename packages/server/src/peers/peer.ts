@@ -79,7 +79,7 @@ export class Peer {
       removed: () => environment.removed(),
     };
     const { picker, status } = this;
-    this.#pipeline = new Pipeline({ network, local, picker, status, answerMsMax: readTimeoutMs, ...reports });
+    this.#pipeline = new Pipeline({ network, local, picker, status, responseMsMax: readTimeoutMs, ...reports });
     const writerPorts = { clock, status, heartbeatMs: readTimeoutMs / 3, ...reports };
     this.#appendWriter = new StreamWriter(writerPorts, () => new AppendStreamEncoder());
     this.#messageWriter = new StreamWriter(writerPorts, () => new MessageStreamEncoder());

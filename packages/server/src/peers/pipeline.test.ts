@@ -26,7 +26,7 @@ function setup() {
     local,
     picker,
     status,
-    answerMsMax: 5000,
+    responseMsMax: 5000,
     reportUnreachable: () => reports.push("unreachable"),
     removed: () => reports.push("removed"),
   });

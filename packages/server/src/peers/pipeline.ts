@@ -25,7 +25,7 @@ export interface PipelinePorts {
   readonly picker: UrlPicker;
   readonly status: PeerStatus;
   /** Milliseconds that a small message may take until it is answered. */
-  readonly answerMsMax: number;
+  readonly responseMsMax: number;
   reportUnreachable(): void;
   /** The peer says that this member was removed from the cluster. */
   removed(): void;
@@ -69,7 +69,7 @@ export class Pipeline {
   }
 
   async #post(message: Message): Promise<void> {
-    const { network, local, picker, status, answerMsMax } = this.#ports;
+    const { network, local, picker, status, responseMsMax } = this.#ports;
     const url = picker.pick();
     const body = messageBytes({ size: sizeMessage, encode: encodeMessage }, message);
     let response: PostResponse;
@@ -79,7 +79,7 @@ export class Pipeline {
         method: "POST",
         headers: { ...requestHeaders(local), "content-type": "application/protobuf" },
         body,
-        timeoutMs: answerMsMax + body.length / bytesPerMsMin,
+        timeoutMs: responseMsMax + body.length / bytesPerMsMin,
         responseBytesMax,
       });
     } catch (error) {

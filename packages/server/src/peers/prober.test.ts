@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createPeerMetrics } from "../observability/metrics/member-metrics.js";
-import { Prober, probeAnswer, probeIntervalMs } from "./prober.js";
+import { Prober, probeIntervalMs, probeResponse } from "./prober.js";
 import { FakeClock, settle } from "./testing/fake-clock.js";
 import { FakeLogger, FakeNetwork } from "./testing/fake-network.js";
 import { UrlPicker } from "./url-picker.js";
@@ -72,7 +72,7 @@ test("while nothing is applied and all is well, a peer is asked every fourth tim
     await settle();
   };
   const well = (post: FakeNetwork["posts"][number]): void =>
-    post.answer(200, new TextEncoder().encode(probeAnswer(clock.wallTime(), applied.index)));
+    post.answer(200, new TextEncoder().encode(probeResponse(clock.wallTime(), applied.index)));
   for (let i = 0; i < 6; i++) await round(well);
   expect(asked.splice(0)).toEqual([1, 0, 0, 0, 1, 0]);
   applied.index++;
@@ -81,14 +81,14 @@ test("while nothing is applied and all is well, a peer is asked every fourth tim
   applied.index++;
   for (let i = 0; i < 3; i++) await round((post) => post.fail(new Error("connection refused")));
   expect(asked.splice(0)).toEqual([1, 1, 1]);
-  await round((post) => post.answer(200, new TextEncoder().encode(probeAnswer(clock.wallTime(), applied.index - 1))));
+  await round((post) => post.answer(200, new TextEncoder().encode(probeResponse(clock.wallTime(), applied.index - 1))));
   await round(well);
   expect(asked).toEqual([1, 1]);
 });
 
 test("a peer that says what it has applied is known to be behind; Go's do not say", async () => {
   const { clock, metrics, probed } = setup();
-  const answers = [probeAnswer(clock.wallTime(), 93), probeAnswer(clock.wallTime(), 103), `{"OK":true}`];
+  const answers = [probeResponse(clock.wallTime(), 93), probeResponse(clock.wallTime(), 103), `{"OK":true}`];
   const behind: (number | null)[] = [];
   for (const text of answers) {
     (await probed()).answer(200, new TextEncoder().encode(text));

@@ -111,14 +111,14 @@ export class Prober {
   }
 }
 
-interface ProbeAnswer {
+interface ProbeResponse {
   /** Unix milliseconds. */
   readonly time: number | undefined;
   readonly applied: number | undefined;
 }
 
-/** What `probeAnswer` of another member wrote, or Go's, which knows of the time only. */
-function readAnswer(body: Uint8Array): ProbeAnswer {
+/** What `probeResponse` of another member wrote, or Go's, which knows of the time only. */
+function readAnswer(body: Uint8Array): ProbeResponse {
   const text = new TextDecoder().decode(body);
   const time = Date.parse(/"Now"\s*:\s*"([^"]+)"/.exec(text)?.[1] ?? "");
   const applied = /"Applied"\s*:\s*(\d{1,15})\b/.exec(text)?.[1];
@@ -129,6 +129,6 @@ function readAnswer(body: Uint8Array): ProbeAnswer {
 }
 
 /** The answer to a probe: JSON. Go's prober leaves `Applied` unread. */
-export function probeAnswer(wallTimeMs: number, appliedIndex: number): string {
+export function probeResponse(wallTimeMs: number, appliedIndex: number): string {
   return `{"OK":true,"Now":"${new Date(wallTimeMs).toISOString()}","Applied":${appliedIndex}}`;
 }

@@ -18,7 +18,7 @@ import { Peer, type PeerEnvironment, type StreamKind } from "./peer.js";
 import { PeerStatus } from "./peer-status.js";
 import { Pipeline } from "./pipeline.js";
 import { refusesConnections } from "./port-probe.js";
-import { probeAnswer } from "./prober.js";
+import { probeResponse } from "./prober.js";
 import { decodeRaftMessage } from "./raft-message.js";
 import { UrlPicker } from "./url-picker.js";
 
@@ -88,7 +88,7 @@ export class RaftTransport {
       local,
       picker,
       status: new PeerStatus(clock, logger, id, createPeerMetrics()),
-      answerMsMax: readTimeoutMs,
+      responseMsMax: readTimeoutMs,
       reportUnreachable: () => this.#options.reportUnreachable(id),
       removed: () => this.#options.removed(),
     });
@@ -150,7 +150,7 @@ export class RaftTransport {
     const path = request.target.split("?")[0] ?? "";
     if (path === "/raft/probing") {
       const { clock, appliedIndex } = this.#options;
-      request.respond(200, { "content-type": "application/json" }, probeAnswer(clock.wallTime(), appliedIndex()));
+      request.respond(200, { "content-type": "application/json" }, probeResponse(clock.wallTime(), appliedIndex()));
     } else if (path === "/raft") this.#handlePipeline(request);
     else if (path === "/raft/snapshot") this.#handleSnapshot(request);
     else if (path.startsWith("/raft/stream/")) this.#handleStream(request, path);

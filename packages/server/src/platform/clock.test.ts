@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { inOwnTurn, nodeClock } from "./clock.js";
+import { asOwnIteration, nodeClock } from "./clock.js";
 
 test("what is put off runs in its order; what that puts off waits for the turn after", async () => {
   const order: string[] = [];
@@ -24,8 +24,8 @@ test("an event with a turn of its own: what it puts off runs right behind it, un
     });
     order.push(name);
   };
-  inOwnTurn(handle, "one");
-  inOwnTurn(handle, "two");
+  asOwnIteration(handle, "one");
+  asOwnIteration(handle, "two");
   expect(order.splice(0)).toEqual(["one", "after one", "two"]);
   await new Promise((resolve) => setImmediate(resolve));
   expect(order).toEqual(["later", "after two"]);
@@ -36,7 +36,7 @@ test("what such an event has put off before it threw still runs", async () => {
     nodeClock.defer(callback);
     throw new Error("of the event");
   };
-  await new Promise<void>((resolve) => expect(() => inOwnTurn(fail, resolve)).toThrow("of the event"));
+  await new Promise<void>((resolve) => expect(() => asOwnIteration(fail, resolve)).toThrow("of the event"));
 });
 
 test("an exception keeps nothing else from running", async () => {

@@ -1,13 +1,13 @@
 // The global of the same name asks a getter each time.
 import { performance } from "node:perf_hooks";
-import { flushAnswersAfter } from "@etcd-ts/grpc";
+import { flushResponsesAfter } from "@etcd-ts/grpc";
 import { setLongTimeout } from "@etcd-ts/grpc/internal";
 import type { Clock, Timer } from "../env.js";
 
 /** What has been put off to the next turn. One `setImmediate` for all of it: each costs as much as many a callback. */
 let deferred: (() => void)[] = [];
-/** Within `inOwnTurn`, whose end does what an immediate would. */
-let isTurnOpen = false;
+/** Within `asOwnIteration`, whose end does what an immediate would. */
+let isIterationOpen = false;
 
 /** Node's clocks and timers. */
 export const nodeClock: Clock = {
@@ -15,13 +15,13 @@ export const nodeClock: Clock = {
   wallTime: () => Date.now(),
   setTimer: (delayMs: number, callback: () => void): Timer => setLongTimeout(callback, delayMs),
   defer(callback: () => void): void {
-    if (deferred.push(callback) === 1 && !isTurnOpen) setImmediate(runTurn);
+    if (deferred.push(callback) === 1 && !isIterationOpen) setImmediate(runIteration);
   },
   deferLast(callback: () => void): void {
     setImmediate(() => {
       // Their own immediate may be behind this one.
-      if (deferred.length > 0) runTurn();
-      flushAnswersAfter(callback);
+      if (deferred.length > 0) runIteration();
+      flushResponsesAfter(callback);
     });
   },
 };
@@ -30,22 +30,22 @@ export const nodeClock: Clock = {
  * Handles an event as if it were the last of the loop's turn: what `handle` puts off runs right behind it, which spares an
  * immediate. When something has been put off already, all waits for that one's immediate, so that a busy member gathers.
  */
-export function inOwnTurn<Event>(handle: (event: Event) => void, event: Event): void {
+export function asOwnIteration<Event>(handle: (event: Event) => void, event: Event): void {
   if (deferred.length > 0) return handle(event);
-  isTurnOpen = true;
+  isIterationOpen = true;
   try {
     handle(event);
   } catch (error) {
-    setImmediate(runTurn);
+    setImmediate(runIteration);
     throw error;
   } finally {
-    isTurnOpen = false;
+    isIterationOpen = false;
   }
-  if (deferred.length > 0) runTurn();
+  if (deferred.length > 0) runIteration();
 }
 
-function runTurn(): void {
-  flushAnswersAfter(runDeferred);
+function runIteration(): void {
+  flushResponsesAfter(runDeferred);
 }
 
 /** What is put off meanwhile waits for the turn after. */
@@ -58,7 +58,7 @@ function runDeferred(): void {
   } finally {
     // After an exception the others run all the same, as they would have with immediates of their own.
     if (next < callbacks.length) {
-      if (deferred.length === 0) setImmediate(runTurn);
+      if (deferred.length === 0) setImmediate(runIteration);
       deferred.unshift(...callbacks.slice(next));
     }
   }

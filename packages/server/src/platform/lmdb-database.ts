@@ -57,7 +57,7 @@ const freeBytesMin = 4 << 20;
 /** Buffers that go to the worker and come back, and how many are kept. */
 const spareBytes = 1 << 20;
 const sparesMax = 8;
-const copiedBytesPerTurn = 4 << 20;
+const copiedBytesPerIteration = 4 << 20;
 /** What the loop commits at most: more than a thousand puts a second, which take it 2 to 7 ms. */
 const loopBytesMax = 512 << 10;
 /** What a row counts towards that when it is not appended, since a block may be rewritten for it. */
@@ -273,7 +273,7 @@ class LmdbDatabase implements RawLmdb {
     let copiedBytes = 0;
     for (const block of batch) {
       // Those of a large entry together would take too long for one turn of the loop.
-      if (copiedBytes > copiedBytesPerTurn) {
+      if (copiedBytes > copiedBytesPerIteration) {
         await setImmediate();
         copiedBytes = 0;
       }

@@ -8,7 +8,14 @@ import http from "node:http";
 import { Agent as TlsAgent, request as tlsRequest } from "node:https";
 import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
-import { type BoundPort, enableKeepAlive, inTurn, type LimitName, TlsAcceptor, type TlsGuard } from "@etcd-ts/grpc";
+import {
+  type BoundPort,
+  enableKeepAlive,
+  type LimitName,
+  serializePipelined,
+  TlsAcceptor,
+  type TlsGuard,
+} from "@etcd-ts/grpc";
 import { canonicalAddress, type DialTls, httpDialer, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
@@ -123,7 +130,7 @@ function limited(
   const giveUp = (): void => void outgoing.destroy(signal?.reason as Error);
   if (signal?.aborted === true) giveUp();
   signal?.addEventListener("abort", giveUp);
-  const late = (): void => void outgoing.destroy(new Error(`no answer in ${timeoutMs} ms`));
+  const late = (): void => void outgoing.destroy(new Error(`no response in ${timeoutMs} ms`));
   const timer = timeoutMs > 0 ? setLongTimeout(late, timeoutMs) : undefined;
   return () => {
     timer?.cancel();
@@ -147,7 +154,7 @@ async function collect(incoming: http.IncomingMessage, bytesMax: number): Promis
     size += chunk.length;
     if (size > bytesMax) {
       incoming.destroy();
-      throw new RangeError(`answer exceeds ${bytesMax} bytes`);
+      throw new RangeError(`response exceeds ${bytesMax} bytes`);
     }
     chunks.push(chunk);
   }
@@ -316,7 +323,7 @@ function servePort(
     onLimit,
   }: { readonly tls: PeerTls | undefined; readonly limits: ConnectionLimits; readonly onLimit: PeerLimitListener },
 ): Listener {
-  const serve: Handler = inTurn(
+  const serve: Handler = serializePipelined(
     (incoming, response) => {
       response.socket?.setNoDelay(true);
       handler(served(incoming, response));

@@ -11,7 +11,7 @@
 import type { Socket } from "node:net";
 import { type DialTls, dial } from "@etcd-ts/grpc/internal";
 import type { PeerStream } from "../env.js";
-import { inOwnTurn } from "./clock.js";
+import { asOwnIteration } from "./clock.js";
 
 /** Where and how to connect. */
 export interface StreamPlace {
@@ -56,7 +56,7 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
       const bytes = buffer.slice(0, length);
       // Behind a full buffer more is read at once.
       if (length === readBytesMax) connection.onData(bytes);
-      else inOwnTurn(connection.onData, bytes);
+      else asOwnIteration(connection.onData, bytes);
       return true;
     },
   };
@@ -85,7 +85,7 @@ export function openStream(
   return new Promise((resolve, reject) => {
     let received: Uint8Array = new Uint8Array(0);
     const fail = (error?: Error): void => {
-      reject(error ?? new Error("the connection was closed before an answer"));
+      reject(error ?? new Error("the connection was closed before a response"));
       socket.destroy();
     };
     connection.onData = (chunk) => {

@@ -1,7 +1,7 @@
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { SyncWorker } from "./sync-worker.js";
 
@@ -23,7 +23,7 @@ async function startWorker(): Promise<SyncWorker> {
   const worker = new SyncWorker(2);
   worker.addFile();
   expect([worker.takesNext(), worker.takesNext()]).toEqual([false, false]);
-  while (!worker.takesNext()) await nextTurn();
+  while (!worker.takesNext()) await nextIteration();
   return worker;
 }
 

@@ -58,14 +58,14 @@ function portOf(webSocket: WebSocket, socket: Socket): WebSocketPort {
 
 function connect(webSocket: WebSocket, socket: Socket, listener: WebSocketListener): void {
   /** Of the pings that come while the client does not read, only the last gets a pong. Source: RFC 6455 §5.5.3. */
-  let unansweredPing: Buffer | undefined;
+  let unacknowledgedPing: Buffer | undefined;
   const pong = (): void => {
-    if (unansweredPing === undefined || socket.writableNeedDrain) return;
-    webSocket.pong(unansweredPing);
-    unansweredPing = undefined;
+    if (unacknowledgedPing === undefined || socket.writableNeedDrain) return;
+    webSocket.pong(unacknowledgedPing);
+    unacknowledgedPing = undefined;
   };
   webSocket.on("ping", (payload) => {
-    unansweredPing = payload;
+    unacknowledgedPing = payload;
     pong();
   });
   webSocket.on("message", (data: Buffer) =>

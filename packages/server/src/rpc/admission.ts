@@ -132,7 +132,7 @@ export class Admission {
     if (isQuarantined(this.#member.quarantine, context.call.path)) return "corrupt";
     if (rule === undefined) return undefined;
     const { learner, access } = rule;
-    if (this.#member.isLearner && learner !== "answers" && !(learner === "serializable" && isSerializable(request))) {
+    if (this.#member.isLearner && learner !== "serves" && !(learner === "serializable" && isSerializable(request))) {
       return "notSupportedForLearner";
     }
     if (requiresLeader(context.call) && this.#member.leader === 0n && !this.#member.isChangingLeader) return "noLeader";

@@ -4,7 +4,7 @@ import { auth, InternalField, type Method, messageBytes } from "@etcd-ts/api";
 import { encodeHeaderResponse, sizeHeaderResponse } from "@etcd-ts/store";
 import type { Authentication } from "../auth/authentication.js";
 import type { Refused } from "../auth/passwords.js";
-import type { AnswerHeaders } from "../member/answer-headers.js";
+import type { MemberHeaders } from "../member/member-headers.js";
 import type { Requests } from "../member/requests.js";
 import type { Context } from "./context.js";
 import { type Handler, type Handlers, unary } from "./method.js";
@@ -12,7 +12,7 @@ import { type Handler, type Handlers, unary } from "./method.js";
 /** What the service needs of the member. */
 export interface AuthMember {
   readonly authentication: Pick<Authentication, "login" | "hashPassword">;
-  readonly headers: Pick<AnswerHeaders, "parts" | "fields">;
+  readonly headers: Pick<MemberHeaders, "parts" | "fields">;
   readonly requests: Pick<Requests, "write">;
 }
 

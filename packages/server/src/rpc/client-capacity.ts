@@ -1,6 +1,6 @@
 /** How much a process can hold for its clients, derived from its file and memory limits. */
 
-import { answerBudget } from "@etcd-ts/grpc";
+import { responseBudget } from "@etcd-ts/grpc";
 
 /** Files that a member keeps for itself. Source: etcd embed/etcd.go, reservedInternalFDNum. */
 const reservedFiles = 150;
@@ -22,5 +22,5 @@ export function connectionsMax({ fileLimit, memoryBytes, configured = 0 }: Conne
 
 /** The backlog of one connection at which its streams are reset: well above that at which its reads wait. */
 export function connectionBacklogBytesMax(memoryBytes: number): number {
-  return Math.max(256 * 1024 * 1024, answerBudget(memoryBytes).totalBytes);
+  return Math.max(256 * 1024 * 1024, responseBudget(memoryBytes).totalBytes);
 }

@@ -4,13 +4,13 @@
  */
 
 import {
-  AnswerGate,
-  answerBudget,
   type GateClock,
   type GrpcServerOptions,
   type LimitName,
   type PeerInfo,
   type PlacesObserver,
+  ResponseGate,
+  responseBudget,
   type ServerCall,
 } from "@etcd-ts/grpc";
 import type { Env, LogFields } from "../env.js";
@@ -68,7 +68,7 @@ export function createPressureMetrics(): PressureMetrics {
 
 export class ClientPressure implements PlacesObserver, ResponseBudget {
   /** Counts the responses that are held for clients. */
-  readonly answers: AnswerGate;
+  readonly answers: ResponseGate;
   readonly #env: Pick<Env, "clock" | "logger">;
   readonly #metrics: PressureMetrics;
   /** By message: when it was logged last, and how often it would have been since. */
@@ -85,7 +85,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
       defer: (callback) => queue.defer(callback),
     };
-    this.answers = new AnswerGate(gateClock, answerBudget(memoryBytes), this.onError);
+    this.answers = new ResponseGate(gateClock, responseBudget(memoryBytes), this.onError);
     // A series that begins at 1 shows no increase.
     for (const limit of Object.keys(limitMessages)) metrics.clientLimitsReached.with(limit);
   }

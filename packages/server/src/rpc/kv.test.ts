@@ -4,7 +4,7 @@ import type { Mvcc, Outcome, Quota } from "@etcd-ts/store";
 import { beforeEach, expect, test } from "vitest";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { Clock } from "../env.js";
-import { AnswerHeaders } from "../member/answer-headers.js";
+import { MemberHeaders } from "../member/member-headers.js";
 import { Requests } from "../member/requests.js";
 import { noAuth } from "../member/testing/no-auth.js";
 import { unseen } from "../member/testing/unseen.js";
@@ -34,7 +34,7 @@ beforeEach(() => {
   member = {
     clock: {} as Clock,
     mvcc: { currentRevision: () => 9 } as Mvcc,
-    headers: new AnswerHeaders({ clusterId: 1n, memberId: 2n }, () => 3),
+    headers: new MemberHeaders({ clusterId: 1n, memberId: 2n }, () => 3),
     requests,
     backend: { flush: () => new Promise((resolve) => flushes.push(resolve)) },
   };

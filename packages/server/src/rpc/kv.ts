@@ -28,7 +28,7 @@ import {
   type TxnResult,
 } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
-import type { AnswerHeaders } from "../member/answer-headers.js";
+import type { MemberHeaders } from "../member/member-headers.js";
 import type { LongRead, Requests } from "../member/requests.js";
 import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
@@ -49,7 +49,7 @@ export interface KvServiceOptions {
 export interface KvMember {
   readonly clock: Clock;
   readonly mvcc: Pick<Mvcc, "counts" | "currentRevision" | "get" | "range" | "startRange" | "startRead">;
-  readonly headers: Pick<AnswerHeaders, "parts">;
+  readonly headers: Pick<MemberHeaders, "parts">;
   readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices">;
   readonly backend: Pick<BufferedBackend, "flush">;
   readonly onTxnRan?: ((call: ServerCall, succeeded: boolean) => void) | undefined;

@@ -11,7 +11,7 @@ import { runSlices, type Turns, unitSlices } from "../scheduler/slices.js";
 /** Items of one part: less than a millisecond of work. */
 const partItems = 1024;
 
-export interface ListAnswer<Init, Item> {
+export interface ListResponse<Init, Item> {
   /** The response without the list. */
   readonly head: Init;
   /** Or what gathers them in slices. */
@@ -24,7 +24,7 @@ export function respondList<M, Init, Item>(
   turns: Turns,
   call: ServerCall,
   codec: MessageCodec<M, Init>,
-  answer: ListAnswer<Init, Item>,
+  answer: ListResponse<Init, Item>,
 ): void {
   const encode = unitSlices((budget) => encodeTask(codec, answer, budget));
   call.onCancel(runSlices(turns, encode, (pieces) => call.respondPieces(pieces)));
@@ -32,7 +32,7 @@ export function respondList<M, Init, Item>(
 
 function* encodeTask<M, Init, Item>(
   codec: MessageCodec<M, Init>,
-  { head, items, partOf }: ListAnswer<Init, Item>,
+  { head, items, partOf }: ListResponse<Init, Item>,
   budget: Budget,
 ): Task<Uint8Array[]> {
   const list = typeof items === "function" ? yield* items(budget) : items;

@@ -11,7 +11,7 @@ export interface Rule {
    * Whether a learner answers it: it has no vote and may be far behind, so it speaks for itself only. "serializable" =
    * when the request says that the member's own data will do.
    */
-  readonly learner: "answers" | "refuses" | "serializable";
+  readonly learner: "serves" | "refuses" | "serializable";
   /**
    * Who may call it while authentication is on: anybody, whoever says who he is, root alone; or it depends on what the
    * request touches, which is judged when that is read or when the entry is applied.
@@ -48,7 +48,7 @@ const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Se
     roleRevokePermission: root,
   },
   backup: {
-    journal: { learner: "answers", access: "root" },
+    journal: { learner: "serves", access: "root" },
   },
   cluster: {
     memberAdd: root,
@@ -81,7 +81,7 @@ const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Se
   },
   load: {
     quotas: root,
-    top: { learner: "answers", access: "root" },
+    top: { learner: "serves", access: "root" },
   },
   lock: {
     lock: judged,
@@ -89,16 +89,16 @@ const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Se
   },
   maintenance: {
     alarm: users,
-    status: { learner: "answers", access: "user" },
+    status: { learner: "serves", access: "user" },
     defragment: root,
     hash: root,
     hashKv: root,
-    snapshot: { learner: "answers", access: "root" },
+    snapshot: { learner: "serves", access: "root" },
     moveLeader: root,
     downgrade: root,
   },
   space: {
-    usage: { learner: "answers", access: "root" },
+    usage: { learner: "serves", access: "root" },
   },
   watch: {
     watch: judged,

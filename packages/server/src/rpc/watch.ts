@@ -7,8 +7,8 @@ import { latin1FromBytes, limits, watch } from "@etcd-ts/api";
 import type { ServerCall, StreamReceiver } from "@etcd-ts/grpc";
 import { type AuthTable, type Mvcc, type WatchHub, WatchSession } from "@etcd-ts/store";
 import type { Clock, Random } from "../env.js";
-import type { AnswerHeaders } from "../member/answer-headers.js";
 import type { FlushQueue } from "../member/flush-queue.js";
+import type { MemberHeaders } from "../member/member-headers.js";
 import type { Quarantine } from "../member/quarantine.js";
 import type { Requests } from "../member/requests.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
@@ -45,7 +45,7 @@ export interface WatchedMember {
   readonly random: Random;
   readonly mvcc: Pick<Mvcc, "currentRevision">;
   readonly watchHub: WatchHub;
-  readonly headers: Pick<AnswerHeaders, "watch">;
+  readonly headers: Pick<MemberHeaders, "watch">;
   readonly flushQueue: Pick<FlushQueue, "add">;
   readonly watchSends: Pick<WatchSendTimes, "sent">;
   readonly metrics: Pick<MemberMetrics, "streamFailures">;

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { ByteArena } from "../mvcc/byte-arena.js";
 import {
   encodeDeleteRangeResponse,
   encodeRangeResponse,
@@ -7,8 +8,7 @@ import {
   sizeInPieces,
   sizeRangeResponse,
   sizeTxnResponse,
-} from "../answers/kv-answers.js";
-import { ByteArena } from "../mvcc/byte-arena.js";
+} from "../responses/kv-responses.js";
 import { bytes, StoreFixture, text, whole } from "../testing/store-fixture.js";
 import type { OpResult } from "../txn/outcome.js";
 import { Splices } from "./pieces.js";

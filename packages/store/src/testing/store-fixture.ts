@@ -23,17 +23,6 @@ import {
   type TxnResponse,
 } from "@etcd-ts/api/etcdserverpb";
 import { AlarmStore } from "../alarm/alarm-store.js";
-import {
-  encodeDeleteRangeResponse,
-  encodePutResponse,
-  encodeRangeResponse,
-  encodeTxnResponse,
-  type HeaderParts,
-  sizeDeleteRangeResponse,
-  sizePutResponse,
-  sizeRangeResponse,
-  sizeTxnResponse,
-} from "../answers/kv-answers.js";
 import type { Outcome } from "../apply/outcome.js";
 import { Quota } from "../apply/quota.js";
 import { StateMachine } from "../apply/state-machine.js";
@@ -45,6 +34,17 @@ import { Membership } from "../membership/membership.js";
 import { MemoryBackend, type MemoryBackendOptions } from "../memory-backend.js";
 import { Mvcc } from "../mvcc/mvcc.js";
 import { type Pieces, sizePieces, writePieces } from "../records/pieces.js";
+import {
+  encodeDeleteRangeResponse,
+  encodePutResponse,
+  encodeRangeResponse,
+  encodeTxnResponse,
+  type HeaderParts,
+  sizeDeleteRangeResponse,
+  sizePutResponse,
+  sizeRangeResponse,
+  sizeTxnResponse,
+} from "../responses/kv-responses.js";
 
 import { isReadOnlyTxn } from "../txn/execute-txn.js";
 import type { TxnResult } from "../txn/outcome.js";

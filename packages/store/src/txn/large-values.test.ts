@@ -2,9 +2,9 @@
 
 import { createRangeRequest, createTxnRequest, type RequestOpInit } from "@etcd-ts/api/etcdserverpb";
 import { expect, test } from "vitest";
-import { sizeInPieces } from "../answers/kv-answers.js";
 import { Budget, runToEnd } from "../budget.js";
 import { sortOrder, sortTarget } from "../mvcc/range.js";
+import { sizeInPieces } from "../responses/kv-responses.js";
 import { bytes, StoreFixture } from "../testing/store-fixture.js";
 import { txnTask } from "./execute-txn.js";
 import type { TxnResult } from "./outcome.js";

@@ -178,7 +178,7 @@ function firstAnswer(stream: RenewalStream, id: string): Promise<ILeaseKeepAlive
       stream.end();
     });
     stream.on("error", reject);
-    stream.on("end", () => reject(new GRPCUnavailableError("the keepalive stream ended without an answer")));
+    stream.on("end", () => reject(new GRPCUnavailableError("the keepalive stream ended without a response")));
     stream.write({ ID: id });
   });
 }

@@ -89,7 +89,7 @@ export class MetricsRegistry {
       {
         name: "promhttp_metric_handler_requests_total",
         type: "counter",
-        help: "Scrapes answered.",
+        help: "Scrapes served.",
         labels: ["code"],
         read: () => [
           { labels: ["200"], value: this.#scrapes },

@@ -296,7 +296,7 @@ export class Wal {
     } catch (error) {
       throw this.#fail(error);
     }
-    this.#prepareSpare();
+    this.#preallocateSegment();
     return true;
   }
 
@@ -492,10 +492,10 @@ export class Wal {
     } catch (error) {
       throw this.#fail(error);
     }
-    this.#prepareSpare();
+    this.#preallocateSegment();
   }
 
-  #prepareSpare(): void {
+  #preallocateSegment(): void {
     // Three bytes for each of the log's last half: the spare is ready well before the segment is full.
     const behindHalf = this.#segment.offset - this.#segmentSizeBytes / 2;
     if (behindHalf > 0) this.#spares.prepare(behindHalf * 3);

@@ -377,7 +377,7 @@ export class Scenario {
       check(response.events.length === 0, "a cancellation has no events");
       client.active.delete(tracker.id);
       if (response.compactRevision === 0) {
-        check(tracker.isCancelRequested, "a cancellation was asked for");
+        check(tracker.isCancelRequested, "a cancellation wrequested");
         return;
       }
       check(!tracker.isCancelRequested, "a cancelled watcher is not cancelled again");
@@ -392,7 +392,7 @@ export class Scenario {
     }
     check(!tracker.isCancelRequested, "nothing follows a cancel but its reply");
     if (response.events.length === 0) {
-      check(tracker.progressNotify, "progress was asked for");
+      check(tracker.progressNotify, "progress wrequested");
       this.#checkProgress(tracker, revision);
       return;
     }

@@ -5,7 +5,7 @@ import type { MemberHandler } from "./guarded-exchange.js";
 import { pathOf, queryOf } from "./target.js";
 
 /** What a handler of whole answers may know of a request. */
-export interface HttpQuestion {
+export interface HttpRequest {
   readonly method: string;
   /** Without the query, as sent. */
   readonly path: string;
@@ -13,7 +13,7 @@ export interface HttpQuestion {
   readonly headers: HttpHeaders;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   /** Lower-case names. */
   readonly headers: HttpHeaders;
@@ -21,9 +21,9 @@ export interface HttpAnswer {
 }
 
 /** A handler that sends what `answer` returns. */
-export function answering(answer: (question: HttpQuestion) => HttpAnswer | Promise<HttpAnswer>): MemberHandler {
+export function answering(answer: (question: HttpRequest) => HttpResponse | Promise<HttpResponse>): MemberHandler {
   return (exchange) => {
-    const respond = ({ status, headers, body }: HttpAnswer) => exchange.respond(status, headers, body);
+    const respond = ({ status, headers, body }: HttpResponse) => exchange.respond(status, headers, body);
     const { method, headers } = exchange;
     const question = { method, headers, path: pathOf(exchange), query: queryOf(exchange) };
     Promise.resolve(question)
@@ -34,7 +34,7 @@ export function answering(answer: (question: HttpQuestion) => HttpAnswer | Promi
 }
 
 /** The same for GET; other methods, HEAD among them, are told so. */
-export function answeringGet(answer: (question: HttpQuestion) => HttpAnswer | Promise<HttpAnswer>): MemberHandler {
+export function answeringGet(answer: (question: HttpRequest) => HttpResponse | Promise<HttpResponse>): MemberHandler {
   return answering((question) => {
     if (question.method !== "GET") return plainError(405, "Method Not Allowed", { allow: "GET" });
     return answer(question);
@@ -42,7 +42,7 @@ export function answeringGet(answer: (question: HttpQuestion) => HttpAnswer | Pr
 }
 
 /** As Go's http.Error: plain text that browsers must not take for anything else, and a line's end. */
-export function plainError(status: number, text: string, headers: HttpHeaders = {}): HttpAnswer {
+export function plainError(status: number, text: string, headers: HttpHeaders = {}): HttpResponse {
   return {
     status,
     headers: { ...headers, "content-type": "text/plain; charset=utf-8", "x-content-type-options": "nosniff" },

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { TurnFlush } from "./turn-flush.js";
+import { FlushBatch } from "./flush-batch.js";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test("flushes in the order of waking, behind the promise jobs of the turn", async () => {
   const order: string[] = [];
-  const flushes = new TurnFlush();
+  const flushes = new FlushBatch();
   flushes.add({ flush: () => order.push("first") });
   void Promise.resolve()
     .then(() => order.push("job"))
@@ -17,7 +17,7 @@ test("flushes in the order of waking, behind the promise jobs of the turn", asyn
 
 test("flushes at once when asked to, and not again", async () => {
   const order: string[] = [];
-  const flushes = new TurnFlush();
+  const flushes = new FlushBatch();
   flushes.add({ flush: () => order.push("early") });
   flushes.run();
   expect(order).toEqual(["early"]);
@@ -29,7 +29,7 @@ test("flushes at once when asked to, and not again", async () => {
 
 test("flushes right behind work that it was given, and what that flush wakes as ever", async () => {
   const order: string[] = [];
-  const flushes = new TurnFlush();
+  const flushes = new FlushBatch();
   const flush = (): void => {
     order.push("first");
     flushes.add({ flush: () => order.push("woken") });
@@ -45,7 +45,7 @@ test("flushes right behind work that it was given, and what that flush wakes as 
 
 test("what is woken by a flush is flushed too", async () => {
   const order: string[] = [];
-  const flushes = new TurnFlush();
+  const flushes = new FlushBatch();
   flushes.add({
     flush: () => {
       order.push("first");
@@ -58,7 +58,7 @@ test("what is woken by a flush is flushed too", async () => {
 
 test("sockets that are filled again and again leave the loop to others in between", async () => {
   let flushed = 0;
-  const flushes = new TurnFlush();
+  const flushes = new FlushBatch();
   const full = { flush: () => void (++flushed < 200 && flushes.refill(full)) };
   const other = { flush: () => void (++flushed < 200 && flushes.refill(other)) };
   flushes.add(full);

@@ -13,19 +13,19 @@ import type { MemberExchange } from "./guarded-exchange.js";
 import { scheduleStep } from "./scheduled.js";
 
 /** What all answers of a gateway share. */
-export interface AnswerTools {
+export interface ResponseTools {
   readonly queue: WorkQueue;
   readonly writeBase64: Base64Writer;
 }
 
-export interface AnswerListener {
+export interface ResponseListener {
   /** There is room again after `send` returned false. */
   onDrain(): void;
   /** `heldBytes` are in memory now, and the client has taken `takenBytes` more. */
   onProgress(heldBytes: number, takenBytes: number): void;
 }
 
-export interface AnswerShape {
+export interface ResponseShape {
   /** Full name of the messages' type. */
   readonly typeName: string;
   /** For the first byte of a good answer. */
@@ -46,11 +46,11 @@ const lineSuffix = new TextEncoder().encode("}\n");
 /** The part of the chunk that messages may fill. */
 const messageRoom = chunk.subarray(0, chunk.length - lineSuffix.length);
 
-export class JsonAnswer {
+export class JsonResponse {
   readonly #exchange: MemberExchange;
-  readonly #shape: AnswerShape;
-  readonly #tools: AnswerTools;
-  readonly #listener: AnswerListener;
+  readonly #shape: ResponseShape;
+  readonly #tools: ResponseTools;
+  readonly #listener: ResponseListener;
   /** Not written to their end, the first one perhaps in part. */
   #messages: Message[] = [];
   #isFirstBegun = false;
@@ -71,7 +71,7 @@ export class JsonAnswer {
   /** Bytes of the messages that have not been written to their end. */
   unsentBytes = 0;
 
-  constructor(exchange: MemberExchange, shape: AnswerShape, tools: AnswerTools, listener: AnswerListener) {
+  constructor(exchange: MemberExchange, shape: ResponseShape, tools: ResponseTools, listener: ResponseListener) {
     this.#exchange = exchange;
     this.#shape = shape;
     this.#tools = tools;

@@ -14,7 +14,7 @@ export interface Flushable {
   flush(): void;
 }
 
-export class TurnFlush {
+export class FlushBatch {
   #waiting: Flushable[] = [];
   #scheduled = false;
   #isGathering = false;
@@ -55,10 +55,10 @@ export class TurnFlush {
     if (this.#refillsLeft > 0) {
       this.#refillsLeft--;
       this.add(socket);
-    } else if (this.#later.push(socket) === 1) setImmediate(() => this.#nextTurn());
+    } else if (this.#later.push(socket) === 1) setImmediate(() => this.#nextIteration());
   }
 
-  #nextTurn(): void {
+  #nextIteration(): void {
     this.#refillsLeft = refillsMax;
     const later = this.#later;
     this.#later = [];
@@ -75,14 +75,14 @@ export class TurnFlush {
 }
 
 /** Shared by all sockets of this process. */
-export const turnFlush: TurnFlush = new TurnFlush();
+export const flushBatch: FlushBatch = new FlushBatch();
 
 /** Does `work`, and then writes the answers that it has made ready. */
-export function flushAnswersAfter(work: () => void): void {
-  turnFlush.runAfter(work);
+export function flushResponsesAfter(work: () => void): void {
+  flushBatch.runAfter(work);
 }
 
 /** Writes the answers of all servers that are ready now, which otherwise leave when the turn's work is done. */
-export function flushAnswers(): void {
-  turnFlush.run();
+export function flushResponses(): void {
+  flushBatch.run();
 }

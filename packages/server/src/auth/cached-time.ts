@@ -1,7 +1,7 @@
 import type { Clock } from "../env.js";
 
 /** A time that is read once in a turn of the loop: most requests ask for it. */
-export class TurnTime {
+export class CachedTime {
   readonly #clock: Pick<Clock, "defer">;
   readonly #read: () => number;
   #ms: number | undefined;

@@ -6,20 +6,20 @@ import { messageBytes } from "@etcd-ts/api";
 import { encodeResponseHeader, type ResponseHeaderInit, sizeResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { type HeaderParts, ResponseHeaders } from "@etcd-ts/store";
 
-export interface AnswerIds {
+export interface MemberIds {
   readonly clusterId: bigint;
   readonly memberId: bigint;
 }
 
-export class AnswerHeaders {
-  readonly #ids: AnswerIds;
+export class MemberHeaders {
+  readonly #ids: MemberIds;
   readonly #appliedTerm: () => number;
   /** For watch answers. */
   readonly watch: ResponseHeaders;
   #partsTerm = -1;
   #parts: HeaderParts = { beforeRevision: new Uint8Array(0), afterRevision: new Uint8Array(0) };
 
-  constructor(ids: AnswerIds, appliedTerm: () => number) {
+  constructor(ids: MemberIds, appliedTerm: () => number) {
     this.#ids = ids;
     this.#appliedTerm = appliedTerm;
     this.watch = new ResponseHeaders({ ...ids, raftTerm: appliedTerm });

@@ -8,7 +8,7 @@
 import type { ServerCall } from "./call.js";
 import type { InProcessScheduler } from "./in-process.js";
 
-export interface AnswerBudget {
+export interface ResponseBudget {
   /** Bytes held for all clients at which readers begin to wait. */
   readonly totalBytes: number;
   /** The same for one connection. */
@@ -24,7 +24,7 @@ export interface AnswerBudget {
 const mebibyte = 1024 * 1024;
 
 /** An eighth of the memory there is, from 32 MiB to 1 GiB; a quarter of that for one connection. */
-export function answerBudget(memoryBytes: number): AnswerBudget {
+export function responseBudget(memoryBytes: number): ResponseBudget {
   const totalBytes = Math.min(Math.max(memoryBytes / 8, 32 * mebibyte), 1024 * mebibyte);
   return {
     totalBytes,
@@ -65,7 +65,7 @@ const stuckLookMs = 1000;
 /** Waiting reads are resumed in slices of this length: each may take a millisecond, and there may be a thousand. */
 const sliceMs = 2;
 
-export class AnswerGate {
+export class ResponseGate {
   /** To end what is not taken: otherwise one client that reads nothing could keep all others from reading. */
   onStuck: (() => void) | undefined;
   /** Those that hold bytes now; `onStuck` considers them beside the connections. */
@@ -74,7 +74,7 @@ export class AnswerGate {
   waitedCount = 0;
   refusedCount = 0;
   readonly #clock: GateClock;
-  readonly #budget: AnswerBudget;
+  readonly #budget: ResponseBudget;
   readonly #onError: (error: unknown) => void;
   #heldBytes = 0;
   #releasedBytes = 0;
@@ -86,7 +86,7 @@ export class AnswerGate {
   #timer: { cancel(): void } | undefined;
 
   /** `onError` hears what a reader throws that had to wait. */
-  constructor(clock: GateClock, budget: AnswerBudget, onError: (error: unknown) => void) {
+  constructor(clock: GateClock, budget: ResponseBudget, onError: (error: unknown) => void) {
     this.#clock = clock;
     this.#budget = budget;
     this.#onError = onError;

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { inTurn } from "./in-turn.js";
+import { serializePipelined } from "./pipelined-requests.js";
 
 test("too many pipelined requests close the connection before they start, and the next client is served", async () => {
   const started: unknown[] = [];
-  const listener = inTurn(({ url }, response) => {
+  const listener = serializePipelined(({ url }, response) => {
     started.push(url);
     if (url === "/next") response.end("served");
   });

@@ -8,14 +8,14 @@ import { headersFrame } from "./send-scheduler.js";
 import { percentEncode } from "./text.js";
 
 /** The headers of answers with one content type. */
-export interface AnswerHead {
+export interface ResponseHead {
   readonly fields: readonly HeaderField[];
   readonly block: Uint8Array;
-  /** The block as a HEADERS frame, for `reserveAnswer`. */
+  /** The block as a HEADERS frame, for `reserveResponse`. */
   readonly frame: Uint8Array;
 }
 
-function makeHead(contentType: string): AnswerHead {
+function makeHead(contentType: string): ResponseHead {
   const fields = [
     { name: ":status", value: "200" },
     { name: "content-type", value: contentType },
@@ -27,7 +27,7 @@ function makeHead(contentType: string): AnswerHead {
 const plainHead = makeHead(grpcContentType);
 const protoHead = makeHead(`${grpcContentType}+proto`);
 
-export function answerHead(contentType: string): AnswerHead {
+export function responseHead(contentType: string): ResponseHead {
   if (contentType === grpcContentType) return plainHead;
   return contentType === `${grpcContentType}+proto` ? protoHead : makeHead(contentType);
 }
@@ -50,7 +50,7 @@ export function trailersBlock(status: Status): Uint8Array {
 }
 
 /** Headers and trailers in one. */
-export function trailersOnlyBlock(head: AnswerHead, status: Status): Uint8Array {
+export function trailersOnlyBlock(head: ResponseHead, status: Status): Uint8Array {
   return encodeHeaderBlock([...head.fields, ...statusFields(status)]);
 }
 

@@ -12,7 +12,7 @@ type Listener = (request: IncomingMessage, response: ServerResponse) => void;
 const waitingMax = 100;
 
 /** `onOverflow` is called before a connection with too many waiting requests is closed. */
-export function inTurn(listener: Listener, onOverflow?: (socket: Socket) => void): Listener {
+export function serializePipelined(listener: Listener, onOverflow?: (socket: Socket) => void): Listener {
   /** Behind the request that is being answered, by connection. */
   const waiting = new WeakMap<Socket, (() => void)[]>();
   return (request, response) => {

@@ -1,22 +1,22 @@
 import { expect, test } from "vitest";
-import { type AnswerBudget, AnswerGate, answerBudget } from "./answer-gate.js";
+import { type ResponseBudget, ResponseGate, responseBudget } from "./response-gate.js";
 import { data, headers, message, requestPairs, reset, settings, windowUpdate } from "./testing/frames.js";
 import { MemoryServer } from "./testing/memory-server.js";
 import { echoTable } from "./testing/tables.js";
 
-const budget: AnswerBudget = {
+const budget: ResponseBudget = {
   ...{ totalBytes: 1000, connectionBytes: 600, waitersMax: 3, waitingBytesMax: 100, waitMsMax: 50 },
 };
 
 /** A gate under a clock of its own, and what became of its readers. */
 class Bench {
   readonly events: string[] = [];
-  readonly gate: AnswerGate;
+  readonly gate: ResponseGate;
   nowMs = 0;
   #timers: { atMs: number; callback: () => void }[] = [];
   #deferred: (() => void)[] = [];
 
-  constructor(limits: Partial<AnswerBudget> = {}) {
+  constructor(limits: Partial<ResponseBudget> = {}) {
     const clock = {
       now: () => this.nowMs,
       setTimer: (delayMs: number, callback: () => void) => {
@@ -26,7 +26,7 @@ class Bench {
       },
       defer: (callback: () => void) => void this.#deferred.push(callback),
     };
-    this.gate = new AnswerGate(clock, { ...budget, ...limits }, (error) => this.events.push(String(error)));
+    this.gate = new ResponseGate(clock, { ...budget, ...limits }, (error) => this.events.push(String(error)));
   }
 
   read(name: string, { connectionUnsentBytes = 0, bytes = 0, ended = false, ms = 0 } = {}): void {
@@ -184,6 +184,6 @@ test("a server counts what it holds until the client has taken it, or is gone", 
 
 test("the budget follows the memory there is", () => {
   const gibibyte = 1024 ** 3;
-  const bytesOf = (memory: number): number => answerBudget(memory).totalBytes;
+  const bytesOf = (memory: number): number => responseBudget(memory).totalBytes;
   expect([bytesOf(24 * gibibyte), bytesOf(gibibyte / 2), bytesOf(1)]).toEqual([gibibyte, gibibyte / 16, gibibyte / 32]);
 });
