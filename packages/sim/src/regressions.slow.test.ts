@@ -68,11 +68,7 @@ test("a bug that does not parse is an error", () => {
 describe("past bugs", () => {
   for (const bug of bugs) {
     const { replay } = bug;
-    if (replay === undefined) continue;
-    if (replay.isOutdated === true) {
-      test.todo(`${bug.name} needs a new seed`);
-      continue;
-    }
+    if (replay === undefined || bug.unitTest !== undefined) continue;
     test(`${bug.name} is found again`, async () => {
       const { seed, overrides } = replay;
       const { found } = await hunt(bug, { firstSeed: seed, seedsMax, overrides, skipsCleanRun: true });

@@ -14,6 +14,11 @@ export interface Bug {
   /** What is replaced. It must be in the file exactly once; a space stands for any white space, line ends included. */
   readonly find: string;
   readonly replace: string;
+  /**
+   * For a bug that takes the simulator too many seeds for `npm test`: the file below `packages/` with a test that fails
+   * with the bug. Only `npm run regressions` hunts such a bug.
+   */
+  readonly unitTest?: string;
   /** What finds it at little cost; undefined while no such run is known. */
   readonly replay: Replay | undefined;
 }
@@ -21,8 +26,6 @@ export interface Bug {
 /** A recorded run; draws change, so that seeds behind it may be needed once the code has moved on. */
 export interface Replay {
   readonly seed: number;
-  /** The seed does not find the bug any more. `regressions-main.js --recorded NAME` searches for the next one. */
-  readonly isOutdated?: true;
   readonly overrides: Overrides;
 }
 

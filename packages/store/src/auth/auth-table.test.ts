@@ -4,6 +4,7 @@ import type { InternalRaftRequestInit } from "@etcd-ts/api/etcdserverpb";
 import { decodeAuthRoleGetResponse, decodeAuthStatusResponse } from "@etcd-ts/api/etcdserverpb";
 import { describe, expect, test } from "vitest";
 import { bytes, reasonOf, StoreFixture, text } from "../testing/store-fixture.js";
+import { AuthTable } from "./auth-table.js";
 
 /** "done", or why not. */
 function change(store: StoreFixture, request: InternalRaftRequestInit): string {
@@ -131,4 +132,26 @@ describe("authentication", () => {
       expect(member.put("a", "1")).toBe("userEmpty");
     }
   });
+});
+
+test("after a snapshot, a user has the permissions of the snapshot", () => {
+  const withKey = (key: string): StoreFixture => {
+    const store = new StoreFixture();
+    change(store, { authRoleAdd: { name: "r" } });
+    change(store, { authRoleGrantPermission: { name: "r", perm: { permType: 0, key: bytes(key) } } });
+    for (const [user, role] of Object.entries({ root: "root", u: "r" })) {
+      change(store, { authUserAdd: { name: user, hashedPassword } });
+      change(store, { authUserGrantRole: { user, role } });
+    }
+    expect(change(store, { authEnable: {} })).toBe("done");
+    return store;
+  };
+  const { backend } = withKey("a");
+  const auth = new AuthTable(backend);
+  auth.restore(backend);
+  const readable = (): string[] =>
+    ["a", "b"].filter((key) => auth.refuseRange({ username: "u", authRevision: auth.revision }, key, "") === undefined);
+  expect(readable()).toEqual(["a"]);
+  auth.restore(withKey("b").backend);
+  expect(readable()).toEqual(["b"]);
 });

@@ -226,6 +226,29 @@ test("a newer snapshot replaces one whose sender is gone without a word; one of 
   expect(readdirSync(target).sort()).toEqual(["CURRENT", readdirSync(target).find((name) => name !== "CURRENT")]);
 });
 
+test("a snapshot is replaced, or ended by a stop, while the member waits for its next piece", async () => {
+  const image = await imageOf(source);
+  const target = `${root}/member`;
+  mkdirSync(target);
+  const received = new ReceivedSnapshots(env, target);
+  /** Resolves when all that was sent has been read. */
+  const stall = (): Promise<{ outcome: Promise<unknown> }> =>
+    new Promise((resolve) => {
+      async function* body(): AsyncGenerator<Uint8Array> {
+        yield image.subarray(0, 50_000);
+        resolve({ outcome });
+        await new Promise<never>(() => {});
+      }
+      const outcome = received.receive(body(), message(10, wanted)).catch((error: Error) => error.message);
+    });
+  const first = await stall();
+  const second = await stall();
+  expect(await first.outcome).toContain("a newer snapshot replaces it");
+  await received.stop();
+  expect(await second.outcome).toContain("stopped");
+  expect(readdirSync(target)).toEqual([]);
+});
+
 test("a member that stops waits for no sender", async () => {
   const target = `${root}/member`;
   mkdirSync(target);

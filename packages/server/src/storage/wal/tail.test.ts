@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { nodeDigest } from "../../platform/digest.js";
 import { Framer } from "./framer.js";
+import { readFrame } from "./record.js";
 import { isZero, judgeTail, type TailVerdict } from "./tail.js";
 
 const sector = 512;
@@ -53,14 +54,20 @@ describe("a lost sector", () => {
   });
 });
 
-test("a sector that ends with a length field is lost, and the record's own sector is not", () => {
-  const framer = new Framer(nodeDigest, 7);
-  framer.entry({ type: 0, term: 1, index: 1, data: new Uint8Array(300) });
-  const record = new Uint8Array(Buffer.concat(framer.take()));
-  record.fill(0, 0, 8);
-  const at = (offset: number): TailVerdict => judgeTail({ bytes: record, offset, crc: 7, marked: true }, nodeDigest);
-  expect(at(sector - 8)).toEqual({ kind: "torn" });
-  expect(at(sector - 16).kind).toBe("corrupt");
+test("a sector that ends with a length field is lost, and the record's own sector is not, whatever the length", () => {
+  const lengths = new Set();
+  for (let dataBytes = 1; dataBytes <= 300; dataBytes++) {
+    const framer = new Framer(nodeDigest, 7);
+    framer.entry({ type: 0, term: 1, index: 1, data: new Uint8Array(dataBytes).fill(1) });
+    const record = new Uint8Array(Buffer.concat(framer.take()));
+    lengths.add(readFrame(record, 0));
+    record.fill(0, 0, 8);
+    const at = (offset: number): TailVerdict => judgeTail({ bytes: record, offset, crc: 7, marked: true }, nodeDigest);
+    expect(at(sector - 8), `${dataBytes} bytes`).toEqual({ kind: "torn" });
+    expect(at(sector - 16).kind, `${dataBytes} bytes`).toBe("corrupt");
+  }
+  // A power of two is one flipped bit away from a length field of zeros.
+  expect([...lengths]).toEqual(expect.arrayContaining([32, 64, 256]));
 });
 
 describe("what is not zero is no torn write", () => {

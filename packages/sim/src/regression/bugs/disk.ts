@@ -79,9 +79,9 @@ export const diskBugs: readonly Bug[] = [
     file: "server/src/storage/wal/tail.ts",
     find: "(sectorEnd(offset, 0) === frameAlignment || !isOneFlipFromZero)",
     replace: "!isOneFlipFromZero",
+    unitTest: "server/src/storage/wal/tail.test.ts",
     replay: {
       seed: 719,
-      isOutdated: true,
       // Values that make the length of most records a power of two.
       overrides: {
         ...alone,

@@ -50,9 +50,9 @@ export const membershipBugs: readonly Bug[] = [
     file: "server/src/bootstrap/join.ts",
     find: "reason ??= error;",
     replace: "throw error;",
+    unitTest: "server/src/bootstrap/join.test.ts",
     replay: {
       seed: 9015,
-      isOutdated: true,
       overrides: { seconds: 20, requestsPerSecond: 20, faults: ["disk-stall", "kill", "break"], txnReads: 0 },
     },
   },

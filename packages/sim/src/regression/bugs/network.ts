@@ -20,7 +20,8 @@ export const networkBugs: readonly Bug[] = [
     file: "server/src/peers/silence.ts",
     find: "this.#timer = setSilenceTimer(this.#clock, limitMs, () => this.#controller.abort(new SilenceError(limitMs)));",
     replace: "",
-    replay: { seed: 99, isOutdated: true, overrides: silentSnapshots },
+    unitTest: "server/src/peers/silence.test.ts",
+    replay: { seed: 99, overrides: silentSnapshots },
   },
   {
     name: "silent-sender-awaited",
@@ -28,6 +29,7 @@ export const networkBugs: readonly Bug[] = [
     file: "server/src/storage/snapshot/reception.ts",
     find: "this.#interrupt = reject; pieces.next().then(resolve, reject);",
     replace: 'pieces.next().then(resolve, (error) => error.name === "SilenceError" || reject(error));',
-    replay: { seed: 41, isOutdated: true, overrides: silentSnapshots },
+    unitTest: "server/src/storage/snapshot/received-snapshots.test.ts",
+    replay: { seed: 41, overrides: silentSnapshots },
   },
 ];

@@ -63,7 +63,8 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/auth-table.ts",
     find: "this.#rows = new AuthRows(backend); this.#grants.clear();",
     replace: "this.#rows = new AuthRows(backend);",
-    replay: { seed: 377, isOutdated: true, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
+    unitTest: "store/src/auth/auth-table.test.ts",
+    replay: { seed: 377, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
   },
   {
     name: "auth-revision-not-stored",
