@@ -20,7 +20,7 @@ export const packageArrows: Readonly<Record<string, readonly string[]>> = {
   ctl: ["api", "grpc", "backup", "cli", "client"],
   utl: ["api", "raft", "store", "bbolt", "backup", "cli", "server"],
   proxy: ["api", "store", "grpc", "client", "cli", "server"],
-  console: [],
+  console: ["api"],
   sim: ["api", "raft", "store", "grpc", "server", "client", "backup", "ctl"],
 };
 

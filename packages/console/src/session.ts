@@ -1,9 +1,9 @@
 /** Who uses the page. It also drives the polling of the cluster's health, which depends on that. */
 
+import { isCurrent } from "@etcd-ts/api/internal";
 import { allRights, type Rights, rightsOf } from "./access/rights.js";
 import { Cell } from "./basics/cell.js";
 import { pause } from "./basics/pause.js";
-import { isCurrent } from "./cluster/findings.js";
 import { Health } from "./cluster/health.js";
 import type { Api, WithHeader } from "./gateway/api.js";
 import { Code, isCode, messageOf } from "./gateway/gateway.js";

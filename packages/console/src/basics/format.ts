@@ -2,6 +2,8 @@
 
 import type { Language } from "../words.js";
 
+export { formatId, formatMoment } from "@etcd-ts/api/internal";
+
 const byLanguage: Readonly<Record<Language, Intl.NumberFormat>> = {
   en: new Intl.NumberFormat("en"),
   zh: new Intl.NumberFormat("zh-Hans"),
@@ -38,16 +40,4 @@ export function formatSeconds(seconds: number, language: Language): string {
     .map((count, unit) => (count > 0 && unit >= first && unit < first + 2 ? `${count}${units[unit]}` : ""))
     .filter((text) => text !== "")
     .join(" ");
-}
-
-/** Of what takes less than a few seconds: `1.2 s`, `43 ms`, `210 µs`. */
-export function formatMoment(seconds: number): string {
-  const [value, unit] =
-    seconds >= 1 ? [seconds, "s"] : seconds >= 0.001 || seconds === 0 ? [seconds * 1e3, "ms"] : [seconds * 1e6, "µs"];
-  return `${Number(value.toPrecision(2))} ${unit}`;
-}
-
-/** Ids of members as etcdctl writes them. */
-export function formatId(id: string): string {
-  return BigInt.asUintN(64, BigInt(id)).toString(16);
 }

@@ -1,14 +1,14 @@
 /** Who belongs to the cluster, and who leads it. */
 
+import type { ClusterState } from "@etcd-ts/api/internal";
+import { shellWord } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { shellWord } from "../basics/shell.js";
 import { useConsole, useWords } from "../context.js";
 import type { WithHeader } from "../gateway/api.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import { CopyButton } from "../parts/copy-button.js";
 import { Dialog } from "../parts/dialog.js";
-import type { ClusterState } from "./cluster-state.js";
 import { type ClusterMember, nameOf } from "./member-list.js";
 
 export interface MemberTaskProps {

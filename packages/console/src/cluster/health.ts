@@ -1,10 +1,17 @@
 /** Polls the cluster's state for the header of every page and for the Cluster page. No request here needs a quorum. */
 
+import {
+  alarmsIn,
+  type ClusterReport,
+  type ClusterState,
+  type Finding,
+  findingsIn,
+  type LastHour,
+  viewsIn,
+} from "@etcd-ts/api/internal";
 import { Cell } from "../basics/cell.js";
 import type { Api } from "../gateway/api.js";
 import { Code, GatewayError, isCode } from "../gateway/gateway.js";
-import { alarmsIn, type ClusterReport, type ClusterState, type LastHour, viewsIn } from "./cluster-state.js";
-import { type Finding, findingsIn } from "./findings.js";
 import { type ClusterMember, nameOf, readMembers } from "./member-list.js";
 import { type MemberStatus, readStatus } from "./member-status.js";
 

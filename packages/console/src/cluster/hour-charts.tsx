@@ -1,9 +1,9 @@
+import type { ClusterState, LastHour } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatBytes, formatMoment, formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { Chart } from "../parts/chart.js";
-import type { ClusterState, LastHour } from "./cluster-state.js";
 import { nameOf } from "./member-list.js";
 
 export function HourCharts({ state }: { readonly state: ClusterState }): JSX.Element {

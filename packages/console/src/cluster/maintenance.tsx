@@ -1,5 +1,6 @@
 /** Maintenance tasks for users with the root role. Each says what it does before it runs. */
 
+import type { Alarm } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
@@ -7,7 +8,6 @@ import { formatBytes } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { ActionDialog, textIn } from "../parts/action-dialog.js";
 import { downloadBlob } from "../parts/download.js";
-import type { Alarm } from "./cluster-state.js";
 import type { MemberStatus } from "./member-status.js";
 import { readSnapshot } from "./snapshot.js";
 

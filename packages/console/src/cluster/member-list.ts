@@ -1,18 +1,10 @@
 /** The members of the cluster, as each of them knows it. */
 
-import { formatId } from "../basics/format.js";
+import type { ClusterMember } from "@etcd-ts/api/internal";
 import type { Api, WithHeader } from "../gateway/api.js";
 import type { RequestOptions } from "../gateway/gateway.js";
 
-export interface ClusterMember {
-  /** Decimal digits. */
-  readonly id: string;
-  /** Empty until it has started. */
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-  readonly clientUrls: readonly string[];
-  readonly isLearner: boolean;
-}
+export { type ClusterMember, nameOf } from "@etcd-ts/api/internal";
 
 interface WireMembers extends WithHeader {
   readonly members?: readonly {
@@ -38,11 +30,6 @@ function readMember(member: NonNullable<WireMembers["members"]>[number]): Cluste
     clientUrls: member.clientURLs ?? [],
     isLearner: member.isLearner === true,
   };
-}
-
-/** Its name, or what stands for it before it has one. */
-export function nameOf(member: ClusterMember): string {
-  return member.name || (member.peerUrls[0] ?? formatId(member.id));
 }
 
 /**

@@ -1,5 +1,7 @@
 /** Every member as it sees itself: its role, its connections, and how far its log goes. */
 
+import type { ClusterState, ReportedMember } from "@etcd-ts/api/internal";
+import { highestCommit, isUp, leaderOf } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
@@ -10,10 +12,8 @@ import { Table } from "../parts/table.js";
 import { addressOf } from "../place.js";
 import type { Words } from "../words.js";
 import { AddMember, MoveLeader, PromoteLearner, RemoveMember } from "./change-members.js";
-import type { ClusterState, ReportedMember } from "./cluster-state.js";
 import { useMayAdminister } from "./maintenance.js";
 import { consoleOf, nameOf } from "./member-list.js";
-import { highestCommit, isUp, leaderOf } from "./topology.js";
 
 const dialogs = { lead: MoveLeader, promote: PromoteLearner, remove: RemoveMember } as const;
 

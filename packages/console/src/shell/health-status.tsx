@@ -1,11 +1,11 @@
 /** The cluster's name, health and alarms in the header, and the warning that the data on the page may be stale. */
 
+import { clusterName } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatId } from "../basics/format.js";
 import { conditionOf } from "../cluster/diagnosis.js";
 import { consoleOf, nameOf } from "../cluster/member-list.js";
-import { clusterName } from "../cluster/topology.js";
 import { useConsole, useWords } from "../context.js";
 import { messageOf } from "../gateway/gateway.js";
 import { Notice } from "../parts/notice.js";

@@ -1,8 +1,8 @@
+import { isCurrent } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
 import { Diagnosis } from "../cluster/diagnosis.js";
-import { isCurrent } from "../cluster/findings.js";
 import { MembersTable } from "../cluster/members-table.js";
 import { useConsole, useWords } from "../context.js";
 import { messageOf } from "../gateway/gateway.js";

@@ -1,5 +1,6 @@
 /** The texts about the cluster's health, and about what to do in an outage. */
 
+import { diagnosisWords as english } from "@etcd-ts/api/internal";
 import { both } from "./both.js";
 
 export const healthWords = {
@@ -76,138 +77,84 @@ export const healthWords = {
   ),
 
   foundNoMember: both(
-    "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
+    english.foundNoMember,
     "所有端点的 /debug/vars 和 /metrics 都没有响应，错误详情见日志。请检查成员是否在运行，以及 etcd console 的 --endpoints 和证书是否正确。",
   ),
   foundNoQuorum: both(
-    (up: number, voters: number, quorum: number) =>
-      `${up} of ${voters} voting members ${up === 1 ? "is" : "are"} reachable, and a quorum needs ${quorum}. Writes and linearizable reads fail.`,
+    english.foundNoQuorum,
     (up, voters, quorum) =>
       `${voters} 个投票成员中有 ${up} 个可达，多数派需要 ${quorum} 个。写入和线性一致读都会失败。`,
   ),
-  foundNoLeader: both(
-    "Enough members are running, but none is the leader, so writes fail. An election normally takes a few seconds.",
-    "运行中的成员足够，但没有 leader，写入会失败。选举通常只需几秒。",
-  ),
-  lastLeaderWas: both(
-    (member: string, term: number) => `The last leader was ${member}, in term ${term}.`,
-    (member, term) => `上一任 leader 是 ${member}（任期 ${term}）。`,
-  ),
+  foundNoLeader: both(english.foundNoLeader, "运行中的成员足够，但没有 leader，写入会失败。选举通常只需几秒。"),
+  lastLeaderWas: both(english.lastLeaderWas, (member, term) => `上一任 leader 是 ${member}（任期 ${term}）。`),
   lastVoteWas: both(
-    (member: string, term: number) =>
-      `The last leader is not known; the last vote, in term ${term}, was for ${member}.`,
+    english.lastVoteWas,
     (member, term) => `上一任 leader 未知；最后一次投票（任期 ${term}）投给了 ${member}。`,
   ),
   foundIsolated: both(
-    (member: string) => `The cluster has a leader, but ${member} is not following it. Clients must use another member.`,
+    english.foundIsolated,
     (member) => `集群有 leader，但 ${member} 没有跟随它。客户端需要改用其他成员。`,
   ),
   foundCorrupt: both(
-    (member: string | undefined) =>
-      `CORRUPT alarm: ${member === undefined ? "the members' data differs" : `the data of ${member} is damaged or differs from the others'`}.`,
+    english.foundCorrupt,
     (member) =>
       `CORRUPT 警报：${member === undefined ? "各成员的数据不一致" : `${member} 的数据已损坏或与其他成员不一致`}。`,
   ),
-  foundNoSpace: both(
-    (member: string) => `NOSPACE alarm: ${member} has exceeded its quota. The cluster accepts only reads and deletes.`,
-    (member) => `NOSPACE 警报：${member} 已超出配额，集群只接受读取和删除。`,
-  ),
-  foundUnreachable: both(
-    (member: string) => `${member} is unreachable.`,
-    (member) => `${member} 不可达。`,
-  ),
+  foundNoSpace: both(english.foundNoSpace, (member) => `NOSPACE 警报：${member} 已超出配额，集群只接受读取和删除。`),
+  foundUnreachable: both(english.foundUnreachable, (member) => `${member} 不可达。`),
   foundQuarantined: both(
-    (member: string) =>
-      `${member} is quarantined: its data is damaged, and it refuses reads and writes. Clients must use other members.`,
+    english.foundQuarantined,
     (member) => `${member} 已被隔离：其数据已损坏，不再处理读写。客户端需要改用其他成员。`,
   ),
-  foundUnstarted: both(
-    (member: string) => `${member} was added but has never started.`,
-    (member) => `${member} 已添加，但从未启动。`,
-  ),
+  foundUnstarted: both(english.foundUnstarted, (member) => `${member} 已添加，但从未启动。`),
   foundUnresponsive: both(
-    (member: string, peers: string) =>
-      `${member} is not responding, although its peers still have connections to it: ${peers}.`,
+    english.foundUnresponsive,
     (member, peers) => `${member} 没有响应，但以下成员仍与它保持连接：${peers}。`,
   ),
   foundDisconnected: both(
-    (member: string, peer: string) => `${member} has no connection to ${peer}, although both are running.`,
+    english.foundDisconnected,
     (member, peer) => `${member} 与 ${peer} 都在运行，但彼此没有连接。`,
   ),
   foundNearQuota: both(
-    (share: string) => `The database uses ${share} of its quota. At 100% the cluster refuses writes.`,
+    english.foundNearQuota,
     (share) => `数据库已占用配额的 ${share}。达到 100% 后集群将不再接受写入。`,
   ),
-  foundBehind: both(
-    (member: string, entries: string) => `${member} is ${entries} log entries behind.`,
-    (member, entries) => `${member} 的日志落后 ${entries} 条。`,
-  ),
+  foundBehind: both(english.foundBehind, (member, entries) => `${member} 的日志落后 ${entries} 条。`),
   foundSlowDisk: both(
-    (time: string) => `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
+    english.foundSlowDisk,
     (time) => `WAL fsync 延迟为 ${time}，每次写入都要等待。正常应低于 10 ms。`,
   ),
   foundStalled: both(
-    (time: string) =>
-      `This member stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
+    english.foundStalled,
     (time) => `最近几分钟内，本成员曾停顿 ${time}。停顿过久会触发重新选举，请为它分配更多 CPU 时间。`,
   ),
 
   restoreQuorum: both(
-    (needed: number, members: string) =>
-      `Restart or reconnect at least ${needed} of: ${members}. Keep their data directories; the cluster then recovers by itself and loses nothing. To check them:`,
+    english.restoreQuorum,
     (needed, members) =>
       `重启或重新连通以下成员中的至少 ${needed} 个：${members}。保留其数据目录，集群即可自行恢复且不丢数据。检查命令：`,
   ),
   forceNewCluster: both(
-    (member: string) =>
-      `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest commit index of those reachable. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
+    english.forceNewCluster,
     (member) =>
       `仅当它们已永久丢失（而不只是与这里断开）时：停止所有成员，以可达成员中提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录添加其他成员。`,
   ),
-  checkLink: both(
-    (member: string) => `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
-    (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`,
-  ),
-  steps: both(
-    {
-      checkPeers:
-        "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
-      reclaim:
-        "Delete keys that you do not need, or raise --quota-backend-bytes. Then discard all history and reclaim the space:",
-      disarm: "Disarm the alarm:",
-      repairCopying: "It is repairing itself with a copy from another member, and will serve again. Check its disk.",
-      repairWaiting:
-        "It repairs itself as soon as a healthy member sends it a copy. Go on only if its log says that none can.",
-      replaceQuarantined:
-        "Stop it, move its data directory aside and check its disk. Then replace it, and start it with the settings that the second command prints:",
-      restoreBackup:
-        "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot.",
-      compareHashes: "Compare the members' hashes:",
-      replaceCorrupt:
-        "If the alarm stays, replace the member whose hash differs, and start it with an empty data directory:",
-      restart:
-        "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
-      replace:
-        "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
-      checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
-      startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",
-    },
-    {
-      checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
-      reclaim: "删除不需要的键，或调大 --quota-backend-bytes。然后清除全部历史并回收空间：",
-      disarm: "解除警报：",
-      repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
-      repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",
-      replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
-      restoreBackup: "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。",
-      compareHashes: "比较各成员的哈希：",
-      replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
-      restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
-      replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
-      checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
-      startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
-    },
-  ),
+  checkLink: both(english.checkLink, (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`),
+  steps: both(english.steps, {
+    checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
+    reclaim: "删除不需要的键，或调大 --quota-backend-bytes。然后清除全部历史并回收空间：",
+    disarm: "解除警报：",
+    repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
+    repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",
+    replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
+    restoreBackup: "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。",
+    compareHashes: "比较各成员的哈希：",
+    replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
+    restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
+    replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
+    checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
+    startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
+  }),
   addCertificates: both(
     "Add --cacert, --cert and --key to the commands as your cluster requires.",
     "请按集群的要求为命令加上 --cacert、--cert 和 --key。",

@@ -3,7 +3,17 @@
  * `packages/server/src/observability/cluster-report/report.ts` and `metrics/last-hour.ts`. Ids are decimal digits.
  */
 
-import type { ClusterMember } from "./member-list.js";
+import { formatId } from "./format.js";
+
+export interface ClusterMember {
+  /** Decimal digits. */
+  readonly id: string;
+  /** Empty until it has started. */
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+  readonly isLearner: boolean;
+}
 
 export interface Alarm {
   readonly memberId: string;
@@ -64,6 +74,11 @@ export interface ClusterState extends ClusterReport {
   readonly alarms: readonly Alarm[];
   /** Undefined when the member keeps none, as a Go member does. */
   readonly lastHour: LastHour | undefined;
+}
+
+/** Its name, or what stands for it before it has one. */
+export function nameOf(member: ClusterMember): string {
+  return member.name || (member.peerUrls[0] ?? formatId(member.id));
 }
 
 export function viewsIn({ members }: Pick<ClusterReport, "members">): readonly MemberView[] {

@@ -1,12 +1,11 @@
 /** What to do about a finding, as steps with the commands to run. */
 
-import { formatId } from "../basics/format.js";
-import { shellWord } from "../basics/shell.js";
-import type { Words } from "../words.js";
-import type { ClusterState, ReportedMember } from "./cluster-state.js";
+import { type ClusterState, nameOf, type ReportedMember } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
-import { nameOf } from "./member-list.js";
+import { formatId } from "./format.js";
+import { shellWord } from "./shell.js";
 import { bestSurvivor, isUp } from "./topology.js";
+import type { DiagnosisWords } from "./words.js";
 
 export interface Step {
   readonly text: string;
@@ -15,9 +14,19 @@ export interface Step {
 
 export interface RemedyContext {
   readonly state: ClusterState;
-  readonly words: Words;
+  readonly words: DiagnosisWords;
   readonly revision: number;
   readonly isAuthEnabled: boolean;
+  /** The beginnings of commands, with the reader's certificates and user. `endpoints` is a word of the shell. */
+  readonly tools?: { etcdctl(endpoints: string): string; readonly curl: string };
+  /** The flags with which a member was started, if they are known. */
+  readonly flagsOf?: (member: ReportedMember) => readonly string[] | undefined;
+}
+
+/** Members cannot be replaced without a quorum, so only the steps that restore it are offered then. */
+export function hasRemedy(findings: readonly Finding[], index: number): boolean {
+  if (findings.some(({ kind }) => kind === "noQuorum" || kind === "noLeader")) return index === 0;
+  return findings[index]?.kind !== "noSpace" || findings[index - 1]?.kind !== "noSpace";
 }
 
 export function remedyFor(finding: Finding, context: RemedyContext): readonly Step[] {
@@ -60,7 +69,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     case "unstarted":
       return [{ text: steps.startOrRemove, commands: [run(`member remove ${formatId(finding.member.id)}`)] }];
     case "disconnected":
-      return [{ text: words.checkLink(nameOf(finding.member)), commands: curl(finding.peer.peerUrls, "/version") }];
+      return [{ text: words.checkLink(nameOf(finding.member)), commands: curl("curl", finding.peer.peerUrls) }];
     default:
       return [];
   }
@@ -74,10 +83,8 @@ function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   if (survivor === undefined) return [restart];
   const name = survivor.name === "" ? variable("NAME") : shellWord(survivor.name);
   const directory = variable("DATA_DIR");
-  const commands = [
-    `cp -a ${directory} "\${DATA_DIR%/}.backup"`,
-    `etcd --force-new-cluster --name=${name} --data-dir=${directory}`,
-  ];
+  const flags = context.flagsOf?.(survivor)?.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${directory}`;
+  const commands = [`cp -a ${directory} "\${DATA_DIR%/}.backup"`, `etcd --force-new-cluster ${flags}`];
   return [restart, { text: words.forceNewCluster(nameOf(survivor)), commands }];
 }
 
@@ -100,27 +107,32 @@ function replacement(context: RemedyContext, member: ReportedMember): readonly s
 }
 
 /** Commands that show whether members respond. They work without a quorum, which signing in does not. */
-function checks({ isAuthEnabled }: RemedyContext, members: readonly ReportedMember[]): readonly string[] {
+function checks(context: RemedyContext, members: readonly ReportedMember[]): readonly string[] {
+  const program = context.tools?.curl ?? "curl";
   const urls = members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
-  if (urls.length === 0) return [`curl --max-time 5 "${variable("MEMBER_URL").slice(1, -1)}/version"`];
-  if (isAuthEnabled) return urls.flatMap((url) => curl([url], "/version"));
-  return [`etcdctl --endpoints=${shellWord(urls.join(","))} endpoint status --write-out=table`];
+  if (urls.length === 0) return [`${program} --max-time 5 "${variable("MEMBER_URL").slice(1, -1)}/version"`];
+  if (context.isAuthEnabled) return urls.flatMap((url) => curl(program, [url]));
+  return [`${etcdctlAt(context, shellWord(urls.join(",")))} endpoint status --write-out=table`];
 }
 
-function curl([url]: readonly string[], path: string): readonly string[] {
-  return url === undefined ? [] : [`curl --max-time 5 --url ${shellWord(url + path)}`];
+function curl(program: string, [url]: readonly string[]): readonly string[] {
+  return url === undefined ? [] : [`${program} --max-time 5 --url ${shellWord(`${url}/version`)}`];
 }
 
 /** A command for the voters that respond, other than `except`. */
-function etcdctl({ state, isAuthEnabled }: RemedyContext, command: string, except?: ReportedMember): string {
-  const urls = state.members
+export function etcdctl(context: RemedyContext, command: string, except?: ReportedMember): string {
+  const urls = context.state.members
     .filter((member) => member !== except && member.probe.kind === "responded" && !member.isLearner)
     .flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
   const endpoints = urls.length === 0 ? variable("ENDPOINTS") : shellWord(urls.join(","));
-  return `etcdctl --endpoints=${endpoints}${isAuthEnabled ? " --user=root" : ""} ${command}`;
+  return `${etcdctlAt(context, endpoints)} ${command}`;
 }
 
-/** For what the console cannot know. The shell refuses to run the command while the variable is not set. */
+function etcdctlAt({ tools, isAuthEnabled }: RemedyContext, endpoints: string): string {
+  return tools?.etcdctl(endpoints) ?? `etcdctl --endpoints=${endpoints}${isAuthEnabled ? " --user=root" : ""}`;
+}
+
+/** For what is not known here. The shell refuses to run the command while the variable is not set. */
 function variable(name: string): string {
   return `"\${${name}:?}"`;
 }

@@ -1,8 +1,7 @@
 /** Conclusions from the members' views: who is up, who leads, and whose log goes furthest. */
 
-import { formatId } from "../basics/format.js";
-import { type ClusterReport, type ReportedMember, viewsIn } from "./cluster-state.js";
-import { nameOf } from "./member-list.js";
+import { type ClusterReport, nameOf, type ReportedMember, viewsIn } from "./cluster-state.js";
+import { formatId } from "./format.js";
 
 /** The members that have a working connection to this one. */
 export function witnessesOf({ members }: ClusterReport, { id }: ReportedMember): readonly ReportedMember[] {

@@ -1,7 +1,6 @@
 /** What is wrong with a cluster, the worst first. */
 
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
-import type { MemberStatus } from "./member-status.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
 
 export type Finding =
@@ -20,6 +19,12 @@ export type Finding =
   | { readonly kind: "nearQuota"; readonly share: number }
   | { readonly kind: "behind"; readonly member: ReportedMember; readonly entries: number }
   | { readonly kind: "slowDisk" | "stalled"; readonly seconds: number };
+
+/** What counts towards a member's quota. A quota of 0 is not known. */
+export interface QuotaUse {
+  readonly sizeBytes: number;
+  readonly quotaBytes: number;
+}
 
 /** Nothing can be written, or data is wrong. */
 const severe = ["noMember", "noQuorum", "noLeader", "isolated", "corrupt", "noSpace"] as const;
@@ -47,7 +52,7 @@ const recentSamples = 18;
 /** An idle member has samples only for the intervals in which it wrote. */
 const syncSamplesMin = 6;
 
-export function findingsIn(state: ClusterState, status: MemberStatus | undefined): readonly Finding[] {
+export function findingsIn(state: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
   if (viewsIn(state).length === 0) return [{ kind: "noMember" }];
   const alarms = state.alarms.map(
     ({ kind, memberId }): Finding => ({ kind: kind === "CORRUPT" ? "corrupt" : "noSpace", memberId }),
@@ -93,7 +98,7 @@ function memberFindings(state: ClusterState, member: ReportedMember): readonly F
   return findings;
 }
 
-function resourceFindings({ alarms, lastHour }: ClusterState, status: MemberStatus | undefined): readonly Finding[] {
+function resourceFindings({ alarms, lastHour }: ClusterState, status: QuotaUse | undefined): readonly Finding[] {
   const findings: Finding[] = [];
   const share = status === undefined || status.quotaBytes <= 0 ? 0 : status.sizeBytes / status.quotaBytes;
   const isFull = alarms.some(({ kind }) => kind === "NOSPACE");

@@ -1,10 +1,16 @@
 import { expect, test } from "vitest";
-import { wordsIn } from "../words.js";
-import { alarmsIn, type ClusterState, type LastHour, type MemberView, type ReportedMember } from "./cluster-state.js";
-import { findingsIn } from "./findings.js";
-import type { MemberStatus } from "./member-status.js";
-import { remedyFor } from "./remedies.js";
-import { clusterName, lastLeaderOf } from "./topology.js";
+import {
+  alarmsIn,
+  type ClusterState,
+  clusterName,
+  diagnosisWords,
+  findingsIn,
+  type LastHour,
+  lastLeaderOf,
+  type MemberView,
+  type ReportedMember,
+  remedyFor,
+} from "../internal.js";
 
 const listed = (id: string) => ({
   id,
@@ -38,7 +44,7 @@ const stateOf = (members: readonly ReportedMember[], change: Partial<ClusterStat
   ...{ members, ...change },
 });
 const kinds = (state: ClusterState, sizeBytes = 10) =>
-  findingsIn(state, { sizeBytes, quotaBytes: 100 } as MemberStatus)
+  findingsIn(state, { sizeBytes, quotaBytes: 100 })
     .map(({ kind }) => kind)
     .join(" ");
 const leaderless = { leader: "0" };
@@ -95,7 +101,7 @@ test("the last leader is the one of the highest term, or else the last vote", ()
 
 function commands(members: readonly ReportedMember[]) {
   const state = stateOf(members);
-  const context = { state, words: wordsIn("en"), revision: 7, isAuthEnabled: false };
+  const context = { state, words: diagnosisWords, revision: 7, isAuthEnabled: false };
   return findingsIn(state, undefined)
     .slice(0, 1)
     .flatMap((finding) => remedyFor(finding, context).flatMap((step) => step.commands));

@@ -1,0 +1,49 @@
+/** A finding as a sentence. */
+
+import { type ClusterState, nameOf } from "./cluster-state.js";
+import { type Finding, quorumOf } from "./findings.js";
+import { formatMoment } from "./format.js";
+import { lastLeaderOf, nameOfId } from "./topology.js";
+import type { DiagnosisWords } from "./words.js";
+
+export function sentence(finding: Finding, state: ClusterState, words: DiagnosisWords): string {
+  const name = "member" in finding ? nameOf(finding.member) : "";
+  switch (finding.kind) {
+    case "noMember":
+      return words.foundNoMember;
+    case "noQuorum":
+      return `${words.foundNoQuorum(finding.up, finding.voters, quorumOf(finding.voters))} ${lastLeader(state, words)}`;
+    case "noLeader":
+      return `${words.foundNoLeader} ${lastLeader(state, words)}`;
+    case "isolated":
+      return words.foundIsolated(nameOfId(state, state.servedBy));
+    case "corrupt":
+      return words.foundCorrupt(finding.memberId === "0" ? undefined : nameOfId(state, finding.memberId));
+    case "noSpace":
+      return words.foundNoSpace(nameOfId(state, finding.memberId));
+    case "unreachable":
+      return words.foundUnreachable(name);
+    case "quarantined":
+      return words.foundQuarantined(name);
+    case "unstarted":
+      return words.foundUnstarted(name);
+    case "unresponsive":
+      return words.foundUnresponsive(name, finding.witnesses.map(nameOf).join(", "));
+    case "disconnected":
+      return words.foundDisconnected(name, nameOf(finding.peer));
+    case "nearQuota":
+      return words.foundNearQuota(`${Math.round(finding.share * 100)}%`);
+    case "behind":
+      return words.foundBehind(name, String(finding.entries));
+    case "slowDisk":
+      return words.foundSlowDisk(formatMoment(finding.seconds));
+    case "stalled":
+      return words.foundStalled(formatMoment(finding.seconds));
+  }
+}
+
+function lastLeader(state: ClusterState, words: DiagnosisWords): string {
+  const last = lastLeaderOf(state);
+  if (last === undefined) return "";
+  return (last.isCertain ? words.lastLeaderWas : words.lastVoteWas)(nameOfId(state, last.id), last.term);
+}

@@ -1,0 +1,65 @@
+/** The English texts of findings and their remedies. The console adds translations. */
+
+export const diagnosisWords = {
+  foundNoMember:
+    "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
+  foundNoQuorum: (up: number, voters: number, quorum: number): string =>
+    `${up} of ${voters} voting members ${up === 1 ? "is" : "are"} reachable, and a quorum needs ${quorum}. Writes and linearizable reads fail.`,
+  foundNoLeader:
+    "Enough members are running, but none is the leader, so writes fail. An election normally takes a few seconds.",
+  lastLeaderWas: (member: string, term: number): string => `The last leader was ${member}, in term ${term}.`,
+  lastVoteWas: (member: string, term: number): string =>
+    `The last leader is not known; the last vote, in term ${term}, was for ${member}.`,
+  foundIsolated: (member: string): string =>
+    `The cluster has a leader, but ${member} is not following it. Clients must use another member.`,
+  foundCorrupt: (member: string | undefined): string =>
+    `CORRUPT alarm: ${member === undefined ? "the members' data differs" : `the data of ${member} is damaged or differs from the others'`}.`,
+  foundNoSpace: (member: string): string =>
+    `NOSPACE alarm: ${member} has exceeded its quota. The cluster accepts only reads and deletes.`,
+  foundUnreachable: (member: string): string => `${member} is unreachable.`,
+  foundQuarantined: (member: string): string =>
+    `${member} is quarantined: its data is damaged, and it refuses reads and writes. Clients must use other members.`,
+  foundUnstarted: (member: string): string => `${member} was added but has never started.`,
+  foundUnresponsive: (member: string, peers: string): string =>
+    `${member} is not responding, although its peers still have connections to it: ${peers}.`,
+  foundDisconnected: (member: string, peer: string): string =>
+    `${member} has no connection to ${peer}, although both are running.`,
+  foundNearQuota: (share: string): string =>
+    `The database uses ${share} of its quota. At 100% the cluster refuses writes.`,
+  foundBehind: (member: string, entries: string): string => `${member} is ${entries} log entries behind.`,
+  foundSlowDisk: (time: string): string =>
+    `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
+  foundStalled: (time: string): string =>
+    `This member stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
+  restoreQuorum: (needed: number, members: string): string =>
+    `Restart or reconnect at least ${needed} of: ${members}. Keep their data directories; the cluster then recovers by itself and loses nothing. To check them:`,
+  forceNewCluster: (member: string): string =>
+    `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest commit index of those reachable. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
+  checkLink: (member: string): string =>
+    `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
+  steps: {
+    checkPeers:
+      "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
+    reclaim:
+      "Delete keys that you do not need, or raise --quota-backend-bytes. Then discard all history and reclaim the space:",
+    disarm: "Disarm the alarm:",
+    repairCopying: "It is repairing itself with a copy from another member, and will serve again. Check its disk.",
+    repairWaiting:
+      "It repairs itself as soon as a healthy member sends it a copy. Go on only if its log says that none can.",
+    replaceQuarantined:
+      "Stop it, move its data directory aside and check its disk. Then replace it, and start it with the settings that the second command prints:",
+    restoreBackup:
+      "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot.",
+    compareHashes: "Compare the members' hashes:",
+    replaceCorrupt:
+      "If the alarm stays, replace the member whose hash differs, and start it with an empty data directory:",
+    restart:
+      "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
+    replace:
+      "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
+    checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
+    startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",
+  },
+};
+
+export type DiagnosisWords = typeof diagnosisWords;

@@ -1,0 +1,40 @@
+/** The diagnosis of a cluster, which the console and `etcdctl doctor` share. Not promised to users. */
+
+export {
+  type Alarm,
+  alarmsIn,
+  type ClusterMember,
+  type ClusterReport,
+  type ClusterState,
+  type Figures,
+  type LastHour,
+  type MemberView,
+  nameOf,
+  type ReportedMember,
+  viewsIn,
+} from "./diagnosis/cluster-state.js";
+export { knownPeersIn, samples, viewIn } from "./diagnosis/exposed-view.js";
+export {
+  type Finding,
+  findingsIn,
+  isCurrent,
+  isSevere,
+  type QuotaUse,
+  quorumOf,
+  type SevereKind,
+} from "./diagnosis/findings.js";
+export { formatId, formatMoment } from "./diagnosis/format.js";
+export { etcdctl, hasRemedy, type RemedyContext, remedyFor, type Step } from "./diagnosis/remedies.js";
+export { sentence } from "./diagnosis/sentences.js";
+export { shellWord } from "./diagnosis/shell.js";
+export {
+  bestSurvivor,
+  clusterName,
+  highestCommit,
+  isUp,
+  lastLeaderOf,
+  leaderOf,
+  nameOfId,
+  witnessesOf,
+} from "./diagnosis/topology.js";
+export { type DiagnosisWords, diagnosisWords } from "./diagnosis/words.js";
