@@ -21,15 +21,25 @@ export {
   isSevere,
   type QuotaUse,
   quorumOf,
+  quotaShareMax,
   type SevereKind,
+  syncSecondsMax,
 } from "./diagnosis/findings.js";
 export { formatId, formatMoment } from "./diagnosis/format.js";
-export { etcdctl, hasRemedy, type RemedyContext, remedyFor, type Step } from "./diagnosis/remedies.js";
+export {
+  type CommandLine,
+  etcdctl,
+  hasRemedy,
+  type RemedyContext,
+  remedyFor,
+  type Step,
+} from "./diagnosis/remedies.js";
 export { sentence } from "./diagnosis/sentences.js";
 export { shellWord } from "./diagnosis/shell.js";
 export {
   bestSurvivor,
   clusterName,
+  hasAutoMembership,
   highestCommit,
   isUp,
   lastLeaderOf,

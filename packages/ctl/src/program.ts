@@ -10,6 +10,7 @@ import { checkCommand } from "./commands/check.js";
 import { compactionCommand } from "./commands/compaction.js";
 import { completionCommand } from "./commands/completion.js";
 import { delCommand } from "./commands/del.js";
+import { doctorCommand } from "./commands/doctor.js";
 import { electCommand } from "./commands/elect.js";
 import { endpointCommand } from "./commands/endpoint.js";
 import { getCommand } from "./commands/get.js";
@@ -70,6 +71,7 @@ const root: Command = {
     spaceCommand,
     quotaCommand,
     topCommand,
+    doctorCommand,
     makeMirrorCommand,
     lockCommand,
     electCommand,

@@ -35,6 +35,21 @@ export interface MemberView {
   readonly repair?: "waiting" | "copying" | "unsupported" | "no-healthy-peer" | undefined;
   readonly connected: readonly string[];
   readonly alarms: readonly Alarm[];
+  /** Absent without `--join`. */
+  readonly autoMembership?: AutoMembership | undefined;
+}
+
+export interface AutoMembership {
+  readonly clusterSize: number;
+  /** On the leader: why the next step is held back. */
+  readonly waitingFor?: string | undefined;
+  /** The last steps that this member took, oldest first. `time` is Unix time in milliseconds. */
+  readonly steps: readonly {
+    readonly time: number;
+    readonly step: string;
+    readonly memberId: string;
+    readonly name: string;
+  }[];
 }
 
 export interface ReportedMember extends ClusterMember {

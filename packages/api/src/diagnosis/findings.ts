@@ -42,9 +42,9 @@ export function isCurrent({ kind }: Finding): boolean {
 
 /** Followers are this far behind for a moment whenever much is written. */
 const entriesBehindMax = 5000;
-const quotaShareMax = 0.8;
+export const quotaShareMax = 0.8;
 /** A heartbeat interval: a slower fsync delays every write noticeably. */
-const syncSecondsMax = 0.1;
+export const syncSecondsMax = 0.1;
 /** An election timeout: a member that is silent for so long counts as failed. */
 const delaySecondsMax = 1;
 /** Samples of the last minutes, of ten seconds each. */

@@ -4,7 +4,7 @@ import { type ClusterState, nameOf, type ReportedMember } from "./cluster-state.
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
 import { shellWord } from "./shell.js";
-import { bestSurvivor, isUp } from "./topology.js";
+import { bestSurvivor, hasAutoMembership, isUp } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
 export interface Step {
@@ -19,8 +19,13 @@ export interface RemedyContext {
   readonly isAuthEnabled: boolean;
   /** The beginnings of commands, with the reader's certificates and user. `endpoints` is a word of the shell. */
   readonly tools?: { etcdctl(endpoints: string): string; readonly curl: string };
-  /** The flags with which a member was started, if they are known. */
-  readonly flagsOf?: (member: ReportedMember) => readonly string[] | undefined;
+  /** How a member was started, if that is known. */
+  readonly commandLineOf?: (member: ReportedMember) => CommandLine | undefined;
+}
+
+export interface CommandLine {
+  readonly flags: readonly string[];
+  readonly dataDir: string;
 }
 
 /** Members cannot be replaced without a quorum, so only the steps that restore it are offered then. */
@@ -48,7 +53,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       const member = state.members.find(({ id }) => id === finding.memberId);
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
-        { text: steps.replaceCorrupt, commands: member === undefined ? [] : replacement(context, member) },
+        replacementStep(context, steps.replaceCorrupt, member),
         { text: steps.disarm, commands: [etcdctl(context, "alarm disarm", member)] },
       ];
     }
@@ -56,17 +61,18 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       const repair = finding.member.probe.view?.repair;
       if (repair === "copying") return [{ text: steps.repairCopying, commands: [] }];
       if (repair === "no-healthy-peer") return [{ text: steps.restoreBackup, commands: [] }];
-      const replace = { text: steps.replaceQuarantined, commands: replacement(context, finding.member) };
+      const replace = replacementStep(context, steps.replaceQuarantined, finding.member);
       return repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }, replace] : [replace];
     }
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },
-        { text: steps.replace, commands: replacement(context, finding.member) },
+        replacementStep(context, steps.replace, finding.member),
       ];
     case "unresponsive":
       return [{ text: steps.checkProcess, commands: checks(context, [finding.member]) }];
     case "unstarted":
+      if (hasAutoMembership(state)) return [];
       return [{ text: steps.startOrRemove, commands: [run(`member remove ${formatId(finding.member.id)}`)] }];
     case "disconnected":
       return [{ text: words.checkLink(nameOf(finding.member)), commands: curl("curl", finding.peer.peerUrls) }];
@@ -82,9 +88,12 @@ function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   const survivor = bestSurvivor(state);
   if (survivor === undefined) return [restart];
   const name = survivor.name === "" ? variable("NAME") : shellWord(survivor.name);
-  const directory = variable("DATA_DIR");
-  const flags = context.flagsOf?.(survivor)?.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${directory}`;
-  const commands = [`cp -a ${directory} "\${DATA_DIR%/}.backup"`, `etcd --force-new-cluster ${flags}`];
+  const known = context.commandLineOf?.(survivor);
+  const directory = known === undefined ? variable("DATA_DIR") : shellWord(known.dataDir);
+  const copy =
+    known === undefined ? `"\${DATA_DIR%/}.backup"` : shellWord(`${known.dataDir.replace(/\/+$/, "")}.backup`);
+  const flags = known?.flags.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${directory}`;
+  const commands = [`cp -a ${directory} ${copy}`, `etcd --force-new-cluster ${flags}`];
   return [restart, { text: words.forceNewCluster(nameOf(survivor)), commands }];
 }
 
@@ -94,6 +103,11 @@ function reclaimSteps(context: RemedyContext): readonly Step[] {
     etcdctl(context, `--command-timeout=10m ${command}`),
   );
   return [{ text: context.words.steps.reclaim, commands }];
+}
+
+function replacementStep(context: RemedyContext, text: string, member: ReportedMember | undefined): Step {
+  if (hasAutoMembership(context.state)) return { text: context.words.steps.replaceAutomatically, commands: [] };
+  return { text, commands: member === undefined ? [] : replacement(context, member) };
 }
 
 function replacement(context: RemedyContext, member: ReportedMember): readonly string[] {

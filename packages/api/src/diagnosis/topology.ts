@@ -48,6 +48,10 @@ export function bestSurvivor({ members }: ClusterReport): ReportedMember | undef
     .sort((a, b) => committed(b) - committed(a))[0];
 }
 
+export function hasAutoMembership(report: ClusterReport): boolean {
+  return viewsIn(report).some(({ autoMembership }) => autoMembership !== undefined);
+}
+
 export function nameOfId({ members }: ClusterReport, id: string): string {
   const member = members.find((each) => each.id === id);
   return member === undefined ? formatId(id) : nameOf(member);

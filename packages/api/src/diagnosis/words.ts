@@ -57,6 +57,8 @@ export const diagnosisWords = {
       "Check its process and network. If it is restarted with its data directory, it catches up by itself. To check it:",
     replace:
       "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
+    replaceAutomatically:
+      "Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again. It rejoins by itself under a new ID.",
     checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
     startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",
   },

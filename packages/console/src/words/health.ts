@@ -152,6 +152,8 @@ export const healthWords = {
     replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
     restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
     replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
+    replaceAutomatically:
+      "仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后重新启动。它会以新的 ID 自动重新加入。",
     checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
     startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
   }),

@@ -1,0 +1,115 @@
+/** The checks of quorum, members and alarms. The findings and their remedies are those of the console. */
+
+import {
+  bestSurvivor,
+  diagnosisWords,
+  type Finding,
+  findingsIn,
+  formatId,
+  hasAutoMembership,
+  hasRemedy,
+  isSevere,
+  leaderOf,
+  nameOf,
+  nameOfId,
+  type RemedyContext,
+  remedyFor,
+  sentence,
+  viewsIn,
+} from "@etcd-ts/api/internal";
+import { gauge } from "./metric-values.js";
+import { type CheckResult, result } from "./result.js";
+import type { Survey } from "./survey.js";
+
+const checkNames: Partial<Record<Finding["kind"], string>> = {
+  noQuorum: "quorum",
+  noLeader: "quorum",
+  corrupt: "alarms",
+  noSpace: "alarms",
+};
+
+export function checkAvailability(survey: Survey, shared: RemedyContext): readonly CheckResult[] {
+  const { state } = survey;
+  if (viewsIn(state).length === 0) return [noMember(survey)];
+  const words = { ...diagnosisWords, forceNewCluster: (name: string) => forceNewCluster(name, survey, shared) };
+  const context = { ...shared, words };
+  const findings = findingsIn(state, undefined);
+  const results = findings.map((finding, index) => {
+    const error = "member" in finding ? finding.member.probe.error : undefined;
+    return result(
+      checkNames[finding.kind] ?? "members",
+      // Clients can use the other members while one is isolated.
+      isSevere(finding.kind) && finding.kind !== "isolated" ? "critical" : "warning",
+      sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
+      ...(hasRemedy(findings, index) ? remedyFor(finding, context) : []),
+    );
+  });
+  const leader = leaderOf(state);
+  const leadership = leader === undefined ? [] : [result("quorum", "ok", `${nameOfId(state, leader)} is the leader.`)];
+  return [...leadership, ...results, ...checkEndpoints(survey), ...checkSize(survey)];
+}
+
+function noMember({ given, state }: Survey): CheckResult {
+  const running = state.members.filter(({ probe }) => probe.kind === "responded").map(nameOf);
+  if (running.length > 0) {
+    const message = `Of ${state.members.length} members, these respond at their peer ports: ${running.join(", ")}. Go etcd does not give its state there.`;
+    return result("quorum", "critical", message, { text: "Start the others, or give client URLs.", commands: [] });
+  }
+  const errors = given.map(({ endpoint, error = "it is not a member" }) => `${endpoint}: ${error}`);
+  const text =
+    "Check that the members are running, and check --endpoints and the certificates. A member that has had no quorum " +
+    "since its start accepts connections but does not respond: give its peer URL as --endpoints, with a peer certificate if it needs one.";
+  return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
+}
+
+function forceNewCluster(name: string, { state, probes }: Survey, { commandLineOf }: RemedyContext): string {
+  const survivor = bestSurvivor(state);
+  const revision = gauge(probes.get(survivor?.id ?? "")?.metrics, "etcd_debugging_mvcc_current_revision");
+  const position = `index ${survivor?.probe.view?.committedIndex}${revision ? ` (revision ${revision})` : ""}`;
+  const settings =
+    survivor && commandLineOf?.(survivor)
+      ? "in its usual directory and environment"
+      : "with DATA_DIR set and its usual URL and TLS settings added";
+  const others = hasAutoMembership(state)
+    ? "start the others with empty data directories"
+    : "add the others with empty data directories";
+  return (
+    `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${name}, ` +
+    `which has the highest commit index of those reachable. This loses every write after ${position}, even if it was acknowledged, ` +
+    `and later writes reuse those revisions, so restart clients that watch. Run the commands on its host, ${settings}. ` +
+    `Afterwards restart it without --force-new-cluster, and ${others}.`
+  );
+}
+
+function checkEndpoints({ given, state, probes }: Survey): readonly CheckResult[] {
+  const results = given.flatMap(({ endpoint, view, error, clusterId = state.clusterId }) => {
+    if (view !== undefined && (clusterId !== state.clusterId || !probes.has(view.id))) {
+      const message = `${endpoint} is member ${formatId(view.id)}, which does not belong to this cluster. Clients that use both see different data.`;
+      return [result("endpoints", "critical", message)];
+    }
+    const isReported = state.members.some(({ probe, clientUrls }) => probe.error && clientUrls.includes(endpoint));
+    return error === undefined || isReported
+      ? []
+      : [result("endpoints", "warning", `${endpoint} does not respond: ${error}.`)];
+  });
+  if (given.some(({ members }) => members !== undefined) || state.members.every(({ name }) => name !== ""))
+    return results;
+  const why = "With authentication on, it needs a client certificate, or --user and a quorum";
+  return [...results, result("endpoints", "unknown", `No member list was given, so members are shown by ID. ${why}.`)];
+}
+
+function checkSize({ state }: Survey): readonly CheckResult[] {
+  const automatic = viewsIn(state).flatMap(({ autoMembership }) => autoMembership ?? []);
+  if (automatic.length === 0) return [];
+  const size = Math.max(...automatic.map(({ clusterSize }) => clusterSize));
+  const voters = state.members.filter(({ isLearner }) => !isLearner).length;
+  const waiting = automatic.find(({ waitingFor }) => waitingFor)?.waitingFor;
+  const message = `Membership is automatic: ${voters} voting members of the configured ${size}.`;
+  return [
+    result(
+      "size",
+      voters === size ? "ok" : "warning",
+      waiting ? `${message} The next step waits: ${waiting}` : message,
+    ),
+  ];
+}

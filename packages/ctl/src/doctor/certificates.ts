@@ -1,0 +1,75 @@
+/** Reads the certificates that the members present and the one that etcdctl presents. */
+
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import type { TLSSocket } from "node:tls";
+import { nameOf } from "@etcd-ts/api/internal";
+import { clientTlsSource, dial, inForeground } from "@etcd-ts/grpc/internal";
+import type { Connected } from "../context.js";
+import { httpUrlOf } from "./endpoint-probe.js";
+import type { Survey } from "./survey.js";
+
+export interface Validity {
+  /** Whose it is, as the subject of a sentence. */
+  readonly owner: string;
+  /** Unix time in milliseconds. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+const urlsMax = 64;
+
+/** Addresses that do not respond are left out. */
+export async function readCertificates({ state, given }: Survey, connected: Connected): Promise<readonly Validity[]> {
+  const owners = new Map<string, string>();
+  const add = (endpoint: string, owner: string): void => {
+    const url = httpUrlOf(endpoint, connected);
+    if (url?.protocol === "https:") owners.set(url.origin, owner);
+  };
+  for (const { endpoint } of given) add(endpoint, `The certificate at ${endpoint}`);
+  for (const member of state.members) {
+    for (const url of member.clientUrls) add(url, `The server certificate of ${nameOf(member)}`);
+    for (const url of member.peerUrls) add(url, `The peer certificate of ${nameOf(member)}`);
+  }
+  const presented = await Promise.all(
+    [...owners].slice(0, urlsMax).map(async ([origin, owner]) => {
+      const certificate = await inForeground(presentedAt(new URL(origin), connected)).catch(() => undefined);
+      return certificate === undefined ? [] : [validityOf(owner, certificate)];
+    }),
+  );
+  const { cert, certFile, ca } = connected.tls ?? {};
+  const own = certificatesIn(certFile === undefined ? cert : readFileSync(certFile));
+  // During a rotation the file holds the old authority beside the new one.
+  const authorities = certificatesIn(ca).map((each) => validityOf("The authority of --cacert", each));
+  return [
+    ...presented.flat(),
+    ...own.map((each) => validityOf("The certificate of --cert", each)),
+    ...authorities.sort((a, b) => b.toMs - a.toMs).slice(0, 1),
+  ];
+}
+
+/** It is not verified, so that an expired one can be reported. Nothing is sent over the connection. */
+async function presentedAt(url: URL, { tls, timed }: Connected): Promise<X509Certificate | undefined> {
+  const target = { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port || 443) };
+  const socket = dial(target, clientTlsSource({ ...tls, insecureSkipVerify: true })()) as TLSSocket;
+  // A port that wants another client certificate refuses the connection after it has shown its own.
+  socket.on("error", () => socket.destroy());
+  try {
+    await once(socket, "secureConnect", { signal: AbortSignal.timeout(timed.timeoutMs) });
+    return socket.getPeerX509Certificate();
+  } finally {
+    socket.destroy();
+  }
+}
+
+function certificatesIn(pem: string | Uint8Array = ""): readonly X509Certificate[] {
+  const blocks = Buffer.from(pem)
+    .toString()
+    .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
+  return (blocks ?? []).map((block) => new X509Certificate(block));
+}
+
+function validityOf(owner: string, { validFrom, validTo }: X509Certificate): Validity {
+  return { owner, fromMs: Date.parse(validFrom), toMs: Date.parse(validTo) };
+}

@@ -1,0 +1,104 @@
+import { diagnosisWords } from "@etcd-ts/api/internal";
+import { expect, test } from "vitest";
+import { checkCertificates, checkMetrics, checkVersions } from "./condition.js";
+import { commandLineIn } from "./endpoint-probe.js";
+import { diagnosisText } from "./output.js";
+
+const day = 86_400;
+const now = 100 * day;
+const member = (name, version = "3.7.5") => ({
+  ...{ id: "1", name, peerUrls: [], clientUrls: ["http://c"], isLearner: false },
+  probe: { kind: "responded", view: { id: "1", version, leader: "1", term: 2, committedIndex: 3, connected: [] } },
+});
+
+function severityOf(check, values, words = []) {
+  const members = [member("m1")];
+  const metrics = Object.entries(values).map(([name, value]) => `${name} ${value}\n`);
+  const context = { state: { members, alarms: [] }, words: diagnosisWords, revision: 5, isAuthEnabled: false };
+  return checkMetrics([{ member: members[0], metrics: metrics.join(""), arguments: words }], context, now * 1000)
+    .flatMap((each) => (each.check === check ? each.severity : []))
+    .join(" ");
+}
+
+const syncs = (fast, all) => ({
+  'etcd_disk_wal_fsync_duration_seconds_bucket{le="0.008"}': fast,
+  'etcd_disk_wal_fsync_duration_seconds_bucket{le="0.128"}': fast,
+  'etcd_disk_wal_fsync_duration_seconds_bucket{le="+Inf"}': all,
+  etcd_disk_wal_fsync_duration_seconds_count: all,
+});
+const sizes = {
+  etcd_server_quota_backend_bytes: "1e+06",
+  etcd_mvcc_db_total_size_in_bytes: 900_000,
+  etcd_mvcc_db_total_size_in_use_in_bytes: 500_000,
+};
+const history = (compacted, lastDaysAgo, keys = 10) => ({
+  etcd_debugging_mvcc_current_revision: 50_000,
+  etcd_debugging_mvcc_compact_revision: compacted,
+  etcd_debugging_mvcc_keys_total: keys,
+  etcd_debugging_mvcc_db_compaction_last: now - lastDaysAgo * day,
+});
+
+test.each([
+  ["disk", syncs(995, 1000), "ok"],
+  ["disk", syncs(980, 1000), "warning"],
+  ["disk", syncs(9, 10), "unknown"],
+  ["disk", syncs(0, 0), "unknown"],
+  // Only Go etcd counts free pages.
+  ["quota", sizes, "warning"],
+  ["quota", { ...sizes, etcd_ts_quarantined: 0 }, "ok"],
+  ["compaction", history(-1, 100), "warning"],
+  ["compaction", history(-1, 100, 45_000), "ok"],
+  ["compaction", history(5, 0.5), "ok"],
+  ["compaction", history(5, 2), "warning"],
+  ["compaction", { ...history(-1, 100), etcd_ts_auto_compaction_enabled: 1 }, "ok"],
+  ["backup", {}, "unknown"],
+  ["backup", { etcd_ts_backup_failures_total: 2 }, "warning"],
+  ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 60 }, "ok"],
+  ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 2 * day }, "warning"],
+  ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 90, etcd_ts_backup_lag_seconds: 90 }, "warning"],
+])("%s of %j is %s", (check, values, expected) => {
+  expect(severityOf(check, values)).toBe(expected);
+});
+
+test("a Go member's retention is read from its arguments", () => {
+  expect(severityOf("compaction", history(-1, 100), ["--auto-compaction-retention=1h"])).toBe("ok");
+  expect(severityOf("compaction", history(-1, 100), ["--auto-compaction-retention=0"])).toBe("warning");
+});
+
+test.each([
+  [-300, 65, "ok"],
+  [-340, 25, "warning"],
+  [-65, 25, "ok"],
+  [-80, 10, "warning"],
+  [-90, -1, "critical"],
+  [1, 90, "critical"],
+])("a certificate for the days %d to %d is %s", (from, to, expected) => {
+  const results = checkCertificates([{ owner: "It", fromMs: from * day * 1000, toMs: to * day * 1000 }], 0);
+  expect(results.map(({ severity }) => severity)).toEqual([expected]);
+});
+
+test("different versions are named", () => {
+  expect(checkVersions([member("a"), member("b", "3.6.1")])).toMatchObject([
+    { severity: "warning", message: expect.stringContaining("a 3.7.5, b 3.6.1") },
+  ]);
+});
+
+test("a member's arguments are offered only if they can start it again", () => {
+  expect(commandLineIn(["node", "etcd", "--data-dir", "/d", "--force-new-cluster", "--name=a"])).toEqual({
+    flags: ["--data-dir", "/d", "--name=a"],
+    dataDir: "/d",
+  });
+  expect(commandLineIn(["etcd", "--name=a"])).toBeUndefined();
+  expect(commandLineIn(["etcd", "--data-dir=/d", "--discovery-password=xxxxx"])).toBeUndefined();
+});
+
+test("control characters in a member's name do not reach the terminal", () => {
+  const members = [member("a\u001b[2J")];
+  const text = diagnosisText({
+    status: "healthy",
+    state: { members },
+    results: checkVersions([...members, member("b", "1")]),
+  });
+  expect(text).toContain("a?[2J");
+  expect(text).not.toContain("\u001b[2J");
+});

@@ -1,0 +1,191 @@
+/** The checks for what will become a problem: disk latency, quota, compaction, certificates, backups and versions. */
+
+import {
+  etcdctl,
+  formatMoment,
+  nameOf,
+  quotaShareMax,
+  type RemedyContext,
+  type ReportedMember,
+  remedyFor,
+  shellWord,
+  syncSecondsMax,
+} from "@etcd-ts/api/internal";
+import { formatDuration, humanBytes } from "@etcd-ts/cli";
+import type { Validity } from "./certificates.js";
+import { gauge, quantileBucket } from "./metric-values.js";
+import { type CheckResult, result } from "./result.js";
+
+/** A member whose metrics could be read. */
+export interface Measured {
+  readonly member: ReportedMember;
+  readonly metrics: string;
+  readonly arguments: readonly string[];
+}
+
+const dayMs = 86_400_000;
+/** With fewer, the 99th percentile is the single slowest one. */
+const syncsMin = 100;
+const oldRevisionsMax = 10_000;
+const freeBytesMax = 100 << 20;
+const certificateWarningMs = 30 * dayMs;
+/** A daily backup may be an hour late. */
+const backupAgeMsMax = dayMs + 3_600_000;
+const backupLagSecondsMax = 60;
+
+/** Each returns no result if the metrics lack what it needs. `nowMs` is Unix time. */
+export function checkMetrics(all: readonly Measured[], context: RemedyContext, nowMs: number): readonly CheckResult[] {
+  const checks = {
+    disk: checkDisk(all),
+    quota: checkQuota(all, context),
+    compaction: checkCompaction(all, context, nowMs),
+    backup: checkBackup(all, nowMs),
+  };
+  const unmeasured = context.state.members
+    .filter((member) => member.probe.kind === "responded" && !all.some((each) => each.member === member))
+    .map(nameOf);
+  const message = `The metrics of ${unmeasured.join(", ")} cannot be read from here, so the checks below leave them out.`;
+  return [
+    ...(unmeasured.length === 0 ? [] : [result("metrics", "unknown", message)]),
+    ...Object.entries(checks).flatMap(([name, results]) =>
+      results.length > 0 ? results : [result(name, "unknown", "No member reports it.")],
+    ),
+  ];
+}
+
+function checkDisk(all: readonly Measured[]): readonly CheckResult[] {
+  const latencies = all.flatMap(({ member, metrics }) => {
+    const bucket = quantileBucket(metrics, "etcd_disk_wal_fsync_duration_seconds", 0.99);
+    return bucket === undefined ? [] : [{ name: nameOf(member), ...bucket }];
+  });
+  const slow = latencies.filter(({ lo, count }) => lo >= syncSecondsMax && count >= syncsMin);
+  const text = "Every write waits for an fsync, which should take under 10 ms. Give the member an SSD of its own.";
+  if (slow.length > 0) {
+    return slow.map(({ name, lo }) =>
+      result(
+        "disk",
+        "warning",
+        `More than 1% of the WAL fsyncs of ${name} since its start took over ${formatMoment(lo)}.`,
+        { text, commands: [] },
+      ),
+    );
+  }
+  const [worst] = latencies.sort((a, b) => b.hi - a.hi);
+  if (worst === undefined) return [];
+  if (worst.lo >= syncSecondsMax)
+    return [result("disk", "unknown", `${worst.name} has had a slow fsync, but too few to judge.`)];
+  return [result("disk", "ok", `99% of each member's WAL fsyncs took at most ${formatMoment(worst.hi)}.`)];
+}
+
+function checkQuota(all: readonly Measured[], context: RemedyContext): readonly CheckResult[] {
+  const sizes = all.flatMap(({ member, metrics }) => {
+    const quota = gauge(metrics, "etcd_server_quota_backend_bytes") ?? 0;
+    const size = gauge(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? 0;
+    const inUse = gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? size;
+    // Go etcd counts free pages towards the quota.
+    const counted = isEtcdTs(metrics) ? inUse : size;
+    return size === 0 ? [] : [{ member, quota, size, inUse, counted, share: quota > 0 ? counted / quota : 0 }];
+  });
+  const [fullest] = sizes.sort((a, b) => b.share - a.share);
+  if (fullest === undefined) return [];
+  const { member, quota, counted, share } = fullest;
+  const use = quota > 0 ? `, ${Math.round(share * 100)}% of its quota of ${humanBytes(quota)}` : " and has no quota";
+  const message = `The database of ${nameOf(member)} takes ${humanBytes(counted)}${use}.`;
+  if (share >= quotaShareMax) {
+    const hasAlarm = context.state.alarms.some(({ kind }) => kind === "NOSPACE");
+    return [result("quota", "warning", message, ...(hasAlarm ? [] : remedyFor({ kind: "nearQuota", share }, context)))];
+  }
+  const fragmented = sizes.filter(({ size, inUse }) => size - inUse > Math.max(freeBytesMax, inUse));
+  return [
+    result("quota", "ok", message),
+    ...fragmented.map(({ member, size, inUse }) => {
+      const command = `${context.tools?.etcdctl(shellWord(member.clientUrls[0] ?? ""))} --command-timeout=10m defrag`;
+      const step = { text: "Defragment it. A Go member serves nobody meanwhile.", commands: [command] };
+      return result(
+        "quota",
+        "warning",
+        `${nameOf(member)} uses only ${humanBytes(inUse)} of its database of ${humanBytes(size)}.`,
+        step,
+      );
+    }),
+  ];
+}
+
+function checkCompaction(all: readonly Measured[], context: RemedyContext, nowMs: number): readonly CheckResult[] {
+  const highest = (name: string): number => Math.max(0, ...all.map(({ metrics }) => gauge(metrics, name) ?? 0));
+  const revision = highest("etcd_debugging_mvcc_current_revision");
+  if (revision === 0) return [];
+  const compacted = highest("etcd_debugging_mvcc_compact_revision");
+  const history = `The history has ${revision - compacted} revisions`;
+  const isAutomatic = (each: Measured): boolean =>
+    gauge(each.metrics, "etcd_ts_auto_compaction_enabled") === 1 ||
+    each.arguments.some((word) => /^--?auto-compaction-retention($|=(?!0s?$))/.test(word));
+  if (all.every(isAutomatic)) return [result("compaction", "ok", `${history}, and compaction is automatic.`)];
+  // Members forget the time of the last compaction when they restart.
+  const startedSeconds = Math.min(...all.map(({ metrics }) => gauge(metrics, "process_start_time_seconds") ?? 0));
+  const lastMs = (highest("etcd_debugging_mvcc_db_compaction_last") || startedSeconds) * 1000;
+  const old = revision - compacted - highest("etcd_debugging_mvcc_keys_total");
+  if (old < oldRevisionsMax || (compacted > 0 && nowMs - lastMs < dayMs))
+    return [result("compaction", "ok", `${history}.`)];
+  const flag = all.every(({ metrics }) => isEtcdTs(metrics)) ? "--auto-maintenance" : "--auto-compaction-retention=1h";
+  const step = {
+    text: `Start the members with ${flag}. To discard all but the last 1000 revisions now:`,
+    commands: [etcdctl(context, `--command-timeout=10m compaction --physical ${revision - 1000}`)],
+  };
+  const since = compacted > 0 ? "has not been compacted for over a day" : "has never been compacted";
+  return [result("compaction", "warning", `${history} and ${since}. It grows until the quota is reached.`, step)];
+}
+
+function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckResult[] {
+  const highest = (name: string): number => Math.max(0, ...all.map(({ metrics }) => gauge(metrics, name) ?? 0));
+  const step = { text: 'The members log the cause as "failed to take a backup".', commands: [] };
+  const lag = highest("etcd_ts_backup_lag_seconds");
+  if (lag > backupLagSecondsMax) {
+    return [result("backup", "warning", `The continuous backup is ${wholeSeconds(lag * 1000)} behind.`, step)];
+  }
+  const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
+  if (lastMs > 0) {
+    const message = `The last backup is ${wholeSeconds(nowMs - lastMs)} old.`;
+    return [
+      nowMs - lastMs > backupAgeMsMax ? result("backup", "warning", message, step) : result("backup", "ok", message),
+    ];
+  }
+  if (highest("etcd_ts_backup_failures_total") > 0) {
+    return [result("backup", "warning", "Every backup since the members started has failed.", step)];
+  }
+  return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
+}
+
+export function checkCertificates(certificates: readonly Validity[], nowMs: number): readonly CheckResult[] {
+  const date = (ms: number): string => new Date(ms).toISOString().replace(".000", "");
+  const step = {
+    text: "Write a new certificate and key over the old files. Members use them without a restart.",
+    commands: [],
+  };
+  const problems = certificates.flatMap(({ owner, fromMs, toMs }) => {
+    if (toMs < nowMs) return [result("certificates", "critical", `${owner} expired at ${date(toMs)}.`, step)];
+    if (fromMs > nowMs) return [result("certificates", "critical", `${owner} is not valid before ${date(fromMs)}.`)];
+    // Short-lived certificates are usually renewed when a third of their time is left.
+    const isNear = toMs - nowMs < Math.min(certificateWarningMs, (toMs - fromMs) / 5);
+    return isNear ? [result("certificates", "warning", `${owner} expires at ${date(toMs)}.`, step)] : [];
+  });
+  if (problems.length > 0 || certificates.length === 0) return problems;
+  const first = Math.min(...certificates.map(({ toMs }) => toMs));
+  return [result("certificates", "ok", `The first of ${certificates.length} certificates expires at ${date(first)}.`)];
+}
+
+export function checkVersions(members: readonly ReportedMember[]): readonly CheckResult[] {
+  const known = members.flatMap((member) => (member.probe.view ? [[nameOf(member), member.probe.view.version]] : []));
+  const [version, other] = new Set(known.map(([, each]) => each));
+  if (other === undefined) return [result("versions", "ok", `The members that respond run ${version}.`)];
+  const message = `The members run different versions: ${known.map((pair) => pair.join(" ")).join(", ")}.`;
+  return [result("versions", "warning", message, { text: "Finish the upgrade, one member at a time.", commands: [] })];
+}
+
+function isEtcdTs(metrics: string): boolean {
+  return /^etcd_ts_/m.test(metrics);
+}
+
+function wholeSeconds(ms: number): string {
+  return formatDuration(Math.max(0, Math.round(ms / 1000)) * 1000);
+}

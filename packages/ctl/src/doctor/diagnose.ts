@@ -1,0 +1,75 @@
+/** Surveys a cluster and runs all checks. It changes nothing. */
+
+import { diagnosisWords, type RemedyContext, shellWord, viewsIn } from "@etcd-ts/api/internal";
+import type { Connected, Context } from "../context.js";
+import { checkAvailability } from "./availability.js";
+import { readCertificates } from "./certificates.js";
+import { checkCertificates, checkMetrics, checkVersions, type Measured } from "./condition.js";
+import { commandLineIn } from "./endpoint-probe.js";
+import { gauge } from "./metric-values.js";
+import type { Diagnosis } from "./output.js";
+import { type Survey, surveyCluster } from "./survey.js";
+
+export async function diagnose(invocation: Context, connected: Connected): Promise<Diagnosis> {
+  const survey = await surveyCluster(connected);
+  const { state, probes } = survey;
+  const measured = state.members.flatMap((member): Measured[] => {
+    const probe = probes.get(member.id);
+    return probe?.metrics === undefined ? [] : [{ member, metrics: probe.metrics, arguments: probe.arguments ?? [] }];
+  });
+  const isAuthEnabled = connected.needsToken || survey.given.some(({ wantsCredentials }) => wantsCredentials);
+  const context: RemedyContext = {
+    ...{ state, words: diagnosisWords, isAuthEnabled },
+    revision: Math.max(
+      0,
+      ...measured.map(({ metrics }) => gauge(metrics, "etcd_debugging_mvcc_current_revision") ?? 0),
+    ),
+    tools: toolsOf(invocation, survey, { isAuthEnabled }),
+    commandLineOf: ({ id }) => commandLineIn(probes.get(id)?.arguments),
+  };
+  const certificates = await readCertificates(survey, connected);
+  const nowMs = Date.now();
+  const results = [
+    ...checkAvailability(survey, context),
+    ...(viewsIn(state).length === 0
+      ? []
+      : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)]),
+    ...checkCertificates(certificates, nowMs),
+  ];
+  const status = (["critical", "warning"] as const).find((level) => results.some(({ severity }) => severity === level));
+  return { status: status ?? "healthy", state, results };
+}
+
+/** The commands work in the shell in which doctor ran. etcdctl refuses a flag whose variable is set there. */
+function toolsOf(
+  { flags, io }: Context,
+  { given }: Survey,
+  { isAuthEnabled }: { readonly isAuthEnabled: boolean },
+): NonNullable<RemedyContext["tools"]> {
+  const isVariable = (name: string): boolean => `ETCDCTL_${name.toUpperCase().replaceAll("-", "_")}` in io.environment;
+  // A peer port is asked with a peer's certificate, which the client ports may not accept.
+  const files = given.some(({ isPeerPort }) => isPeerPort)
+    ? []
+    : ["cacert", "cert", "key"].filter((name) => flags.string(name) !== "");
+  const skipsVerify = flags.bool("insecure-skip-tls-verify");
+  const settings = [
+    ...files.map((name) => [name, shellWord(flags.string(name))]),
+    ...(skipsVerify ? [["insecure-skip-tls-verify", "true"]] : []),
+    // Without its password, so that etcdctl prompts for it.
+    ...(isAuthEnabled ? [["user", "root"]] : []),
+  ];
+  const options = settings
+    .filter(([name = ""]) => !isVariable(name))
+    .map(([name, value]) => ` --${name}=${value}`)
+    .join("");
+  return {
+    etcdctl: (endpoints) =>
+      (isVariable("endpoints") ? `ETCDCTL_ENDPOINTS=${endpoints} etcdctl` : `etcdctl --endpoints=${endpoints}`) +
+      options,
+    curl: [
+      "curl",
+      ...files.map((name) => `--${name} ${shellWord(flags.string(name))}`),
+      ...(skipsVerify ? ["--insecure"] : []),
+    ].join(" "),
+  };
+}

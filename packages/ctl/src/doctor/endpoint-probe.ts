@@ -1,0 +1,154 @@
+/**
+ * Collects what one address says about its member. Nothing here needs a quorum, and only the member list and the status
+ * need a token. The address may be a client port, one that serves gRPC only, or a peer port.
+ */
+
+import type { StatusResponse } from "@etcd-ts/api/etcdserverpb";
+import {
+  type Alarm,
+  alarmsIn,
+  type ClusterMember,
+  type ClusterReport,
+  type CommandLine,
+  type MemberView,
+  viewIn,
+} from "@etcd-ts/api/internal";
+import { formatDuration, textOf } from "@etcd-ts/cli";
+import { isEtcdError } from "@etcd-ts/client";
+import type { Connected } from "../context.js";
+import { messageOf } from "../error-text.js";
+import { getText } from "../member-http.js";
+
+/** Every part is absent when the address did not give it. */
+export interface EndpointProbe {
+  readonly endpoint: string;
+  readonly error?: string | undefined;
+  readonly isPeerPort?: boolean;
+  readonly view?: MemberView | undefined;
+  /** The view comes from the status, which does not list the member's connections. */
+  readonly lacksConnections?: boolean;
+  readonly metrics?: string | undefined;
+  readonly arguments?: readonly string[] | undefined;
+  /** What an etcd-ts member has learned from its peers. */
+  readonly report?: ClusterReport | undefined;
+  readonly clusterId?: string | undefined;
+  readonly members?: readonly ClusterMember[] | undefined;
+  /** A Go member's metrics lack the alarms that were raised before it started; its status has them all. */
+  readonly alarms?: readonly Alarm[] | undefined;
+  /** It refused a request for lack of valid credentials. */
+  readonly wantsCredentials?: boolean;
+}
+
+type Parts = Omit<EndpointProbe, "endpoint">;
+
+/** After these, gRPC would only wait for its own time limit. */
+const unreachableCodes = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_AGAIN", "ABORT_ERR"];
+
+/** Never rejects. */
+export async function probeEndpoint(endpoint: string, connected: Connected): Promise<EndpointProbe> {
+  let http: Parts = {};
+  try {
+    http = await probeHttp(endpoint, connected);
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    const timeout = `no response within ${formatDuration(connected.timed.timeoutMs)}`;
+    http = { error: code === "ABORT_ERR" ? timeout : textOf(error).trim() || code };
+    if (unreachableCodes.includes(code)) return { endpoint, ...http };
+  }
+  if (http.isPeerPort === true) return { endpoint, ...http };
+  const grpc = await probeGrpc(endpoint, connected);
+  if (http.view !== undefined) return { endpoint, ...grpc, ...http, error: undefined };
+  return { endpoint, ...grpc, lacksConnections: true, error: grpc.view ? undefined : (http.error ?? grpc.error) };
+}
+
+/** Undefined for a Unix socket, and for text that is no address. */
+export function httpUrlOf(endpoint: string, { tls }: Pick<Connected, "tls">): URL | undefined {
+  if (/^unixs?:/.test(endpoint)) return undefined;
+  const withScheme = /^https?:\/\//.test(endpoint) ? endpoint : `${tls === undefined ? "http" : "https"}://${endpoint}`;
+  const text = withScheme.replace("://:", "://127.0.0.1:");
+  return URL.canParse(text) ? new URL(text) : undefined;
+}
+
+async function probeHttp(endpoint: string, connected: Connected): Promise<Parts> {
+  const base = httpUrlOf(endpoint, connected);
+  if (base === undefined) return {};
+  const get = (path: string): Promise<string | undefined> =>
+    getText(new URL(path, base), { tls: connected.tls, ...connected.timed });
+  const getJson = <T>(path: string): Promise<T | undefined> =>
+    get(path)
+      .then((text) => JSON.parse(text ?? "") as T)
+      .catch(() => undefined);
+  const variables = await get("/debug/vars");
+  if (variables === undefined) {
+    const members = await get("/members");
+    if (members === undefined) return {};
+    return { isPeerPort: true, members: peerListIn(members), view: await getJson<MemberView>("/members/view") };
+  }
+  const [metrics, report] = await Promise.all([get("/metrics"), getJson<ClusterReport>("/console/cluster.json")]);
+  if (metrics === undefined) return {};
+  const { cmdline } = JSON.parse(variables) as { readonly cmdline?: readonly string[] };
+  return { view: viewIn(variables, metrics), metrics, arguments: cmdline, report };
+}
+
+interface PeerListEntry {
+  readonly id: string;
+  readonly name?: string;
+  readonly peerURLs?: readonly string[];
+  readonly clientURLs?: readonly string[];
+  readonly isLearner?: boolean;
+}
+
+function peerListIn(text: string): readonly ClusterMember[] {
+  // Ids have 64 bits, which a JavaScript number cannot hold.
+  const entries = JSON.parse(text.replace(/([{,]"id":)(\d+)/g, '$1"$2"')) as readonly PeerListEntry[];
+  return entries.map(({ id, name = "", peerURLs = [], clientURLs = [], isLearner = false }) => ({
+    ...{ id, name, isLearner },
+    ...{ peerUrls: peerURLs, clientUrls: clientURLs },
+  }));
+}
+
+async function probeGrpc(endpoint: string, { clientOf, timed }: Connected): Promise<Parts> {
+  try {
+    const { cluster, maintenance } = clientOf(endpoint);
+    // A learner refuses to give the list.
+    const listing = cluster.memberList({ ...timed, linearizable: false }).catch(() => undefined);
+    const [status, list] = await Promise.all([maintenance.status(timed).catch((error: Error) => error), listing]);
+    const members = list?.members.map(({ id, name, peerUrls, clientUrls, isLearner }) => ({
+      ...{ id: String(id), name, isLearner },
+      ...{ peerUrls, clientUrls },
+    }));
+    if (status instanceof Error) return { members, error: messageOf(status), wantsCredentials: isAuthError(status) };
+    const view = viewOfStatus(status);
+    return { members, view, alarms: view.alarms, clusterId: String(status.header.clusterId) };
+  } catch (error) {
+    return { error: messageOf(error) };
+  }
+}
+
+function isAuthError(error: unknown): boolean {
+  const reasons = ["userEmpty", "authFailed", "invalidAuthToken", "permissionDenied"];
+  return isEtcdError(error) && reasons.includes(error.reason ?? "");
+}
+
+function viewOfStatus(status: StatusResponse): MemberView {
+  const { header, version, raftTerm: term, raftIndex, raftAppliedIndex, errors } = status;
+  const leader = String(status.leader);
+  return {
+    ...{ id: String(header?.memberId ?? 0), version, term, vote: "0", leader },
+    ...{ lastLeader: leader, lastLeaderTerm: leader === "0" ? 0 : term },
+    ...{ committedIndex: raftIndex, appliedIndex: raftAppliedIndex },
+    isQuarantined: errors.some((error) => error.startsWith("quarantined")),
+    connected: [],
+    alarms: alarmsIn(errors),
+  };
+}
+
+/** Undefined unless the arguments can start the member again: they name its data directory and hide no value. */
+export function commandLineIn(words: readonly string[] = []): CommandLine | undefined {
+  const first = words.findIndex((word) => word.startsWith("-"));
+  const flags = first < 0 ? [] : words.slice(first).filter((word) => !/^--?force-new-cluster(=|$)/.test(word));
+  if (flags.some((word) => word.includes("xxxxx") || /^--?config-file(=|$)/.test(word))) return undefined;
+  const at = flags.findLastIndex((word) => /^--?data-dir(=|$)/.test(word));
+  const dataDir = at < 0 ? undefined : (/=(.*)/s.exec(flags[at] ?? "")?.[1] ?? flags[at + 1]);
+  return dataDir ? { flags, dataDir } : undefined;
+}

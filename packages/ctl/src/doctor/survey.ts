@@ -1,0 +1,121 @@
+/** Asks the given endpoints, then the members that they name, and merges the responses into the state of a cluster. */
+
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  type ClusterMember,
+  type ClusterState,
+  findingsIn,
+  knownPeersIn,
+  type MemberView,
+  quorumOf,
+  type ReportedMember,
+  samples,
+  viewsIn,
+} from "@etcd-ts/api/internal";
+import type { Connected } from "../context.js";
+import { type EndpointProbe, probeEndpoint } from "./endpoint-probe.js";
+
+export interface Survey {
+  readonly state: ClusterState;
+  /** Of `--endpoints`. */
+  readonly given: readonly EndpointProbe[];
+  /** By member id: the probe that reached the member directly. */
+  readonly probes: ReadonlyMap<string, EndpointProbe>;
+}
+
+/** With the default timeouts, an election is over after this, and a leader without a quorum has stepped down. */
+const settleMs = 2500;
+/** Clusters have up to nine members, with one or two URLs each. */
+const advertisedUrlsMax = 64;
+
+export async function surveyCluster(connected: Connected): Promise<Survey> {
+  const first = await surveyOnce(connected);
+  if (!isUnsettled(first.state)) return first;
+  await delay(settleMs);
+  return surveyOnce(connected);
+}
+
+function isUnsettled(state: ClusterState): boolean {
+  const [worst] = findingsIn(state, undefined);
+  if (worst?.kind === "noMember" || worst?.kind === "noQuorum") return false;
+  const voters = state.members.filter(({ isLearner }) => !isLearner);
+  const responding = voters.filter(({ probe }) => probe.kind === "responded");
+  return worst?.kind === "noLeader" || worst?.kind === "isolated" || responding.length < quorumOf(voters.length);
+}
+
+async function surveyOnce(connected: Connected): Promise<Survey> {
+  const probeAll = (endpoints: readonly string[]): Promise<EndpointProbe[]> =>
+    Promise.all(endpoints.map((endpoint) => probeEndpoint(endpoint, connected)));
+  const given = await probeAll(connected.endpoints);
+  const furthest = [...given].sort((a, b) => (b.view?.appliedIndex ?? -1) - (a.view?.appliedIndex ?? -1));
+  const listed = membersIn(furthest);
+  // Peer ports log every client that they refuse, so they are asked only if the user has named one.
+  const usesPeerPorts = given.some(({ isPeerPort }) => isPeerPort);
+  const others = listed
+    .filter(({ id }) => !given.some(({ view }) => view?.id === id))
+    .flatMap(({ clientUrls, peerUrls }) => (usesPeerPorts ? peerUrls : clientUrls))
+    .filter((url) => !connected.endpoints.includes(url));
+  const all = [...furthest, ...(await probeAll([...new Set(others)].slice(0, advertisedUrlsMax)))];
+  const probes = new Map<string, EndpointProbe>();
+  for (const { id } of listed) {
+    const probe = all.find(({ view }) => view?.id === id);
+    if (probe !== undefined) probes.set(id, probe);
+  }
+  const members = listed.map((member) => ({ ...member, probe: resultFor(member, all, probes) }));
+  members.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
+  const views = [...viewsIn({ members })].sort((a, b) => b.appliedIndex - a.appliedIndex);
+  const [first] = furthest;
+  const state: ClusterState = {
+    clusterId: furthest.find(({ clusterId }) => clusterId)?.clusterId ?? first?.report?.clusterId ?? "0",
+    // Findings call this member isolated when only it has no leader.
+    servedBy: views.find(({ leader }) => leader === "0")?.id ?? "0",
+    ...{ isProxied: false, isRedacted: false, members, lastHour: undefined },
+    alarms: furthest.find(({ alarms }) => alarms)?.alarms ?? views[0]?.alarms ?? [],
+  };
+  return { state, given, probes };
+}
+
+/** Without a token there is no member list, and only the ids are known. */
+function membersIn(probes: readonly EndpointProbe[]): readonly ClusterMember[] {
+  const list = probes.find(({ members }) => members)?.members;
+  if (list !== undefined) return list;
+  const reported = probes.find(({ report }) => report)?.report?.members;
+  const ids = probes.flatMap(({ view, metrics = "" }) =>
+    view ? [view.id, ...view.connected, ...knownPeersIn(metrics)] : [],
+  );
+  const blank = { name: "", peerUrls: [], clientUrls: [], isLearner: false };
+  return (reported ?? [...new Set(ids)].map((id) => ({ id, ...blank }))).map((member) => {
+    const { id, name, peerUrls, clientUrls } = member;
+    const own = probes.find(({ view }) => view?.id === id);
+    const isLearner = member.isLearner || samples(own?.metrics ?? "", "etcd_server_is_learner").length > 0;
+    return { id, name, peerUrls, isLearner, clientUrls: own && clientUrls.length === 0 ? [own.endpoint] : clientUrls };
+  });
+}
+
+function resultFor(
+  member: ClusterMember,
+  all: readonly EndpointProbe[],
+  probes: ReadonlyMap<string, EndpointProbe>,
+): ReportedMember["probe"] {
+  // A peer's report also covers members that cannot be reached from here, or that serve no clients yet.
+  const relayed = all.flatMap(({ report }) => report?.members.find(({ id }) => id === member.id)?.probe ?? []);
+  const relayedView = relayed.find(({ view }) => view)?.view;
+  const own = probes.get(member.id);
+  if (own?.view !== undefined) {
+    const { repair, autoMembership } = relayedView ?? own.view;
+    const { lastLeader, lastLeaderTerm } = own.view.leader === "0" ? (relayedView ?? own.view) : own.view;
+    const connected = own.lacksConnections ? (relayedView?.connected ?? [...probes.keys()]) : own.view.connected;
+    const view: MemberView = { ...own.view, repair, autoMembership, lastLeader, lastLeaderTerm, connected };
+    return { kind: "responded", view };
+  }
+  if (relayedView !== undefined) return { kind: "responded", view: relayedView };
+  const urls = [...member.clientUrls, ...member.peerUrls];
+  const tried = all.filter(({ endpoint }) => urls.includes(endpoint));
+  // A Go member gives no view at its peer port.
+  if (tried.some(({ isPeerPort, view }) => isPeerPort && !view)) return { kind: "responded" };
+  const isUnstarted = member.name === "" && member.peerUrls.length > 0;
+  if (isUnstarted || relayed.some(({ kind }) => kind === "unstarted")) return { kind: "unstarted" };
+  const [probe] = tried;
+  if (probe !== undefined) return { kind: "failed", error: probe.error ?? "another member responds at this address" };
+  return relayed.find(({ kind }) => kind === "failed") ?? { kind: "skipped" };
+}

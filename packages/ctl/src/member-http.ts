@@ -1,0 +1,36 @@
+/** Short HTTP requests to a member, limited in time and size. */
+
+import { get as getHttp, type IncomingMessage } from "node:http";
+import { get as getHttps } from "node:https";
+import type { TlsOptions } from "@etcd-ts/client";
+import { clientTlsSource, httpDialer, inForeground } from "@etcd-ts/grpc/internal";
+
+export interface HttpOptions {
+  readonly tls: TlsOptions | undefined;
+  readonly timeoutMs: number;
+}
+
+/** The metrics of a Go member with `--metrics=extensive` take about a megabyte. */
+const responseLengthMax = 16 << 20;
+
+/** The body of the response; undefined if its status is not 200. Rejects if no whole response arrives in time. */
+export function getText(url: URL, options: HttpOptions): Promise<string | undefined> {
+  return inForeground(request(url, options));
+}
+
+async function request(url: URL, { tls, timeoutMs }: HttpOptions): Promise<string | undefined> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const sent =
+      url.protocol === "http:"
+        ? getHttp(url, { signal, createConnection: httpDialer() }, resolve)
+        : getHttps(url, { signal, defaultPort: 443, createConnection: httpDialer(clientTlsSource(tls)) }, resolve);
+    sent.on("error", reject);
+  });
+  let text = "";
+  for await (const part of response.setEncoding("utf8")) {
+    text += part;
+    if (text.length > responseLengthMax) throw new Error("the response is too large");
+  }
+  return response.statusCode === 200 ? text : undefined;
+}
