@@ -21,6 +21,8 @@ export interface FairnessOptions {
   readonly flags: readonly string[];
   readonly directory: string;
   readonly seconds: number;
+  /** Of the greedy client's numbers. The targets hold for 1. */
+  readonly scale: number;
 }
 
 interface Measured {
@@ -37,13 +39,17 @@ export interface FairnessRow {
   readonly peer: Measured | undefined;
 }
 
-export const fairnessLoads: readonly string[] = Object.keys(greedyLoads);
+export const fairnessLoads: readonly string[] = Object.keys(greedyLoads());
 
 const greedyShareMin = 0.7;
+/** For a call, and for what the greedy client has in flight at its end. */
+const timeoutMs = 60_000;
 
 export async function measureFairness(load: string, options: FairnessOptions): Promise<FairnessRow> {
   const ours = await measure(load, "ours", options.ours, options);
-  return { load, ours, peer: options.peer && (await measure(load, "peer", options.peer, options)) };
+  // A peer that collapses under one load must not cost the other rows.
+  const failed = (error: unknown): undefined => void process.stderr.write(`  the peer was not measured: ${error}\n`);
+  return { load, ours, peer: options.peer && (await measure(load, "peer", options.peer, options).catch(failed)) };
 }
 
 /** The targets that our side has missed. */
@@ -81,7 +87,7 @@ function cells(load: string, measured: Measured): string[] {
   return [
     ...[idle.put, loaded.put, idle.get, loaded.get].map(shown),
     ...[loaded.failures, loaded.leasesLost, elections].map(String),
-    `${alone.perSecond.toFixed(1)} ${greedyLoads[load]?.unit}`,
+    `${alone.perSecond.toFixed(1)} ${greedyLoads()[load]?.unit}`,
     `${Math.round(100 * shareOf(measured))} %`,
     String(alone.failures + together.failures),
   ];
@@ -95,19 +101,19 @@ async function measure(
   load: string,
   name: string,
   command: readonly string[],
-  { flags, directory, seconds }: FairnessOptions,
+  { flags, directory, seconds, scale }: FairnessOptions,
 ): Promise<Measured> {
   const trio = await Trio.start({ name, command, flags, directory });
   const address = { host: trio.host, port: trio.port };
   const wire = await Wire.open(address);
-  const term = async (): Promise<number> => Number((await wire.call(maintenance.status, {})).raftTerm);
+  const term = async (): Promise<number> => Number((await wire.call(maintenance.status, {}, { timeoutMs })).raftTerm);
   try {
     const firstTerm = await term();
-    await greedy({ ...address, load, seconds: 0 });
-    const alone = await greedy({ ...address, load, seconds });
+    await greedy({ ...address, load, scale, seconds: 0 });
+    const alone = await greedy({ ...address, load, scale, seconds });
     await settle(trio, wire);
     const [idle] = await carefully(address, () => sleep(seconds * 1000));
-    const [loaded, together] = await carefully(address, () => greedy({ ...address, load, seconds }));
+    const [loaded, together] = await carefully(address, () => greedy({ ...address, load, scale, seconds }));
     return { idle, loaded, alone, together, elections: (await term()) - firstTerm };
   } finally {
     wire.channel.close();
@@ -117,7 +123,9 @@ async function measure(
 
 async function greedy(order: GreedyOrder): Promise<GreedyResult> {
   const program = fileURLToPath(new URL("./fairness/greedy.js", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, [program, JSON.stringify(order)]);
+  const { stdout } = await promisify(execFile)(process.execPath, [program, JSON.stringify(order)], {
+    timeout: order.seconds * 1000 + timeoutMs,
+  });
   const result = JSON.parse(stdout) as GreedyResult;
   if (result.failures > 0) process.stderr.write(`  ${result.failures} greedy calls failed: ${result.firstFailure}\n`);
   return result;
@@ -125,7 +133,7 @@ async function greedy(order: GreedyOrder): Promise<GreedyResult> {
 
 /** Waits, for 30 s at most, until the members have finished what the greedy client left behind. */
 async function settle(trio: Trio, wire: Wire): Promise<void> {
-  await wire.call(kv.put, { key: bytes("settled") }).catch(() => {});
+  await wire.call(kv.put, { key: bytes("settled") }, { timeoutMs }).catch(() => {});
   for (let look = 0; look < 100; look++) {
     const cpuSeconds = trio.cpuSeconds();
     await sleep(300);

@@ -13,6 +13,7 @@
  *   --json           prints JSON instead of the table
  *   --check          exits with 1 if a target is missed
  *   --no-peer        measures only our side of the rows "fairness", each of which runs once
+ *   --greedy-scale F multiplies the callers, keys, watchers and waiters of those rows (1)
  *   --no-ceiling     leaves out the generator's own rate against the null server
  *
  * `--only large` measures large databases through etcd's Go client, once; it needs Go.
@@ -76,6 +77,7 @@ const { values } = parseArgs({
     directory: { type: "string", default: join(root, "build", "bench-data") },
     json: { type: "boolean", default: false },
     check: { type: "boolean", default: false },
+    "greedy-scale": { type: "string", default: "1" },
     "no-peer": { type: "boolean", default: false },
     size: { type: "string", default: "1" },
     history: { type: "boolean", default: false },
@@ -144,7 +146,9 @@ for (const load of fairnessLoads) {
   if (!isWanted(`fairness: ${load}`, "fairness")) continue;
   progress(`fairness: ${load}`);
   const peer = values["no-peer"] ? undefined : options.peer;
-  fairness.push(await measureFairness(load, { ...options, peer, flags: memberFlags }));
+  fairness.push(
+    await measureFairness(load, { ...options, peer, flags: memberFlags, scale: Number(values["greedy-scale"]) }),
+  );
 }
 if (values.json) console.log(JSON.stringify({ options, lines, fairness }, undefined, 2));
 else {

@@ -22,49 +22,54 @@ export interface GreedyLoad {
   readonly run: (run: Run) => Promise<void>;
 }
 
-const watcherCount = 100_000;
 const watchedKeys = 1000;
 const eventsPerKey = 5;
-const lockWaiters = 5000;
 
-export const greedyLoads: Readonly<Record<string, GreedyLoad>> = {
-  "large lists": {
-    unit: "lists of 40 MB",
-    prepare: (wire) => times(10_000, (i) => wire.send(kv.put.path, put(`list/${i}`, 4000))),
-    run: (run) => {
-      const list = messageBytes(kv.range.request, prefix("list"));
-      return callers(run, 32, kv.range.path, () => list);
+/** `scale` multiplies the numbers of callers, keys, watchers and waiters. */
+export function greedyLoads(scale = 1): Readonly<Record<string, GreedyLoad>> {
+  const n = (count: number): number => Math.ceil(count * scale);
+  return {
+    "large lists": {
+      unit: "lists of 40 MB",
+      prepare: (wire) => times(n(10_000), (i) => wire.send(kv.put.path, put(`list/${i}`, 4000))),
+      run: (run) => {
+        const list = messageBytes(kv.range.request, prefix("list"));
+        return callers(run, n(32), kv.range.path, () => list);
+      },
     },
-  },
-  "large puts": { unit: "puts of 100 kB", run: (run) => callers(run, 256, kv.put.path, (i) => put(`large/${i}`, 1e5)) },
-  "small puts": { unit: "puts", run: (run) => callers(run, 1000, kv.put.path, (i) => put(`small/${i}`, 256)) },
-  "transactions of large values": {
-    unit: "txns of 1.4 MB",
-    run: (run) => callers(run, 8, kv.txn.path, () => txn(tree([100], "v", 14_000))),
-  },
-  "transactions of many operations": {
-    unit: "txns of 1.4 MB",
-    run: (run) => {
-      const request = txn(tree([42, 42, 42], "t", 0));
-      return callers(run, 2, kv.txn.path, () => request);
+    "large puts": {
+      unit: "puts of 100 kB",
+      run: (run) => callers(run, n(256), kv.put.path, (i) => put(`large/${i}`, 1e5)),
     },
-  },
-  "watchers catching up": {
-    unit: "events",
-    prepare: (wire) =>
-      times(watchedKeys * eventsPerKey, (i) => wire.send(kv.put.path, put(`watched/${i % watchedKeys}`, 64))),
-    run: async (run) => {
-      while (!run.isOver()) await Promise.all(Array.from({ length: 10 }, () => catchUp(run, watcherCount / 10)));
+    "small puts": { unit: "puts", run: (run) => callers(run, n(1000), kv.put.path, (i) => put(`small/${i}`, 256)) },
+    "transactions of large values": {
+      unit: "txns of 1.4 MB",
+      run: (run) => callers(run, n(8), kv.txn.path, () => txn(tree([100], "v", 14_000))),
     },
-  },
-  "lock waiters": {
-    unit: "waiters queued",
-    prepare: (wire) => times(lockWaiters, (i) => wire.call(lease.leaseGrant, { id: BigInt(i + 1), ttl: 3600 })),
-    run: async (run) => {
-      while (!run.isOver()) await queueForLock(run, `lock-${randomBytes(4).toString("hex")}`);
+    "transactions of many operations": {
+      unit: "txns of 1.4 MB",
+      run: (run) => {
+        const request = txn(tree([42, 42, 42], "t", 0));
+        return callers(run, n(2), kv.txn.path, () => request);
+      },
     },
-  },
-};
+    "watchers catching up": {
+      unit: "events",
+      prepare: (wire) =>
+        times(watchedKeys * eventsPerKey, (i) => wire.send(kv.put.path, put(`watched/${i % watchedKeys}`, 64))),
+      run: async (run) => {
+        while (!run.isOver()) await Promise.all(Array.from({ length: 10 }, () => catchUp(run, n(10_000))));
+      },
+    },
+    "lock waiters": {
+      unit: "waiters queued",
+      prepare: (wire) => times(n(5000), (i) => wire.call(lease.leaseGrant, { id: BigInt(i + 1), ttl: 3600 })),
+      run: async (run) => {
+        while (!run.isOver()) await queueForLock(run, `lock-${randomBytes(4).toString("hex")}`, n(5000));
+      },
+    },
+  };
+}
 
 /** Each caller repeats its request. */
 async function callers(run: Run, count: number, path: string, requestOf: (i: number) => Uint8Array): Promise<void> {
@@ -105,7 +110,7 @@ async function catchUp(run: Run, count: number): Promise<void> {
 }
 
 /** All waiters ask for one lock, and give up when the last is in its queue. */
-async function queueForLock(run: Run, name: string): Promise<void> {
+async function queueForLock(run: Run, name: string, lockWaiters: number): Promise<void> {
   const controller = new AbortController();
   const { signal } = controller;
   setMaxListeners(0, signal);

@@ -5,6 +5,7 @@ import { type Address, Wire } from "./wire.js";
 
 export interface GreedyOrder extends Address {
   readonly load: string;
+  readonly scale: number;
   /** 0: only prepare the load. */
   readonly seconds: number;
 }
@@ -16,7 +17,7 @@ export interface GreedyResult {
 }
 
 const order = JSON.parse(process.argv[2] ?? "") as GreedyOrder;
-const load = greedyLoads[order.load];
+const load = greedyLoads(order.scale)[order.load];
 const wire = await Wire.open(order);
 let beganMs: number | undefined;
 /** From the first call on, so that building the requests is not counted. */
