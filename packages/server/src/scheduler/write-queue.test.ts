@@ -88,6 +88,14 @@ test("a flow that writes alone fills the largest window, unless another member's
   expect(log.entries).toHaveLength(168);
 });
 
+test("so does a flow that begins long after another has ended", () => {
+  const log = new Log();
+  log.write("earlier", 1300);
+  log.advance(3000);
+  log.callers("greedy", 256, 100_000);
+  expect(log.entries).toHaveLength(168);
+});
+
 test("flows with a backlog get equal bytes, whatever their callers and sizes", () => {
   const log = new Log();
   log.write("careful", 1300);

@@ -40,7 +40,9 @@ export class WriteQueue {
   readonly #window = new WriteWindow();
   #inFlightBytes = 0;
   #expressBytes = 0;
+  /** The flow that wrote last, and when. */
   #lastFlow: Flow | undefined;
+  #lastWriteMs = Number.NEGATIVE_INFINITY;
   #appliedAtMs = Number.NEGATIVE_INFINITY;
   #isDraining = false;
 
@@ -57,10 +59,7 @@ export class WriteQueue {
 
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
   admit(flow: Flow, bytes: number, arrivedMs: number): WriteTicket | undefined {
-    if (flow !== this.#lastFlow) {
-      if (this.#lastFlow !== undefined) this.#window.shared(arrivedMs);
-      this.#lastFlow = flow;
-    }
+    this.#saw(flow, arrivedMs);
     if (this.#isApplyBehind()) return undefined;
     if (this.#waiting.depth === 0 && this.#hasRoom(arrivedMs)) {
       this.#inFlightBytes += bytes;
@@ -110,6 +109,13 @@ export class WriteQueue {
     for (const { item } of this.#waiting.shiftWhile(() => true)) item.refuse("stopped");
   }
 
+  /** The window is shared from the other flow's last write on, so a flow that follows long after it is alone at once. */
+  #saw(flow: Flow, nowMs: number): void {
+    if (flow !== this.#lastFlow) this.#window.shared(this.#lastWriteMs);
+    this.#lastFlow = flow;
+    this.#lastWriteMs = nowMs;
+  }
+
   #timeoutFrom({ arrivedMs }: WaitingWrite): number {
     return Math.max(arrivedMs, this.#appliedAtMs);
   }
@@ -130,8 +136,7 @@ export class WriteQueue {
       const { flow, item } = next;
       if (item.isAbandoned()) continue;
       const { bytes } = item;
-      if (flow !== this.#lastFlow) this.#window.shared(proposedMs);
-      this.#lastFlow = flow;
+      this.#saw(flow, proposedMs);
       this.#waiting.charge(flow, bytes / writes.bytesPerMs);
       this.#inFlightBytes += bytes;
       const timeoutFromMs = this.#timeoutFrom(item);

@@ -19,9 +19,9 @@ export class WriteWindow {
     return nowMs < this.#sharedUntilMs ? this.#sharedBytes : windowBytesMax;
   }
 
-  /** More than one flow is writing. */
-  shared(nowMs: number): void {
-    this.#sharedUntilMs = nowMs + sharedForMs;
+  /** Another flow has written at that time. */
+  shared(atMs: number): void {
+    this.#sharedUntilMs = Math.max(this.#sharedUntilMs, atMs + sharedForMs);
   }
 
   /** A write was applied; `inFlightBytes` were in flight when it was proposed, its own included. */
