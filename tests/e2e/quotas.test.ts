@@ -5,8 +5,10 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { messageBytes, watch } from "@etcd-ts/api";
 import { EtcdClient, op } from "@etcd-ts/client";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { GrpcChannel } from "@etcd-ts/grpc";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 
@@ -71,6 +73,21 @@ test("a full prefix refuses growth only, also of concurrent writes, and nobody e
   expect(metrics).toMatch(/^etcd_ts_quota_used\{quota="q",resource="keys"\} [1-9]/m);
 });
 
+test("a transaction that is checked in slices meets the same rules, and all its keys are audited", async () => {
+  const nested = (prefix) => ({
+    success: Array.from({ length: 40 }, (_, i) =>
+      op.txn({ success: Array.from({ length: 50 }, (_, j) => op.put(`${prefix}${i}/${j}`, "")) }),
+    ),
+  });
+  await root.quota.set("many", { prefix: "/a/m/", keys: 3000 });
+  await root.quota.set("foreign", { prefix: "/c/", keys: 0 });
+  await alice.kv.txn(nested("/a/m/1/"));
+  await alice.kv.txn(nested("/a/m/1/"));
+  await expect(alice.kv.txn(nested("/a/m/2/"))).rejects.toThrow("would hold 4000 keys");
+  await expect(alice.kv.txn(nested("/c/"))).rejects.toMatchObject({ reason: "permissionDenied" });
+  await expect.poll(() => readFileSync(auditFile, "utf8").includes('"/a/m/1/39/49"'), patience).toBe(true);
+});
+
 test("report-only refuses nothing, an invalid rule is ignored, and a stranger learns nothing", async () => {
   await root.quota.set("trial", { prefix: "/a/t/", keys: 0, reportOnly: true });
   await alice.kv.put("/a/t/1", "");
@@ -109,6 +126,53 @@ test("responses count towards a user's bytes per second", async () => {
   expect(await quota("rate")).toBeUndefined();
   await alice.kv.get("/a/large");
 });
+
+test("a user gets a burst of one second, then its requests per second, and can always renew a lease", async () => {
+  const { id } = await alice.lease.grant(600);
+  await ctl("quota", "set", "calls", "--for-user=alice", "--requests-per-second=5");
+  expect(await quota("calls")).toMatchObject({ rule: { user: "alice", requestsPerSecond: 5 } });
+  const beganMs = performance.now();
+  const gets = await Promise.allSettled(Array.from({ length: 300 }, () => alice.kv.get("/a/r")));
+  const refusals = gets.flatMap((get) => (get.status === "rejected" ? [get.reason] : []));
+  expect(300 - refusals.length).toBeGreaterThanOrEqual(5);
+  expect(300 - refusals.length).toBeLessThanOrEqual(6 + (5 * (performance.now() - beganMs)) / 1000);
+  expect(refusals[0]).toMatchObject(exceeded("calls"));
+  expect(refusals[0].message).toMatch(/limited to 5 requests per second; retry in \d+ ms/);
+  expect(await quota("calls")).toMatchObject({ violations: refusals.length });
+  await Promise.all(
+    Array.from({ length: 50 }, () => Promise.all([alice.lease.keepAliveOnce(id), root.kv.get("/a/r")])),
+  );
+  await expect.poll(() => alice.kv.get("/a/r"), patience).toMatchObject({ count: 0 });
+  await root.quota.delete("calls");
+});
+
+test("top names a watcher whose client does not read, and not one that keeps up", async () => {
+  const channel = new GrpcChannel({ target: { host: member.host, port: member.port } });
+  onTestFinished(() => channel.close());
+  await channel.connect();
+  const { token } = await root.auth.authenticate("alice", "pw");
+  for (const key of ["/a/stuck", "/a/prompt"]) {
+    await new Promise<void>((created) => {
+      const onMessage = () => {
+        if (key === "/a/stuck") call.pauseReceiving();
+        created();
+      };
+      const call = channel.open(watch.watch.path, { metadata: [["token", token]] }, { onMessage, onEnd: () => {} });
+      const value = { key: new TextEncoder().encode(key) };
+      const request = messageBytes(watch.watch.request, { requestUnion: { kind: "createRequest", value } });
+      call.send(request.length, (target, offset) => target.set(request, offset));
+    });
+  }
+  await alice.kv.put("/a/prompt", "");
+  const lagging = async () => (await root.maintenance.top({ durationMs: 1 })).laggingWatchers;
+  for (let i = 0; i < 100 && !((await lagging())[0]?.revisionsBehind > 0); i++) {
+    await alice.kv.put("/a/stuck", "x".repeat(1_000_000));
+  }
+  expect(await lagging()).toMatchObject([{ user: "alice", queuedBytes: expect.toSatisfy((bytes) => bytes > 1e6) }]);
+  expect(await ctl("top", "--duration=1ms")).toMatch(
+    /LAGGING WATCHER.*\n.*\n│ +\/a\/stuck │ +alice │ +127\S+ │ +[1-9]\d* │.*MB │\n└/,
+  );
+}, 30_000);
 
 test("top names the busiest prefix and user, and shows control characters as text", async () => {
   let isDone = false;

@@ -2,3 +2,4 @@
 
 export { ChangeLog, type Changes } from "./mvcc/change-log.js";
 export { CheckpointLoader, compactedRevisionOf } from "./mvcc/checkpoint-loader.js";
+export { decodeTxnStart } from "./txn/large-txn.js";

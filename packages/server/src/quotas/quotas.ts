@@ -5,12 +5,12 @@
 
 import type { RequestOp } from "@etcd-ts/api/etcdserverpb";
 import type { QuotaStatus } from "@etcd-ts/api/loadpb";
-import type { Lessor, Mvcc } from "@etcd-ts/store";
+import type { Budget, Lessor, Mvcc, Task } from "@etcd-ts/store";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { PlainStatus } from "../refusal.js";
-import { sliceUnits } from "../scheduler/slices.js";
+import { sliceUnits } from "../scheduler/limits.js";
 import { isDamage } from "../storage/checksums/damage.js";
-import { growthOf } from "./growth.js";
+import { growthTask } from "./growth.js";
 import { type OpenCall, PrefixQuota } from "./prefix-quota.js";
 import { PrefixUsage, type UsageStore } from "./prefix-usage.js";
 import { RuleTable, type StoredRule } from "./rule-table.js";
@@ -31,6 +31,8 @@ const ruleCheckIntervalMs = 10;
 const pauseMs = { behind: 2, following: 100, idle: 1000 } as const;
 /** Of a request that would be refused, for bringing the counts up to date first. */
 const recheckUnits = 1000;
+/** A request that is checked in slices may do that so many times. */
+const catchUpRoundsMax = 500;
 
 export class Quotas {
   readonly watchStreams: WatchStreams = new WatchStreams();
@@ -81,9 +83,13 @@ export class Quotas {
   }
 
   /** Why the write does not fit. If it does, its growth is reserved until the call has ended. */
-  admitWrite(call: OpenCall, op: RequestOp): PlainStatus | undefined {
+  *admitWrite(call: OpenCall, op: RequestOp, budget: Budget): Task<PlainStatus | undefined> {
     const usage = this.#usage;
-    const checks = [...growthOf([op], usage, this.#member.mvcc.currentRevision())].flatMap(([prefix, growth]) =>
+    const growths = yield* growthTask([op], usage, () => this.#member.mvcc.currentRevision(), budget);
+    // Until the counts include an earlier write, both they and its reservation hold a part of it.
+    const rounds = Number.isFinite(budget.left) && growths.size > 0 ? catchUpRoundsMax : 0;
+    for (let round = 0; round < rounds && !usage.follow(recheckUnits); round++) yield;
+    const checks = [...growths].flatMap(([prefix, growth]) =>
       (this.#byPrefix.get(prefix) ?? []).map((quota) => ({ quota, growth })),
     );
     for (const { quota, growth } of checks) {

@@ -1,10 +1,19 @@
 /** etcdserverpb.KV. Source: etcd server/etcdserver/api/v3rpc/key.go, server/etcdserver/v3_server.go. */
 
-import { decodeForLog, InternalField, kv, type LoggableRequest, messageBytes, type Reason } from "@etcd-ts/api";
+import {
+  decodeForLog,
+  InternalField,
+  isDecodeError,
+  kv,
+  type LoggableRequest,
+  messageBytes,
+  type Reason,
+} from "@etcd-ts/api";
 import { PutRequestSpans, scanPutRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import { type ServerCall, tooLargeToSend } from "@etcd-ts/grpc";
 import {
   answerBytesMax,
+  type Budget,
   type CompactionOutcome,
   checkDeleteRange,
   checkPutSizes,
@@ -25,12 +34,14 @@ import {
   smallTxnBytesMax,
   startReadTxn,
   startTxnCheck,
+  type Task,
   type TxnResult,
 } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import type { MemberHeaders } from "../member/member-headers.js";
 import type { LongRead, Requests } from "../member/requests.js";
 import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
+import type { Refusal } from "../refusal.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Context } from "./context.js";
 import { type Handlers, unary } from "./method.js";
@@ -43,6 +54,8 @@ import { workOfKeys, workOfTxn } from "./write-cost.js";
 export interface KvServiceOptions {
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
+  /** Sees a large transaction once it is decoded, in the slices of its check, and may refuse it. */
+  readonly inspectLargeTxn?: (context: Context, request: TxnRequest, budget: Budget) => Task<Refusal | undefined>;
 }
 
 /** What the services of keys need of the member. */
@@ -77,7 +90,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
         });
       });
     }),
-    [kv.txn.path, { kind: "request", handle: (context, bytes) => txn(member, context, bytes, options.maxTxnOps) }],
+    [kv.txn.path, { kind: "request", handle: (context, bytes) => txn(member, context, bytes, options) }],
     unary(kv.compact, (context, _request, _respond, bytes) => {
       const write = { field: InternalField.compaction, bytes, costBytes: 0, refusal: undefined };
       member.requests.write(context, { ...write, result: "compaction" }, (outcome) => {
@@ -115,15 +128,15 @@ function put(member: KvMember, context: Context, bytes: Uint8Array): void {
   });
 }
 
-function txn(member: KvMember, context: Context, bytes: Uint8Array, opsMax: number): void {
-  if (bytes.length > smallTxnBytesMax) return largeTxn(member, context, bytes.slice(), opsMax);
+function txn(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
+  if (bytes.length > smallTxnBytesMax) return largeTxn(member, context, bytes.slice(), options);
   let decoded: LoggableRequest<TxnRequest>;
   try {
     decoded = decodeForLog(kv.txn.request, bytes);
   } catch (error) {
     return context.call.end(malformed(error));
   }
-  const refusal = checkTxn(decoded.message, opsMax);
+  const refusal = checkTxn(decoded.message, options.maxTxnOps);
   // One that only reads costs nothing, so its quota needs not be asked.
   if (refusal === undefined && isReadOnlyTxn(decoded.message)) {
     readOnlyTxn(member, context, kv.txn.request.decode(bytes.slice()), bytes.length);
@@ -131,9 +144,13 @@ function txn(member: KvMember, context: Context, bytes: Uint8Array, opsMax: numb
 }
 
 /** `bytes` are owned. */
-function largeTxn(member: KvMember, context: Context, bytes: Uint8Array, opsMax: number): void {
-  member.requests.checkInSlices(context, startTxnCheck(bytes, opsMax), bytes.length, (checked) => {
-    if ("error" in checked) return context.call.end(malformed(checked.error));
+function largeTxn(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
+  const check = startTxnCheck(bytes, options.maxTxnOps, options.inspectLargeTxn?.bind(undefined, context));
+  member.requests.checkInSlices(context, check, bytes.length, (checked) => {
+    if ("error" in checked) {
+      return isDecodeError(checked.error) ? context.call.end(malformed(checked.error)) : context.failed(checked.error);
+    }
+    if (checked.verdict !== undefined) return context.refuse(checked.verdict);
     const { request, refusal } = checked;
     if (refusal === undefined && isReadOnlyTxn(request)) readOnlyTxn(member, context, request, bytes.length);
     else writeTxn(member, context, checked, member.clock.now());

@@ -1,12 +1,14 @@
 /** Puts the checks of quotas and rate limits in front of the handlers that they concern. */
 
 import { election, kv, latin1FromBytes, lease, lock, messageBytes, quotaKeyPrefix } from "@etcd-ts/api";
-import type { RequestOp } from "@etcd-ts/api/etcdserverpb";
+import type { RequestOp, TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { ServerCall } from "@etcd-ts/grpc";
+import { Budget, runToEnd, smallTxnBytesMax, type Task } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import type { CallListener, CallRecord } from "../observability/telemetry/call-listeners.js";
 import type { Quotas } from "../quotas/quotas.js";
 import type { UserQuota } from "../quotas/user-quota.js";
+import type { Refusal } from "../refusal.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handler, type Handlers, type RequestHandler } from "./method.js";
 
@@ -26,11 +28,11 @@ export function userOf({ caller, call }: Pick<Context, "call" | "caller">): stri
 
 /** As a listener it charges responses to the rate limits. */
 export class QuotaChecks implements CallListener {
-  readonly #member: Pick<Member, "ids" | "requests">;
+  readonly #member: Pick<Member, "auth" | "ids" | "requests">;
   readonly #quotas: Quotas;
   readonly #charged = new WeakMap<ServerCall, readonly UserQuota[]>();
 
-  constructor(member: Pick<Member, "ids" | "requests">, quotas: Quotas) {
+  constructor(member: Pick<Member, "auth" | "ids" | "requests">, quotas: Quotas) {
     this.#member = member;
     this.#quotas = quotas;
   }
@@ -49,6 +51,18 @@ export class QuotaChecks implements CallListener {
       };
     };
     return new Map([...handlers].map(([path, handler]) => [path, guarded(path, handler)]));
+  }
+
+  /** The check of a transaction that is too large to be decoded in front of its handler. */
+  *largeTxnRefusal(context: Context, value: TxnRequest, budget: Budget): Task<Refusal | undefined> {
+    if (!this.#quotas.limitsPrefixes) return undefined;
+    const { auth, requests } = this.#member;
+    const { caller } = context;
+    const denied =
+      caller === undefined
+        ? requests.refusalTo(context, "user")
+        : yield* auth.refuseTxnTask(caller, value, undefined, budget);
+    return denied ?? (yield* this.#quotas.admitWrite(context.call, { request: { kind: "requestTxn", value } }, budget));
   }
 
   hears({ path }: { readonly path: string }): boolean {
@@ -77,7 +91,7 @@ export class QuotaChecks implements CallListener {
     if (this.#quotas.limitsPrefixes && call.path === kv.put.path) {
       const value = decodeRequest(call, kv.put.request, request);
       if (value !== undefined) this.#checkWrite(context, { kind: "requestPut", value });
-    } else if (this.#quotas.limitsPrefixes && call.path === kv.txn.path) {
+    } else if (this.#quotas.limitsPrefixes && call.path === kv.txn.path && request.length <= smallTxnBytesMax) {
       const value = decodeRequest(call, kv.txn.request, request);
       if (value !== undefined) this.#checkWrite(context, { kind: "requestTxn", value });
     }
@@ -92,7 +106,8 @@ export class QuotaChecks implements CallListener {
     const denied = this.#member.requests.refusal(context, {
       refusal: (auth, caller) => auth.refuse(caller, request, noLeases),
     });
-    const refusal = denied ?? this.#quotas.admitWrite(context.call, { request });
+    const refusal =
+      denied ?? runToEnd(this.#quotas.admitWrite(context.call, { request }, new Budget(Number.POSITIVE_INFINITY)));
     if (refusal !== undefined) context.refuse(refusal);
   }
 

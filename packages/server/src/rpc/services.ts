@@ -2,6 +2,7 @@
 
 import type { ServiceTable } from "@etcd-ts/grpc";
 import type { Member } from "../member/member.js";
+import type { AuditLog } from "../observability/telemetry/audit-log.js";
 import type { CallListener } from "../observability/telemetry/call-listeners.js";
 import { SlowCalls } from "../observability/telemetry/slow-requests.js";
 import { LoadMeter } from "../observability/top/load-meter.js";
@@ -26,6 +27,7 @@ import { type WatchServiceOptions, watchServices } from "./watch.js";
 export interface ServiceOptions extends KvServiceOptions, WatchServiceOptions, ClusterServiceOptions {
   /** See `Admission`. */
   readonly room?: ResponseBudget;
+  readonly audit?: Pick<AuditLog, "txnDecoded" | "watchHandled"> | undefined;
   readonly listeners?: readonly CallListener[];
 }
 
@@ -36,7 +38,14 @@ export function memberServices(member: Member, health: HealthService, options: S
   const listeners = [new SlowCalls(member.clock, member.slow), checks, meter, ...(options.listeners ?? [])];
   member.quarantine.onChange(() => health.setQuarantined(member.quarantine.isActive));
   const admission = new Admission(member, options.room, listeners);
-  const data = [kvServices(member, options), watchServices(member, { ...options, quotas }), leaseServices(member)];
+  const kv = kvServices(member, {
+    ...options,
+    *inspectLargeTxn(context, request, budget) {
+      if (options.audit !== undefined) yield* options.audit.txnDecoded(context.call, request, budget);
+      return yield* checks.largeTxnRefusal(context, request, budget);
+    },
+  });
+  const data = [kv, watchServices(member, { ...options, quotas }), leaseServices(member)];
   const client = ownClient(admission.admitOwn(data.map((handlers) => checks.guard(handlers, "own"))), member.clock);
   return admission.admit([
     ...[...data, lockServices(client), electionServices(client)].map((handlers) => checks.guard(handlers, "client")),

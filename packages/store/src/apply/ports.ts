@@ -4,7 +4,7 @@
  */
 
 import type { InternalField, Reason } from "@etcd-ts/api";
-import type { AlarmMember, PutRequest, RequestOp } from "@etcd-ts/api/etcdserverpb";
+import type { AlarmMember, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
 import type { LeaseAttachments } from "../mvcc/write-txn.js";
@@ -97,6 +97,13 @@ export interface AuthPort extends Restorable {
   refuseStranger(sender: Sender): Reason | undefined;
   /** The one rule on what an operation needs, for reads and for entries alike. */
   refuse(sender: Sender, operation: Operation, leases: LeaseKeys): Reason | undefined;
+  /** The same for a large transaction, in slices. Without it, `refuse` is asked. */
+  refuseTxnTask?(
+    sender: Sender,
+    txn: TxnRequest,
+    leases: Pick<LeaseTable, "keysTask"> | undefined,
+    budget: Budget,
+  ): Task<Reason | undefined>;
   /** The same for a put, the most frequent of them; `key` as a latin1 string. */
   refusePut(sender: Sender, key: string, put: PutAsked, leases: LeaseKeys): Reason | undefined;
   /** Why `sender` may not read; `key` and `rangeEnd` of the request as latin1 strings. */

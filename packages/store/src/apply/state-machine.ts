@@ -333,19 +333,22 @@ export class StateMachine {
 
   #transaction(data: Uint8Array, start: number, end: number, wantsResult: boolean): Outcome | Task<Outcome> {
     if (end - start > smallTxnBytesMax) return this.#largeTransaction(data.subarray(start, end), wantsResult);
-    return this.#decodedTransaction(decodeTxnRequest(data, start, end), wantsResult);
+    const request = decodeTxnRequest(data, start, end);
+    return this.#decodedTransaction(request, this.#refusal({ kind: "requestTxn", value: request }), wantsResult);
   }
 
   *#largeTransaction(bytes: Uint8Array, wantsResult: boolean): Task<Outcome> {
-    const begun = this.#decodedTransaction(yield* decodeTxnTask(bytes, this.#budget), wantsResult);
+    const request = yield* decodeTxnTask(bytes, this.#budget);
+    const check = this.#auth.refuseTxnTask?.(this.#span, request, this.#leases, this.#budget);
+    const denied = check === undefined ? this.#refusal({ kind: "requestTxn", value: request }) : yield* check;
+    const begun = this.#decodedTransaction(request, denied, wantsResult);
     return "kind" in begun ? begun : yield* begun;
   }
 
-  #decodedTransaction(request: TxnRequest, wantsResult: boolean): Outcome | Task<Outcome> {
+  #decodedTransaction(request: TxnRequest, denied: Reason | undefined, wantsResult: boolean): Outcome | Task<Outcome> {
     const cost = costOfTxn(request);
     if (cost > 0 && this.#alarms.has(AlarmType.NOSPACE)) return this.#refuse("noSpace");
-    const reason = this.#refusal({ kind: "requestTxn", value: request });
-    if (reason !== undefined) return this.#refuse(reason);
+    if (denied !== undefined) return this.#refuse(denied);
     const allowed = this.#quota.allows(this.#backend, cost);
     const ports = {
       before: this.#mvcc.view(),

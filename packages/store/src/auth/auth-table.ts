@@ -19,13 +19,14 @@ import {
   type Reason,
 } from "@etcd-ts/api";
 import { Permission_Type } from "@etcd-ts/api/authpb";
-import { decodeInternalAuthenticateRequest } from "@etcd-ts/api/etcdserverpb";
+import { decodeInternalAuthenticateRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type {
   Access,
   AuthEntry,
   AuthPort,
   AuthResult,
   LeaseKeys,
+  LeaseTable,
   Operation,
   PutAsked,
   Sender,
@@ -33,7 +34,15 @@ import type {
 import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
 import { AuthRows } from "./auth-rows.js";
-import { refuseKey, refuseOperation, refusePut, refuseRange, type Standing } from "./authorize.js";
+import {
+  eachLeaseOnce,
+  refuseKey,
+  refuseOperation,
+  refusePut,
+  refuseRange,
+  refuseTxnTask,
+  type Standing,
+} from "./authorize.js";
 import { addRole, deleteRole, grantPermission, revokePermission } from "./change-roles.js";
 import { addUser, type Change, changePassword, deleteUser, grantRole, revokeRole, root } from "./change-users.js";
 import { type Grants, grantsOf } from "./grants.js";
@@ -115,7 +124,34 @@ export class AuthTable implements AuthPort {
   }
 
   refuse(sender: Sender, operation: Operation, leases: LeaseKeys): Reason | undefined {
-    return this.#isEnabled ? refuseOperation(this.#standingOf(sender), operation, leases) : undefined;
+    if (!this.#isEnabled) return undefined;
+    return refuseOperation(
+      this.#standingOf(sender),
+      operation,
+      operation.kind === "requestTxn" ? eachLeaseOnce(leases) : leases,
+    );
+  }
+
+  /** Without `leases`, the keys that are attached to the leases of its puts are not looked at. */
+  *refuseTxnTask(
+    sender: Sender,
+    txn: TxnRequest,
+    leases: Pick<LeaseTable, "keysTask"> | undefined,
+    budget: Budget,
+  ): Task<Reason | undefined> {
+    if (!this.#isEnabled) return undefined;
+    const ids = new Set<bigint>();
+    const keysOf = (id: bigint): readonly string[] => {
+      ids.add(id);
+      return [];
+    };
+    let reason = yield* refuseTxnTask(this.#standingOf(sender), txn, { keysOf }, budget);
+    if (leases === undefined) return reason;
+    for (const id of ids) {
+      if (--budget.left <= 0) yield;
+      reason ??= yield* this.refuseKeysTask(sender, "write", yield* leases.keysTask(id, budget), budget);
+    }
+    return reason;
   }
 
   refusePut(sender: Sender, key: string, put: PutAsked, leases: LeaseKeys): Reason | undefined {

@@ -8,6 +8,7 @@
 import { latin1FromBytes, latin1Range, type Reason } from "@etcd-ts/api";
 import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { Access, LeaseKeys, Operation, PutAsked } from "../apply/ports.js";
+import type { Budget, Task } from "../budget.js";
 import type { Grants } from "./grants.js";
 
 /** Who asks: what he may do, or why he may do nothing with keys. */
@@ -66,6 +67,42 @@ function refuseTxn(standing: Standing, txn: TxnRequest, leases: LeaseKeys): Reas
     }
   }
   return undefined;
+}
+
+/** As `refuseTxn`, in slices. */
+export function* refuseTxnTask(
+  standing: Standing,
+  txn: TxnRequest,
+  leases: LeaseKeys,
+  budget: Budget,
+): Task<Reason | undefined> {
+  budget.left -= 1 + txn.compare.length;
+  const refused = refuseTxn(standing, { compare: txn.compare, success: [], failure: [] }, leases);
+  if (refused !== undefined) return refused;
+  for (const ops of [txn.success, txn.failure]) {
+    for (const { request: op } of ops) {
+      if (--budget.left <= 0) yield;
+      const reason =
+        op?.kind === "requestTxn"
+          ? yield* refuseTxnTask(standing, op.value, leases, budget)
+          : op && refuseOperation(standing, op, leases);
+      if (reason !== undefined) return reason;
+    }
+  }
+  return undefined;
+}
+
+/** Gives each lease's keys once: a transaction may have thousands of puts with the same lease. */
+export function eachLeaseOnce(leases: LeaseKeys): LeaseKeys {
+  let seen: Set<bigint> | undefined;
+  return {
+    keysOf: (id) => {
+      seen ??= new Set();
+      if (seen.has(id)) return [];
+      seen.add(id);
+      return leases.keysOf(id);
+    },
+  };
 }
 
 interface RequestedRange {

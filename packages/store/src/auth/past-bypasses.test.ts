@@ -5,7 +5,7 @@
 
 import { encodeBase64 } from "@etcd-ts/api";
 import type { InternalRaftRequestInit, RequestOpInit, TxnRequestInit } from "@etcd-ts/api/etcdserverpb";
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { bytes, reasonOf, StoreFixture } from "../testing/store-fixture.js";
 
 const foreignLease = 5n;
@@ -56,6 +56,25 @@ describe("past bypasses", () => {
     expect(apply(request)).toBe("permissionDenied");
     expect(store.mvcc.currentRevision()).toBe(before);
     expect(apply(request, "root")).toBe("done");
+  });
+
+  const padding = (count: number, more: object = {}): RequestOpInit =>
+    nested({ success: Array.from({ length: count }, (_, i) => put({ key: bytes(`w/${i}`), ...more })) });
+
+  test.each(ways.filter(([, { txn }]) => txn !== undefined))(
+    "%s, in a transaction that is checked in slices",
+    (_, { txn }) => {
+      const request = { txn: { success: [padding(1000), nested(txn ?? {})] } };
+      expect(apply(request)).toBe("permissionDenied");
+      expect(apply(request, "root")).toBe("done");
+    },
+  );
+
+  test.each([100, 1000])("the keys of a lease are checked once for %d puts", (count) => {
+    apply({ leaseGrant: { id: 6n, ttl: 100 } });
+    const reads = [vi.spyOn(store.leases, "keysOf"), vi.spyOn(store.leases, "keysTask")];
+    expect(apply({ txn: { success: [padding(count, { lease: 6n })] } })).toBe("done");
+    expect(reads.flatMap(({ mock }) => mock.calls.map(([id]) => id))).toEqual([6n]);
   });
 
   test("the same ways are open to what the user may do", () => {

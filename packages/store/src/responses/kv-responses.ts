@@ -2,8 +2,7 @@
  * Encoding the answers of the KV service. Record chunks are copied as they were stored; nothing is decoded.
  *
  * For each message there is a size and an encode function, which the caller uses to write the message into its own
- * buffer: `encode…` writes exactly `size…` bytes at `offset` and returns the offset after them. A nested transaction's
- * sizes are computed anew for each level above it, of which there are few.
+ * buffer: `encode…` writes exactly `size…` bytes at `offset` and returns the offset after them.
  *
  * Messages: RangeResponse {1 header, 2 kvs, 3 more, 4 count}, PutResponse {1 header, 2 prev_kv}, DeleteRangeResponse
  * {1 header, 2 deleted, 3 prev_kvs}, TxnResponse {1 header, 2 succeeded, 3 responses}, CompactionResponse {1 header},
@@ -183,8 +182,18 @@ function sizeInner(result: OpResult): number {
     case "deleteRange":
       return sizeDeleteRangeResponse(innerHeader, result);
     case "txn":
-      return sizeTxnResponse(innerHeader, result);
+      return nestedSizes.get(result) ?? sizeNested(result);
   }
+}
+
+/** Of large nested transactions. Each level above one asks for its size again, and there may be fifty. */
+const nestedSizes = new WeakMap<TxnResult, number>();
+const rememberedBytesMin = 256;
+
+function sizeNested(result: TxnResult): number {
+  const size = sizeTxnResponse(innerHeader, result);
+  if (size >= rememberedBytesMin) nestedSizes.set(result, size);
+  return size;
 }
 
 const responseOpTag = { range: 0x0a, put: 0x12, deleteRange: 0x1a, txn: 0x22 } as const;

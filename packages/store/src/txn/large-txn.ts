@@ -2,7 +2,7 @@
 
 import { kv, messageBytes, type Reason, wasCanonical } from "@etcd-ts/api";
 import { type Compare, decodeTxnRequest, type RequestOp, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
-import type { Budget, Task } from "../budget.js";
+import { Budget, type Task } from "../budget.js";
 import { SlicedRead } from "../mvcc/sliced-read.js";
 import { checkTxnTask } from "./check-request.js";
 
@@ -14,24 +14,49 @@ const tags = { success: 0x12, failure: 0x1a, requestTxn: 0x22 } as const;
 /** Deeper transactions are left to the generated decoder, which limits the depth. */
 const depthMax = 128;
 
+/** Units for the beginning of a transaction. They cover any without nested ones, at the default `--max-txn-ops`. */
+const startUnits = 1024;
+
+type Mutable = { readonly compare: Compare[]; readonly success: RequestOp[]; readonly failure: RequestOp[] };
+
 /** `bytes` are the request as it may be proposed. */
-export type CheckedTxn =
-  | { readonly request: TxnRequest; readonly bytes: Uint8Array; readonly refusal: Reason | undefined }
+export type CheckedTxn<Verdict = undefined> =
+  | {
+      readonly request: TxnRequest;
+      readonly bytes: Uint8Array;
+      readonly refusal: Reason | undefined;
+      readonly verdict?: Verdict | undefined;
+    }
   | { readonly error: unknown };
 
-/** As `decodeForLog` and `checkTxn`. The bytes must not change afterwards. */
-export function startTxnCheck(bytes: Uint8Array, opsMax: number): SlicedRead<CheckedTxn> {
-  function* makeTask(budget: Budget): Task<CheckedTxn> {
+/**
+ * As `decodeForLog` and `checkTxn`. The bytes must not change afterwards. `inspect` is whatever else has to go through all
+ * operations, and gives the verdict. It may be given up and begun again.
+ */
+export function startTxnCheck<Verdict = undefined>(
+  bytes: Uint8Array,
+  opsMax: number,
+  inspect?: (request: TxnRequest, budget: Budget) => Task<Verdict>,
+): SlicedRead<CheckedTxn<Verdict>> {
+  function* makeTask(budget: Budget): Task<CheckedTxn<Verdict>> {
     try {
       const notes = { isCanonical: true };
       const request = yield* decodeTxnTask(bytes, budget, notes);
       const refusal = yield* checkTxnTask(request, opsMax, budget);
-      return { request, refusal, bytes: notes.isCanonical ? bytes : messageBytes(kv.txn.request, request) };
+      const verdict = inspect && (yield* inspect(request, budget));
+      return { request, refusal, verdict, bytes: notes.isCanonical ? bytes : messageBytes(kv.txn.request, request) };
     } catch (error) {
       return { error };
     }
   }
   return new SlicedRead(() => ({ makeTask, isStale: () => false, release: () => {} }));
+}
+
+/** As much of a transaction as one slice decodes, which is enough to describe it. Throws DecodeError. */
+export function decodeTxnStart(bytes: Uint8Array): { readonly request: TxnRequest; readonly isWhole: boolean } {
+  const request = { compare: [], success: [], failure: [] };
+  const step = decodeInto(request, bytes, new Budget(startUnits), { isCanonical: true }, 0).next();
+  return { request, isWhole: step.done === true };
 }
 
 /**
@@ -42,9 +67,19 @@ export function* decodeTxnTask(
   bytes: Uint8Array,
   budget: Budget,
   notes: { isCanonical: boolean } = { isCanonical: true },
-  depth = 0,
 ): Task<TxnRequest> {
-  const txn = { compare: [] as Compare[], success: [] as RequestOp[], failure: [] as RequestOp[] };
+  const txn = { compare: [], success: [], failure: [] };
+  yield* decodeInto(txn, bytes, budget, notes, 0);
+  return txn;
+}
+
+function* decodeInto(
+  txn: Mutable,
+  bytes: Uint8Array,
+  budget: Budget,
+  notes: { isCanonical: boolean },
+  depth: number,
+): Task<void> {
   for (let at = 0; at < bytes.length; ) {
     if (budget.spent) yield;
     const tag = bytes[at];
@@ -53,8 +88,9 @@ export function* decodeTxnTask(
     const isLarge = field !== undefined && field.end - field.start > smallTxnBytesMax;
     const inner = isOp && isLarge && bytes[field.start] === tags.requestTxn ? fieldAt(bytes, field.start) : undefined;
     if (inner !== undefined && inner.end === field?.end && depth < depthMax) {
-      const value = yield* decodeTxnTask(bytes.subarray(inner.start, inner.end), budget, notes, depth + 1);
+      const value = { compare: [], success: [], failure: [] };
       (tag === tags.success ? txn.success : txn.failure).push({ request: { kind: "requestTxn", value } });
+      yield* decodeInto(value, bytes.subarray(inner.start, inner.end), budget, notes, depth + 1);
       at = inner.end;
       continue;
     }
@@ -64,11 +100,12 @@ export function* decodeTxnTask(
     for (const compare of run.compare) txn.compare.push(compare);
     for (const op of run.success) txn.success.push(op);
     for (const op of run.failure) txn.failure.push(op);
-    // A run that is larger than that is one large value, which is not copied.
-    budget.left -= end - at > smallTxnBytesMax ? 1 : (end - at) / 16;
+    // Values are not copied, so only the number of operations counts. That of nested ones is estimated.
+    const ops = [...run.success, ...run.failure];
+    const isNested = ops.some(({ request }) => request?.kind === "requestTxn");
+    budget.left -= isNested ? (end - at) / 16 : 1 + run.compare.length + ops.length;
     at = end;
   }
-  return txn;
 }
 
 /** One field or more, of `smallTxnBytesMax` at most unless it is one. All the rest, if the first is unusual. */

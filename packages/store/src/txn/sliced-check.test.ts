@@ -3,7 +3,7 @@ import type { RequestOpInit } from "@etcd-ts/api/etcdserverpb";
 import { expect, test } from "vitest";
 import { bytes } from "../testing/store-fixture.js";
 import { checkTxn } from "./check-request.js";
-import { type CheckedTxn, startTxnCheck } from "./large-txn.js";
+import { type CheckedTxn, decodeTxnStart, startTxnCheck } from "./large-txn.js";
 
 function tree([width = 0, ...below]: number[], key: string, valueBytes = 1): RequestOpInit[] {
   return Array.from({ length: width }, (_, i): RequestOpInit => {
@@ -70,4 +70,13 @@ test("so does a request with a damaged byte in the headers of its nested transac
 test("many operations take many slices, and large values one", () => {
   expect(inSlices(nested).slices).toBeGreaterThan(8);
   expect(inSlices(encoded(tree([100], "k", 14_000))).slices).toBe(1);
+});
+
+test("the beginning of a transaction is all of one without nested ones, and a few hundred operations of others", () => {
+  const flat = encoded(tree([128], "k", 5000));
+  expect(decodeTxnStart(flat)).toMatchObject({ isWhole: true, request: { success: { length: 128 } } });
+  const { isWhole, request } = decodeTxnStart(nested);
+  expect(isWhole).toBe(false);
+  expect(kv.txn.request.size(request)).toBeGreaterThan(8000);
+  expect(kv.txn.request.size(request)).toBeLessThan(nested.length * 0.7);
 });

@@ -1,5 +1,6 @@
 import { auth, kv, lease, messageBytes, methodsByPath, watch } from "@etcd-ts/api";
 import { StatusCode } from "@etcd-ts/grpc";
+import { Budget } from "@etcd-ts/store";
 import { beforeEach, expect, test } from "vitest";
 import type { Clock } from "../../env.js";
 import { FakeCall } from "../../rpc/testing/fake-call.js";
@@ -97,4 +98,24 @@ test("what is written quickly is what the slow way writes", () => {
     }
   }
   expect(requestJson(lease.leaseGrant, Uint8Array.of(0xff))).toBe('"malformed"');
+});
+
+test("a large transaction is shown whole once it is decoded in slices, and else by its beginning", () => {
+  const put = { request: { kind: "requestPut", value: { key: text('k"'), value: text(secret) } } } as const;
+  const nested = { request: { kind: "requestTxn", value: { failure: Array(130).fill(put) } } } as const;
+  const bytes = messageBytes(kv.txn.request, { compare: [{ key: text("c") }], success: Array(30).fill(nested) });
+  const request = kv.txn.request.decode(bytes);
+  let slices = 0;
+  for (const isDecoded of [true, false]) {
+    const call = new FakeCall();
+    const txn = audit.begin(call, kv.txn);
+    txn.received(bytes);
+    const budget = new Budget(1000);
+    for (const _ of isDecoded ? audit.txnDecoded(call, request, budget) : [])
+      [budget.left, slices] = [1000, slices + 1];
+    txn.ended(StatusCode.ok);
+  }
+  expect(slices).toBeGreaterThan(10);
+  expect(lines[0]?.["request"]).toEqual(shownMessage(kv.txn.request.typeName, request));
+  expect(lines[1]?.["request"]).toMatchObject({ compare: [{ key: "c" }], truncated_size: bytes.length });
 });

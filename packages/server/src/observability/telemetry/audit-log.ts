@@ -9,12 +9,20 @@
  */
 
 import { type AnyMethod, grpcCodeNames, kv, lease, watch } from "@etcd-ts/api";
-import { PutRequestSpans, RangeRequestSpans, scanPutRequest, scanRangeRequest } from "@etcd-ts/api/etcdserverpb";
+import {
+  PutRequestSpans,
+  RangeRequestSpans,
+  scanPutRequest,
+  scanRangeRequest,
+  type TxnRequest,
+} from "@etcd-ts/api/etcdserverpb";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
+import type { Budget, Task } from "@etcd-ts/store";
+import { decodeTxnStart } from "@etcd-ts/store/internal";
 import type { Authentication } from "../../auth/authentication.js";
 import type { Clock, LineSink } from "../../env.js";
 import type { CallListener, CallRecord } from "./call-listeners.js";
-import { keyText, shownMessage } from "./shown-request.js";
+import { keyText, shownMessage, txnJsonTask } from "./shown-request.js";
 
 export interface AuditPorts {
   readonly clock: Clock;
@@ -39,6 +47,11 @@ export class AuditLog implements CallListener {
     const audited = new AuditedCall(this.#ports, call, method);
     if (method.path === kv.txn.path || method.path === watch.watch.path) this.#calls.set(call, audited);
     return audited;
+  }
+
+  /** To be run before a large transaction is proposed or read. Until then its line has only its beginning. */
+  *txnDecoded(call: ServerCall, request: TxnRequest, budget: Budget): Task<void> {
+    this.#calls.get(call)?.setRequest(yield* txnJsonTask(request, budget));
   }
 
   /** To be called before the transaction's response is sent. */
@@ -79,6 +92,10 @@ class AuditedCall implements CallRecord {
     // A lease that is kept alive says so every few seconds.
     if (path === lease.leaseKeepAlive.path || path === watch.watch.path) return;
     this.#request = requestJson(this.#method, message);
+  }
+
+  setRequest(json: string): void {
+    this.#request = json;
   }
 
   txnRan(succeeded: boolean): void {
@@ -141,6 +158,10 @@ export function requestJson({ path, request }: AnyMethod, message: Uint8Array): 
       const { keyStart, keyEnd, rangeEndStart, rangeEndEnd } = rangeSpans;
       const isPlain = rangeEndStart === rangeEndEnd && message.length === keyEnd && keyEnd > keyStart;
       if (isPlain) return `{"key":${JSON.stringify(keyText(message, keyStart, keyEnd))}}`;
+    } else if (path === kv.txn.path) {
+      const start = decodeTxnStart(message);
+      const shown = shownMessage(request.typeName, start.request);
+      return JSON.stringify(start.isWhole ? shown : { ...shown, truncated_size: message.length });
     }
     return JSON.stringify(shownMessage(request.typeName, request.decode(message)));
   } catch {

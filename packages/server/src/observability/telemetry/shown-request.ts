@@ -6,6 +6,8 @@
  */
 
 import { decodeUtf8, encodeBase64, enumDescriptors, type FieldDescriptor, messageDescriptors } from "@etcd-ts/api";
+import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
+import type { Budget, Task } from "@etcd-ts/store";
 
 export type Shown = { readonly [name: string]: ShownValue };
 export type ShownValue = string | number | boolean | Shown | readonly ShownValue[];
@@ -18,6 +20,9 @@ const keyBytesMax = 1024;
 const itemsMax = 128;
 /** Of all lists of a summary together: what a transaction without nested ones may have. Nested, they hold 100 000. */
 const summaryItemsMax = 3 * itemsMax;
+
+/** Of the store's work, for showing one operation. */
+const itemUnits = 3;
 
 /** How many items of lists may still be shown. */
 interface Room {
@@ -32,6 +37,28 @@ export function shownMessage(typeName: string, message: object): Shown {
 /** The same for who needs only to recognise a request: of a very large one, the beginning. */
 export function shownSummary(typeName: string, message: object): Shown {
   return shownWithin({ items: summaryItemsMax }, typeName, message);
+}
+
+/** The JSON of `shownMessage` for a transaction, in slices. */
+export function* txnJsonTask(txn: TxnRequest, budget: Budget): Task<string> {
+  const fields: string[] = [];
+  for (const name of ["compare", "success", "failure"] as const) {
+    const type = name === "compare" ? "etcdserverpb.Compare" : "etcdserverpb.RequestOp";
+    const items: string[] = [];
+    for (const item of txn[name].slice(0, itemsMax)) {
+      if (budget.spent) yield;
+      const nested = "request" in item && item.request?.kind === "requestTxn" ? item.request.value : undefined;
+      const json = nested
+        ? `{"request_txn":${yield* txnJsonTask(nested, budget)}}`
+        : JSON.stringify(shownMessage(type, item));
+      items.push(json);
+      budget.left -= itemUnits;
+      budget.spendOnBytes(json.length);
+    }
+    if (txn[name].length > itemsMax) items.push(`"and ${txn[name].length - itemsMax} more"`);
+    if (items.length > 0) fields.push(`"${name}":[${items.join(",")}]`);
+  }
+  return `{${fields.join(",")}}`;
 }
 
 function shownWithin(room: Room, typeName: string, message: object): Shown {

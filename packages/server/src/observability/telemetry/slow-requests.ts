@@ -6,12 +6,13 @@
  * Source: etcd server/etcdserver/txn/util.go, pkg/traceutil/trace.go, server/etcdserver/api/v3rpc/interceptor.go.
  */
 
-import { type AnyMethod, errorSpecs } from "@etcd-ts/api";
+import { type AnyMethod, errorSpecs, InternalField, InternalRequestSpan, scanInternalRequest } from "@etcd-ts/api";
 import { decodeInternalRaftRequest } from "@etcd-ts/api/etcdserverpb";
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { Entry } from "@etcd-ts/raft";
 import type { Outcome } from "@etcd-ts/store";
+import { decodeTxnStart } from "@etcd-ts/store/internal";
 import type { Stages } from "../../consensus/timeline.js";
 import type { Clock, Logger } from "../../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
@@ -193,9 +194,18 @@ interface ShownRequest {
 /** The request in an entry, without values. */
 function requestOf({ data }: Entry): ShownRequest {
   if (data === undefined) return { operation: "", text: "" };
-  const { header = {}, ...request } = shownSummary("etcdserverpb.InternalRaftRequest", decodeInternalRaftRequest(data));
+  const span = new InternalRequestSpan();
+  scanInternalRequest(data, 0, data.length, span);
+  // The beginning of a transaction is enough. The header follows it.
+  const txn = span.field === InternalField.txn ? decodeTxnStart(data.subarray(span.start, span.end)) : undefined;
+  const decoded =
+    txn === undefined
+      ? decodeInternalRaftRequest(data)
+      : { ...decodeInternalRaftRequest(data, span.end), txn: txn.request };
+  const { header = {}, ...request } = shownSummary("etcdserverpb.InternalRaftRequest", decoded);
   const [operation = ""] = Object.keys(request);
-  return { operation: operation === "txn" ? "transaction" : operation, text: shownText({ header, ...request }) };
+  const text = shownText({ header, ...request, ...(txn?.isWhole === false ? { truncated_size: data.length } : {}) });
+  return { operation: operation === "txn" ? "transaction" : operation, text };
 }
 
 function refusalOf(outcome: Outcome): string | undefined {

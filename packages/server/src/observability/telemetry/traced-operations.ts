@@ -4,15 +4,9 @@
  */
 
 import { kv, lease, watch } from "@etcd-ts/api";
-import type {
-  Compare,
-  LeaseGrantRequest,
-  RangeRequest,
-  RequestOp,
-  TxnRequest,
-  WatchRequest,
-} from "@etcd-ts/api/etcdserverpb";
+import type { Compare, LeaseGrantRequest, RangeRequest, RequestOp, WatchRequest } from "@etcd-ts/api/etcdserverpb";
 import { isReadOnlyTxn } from "@etcd-ts/store";
+import { decodeTxnStart } from "@etcd-ts/store/internal";
 import { keyText } from "./shown-request.js";
 import type { Attributes } from "./span.js";
 
@@ -41,11 +35,19 @@ function range(name: string, message: Uint8Array): TracedOperation {
   };
 }
 
-function txn(request: TxnRequest): TracedOperation {
+/** A large transaction is described by its beginning, without the counts. */
+function txn(message: Uint8Array): TracedOperation {
+  const { request, isWhole } = decodeTxnStart(message);
   const { compare, success, failure } = request;
   const isReadOnly = isReadOnlyTxn(request);
   const first = success.find((op) => keyOf(op) !== "");
   const put = success.find(({ request: op }) => op?.kind === "requestPut")?.request;
+  const counts = {
+    compare_len: compare.length,
+    success_len: success.length,
+    failure_len: failure.length,
+    read_only: isReadOnly,
+  };
   return {
     name: "txn",
     isWrite: !isReadOnly,
@@ -54,10 +56,7 @@ function txn(request: TxnRequest): TracedOperation {
       success_first_key: first === undefined ? "" : keyOf(first),
       success_first_type: typeNames[success[0]?.request?.kind ?? ""] ?? "",
       success_first_lease: put?.kind === "requestPut" ? put.value.lease : -1,
-      compare_len: compare.length,
-      success_len: success.length,
-      failure_len: failure.length,
-      read_only: isReadOnly,
+      ...(isWhole ? counts : {}),
     },
   };
 }
@@ -103,7 +102,7 @@ const operations: ReadonlyMap<string, Describe> = new Map<string, Describe>([
       attributes: rangeOf(kv.deleteRange.request.decode(message)),
     }),
   ],
-  [kv.txn.path, (message) => txn(kv.txn.request.decode(message))],
+  [kv.txn.path, txn],
   [
     kv.compact.path,
     (message) => {

@@ -4,6 +4,7 @@ import { type AnyMethod, bytesFromLatin1, encodeUtf8, keyPrefix, kv, latin1FromB
 import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { SlowRequest, TopResponse } from "@etcd-ts/api/loadpb";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
+import { decodeTxnStart } from "@etcd-ts/store/internal";
 import type { Authentication } from "../../auth/authentication.js";
 import type { Clock } from "../../env.js";
 import type { CallListener, CallRecord } from "../telemetry/call-listeners.js";
@@ -140,7 +141,7 @@ function firstKeyBytes(path: string, message: Uint8Array): Uint8Array | undefine
   for (const method of [kv.put, kv.range, kv.rangeStream, kv.deleteRange]) {
     if (method.path === path) return method.request.decode(message).key;
   }
-  if (path === kv.txn.path) return keyOfTxn(kv.txn.request.decode(message));
+  if (path === kv.txn.path) return keyOfTxn(decodeTxnStart(message).request);
   const request = path === watch.watch.path ? watch.watch.request.decode(message).requestUnion : undefined;
   return request?.kind === "createRequest" ? request.value.key : undefined;
 }
