@@ -428,6 +428,11 @@ export class RawNode {
     return this.#raft.log.committed;
   }
 
+  /** The committed entries after `index`, which is at most the commit index, whether or not they are durable here. */
+  committedAfter(index: number): readonly Entry[] | "compacted" {
+    return this.#raft.log.slice(index + 1, this.committed + 1, noLimit);
+  }
+
   /** The leader of the term, as far as it is known; 0 without one. */
   get lead(): NodeId {
     return this.#raft.lead;

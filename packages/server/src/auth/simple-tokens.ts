@@ -8,6 +8,7 @@
 import { limits } from "@etcd-ts/api";
 import type { AssignedTokens, Sender } from "@etcd-ts/store";
 import type { Clock, Random } from "../env.js";
+import { waitLimits } from "../scheduler/limits.js";
 import { CachedTime } from "./cached-time.js";
 import type { Issued, Tokens, WaitForIndex } from "./tokens.js";
 
@@ -15,8 +16,6 @@ const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const prefixLength = 16;
 /** Expired tokens are looked for when so many more are there than after the last time. */
 const sweepStep = 1000;
-/** Calls with tokens that this member may not have applied yet; of one more the token is not valid. */
-const waitingMax = 1000;
 
 interface Assigned {
   sender: Sender;
@@ -61,7 +60,7 @@ export class SimpleTokens implements Tokens, AssignedTokens {
   /** A token from another member is known here as soon as this one has applied the entry that assigned it. */
   learn(token: string, waitForIndex: WaitForIndex, done: () => void): void {
     const index = /^[^.]*\.(\d{1,15})$/.exec(token)?.[1];
-    if (index === undefined || this.#waiting >= waitingMax) return done();
+    if (index === undefined || this.#waiting >= waitLimits.unknownTokens) return done();
     this.#waiting++;
     waitForIndex(Number(index) + 1, () => {
       this.#waiting--;

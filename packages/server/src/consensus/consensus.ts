@@ -1,7 +1,6 @@
 /**
- * This member's part in the cluster's agreement: from a proposal to the entry applied, and from a read to its
- * confirmation. It wires the parts of this room together, each of which is explained in its own file, and knows nothing
- * of the member around it but what `ConsensusPorts` says.
+ * This member's part in consensus: from a proposal to its applied entry, and from a read to its confirmation. It connects
+ * the modules of this directory, and knows nothing of the member but `ConsensusPorts`.
  *
  * Source: etcd server/etcdserver/raft.go, server.go, v3_server.go.
  */
@@ -10,135 +9,53 @@ import type { InternalField } from "@etcd-ts/api";
 import {
   type ConfChange,
   type ConfState,
-  type Entry,
   isLocalTarget,
-  type MemoryStorage,
   type Message,
   MessageType,
   none,
-  RaftState,
-  type RawNode,
-  type Snapshot,
   type Status,
 } from "@etcd-ts/raft";
-import type { Lessor, Membership, MembershipEffect, Outcome, Sender, StateMachine } from "@etcd-ts/store";
-import type { Clock, Logger, Random } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { Outcome, Sender } from "@etcd-ts/store";
 import { OperationTimes } from "../observability/metrics/operation-times.js";
 import type { Refusal } from "../refusal.js";
-import type { Wal } from "../storage/wal/wal.js";
+import { waitLimits } from "../scheduler/limits.js";
 import { AppliedWaits } from "./applied-waits.js";
-import { type AppliedBackend, Applier, type ConfChangeOutcome } from "./applier.js";
+import { Applier, type ConfChangeOutcome } from "./applier.js";
+import { Campaigns } from "./campaigns.js";
 import { confChangesBetween } from "./conf-difference.js";
-import { FastFailover } from "./fast-failover.js";
-import { HeadStart } from "./head-start.js";
 import { Leadership } from "./leadership.js";
-import { LogKeeper, walBytesLimit } from "./log-keeper.js";
-import { ClientActivity, type PacingLimits } from "./pacing.js";
+import { LogRetention } from "./log-retention.js";
+import { ClientActivity } from "./pacing.js";
+import { PendingRevocations } from "./pending-revocations.js";
+import type { ConsensusParts, ConsensusPorts } from "./ports.js";
 import { type ProposalDone, Proposals } from "./proposals.js";
 import { RaftLoop } from "./raft-loop.js";
 import { type ReadDone, ReadIndexLoop } from "./read-index.js";
 import { RequestIds } from "./request-ids.js";
 import { Ticker } from "./ticker.js";
 import { type Stages, Timeline } from "./timeline.js";
-import { catchUpBytesMax, WalCatchUp } from "./wal-catch-up.js";
 
-const readersMax = 100_000;
 /** Watch events that take the loop as long as a read. */
 const eventsPerRead = 20;
 /** Source: etcd readIndexRetryTime. */
 const readRetryMs = 500;
 /** Encoded bytes of proposals in one message to raft. Source: etcd maxSizePerMsg. */
 const proposalBatchBytesMax = 1024 * 1024;
-/** Entries kept in memory for slow followers at most. */
-const logMemoryBytesMax = 256 * 1024 * 1024;
-
-export interface ConsensusSettings {
-  readonly heartbeatMs: number;
-  readonly electionTicks: number;
-  readonly maxRequestBytes: number;
-  readonly snapshotCount: number;
-  readonly snapshotCatchupEntries: number;
-  readonly maxWals: number;
-  /** See `walBytesLimit`. */
-  readonly maxWalBytes?: number;
-  /** Bytes of entries that a follower gets from the WAL; 0 = none. Default: see `catchUpBytesMax`. */
-  readonly walCatchUpBytesMax?: number | undefined;
-  /** See `applyUnitsPerTurn`. */
-  readonly applyUnitsPerTurn: number;
-  /** @deprecated Ignored: a member with peers never syncs its WAL on the event loop. */
-  readonly mayHoldUpPeers?: boolean;
-  readonly pacing: PacingLimits;
-  /** See `HeadStart`. */
-  readonly hastensFirstElection: boolean;
-  readonly preVote: boolean;
-}
-
-export interface ConsensusParts {
-  readonly memberId: bigint;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly metrics: MemberMetrics;
-  readonly settings: ConsensusSettings;
-  readonly raft: RawNode;
-  readonly log: MemoryStorage;
-  readonly wal: Wal;
-  /** Index of the last mark in the WAL. */
-  readonly markedIndex: number;
-  readonly machine: StateMachine;
-  readonly membership: Membership;
-  readonly lessor: Lessor;
-}
-
-/** What the agreement needs of the member around it, and tells it. */
-export interface ConsensusPorts {
-  /** The live database; a received snapshot replaces it. */
-  backend(): AppliedBackend;
-  /** Resolves when everything applied so far is durable in the database. */
-  commitBackend(): Promise<void>;
-  send(messages: readonly Message[]): void;
-  /** Monotonic milliseconds since when another member is reachable; undefined while it is not. */
-  activeSince(id: bigint): number | undefined;
-  /** See `FastFailoverPorts`. */
-  connectedSince(id: bigint): number | undefined;
-  probe(id: bigint, done: (isRefused: boolean) => void): void;
-  membershipChanged(effect: MembershipEffect): void;
-  /** The entry of a request was applied within `ms` milliseconds. */
-  entryApplied(entry: Entry, outcome: Outcome, ms: number): void;
-  /** An entry was applied; its result is to be handed to `settle`, now or later. */
-  applied(id: bigint, outcome: Outcome): void;
-  /** The first entry of a leader's term was applied. Called before any listener hears of it. */
-  termBegan(): void;
-  /** The leader's snapshot is in the log and must replace the member's state. */
-  install(snapshot: Snapshot, installed: () => void): void;
-  /** A turn has ended: what it made ready for clients leaves now. */
-  afterIteration(): void;
-  /** What is ready for clients is not to wait for the rest of the turn. */
-  flushResponses(): void;
-  ticked(now: number): void;
-  /** Watch events since the start, one for each watcher that got it. */
-  eventsTotal(): number;
-  watcherCount(): number;
-  /** The member cannot go on. */
-  failed(error: Error): void;
-}
 
 export class Consensus {
   readonly ids: RequestIds;
   readonly applier: Applier;
   readonly leadership: Leadership;
+  readonly revocations: PendingRevocations;
   readonly #parts: ConsensusParts;
   readonly #ports: ConsensusPorts;
   readonly #loop: RaftLoop;
   readonly #reads: ReadIndexLoop;
   readonly #appliedWaits = new AppliedWaits();
   readonly #proposals: Proposals;
-  readonly #logKeeper: LogKeeper;
-  readonly #catchUp: WalCatchUp;
+  readonly #retention: LogRetention;
   readonly #ticker: Ticker;
-  readonly #headStart: HeadStart;
-  readonly #failover: FastFailover;
+  readonly #campaigns: Campaigns;
   readonly #times: OperationTimes;
   readonly #timeline = new Timeline();
   readonly #clientActivity: ClientActivity;
@@ -157,29 +74,29 @@ export class Consensus {
     this.#reads = this.#makeReads();
     this.leadership = this.#makeLeadership();
     this.#proposals = this.#makeProposals();
-    this.#logKeeper = this.#makeLogKeeper();
-    this.#catchUp = this.#makeCatchUp();
-    if (parts.settings.walCatchUpBytesMax !== 0) parts.log.archive = this.#catchUp;
-    this.#headStart = this.#makeHeadStart();
-    this.#failover = this.#makeFailover();
+    this.revocations = new PendingRevocations(parts.raft, this.applier);
+    this.#retention = new LogRetention(parts, ports, this.#loop);
+    this.#campaigns = new Campaigns(parts, ports, {
+      loop: this.#loop,
+      applier: this.applier,
+      leadership: this.leadership,
+    });
     this.#ticker = new Ticker(parts.clock, parts.settings.heartbeatMs, (idleMs) => this.#tick(idleMs));
   }
 
   start(): void {
     this.#lookForPeers();
-    this.#logKeeper.start();
+    this.#retention.keeper.start();
     this.#ticker.start();
-    this.#campaignIfAlone();
-    if (this.#parts.settings.hastensFirstElection) this.#headStart.start();
+    this.#campaigns.start();
     this.#loop.poke();
   }
 
   /** Whoever waits for something gets "server stopped". */
   stop(): void {
     this.#ticker.stop();
-    this.#failover.stop();
-    this.#logKeeper.stop();
-    this.#catchUp.stop();
+    this.#campaigns.failover.stop();
+    this.#retention.stop();
     this.#loop.stop();
     this.applier.stop();
     this.#reads.stop();
@@ -262,23 +179,20 @@ export class Consensus {
   /** A message from another member. */
   receive(message: Message): void {
     // Raft would take it for an answer of this member's own storage.
-    if (isLocalTarget(message.from) || !this.#failover.admits(message)) return;
+    if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
     if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
     this.#loop.step(message);
-    if (message.type !== MessageType.preVote || this.#compareLog(message) <= 0) return;
-    this.#headStart.preferred();
-    this.#loop.hastenElection();
+    if (message.type === MessageType.preVote) this.#campaigns.preVoteRequested(message);
   }
 
   /** Another member can be reached now. */
   peerBecameActive(): void {
-    this.#headStart.peersChanged();
+    this.#campaigns.headStart.peersChanged();
   }
 
   /** The last stream with another member has closed. */
   peerDisconnected(id: bigint): void {
-    // Without pre-vote a single follower that is cut off would depose the leader.
-    if (this.#parts.settings.preVote) this.#failover.peerDisconnected(id);
+    this.#campaigns.peerDisconnected(id);
   }
 
   /** Offers raft a snapshot whose database is here; false when it does not want it. */
@@ -296,14 +210,14 @@ export class Consensus {
 
   /** Keeps the raft log as it is until the returned function is called: a follower will need it after its snapshot. */
   holdLog(): () => void {
-    return this.#logKeeper.hold();
+    return this.#retention.keeper.hold();
   }
 
   /** A snapshot has replaced the state, which is now that of `index`. */
   installed(index: number): void {
     this.#committedIndex = Math.max(this.#committedIndex, index);
     this.#lookForPeers();
-    this.#logKeeper.installed(index);
+    this.#retention.keeper.installed(index);
     this.#reads.applied(index);
     this.#appliedWaits.applied(index);
   }
@@ -360,8 +274,8 @@ export class Consensus {
           this.applier.enqueue(entries, applied);
         },
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
-        send: (messages) => ports.send(this.#failover.marked(messages)),
-        holdsProposals: () => this.#failover.holdsProposals,
+        send: (messages) => ports.send(this.#campaigns.failover.marked(messages)),
+        holdsProposals: () => this.#campaigns.failover.holdsProposals,
         proposalDropped: (key, reason) => this.#proposals.dropped(key, reason),
         failed: (error) => ports.failed(error),
         beforeTurn: () => this.#reads.startRound(),
@@ -409,8 +323,8 @@ export class Consensus {
         progressed: (applied, appliedTerm, confState, bytes) => {
           this.#reads.applied(applied);
           this.#appliedWaits.applied(applied);
-          this.#logKeeper.applied(applied, appliedTerm, confState, bytes);
-          this.#campaignIfAlone();
+          this.#retention.keeper.applied(applied, appliedTerm, confState, bytes);
+          this.#campaigns.campaignIfAlone();
         },
       },
       { index: this.#committedIndex, term: typeof term === "number" ? term : 0, confState: membership.confState() },
@@ -427,7 +341,7 @@ export class Consensus {
         appliedIndex: () => this.applier.index,
         counts: metrics,
       },
-      { timeoutMs: this.requestTimeoutMs, retryMs: readRetryMs, readersMax },
+      { timeoutMs: this.requestTimeoutMs, retryMs: readRetryMs, readersMax: waitLimits.linearizableReads },
     );
   }
 
@@ -444,15 +358,19 @@ export class Consensus {
       electionTimeoutMs: this.electionTimeoutMs,
       requestTimeoutMs: this.requestTimeoutMs,
       activeSince: (id) => this.#ports.activeSince(id),
-      oldRenewalsMs: () => this.#failover.oldRenewalsMs,
+      oldRenewalsMs: () => this.#campaigns.failover.oldRenewalsMs,
       tickIdleMs: () => this.#ticker.idleMs,
       linearizableRead: (done) => this.linearizableRead(done),
+      askQuorum: (done) => {
+        this.#reads.confirm(done);
+        this.#loop.poke();
+      },
       heartbeatsLate: () => {
         metrics.heartbeatSendFailures++;
       },
       leaderFound: () => {
         metrics.leaderChanges++;
-        this.#failover.leaderFound();
+        this.#campaigns.failover.leaderFound();
         this.#reads.leaderChanged();
       },
     });
@@ -479,121 +397,18 @@ export class Consensus {
     });
   }
 
-  #makeLogKeeper(): LogKeeper {
-    const { clock, logger, wal, log, metrics, settings, markedIndex } = this.#parts;
-    return new LogKeeper(
-      {
-        clock,
-        counts: metrics,
-        logger,
-        wal,
-        log,
-        snapshotCount: settings.snapshotCount,
-        catchupEntries: settings.snapshotCatchupEntries,
-        maxWals: settings.maxWals,
-        walBytesMax: walBytesLimit(settings),
-        readsWal: settings.walCatchUpBytesMax !== 0,
-        followerIndexes: () => this.#followerIndexes(),
-        catchUpBytesMax: () => this.#catchUpBytesMax(),
-        memoryBytesMax: logMemoryBytesMax,
-        beforeCut: () => this.#loop.sendHeld(),
-        commitBackend: () => this.#ports.commitBackend(),
-        failed: (error) => this.#ports.failed(error),
-      },
-      markedIndex,
-    );
-  }
-
-  #makeCatchUp(): WalCatchUp {
-    const { wal, log, logger, raft } = this.#parts;
-    return new WalCatchUp({
-      history: wal.history,
-      log,
-      logger,
-      bytesMax: () => this.#catchUpBytesMax(),
-      resume: (follower) => {
-        raft.sendHeld(follower);
-        this.#loop.poke();
-      },
-    });
-  }
-
-  #catchUpBytesMax(): number {
-    const limit = this.#parts.settings.walCatchUpBytesMax;
-    // After a second snapshot the follower would be as far behind as after the first.
-    if (this.#logKeeper.isHeld && limit !== 0) return Number.POSITIVE_INFINITY;
-    return limit ?? catchUpBytesMax(this.#ports.backend().sizeInUseBytes());
-  }
-
-  #followerIndexes(): readonly number[] {
-    return this.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1));
-  }
-
-  #makeHeadStart(): HeadStart {
-    const { memberId, logger, random, settings } = this.#parts;
-    const ports = {
-      random,
-      memberId,
-      logger,
-      electionTicks: settings.electionTicks,
-      heartbeatMs: settings.heartbeatMs,
-      preVote: settings.preVote,
-      hasLeader: () => this.leadership.leader !== 0n,
-      voters: () => this.applier.confState.voters,
-      isActive: (id: bigint) => this.#ports.activeSince(id) !== undefined,
-      campaign: () => {
-        const role = (): RaftState => this.#parts.raft.basicStatus().softState.raftState;
-        // Votes that are on their way would count for nothing.
-        if (role() !== RaftState.candidate) this.#loop.campaign();
-        return role() !== RaftState.follower;
-      },
-    };
-    return new HeadStart(ports);
-  }
-
-  #makeFailover(): FastFailover {
-    const { memberId, clock, logger, raft, settings } = this.#parts;
-    return new FastFailover({
-      memberId,
-      clock,
-      logger,
-      heartbeatMs: settings.heartbeatMs,
-      electionTimeoutMs: this.electionTimeoutMs,
-      leader: () => raft.lead,
-      role: () => raft.basicStatus().softState.raftState,
-      voters: () => this.applier.confState.voters,
-      connectedSince: (id) => this.#ports.connectedSince(id),
-      probe: (id, done) => this.#ports.probe(id, done),
-      compareLog: (request) => this.#compareLog(request),
-      forgetLeader: () => this.#loop.forgetLeader(),
-      campaign: () => {
-        if (!this.#loop.isSuspended && this.applier.confState.voters.includes(memberId)) this.#loop.campaign();
-      },
-      releaseProposals: () => this.#loop.poke(),
-    });
-  }
-
   // Inside.
-
-  /** Positive when the last entry here is newer than that of a member that asks for votes, 0 when it is the same. */
-  #compareLog({ logTerm, index }: Message): number {
-    const { log } = this.#parts;
-    const lastIndex = log.lastIndex();
-    const lastTerm = log.term(lastIndex);
-    return typeof lastTerm === "number" ? lastTerm - logTerm || lastIndex - index : -1;
-  }
 
   #tick(idleMs: number): void {
     this.leadership.ticked(idleMs);
     // Before the loop's, which has the next readers' round asked for when this one's time is over.
     this.#reads.tick();
     this.#loop.tick();
-    this.#headStart.ticked();
+    this.#campaigns.headStart.ticked();
     const now = this.#parts.clock.now();
     this.#appliedWaits.tick(now);
     this.#proposals.tick(now);
-    this.#catchUp.tick(now);
-    this.#logKeeper.tick(now);
+    this.#retention.tick(now);
     const { clientReceivedBytes } = this.#parts.metrics;
     this.#loop.hasClients = this.#clientActivity.hasClients(this.#ports.watcherCount(), clientReceivedBytes, now);
     this.#ports.ticked(now);
@@ -612,14 +427,6 @@ export class Consensus {
   get #takesConfChanges(): boolean {
     const { softState, hardState } = this.#parts.raft.basicStatus();
     return softState.lead !== none && hardState.term === this.applier.term;
-  }
-
-  /** The only voter needs not wait for anybody's heartbeats before it stands for election. */
-  #campaignIfAlone(): void {
-    const { voters } = this.applier.confState;
-    if (this.leadership.leader === 0n && voters.length === 1 && voters[0] === this.#parts.memberId) {
-      this.#loop.campaign();
-    }
   }
 
   #lookForPeers(): void {

@@ -5,9 +5,7 @@
  */
 
 import type { Message } from "@etcd-ts/raft";
-
-const messagesMax = 16_384;
-const bytesMax = 64 * 1024 * 1024;
+import { waitLimits } from "../scheduler/limits.js";
 
 export class ForwardedProposals {
   #held: { readonly message: Message; readonly bytes: number; readonly untilMs: number }[] = [];
@@ -20,7 +18,7 @@ export class ForwardedProposals {
   /** `untilMs` is monotonic, and never less than in the call before. */
   hold(message: Message, untilMs: number): void {
     const bytes = message.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
-    if (this.#held.length >= messagesMax || this.#bytes + bytes > bytesMax) return;
+    if (this.#held.length >= waitLimits.forwardedMessages || this.#bytes + bytes > waitLimits.forwardedBytes) return;
     this.#held.push({ message, bytes, untilMs });
     this.#bytes += bytes;
   }

@@ -37,6 +37,7 @@ function setUp() {
     oldRenewalsMs: () => 0,
     tickIdleMs: () => 0,
     linearizableRead: () => {},
+    askQuorum: () => {},
     heartbeatsLate: () => {},
     leaderFound: () => {},
   });

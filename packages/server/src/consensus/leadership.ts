@@ -29,6 +29,8 @@ export interface LeadershipPorts {
   /** Milliseconds since this member's last tick. */
   tickIdleMs(): number;
   linearizableRead(done: ReadDone): void;
+  /** The same without waiting for apply. */
+  askQuorum(done: ReadDone): void;
   /** Called when this member leads others and has sent them no heartbeat for two intervals. */
   heartbeatsLate(): void;
   /** Called when this member hears of a new leader, before the listeners are. */
@@ -266,7 +268,7 @@ export class Leadership {
     if (!this.isLeader) return done(false);
     const ticksInTime = this.#lateTicks === this.#confirmedLateTicks && !this.#isLate(this.#ports.tickIdleMs());
     if (ticksInTime && this.#hearsQuorum()) return done(true);
-    this.confirmByQuorum(done);
+    this.#confirmBy(this.#ports.askQuorum, done);
   }
 
   /** Whether a quorum has responded within half an election timeout, which is well within what a successor adds to leases. */
@@ -281,11 +283,15 @@ export class Leadership {
     return now < this.#quorumHeardUntil;
   }
 
-  /** Asks a quorum in any case. */
+  /** Asks a quorum in any case, and waits until what is committed is applied. */
   confirmByQuorum(done: (leads: boolean) => void): void {
+    this.#confirmBy(this.#ports.linearizableRead, done);
+  }
+
+  #confirmBy(ask: (done: ReadDone) => void, done: (leads: boolean) => void): void {
     if (!this.isLeader) return done(false);
     const lateTicks = this.#lateTicks;
-    this.#ports.linearizableRead((refusal) => {
+    ask((refusal) => {
       const leads = refusal === undefined && this.isLeader;
       if (leads) this.#confirmedLateTicks = Math.max(this.#confirmedLateTicks, lateTicks);
       done(leads);

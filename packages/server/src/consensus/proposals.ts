@@ -17,6 +17,7 @@ import type { ConfChange } from "@etcd-ts/raft";
 import type { Outcome, Sender } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import { deadlineExceeded, proposalDropped, type Refusal } from "../refusal.js";
+import { waitLimits } from "../scheduler/limits.js";
 import type { ConfChangeOutcome } from "./applier.js";
 import type { RaftLoop } from "./raft-loop.js";
 import type { RequestIds } from "./request-ids.js";
@@ -49,11 +50,6 @@ export interface ProposalPorts {
   timeoutReason(startedAt: number): Refusal;
 }
 
-/** Source: etcd maxGapBetweenApplyAndCommitIndex. */
-const applyLagMax = 5000;
-/** Proposals that wait for their result. */
-const waitingMax = 20_000;
-const confChangesMax = 16;
 const slabBytes = 256 * 1024;
 
 interface Proposal extends Waiter<ProposalOutcome> {
@@ -72,8 +68,8 @@ interface PendingConfChange {
 
 export class Proposals {
   readonly #ports: ProposalPorts;
-  readonly #waiting = new Waiters<ProposalOutcome, Proposal>(waitingMax);
-  readonly #confChanges = new Waiters<ConfChangeOutcome, AwaitedConfChange>(confChangesMax);
+  readonly #waiting = new Waiters<ProposalOutcome, Proposal>(waitLimits.proposals);
+  readonly #confChanges = new Waiters<ConfChangeOutcome, AwaitedConfChange>(waitLimits.confChanges);
   /** Those of `#confChanges` that raft has not seen. */
   #pendingConfChanges: PendingConfChange[] = [];
   readonly #slab = new SlabAllocator(slabBytes);
@@ -101,7 +97,7 @@ export class Proposals {
     const { loop, ids } = this.#ports;
     if (this.#stopped) return done({ kind: "failed", refusal: "stopped" });
     if (loop.isSuspended) return done({ kind: "failed", refusal: "noLeader" });
-    if (this.#waiting.full || this.#ports.applyLag() > applyLagMax) {
+    if (this.#waiting.full || this.#ports.applyLag() > waitLimits.unappliedEntries) {
       return done({ kind: "failed", refusal: "requestTooManyRequests" });
     }
     const suffix = ids.nextSuffix();

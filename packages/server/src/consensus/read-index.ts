@@ -51,6 +51,8 @@ export class ReadIndexLoop {
   readonly #ports: ReadIndexPorts;
   readonly #limits: ReadIndexLimits;
   #next: ReadDone[] = [];
+  /** The readers that do not wait for apply. */
+  readonly #confirmers = new Set<ReadDone>();
   #round: Round | undefined;
   readonly #confirmed: Confirmed[] = [];
   #waiting = 0;
@@ -67,6 +69,16 @@ export class ReadIndexLoop {
     if (this.#waiting >= this.#limits.readersMax) return done("requestTooManyRequests");
     this.#waiting++;
     this.#next.push(done);
+  }
+
+  /** As `read`, but `done` is called as soon as a quorum has confirmed the leader, however far apply is behind. */
+  confirm(done: ReadDone): void {
+    const reader: ReadDone = (refusal) => {
+      this.#confirmers.delete(reader);
+      done(refusal);
+    };
+    this.#confirmers.add(reader);
+    this.read(reader);
   }
 
   /** True when a batch waits to be asked for: the node loop then calls `startRound` in its next turn. */
@@ -94,7 +106,13 @@ export class ReadIndexLoop {
       return;
     }
     this.#endRound(round);
-    this.#confirmed.push({ index, readers: round.readers });
+    let { readers } = round;
+    if (this.#confirmers.size > 0) {
+      const confirmers = readers.filter((reader) => this.#confirmers.has(reader));
+      readers = readers.filter((reader) => !this.#confirmers.has(reader));
+      this.#release(confirmers, undefined);
+    }
+    this.#confirmed.push({ index, readers });
     this.applied(this.#ports.appliedIndex());
   }
 

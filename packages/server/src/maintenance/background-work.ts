@@ -4,6 +4,7 @@ import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { schedulerOf } from "../scheduler/scheduler.js";
+import { runSlices } from "../scheduler/slices.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface BackgroundParts {
@@ -105,9 +106,12 @@ export class BackgroundWork {
 
   /** The lessor was promoted. */
   refreshLeases(): void {
-    this.#parts.clock.defer(() => {
-      if (!this.#stopped && this.#parts.lessor.promotionStep()) this.refreshLeases();
-    });
+    const { clock, lessor } = this.#parts;
+    runSlices(
+      clock,
+      () => this.#stopped || !lessor.promotionStep() || undefined,
+      () => {},
+    );
   }
 }
 

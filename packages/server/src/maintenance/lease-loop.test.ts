@@ -23,6 +23,7 @@ function start() {
   const loop = new LeaseLoop({
     clock,
     lessor,
+    judgedAtMs: () => now,
     confirmLeadership: (done) => confirmations.push(done),
     revoke: (id) => revoked.push(id),
     checkpoint: () => undefined,

@@ -8,10 +8,13 @@
 
 import type { Lessor } from "@etcd-ts/store";
 import type { Clock, Timer } from "../env.js";
+import { waitLimits } from "../scheduler/limits.js";
 
 export interface LeaseLoopPorts {
   readonly clock: Clock;
   readonly lessor: Lessor;
+  /** The time by which expiry is judged; see `ExpiryClock`. */
+  judgedAtMs(): number;
   /** Asks a quorum whether this member still leads. */
   confirmLeadership(done: (leads: boolean) => void): void;
   /** While leadership is being transferred, a proposal would reach a successor that may have renewed the lease. */
@@ -22,9 +25,6 @@ export interface LeaseLoopPorts {
 }
 
 const intervalMs = 500;
-const revokesInFlightMax = 16;
-/** Expired leases taken and not yet proposed; what does not fit waits in the lessor. */
-const queueMax = 500;
 
 export class LeaseLoop {
   readonly #ports: LeaseLoopPorts;
@@ -59,7 +59,7 @@ export class LeaseLoop {
       this.#queue = [];
       return;
     }
-    const expired = this.#queue.length < queueMax ? lessor.takeExpired(clock.now(), queueMax - this.#queue.length) : [];
+    const expired = lessor.takeExpired(this.#ports.judgedAtMs(), waitLimits.expiredLeases - this.#queue.length);
     const checkpoints = lessor.takeCheckpoints(clock.now());
     if (expired.length === 0 && checkpoints.length === 0) return;
     this.#ports.confirmLeadership((leads) => {
@@ -72,14 +72,14 @@ export class LeaseLoop {
   }
 
   #pump(): void {
-    const { lessor, clock } = this.#ports;
+    const { lessor, judgedAtMs } = this.#ports;
     if (this.#ports.isTransferring?.() === true) this.#queue = [];
-    while (this.#inFlight < revokesInFlightMax && !this.#stopped) {
+    while (this.#inFlight < waitLimits.revocationsInFlight && !this.#stopped) {
       const id = this.#queue.shift();
       if (id === undefined) return;
       // While leadership was being confirmed, or others were revoked before it, another leader may have extended it, or
       // this member when it was elected again.
-      if (!lessor.isExpired(id, clock.now())) continue;
+      if (!lessor.isExpired(id, judgedAtMs())) continue;
       this.#inFlight++;
       this.#ports.revoke(id, () => {
         this.#inFlight--;

@@ -10,9 +10,11 @@ test("a lease whose revocation is committed, but not applied here yet, is not re
   const renew = () => (exists ? { kind: "renewed", ttl: 60 } : { kind: "leaseNotFound" });
   const leases = new Leases({
     clock: { now: () => 0 } as Clock,
+    expiryClock: { now: () => 0 },
+    isBeingRevoked: () => true,
     scheduler: {} as never,
     counts: new MemberMetrics({ extensive: false }),
-    lessor: { exists: () => exists, renew } as unknown as Lessor,
+    lessor: { isPrimary: true, exists: () => exists, renew, extend: () => {} } as unknown as Lessor,
     isLeader: () => true,
     confirmLeadership: (done) => done(true),
     waitApplied: (_timeoutMs, done) => void waiting.push(done),

@@ -2,6 +2,8 @@
  * Renewing and looking at leases, on whichever member the client asked: the leader answers from its lessor, others
  * forward to the leader's peer port.
  *
+ * A renewal does not wait for apply, which may be seconds behind, unless apply could change its result.
+ *
  * Source: etcd server/etcdserver/v3_server.go LeaseRenew, LeaseTimeToLive.
  */
 
@@ -11,6 +13,7 @@ import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
 import type { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
+import type { ExpiryClock } from "./expiry-clock.js";
 
 /** Source: etcd lease.ErrNotPrimary, which reaches the client unmapped. */
 const notPrimary: Refusal = { code: 2, message: "not a primary lessor" };
@@ -18,12 +21,15 @@ const appliedWaitMs = 1000;
 
 export interface LeasePorts {
   readonly clock: Clock;
+  readonly expiryClock: Pick<ExpiryClock, "now">;
   readonly scheduler: Scheduler;
   readonly counts: Pick<MemberMetrics, "leasesRenewed">;
   readonly lessor: Lessor;
   isLeader(): boolean;
-  /** Whether this member still leads; at once when it ticks in time and hears a quorum, else after a linearizable read. */
+  /** Whether this member still leads; at once when it ticks in time and hears a quorum, else once a quorum has confirmed it. */
   confirmLeadership(done: (leads: boolean) => void): void;
+  /** Whether a committed entry that is not applied yet may revoke the lease. */
+  isBeingRevoked(id: bigint): boolean;
   /** Waits until what is committed now is applied; false when that takes longer than `timeoutMs`. */
   waitApplied(timeoutMs: number, done: (reached: boolean) => void): void;
   /** Proposes a checkpoint that sets the remaining TTL to 0; `done` when it has been applied or has failed. */
@@ -52,26 +58,15 @@ export class Leases {
 
   renew(id: bigint, done: (result: RenewAnswer) => void): void {
     if (!this.#ports.isLeader()) return this.#forwardRenew(id, done);
-    this.#ports.confirmLeadership((leads) => {
-      if (!leads) return this.#ports.isLeader() ? done({ refusal: notPrimary }) : this.#forwardRenew(id, done);
-      // A revocation may be acknowledged by another member, and not be applied here yet.
-      this.#ports.waitApplied(appliedWaitMs, (reached) => {
-        if (reached) this.#renewHere(id, done);
-        else done({ refusal: "timeoutWaitAppliedIndex" });
-      });
+    this.#renewAsLeader(id, done, (isConfirmed) => {
+      if (isConfirmed || !this.#ports.isLeader()) this.#forwardRenew(id, done);
+      else done({ refusal: notPrimary });
     });
   }
 
   /** As asked of the leader by another member: no forwarding. */
   renewHere(id: bigint, done: (result: RenewAnswer) => void): void {
-    this.#ports.confirmLeadership((leads) => {
-      if (!leads) return done({ refusal: notPrimary });
-      this.#ports.waitApplied(appliedWaitMs, (reached) => {
-        if (!reached) return done({ refusal: "timeoutWaitAppliedIndex" });
-        if (!this.#ports.lessor.isPrimary) return done({ refusal: notPrimary });
-        this.#renewHere(id, done);
-      });
-    });
+    this.#renewAsLeader(id, done, () => done({ refusal: notPrimary }));
   }
 
   timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
@@ -90,11 +85,13 @@ export class Leases {
   }
 
   #lookAt(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
-    const { lessor, clock, scheduler } = this.#ports;
+    const { lessor, clock, expiryClock, scheduler } = this.#ports;
     const found: TimeToLiveResult = lessor.timeToLive(id, clock.now());
     if (found.kind === "leaseNotFound") return done({ refusal: "leaseNotFound" });
     if (found.kind === "notPrimary") return done({ refusal: "leaderChanged" });
-    const { ttl, grantedTtl } = found;
+    const { grantedTtl } = found;
+    // Clients take a negative TTL for the end of the lease, which may still be renewed after a stall.
+    const ttl = found.ttl < 0 && !lessor.isExpired(id, expiryClock.now()) ? 0 : found.ttl;
     if (!keys) return done({ ttl, grantedTtl, keys: [] });
     const sort = unitSlices(function* (budget) {
       return yield* sortTask(yield* lessor.keysTask(id, budget), compareKeys, budget);
@@ -102,26 +99,42 @@ export class Leases {
     runSlices(scheduler.queues.bulk, sort, (sorted) => done({ ttl, grantedTtl, keys: sorted }));
   }
 
-  #renewHere(id: bigint, done: (result: RenewAnswer) => void, afterCheckpoint = false): void {
-    const { lessor, clock } = this.#ports;
-    const result = lessor.renew(id, clock.now(), { afterCheckpoint });
-    switch (result.kind) {
-      case "renewed":
-        this.#ports.counts.leasesRenewed++;
-        return done({ ttl: result.ttl });
-      case "leaseNotFound":
-        return done({ refusal: "leaseNotFound" });
-      case "notPrimary":
-        return this.#forwardRenew(id, done);
-      case "expired":
-        lessor.onSettled(id, (settled) => {
-          if (settled === "revoked") done({ refusal: "leaseNotFound" });
-          else this.#forwardRenew(id, done);
-        });
-        return;
-      case "checkpointFirst":
-        return this.#ports.clearRemainingTtl(id, () => this.#renewHere(id, done, true));
-    }
+  /** `notLeading` is called instead of `done` if leadership was not confirmed, or the lessor is not the primary one. */
+  #renewAsLeader(id: bigint, done: (result: RenewAnswer) => void, notLeading: (isConfirmed: boolean) => void): void {
+    const ports = this.#ports;
+    const { lessor, clock, expiryClock } = ports;
+    let isRenewed = false;
+    const renew = (afterCheckpoint: boolean): void => {
+      const nowMs = clock.now();
+      const result = lessor.renew(id, nowMs, { afterCheckpoint, judgedAtMs: expiryClock.now(nowMs) });
+      switch (result.kind) {
+        case "renewed":
+          isRenewed = true;
+          ports.counts.leasesRenewed++;
+          return done({ ttl: result.ttl });
+        case "leaseNotFound":
+          return done({ refusal: "leaseNotFound" });
+        case "notPrimary":
+          return notLeading(true);
+        case "expired":
+          lessor.onSettled(id, (settled) =>
+            settled === "revoked" ? done({ refusal: "leaseNotFound" }) : notLeading(true),
+          );
+          return;
+        case "checkpointFirst":
+          return ports.clearRemainingTtl(id, () => renew(true));
+      }
+    };
+    ports.confirmLeadership((leads) => {
+      if (!leads) return notLeading(false);
+      if (lessor.isPrimary && lessor.exists(id) && !ports.isBeingRevoked(id)) return renew(false);
+      // Another member may have acknowledged the grant or the revocation.
+      ports.waitApplied(appliedWaitMs, (reached) =>
+        reached ? renew(false) : done({ refusal: "timeoutWaitAppliedIndex" }),
+      );
+    });
+    // The lease must not expire while its renewal waits.
+    if (!isRenewed) lessor.extend(id, clock.now(), expiryClock.now());
   }
 
   #forwardRenew(id: bigint, done: (result: RenewAnswer) => void): void {

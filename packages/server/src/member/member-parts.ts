@@ -15,7 +15,7 @@ import type {
 } from "@etcd-ts/store";
 import type { LoginMeans } from "../auth/authentication.js";
 import type { AutoCompaction } from "../config/auto-compaction.js";
-import type { ConsensusSettings } from "../consensus/consensus.js";
+import type { ConsensusSettings } from "../consensus/ports.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
 import type { MemoryLimits } from "../maintenance/memory-quota.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";

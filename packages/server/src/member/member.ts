@@ -24,7 +24,8 @@ import {
 } from "@etcd-ts/store";
 import { Authentication } from "../auth/authentication.js";
 import type { ConfChangeOutcome } from "../consensus/applier.js";
-import { Consensus, type ConsensusPorts } from "../consensus/consensus.js";
+import { Consensus } from "../consensus/consensus.js";
+import type { ConsensusPorts } from "../consensus/ports.js";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { RequestIds } from "../consensus/request-ids.js";
@@ -42,9 +43,9 @@ import { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
 import { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Refusal } from "../refusal.js";
 import { TurnShare } from "../scheduler/iteration-budget.js";
-import { writes } from "../scheduler/limits.js";
+import { sliceUnits, writes } from "../scheduler/limits.js";
 import { Scheduler } from "../scheduler/scheduler.js";
-import { runSlices, sliceUnits } from "../scheduler/slices.js";
+import { runSlices } from "../scheduler/slices.js";
 import { WriteQueue } from "../scheduler/write-queue.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
@@ -52,6 +53,7 @@ import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import { StateJournal } from "../storage/state-journal.js";
+import { ExpiryClock } from "./expiry-clock.js";
 import { FlushQueue } from "./flush-queue.js";
 import { Leases } from "./leases.js";
 import { MemberHeaders } from "./member-headers.js";
@@ -110,6 +112,7 @@ export class Member {
   readonly #ownRequests: OwnRequests;
   readonly #background: BackgroundWork;
   readonly #leaseLoop: LeaseLoop;
+  readonly #expiryClock: ExpiryClock;
   readonly #installer: SnapshotInstaller;
   readonly #autoCompactor: AutoCompactor | undefined;
   readonly #checkpointer: Checkpointer | undefined;
@@ -160,6 +163,7 @@ export class Member {
     this.#ownRequests = new OwnRequests(parts.memberId, (field, request, done) => this.propose(field, request, done));
     this.authentication = this.#makeAuthentication();
     this.requests = this.#makeRequests();
+    this.#expiryClock = new ExpiryClock(parts.clock, parts.settings.heartbeatMs);
     this.leases = this.#makeLeases();
     this.images = this.#makeImages();
     this.journal = this.#makeJournal();
@@ -538,6 +542,7 @@ export class Member {
       afterIteration: () => this.flushQueue.runNow(),
       flushResponses: () => this.#parts.flushResponses(),
       ticked: (now) => {
+        this.#expiryClock.ticked(now);
         this.#writes.tick(now, this.requestTimeoutMs);
         this.#notifyProgress(now);
         this.lastHour.ticked(now);
@@ -627,6 +632,8 @@ export class Member {
       lessor,
       isLeader: () => this.isLeader,
       confirmLeadership: (done) => this.#consensus.leadership.confirm(done),
+      isBeingRevoked: (id) => this.#consensus.revocations.has(id),
+      expiryClock: this.#expiryClock,
       waitApplied: (timeoutMs, done) => this.waitApplied(timeoutMs, done),
       clearRemainingTtl: (id, done) => this.#ownRequests.checkpoint([{ id, remainingTtl: 0 }], done),
       forward: transport?.leases,
@@ -656,6 +663,7 @@ export class Member {
     return new LeaseLoop({
       clock,
       lessor,
+      judgedAtMs: () => this.#expiryClock.now(),
       confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),
       isTransferring: () => this.#consensus.leadership.isTransferring,
       revoke: (id, done) => {

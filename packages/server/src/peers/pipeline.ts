@@ -9,12 +9,12 @@ import { messageBytes } from "@etcd-ts/api";
 import { encodeMessage, sizeMessage } from "@etcd-ts/api/raftpb";
 import type { Message } from "@etcd-ts/raft";
 import type { Network, PostResponse } from "../env.js";
+import { waitLimits } from "../scheduler/limits.js";
 import { type LocalIdentity, requestHeaders } from "./identity.js";
 import type { PeerStatus } from "./peer-status.js";
 import type { UrlPicker } from "./url-picker.js";
 
 const postsMax = 4;
-const queueMax = 64;
 const responseBytesMax = 64 * 1024;
 /** A large message still arrives over a connection that is this slow. */
 const bytesPerMsMin = 100;
@@ -43,7 +43,7 @@ export class Pipeline {
 
   /** False when the message could not be queued. */
   send(message: Message): boolean {
-    if (this.#stopped || this.#queue.length >= queueMax) return false;
+    if (this.#stopped || this.#queue.length >= waitLimits.peerPipelineMessages) return false;
     this.#queue.push(message);
     this.#pump();
     return true;

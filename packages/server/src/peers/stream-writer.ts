@@ -1,6 +1,6 @@
 /**
  * The sending end of a stream: the body of the answer to a peer that dialled us. It holds at most one connection; a
- * newer one replaces it. Messages leave together when `flush` is called, and at most `queueMax` wait while the peer is
+ * newer one replaces it. Messages leave together when `flush` is called, and at most `waitLimits.peerStreamMessages` wait while the peer is
  * slow.
  *
  * Source: etcd server/etcdserver/api/rafthttp/stream.go (streamWriter).
@@ -9,11 +9,9 @@
 import { concatBytes } from "@etcd-ts/api";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, ServedBody, Timer } from "../env.js";
+import { waitLimits } from "../scheduler/limits.js";
 import type { PeerStatus } from "./peer-status.js";
 import type { StreamEncoder } from "./stream-codec.js";
-
-/** Source: rafthttp streamBufSize. */
-const queueMax = 4096;
 
 export interface StreamWriterPorts {
   readonly clock: Clock;
@@ -64,7 +62,7 @@ export class StreamWriter {
 
   /** False when the message could not be queued. */
   send(message: Message): boolean {
-    if (this.#attached === undefined || this.#queue.length >= queueMax) return false;
+    if (this.#attached === undefined || this.#queue.length >= waitLimits.peerStreamMessages) return false;
     this.#queue.push(message);
     return true;
   }

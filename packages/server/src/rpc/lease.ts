@@ -7,13 +7,11 @@ import type { RenewAnswer } from "../member/leases.js";
 import type { Member } from "../member/member.js";
 import { deadlineExceeded } from "../refusal.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
+import { waitLimits } from "../scheduler/limits.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers, sendWith, unary } from "./method.js";
 import { respondList } from "./respond-list.js";
 import { countStreamFailure, malformedStream } from "./stream-failures.js";
-
-/** Keepalives of one stream that wait for their answer; more stop the reading of the stream. */
-const keepAlivesPendingMax = 1024;
 
 /** What the lease service needs of the member. */
 export type LeaseMember = Pick<
@@ -84,7 +82,8 @@ function listLeases(member: LeaseMember, context: Context): void {
 }
 
 /**
- * Each request has one answer, in order; an unknown lease is answered with TTL 0, any other failure ends the stream.
+ * Each request has one response, and one that waits does not delay the others. An unknown lease gets TTL 0, and any other
+ * failure ends the stream.
  */
 function keepAlive(member: LeaseMember, context: Context): StreamReceiver {
   const { call } = context;
@@ -101,9 +100,9 @@ function keepAlive(member: LeaseMember, context: Context): StreamReceiver {
       if (request === undefined) return countStreamFailure(member.metrics, "lease-keepalive", malformedStream);
       const { id } = request;
       const header = member.headerFields(member.mvcc.currentRevision());
-      if (++pending >= keepAlivesPendingMax) call.pauseReceiving();
+      if (++pending >= waitLimits.keepAlivesPerStream) call.pauseReceiving();
       const answer = (result: RenewAnswer): void => {
-        if (pending-- === keepAlivesPendingMax) call.resumeReceiving();
+        if (pending-- === waitLimits.keepAlivesPerStream) call.resumeReceiving();
         if (call.ended) return;
         if ("refusal" in result && result.refusal !== "leaseNotFound") {
           return context.refuse(result.refusal === "timeout" ? deadlineExceeded : result.refusal);

@@ -5,14 +5,13 @@ import type { Member } from "../member/member.js";
 import { type LoadMeter, Measurement } from "../observability/top/load-meter.js";
 import type { Quotas } from "../quotas/quotas.js";
 import type { Refusal } from "../refusal.js";
+import { waitLimits } from "../scheduler/limits.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import { type Handlers, unary } from "./method.js";
 
 const defaults = { durationMs: 2000, depth: 2, limit: 10 } as const;
 const durationMsMax = 60_000;
 const limitMax = 100;
-/** Each measurement under way costs every request some work. */
-const measurementsMax = 8;
 
 const outOfRange: Refusal = {
   code: 3,
@@ -39,7 +38,7 @@ export function loadServices(
       if (Math.min(durationMs, depth, limit) < 0 || durationMs > durationMsMax || limit > limitMax) {
         return context.refuse(outOfRange);
       }
-      if (meter.measurements.size >= measurementsMax) return context.refuse("requestTooManyRequests");
+      if (meter.measurements.size >= waitLimits.measurements) return context.refuse("requestTooManyRequests");
       const measurement = new Measurement({ depth, limit });
       meter.measurements.add(measurement);
       const beganMs = clock.now();

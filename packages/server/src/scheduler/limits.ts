@@ -7,6 +7,9 @@ export const iterationBudgetMs = 2;
 /** Milliseconds of work that a flow gets before the next flow of the same queue is served. */
 export const quantumMs = 0.25;
 
+/** Units of the store's work, about a microsecond each, in one slice of a long task. */
+export const sliceUnits = 4000;
+
 export interface QueueLimits {
   /** Waiting requests at which the queue is full. */
   readonly depthMax?: number;
@@ -46,6 +49,32 @@ export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {
 };
 export type QueueName = WorkQueueName | "long-reads" | "writes" | "passwords";
 
+/** How many may wait where the order is that of arrival, and what happens to one more. */
+export const waitLimits = {
+  /** For a quorum's confirmation, or for apply. Refused. */
+  linearizableReads: 100_000,
+  /** For their result. Refused. */
+  proposals: 20_000,
+  confChanges: 16,
+  /** Committed entries that are not applied. A proposal is refused. Source: etcd maxGapBetweenApplyAndCommitIndex. */
+  unappliedEntries: 5000,
+  /** Of other members, for a leader. Dropped, as Raft would. */
+  forwardedMessages: 16_384,
+  forwardedBytes: 67_108_864,
+  /** Raft messages for one peer, on a stream and as POST requests. Dropped. Source: etcd rafthttp. */
+  peerStreamMessages: 4096,
+  peerPipelineMessages: 64,
+  /** Renewals of one stream, for their response. The stream is not read. */
+  keepAlivesPerStream: 1024,
+  /** Expired leases, for their revocation to be proposed, and to be applied. It stays in the lessor. */
+  expiredLeases: 500,
+  revocationsInFlight: 16,
+  /** Calls, for the entry that assigned their token. The token counts as invalid. */
+  unknownTokens: 1000,
+  /** Calls of `top`, each of which costs every request some work. Refused. */
+  measurements: 8,
+} as const;
+
 /** A full queue still takes requests of flows that hold less than `flowShare` of it, up to `overflow` times its limit. */
 export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;
 
@@ -57,7 +86,7 @@ export const writes = {
   operationBytes: 256,
   rangeBytes: 65_536,
   windowBytesMin: 262_144,
-  /** It holds fewer entries than `consensus/proposals.ts` takes. */
+  /** It holds fewer entries than `waitLimits.proposals`. */
   windowBytesMax: 16_777_216,
   /** A shared window aims at this multiple of the unloaded latency, and at least at `targetMsMin`. */
   latencyFactor: 4,
@@ -66,7 +95,7 @@ export const writes = {
   sharedForMs: 3000,
   /** Room beside the window for flows that have nothing waiting. */
   expressBytesMax: 32_768,
-  /** No write is proposed while more committed entries than this are not applied; etcd refuses from 5000. */
+  /** No write is proposed while more committed entries than this are not applied; see `waitLimits`. */
   applyLagMax: 4000,
 } as const;
 

@@ -6,13 +6,8 @@
 
 import { Budget, type Task } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
-import { iterationBudgetMs } from "./limits.js";
+import { iterationBudgetMs, sliceUnits } from "./limits.js";
 import { schedulerOf } from "./scheduler.js";
-
-/** Units (about a microsecond each) of one slice. */
-export const sliceUnits = 4000;
-/** Milliseconds of one slice. */
-const sliceMs = iterationBudgetMs;
 
 /** Works for one slice: the result, once there is one, undefined before. Not called after that. */
 export type Slice<Result> = () => Result | undefined;
@@ -78,7 +73,7 @@ export class Slices {
   }
 
   get isOver(): boolean {
-    return this.#clock.now() - this.#startedAt >= sliceMs;
+    return this.#clock.now() - this.#startedAt >= iterationBudgetMs;
   }
 
   /** Resolves in a later iteration, when the next slice begins. */

@@ -303,16 +303,24 @@ export class Lessor {
     for (const id of [...this.#waiters.keys()]) this.#settle(id, "demoted");
   }
 
-  renew(id: bigint, nowMs: number, options?: { afterCheckpoint: boolean }): RenewResult {
+  /** `judgedAtMs`: the time at which the lease must not have expired, if that is earlier than now. */
+  renew(id: bigint, nowMs: number, options?: { afterCheckpoint: boolean; judgedAtMs?: number }): RenewResult {
     if (this.#promotion === undefined) return { kind: "notPrimary" };
     const lease = this.#leases.get(id);
     if (lease === undefined) return { kind: "leaseNotFound" };
     this.#refresh(lease);
-    if (lease.expiryMs <= nowMs) return { kind: "expired" };
+    if (lease.expiryMs <= (options?.judgedAtMs ?? nowMs)) return { kind: "expired" };
     if (this.#checkpoints && lease.remainingTtl > 0 && options?.afterCheckpoint !== true)
       return { kind: "checkpointFirst" };
     this.#expireAt(lease, nowMs + fullTermMs(lease));
     return { kind: "renewed", ttl: lease.ttl };
+  }
+
+  /** A renewal has arrived and has to wait: the lease gets its term from now on, unless it had expired at `judgedAtMs`. */
+  extend(id: bigint, nowMs: number, judgedAtMs: number): void {
+    const lease = this.#leases.get(id);
+    if (lease === undefined || this.#promotion === undefined || this.isExpired(id, judgedAtMs)) return;
+    this.#expireAt(lease, Math.max(lease.expiryMs, nowMs + fullTermMs(lease)));
   }
 
   timeToLive(id: bigint, nowMs: number): TimeToLiveResult {

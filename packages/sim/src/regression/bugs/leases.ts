@@ -27,8 +27,8 @@ export const leasesBugs: readonly Bug[] = [
     name: "stale-leader-revokes",
     history: "etcd 15247: a stalled leader that was replaced revokes leases that the new one has renewed",
     file: "server/src/member/member.ts",
-    find: "confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),",
-    replace: "confirmLeadership: (done) => done(this.isLeader),",
+    find: "judgedAtMs: () => this.#expiryClock.now(), confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),",
+    replace: "judgedAtMs: () => clock.now(), confirmLeadership: (done) => done(this.isLeader),",
     replay: {
       seed: 53,
       overrides: {
@@ -69,7 +69,7 @@ export const leasesBugs: readonly Bug[] = [
     history:
       "our own: what had expired in an earlier term of a leader is revoked when it leads again, though then renewed",
     file: "server/src/maintenance/lease-loop.ts",
-    find: "if (!lessor.isExpired(id, clock.now())) continue;",
+    find: "if (!lessor.isExpired(id, judgedAtMs())) continue;",
     replace: "",
     replay: {
       seed: 46,
@@ -91,8 +91,8 @@ export const leasesBugs: readonly Bug[] = [
     name: "expired-lease-renewed",
     history: "etcd PR 20615: a keepalive of a lease that has expired succeeds, and the lease is revoked",
     file: "store/src/lease/lessor.ts",
-    find: 'if (lease.expiryMs <= nowMs) return { kind: "expired" };',
-    replace: 'if (lease.expiryMs <= nowMs) return { kind: "renewed", ttl: lease.ttl };',
+    find: 'if (lease.expiryMs <= (options?.judgedAtMs ?? nowMs)) return { kind: "expired" };',
+    replace: 'if (lease.expiryMs <= (options?.judgedAtMs ?? nowMs)) return { kind: "renewed", ttl: lease.ttl };',
     replay: { seed: 2, overrides: { ...alone, leases: true, clients: 12 } },
   },
   {

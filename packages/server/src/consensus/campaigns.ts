@@ -1,0 +1,91 @@
+/** When this member campaigns before Raft's election timeout: as the only voter, at its start, and after a leader's death. */
+
+import { type Message, RaftState } from "@etcd-ts/raft";
+import type { Applier } from "./applier.js";
+import { FastFailover } from "./fast-failover.js";
+import { HeadStart } from "./head-start.js";
+import type { Leadership } from "./leadership.js";
+import type { ConsensusParts, ConsensusPorts } from "./ports.js";
+import type { RaftLoop } from "./raft-loop.js";
+
+interface Node {
+  readonly loop: RaftLoop;
+  readonly applier: Pick<Applier, "confState">;
+  readonly leadership: Pick<Leadership, "leader">;
+}
+
+export class Campaigns {
+  readonly headStart: HeadStart;
+  readonly failover: FastFailover;
+  readonly #parts: ConsensusParts;
+  readonly #node: Node;
+
+  constructor(
+    parts: ConsensusParts,
+    ports: Pick<ConsensusPorts, "activeSince" | "connectedSince" | "probe">,
+    node: Node,
+  ) {
+    this.#parts = parts;
+    this.#node = node;
+    const { memberId, clock, logger, random, raft } = parts;
+    const { electionTicks, heartbeatMs, preVote } = parts.settings;
+    const { loop, applier, leadership } = node;
+    const role = (): RaftState => raft.basicStatus().softState.raftState;
+    const voters = (): readonly bigint[] => applier.confState.voters;
+    this.headStart = new HeadStart({
+      ...{ memberId, logger, random, electionTicks, heartbeatMs, preVote, voters },
+      hasLeader: () => leadership.leader !== 0n,
+      isActive: (id) => ports.activeSince(id) !== undefined,
+      campaign: () => {
+        // Votes that are on their way would count for nothing.
+        if (role() !== RaftState.candidate) loop.campaign();
+        return role() !== RaftState.follower;
+      },
+    });
+    this.failover = new FastFailover({
+      ...{ memberId, clock, logger, heartbeatMs, role, voters },
+      electionTimeoutMs: electionTicks * heartbeatMs,
+      leader: () => raft.lead,
+      connectedSince: (id) => ports.connectedSince(id),
+      probe: (id, done) => ports.probe(id, done),
+      compareLog: (request) => this.#compareLog(request),
+      forgetLeader: () => loop.forgetLeader(),
+      campaign: () => {
+        if (!loop.isSuspended && voters().includes(memberId)) loop.campaign();
+      },
+      releaseProposals: () => loop.poke(),
+    });
+  }
+
+  start(): void {
+    this.campaignIfAlone();
+    if (this.#parts.settings.hastensFirstElection) this.headStart.start();
+  }
+
+  /** The only voter need not wait for anybody's heartbeats. */
+  campaignIfAlone(): void {
+    const { loop, applier, leadership } = this.#node;
+    const { voters } = applier.confState;
+    if (leadership.leader === 0n && voters.length === 1 && voters[0] === this.#parts.memberId) loop.campaign();
+  }
+
+  /** A candidate with an older log cannot get this member's vote, so this member campaigns soon. */
+  preVoteRequested(request: Message): void {
+    if (this.#compareLog(request) <= 0) return;
+    this.headStart.preferred();
+    this.#node.loop.hastenElection();
+  }
+
+  peerDisconnected(id: bigint): void {
+    // Without pre-vote a single follower that is cut off would depose the leader.
+    if (this.#parts.settings.preVote) this.failover.peerDisconnected(id);
+  }
+
+  /** Positive when the last entry here is newer than that of a member that asks for votes, 0 when it is the same. */
+  #compareLog({ logTerm, index }: Message): number {
+    const { log } = this.#parts;
+    const lastIndex = log.lastIndex();
+    const lastTerm = log.term(lastIndex);
+    return typeof lastTerm === "number" ? lastTerm - logTerm || lastIndex - index : -1;
+  }
+}

@@ -1,0 +1,63 @@
+/** How much of the log is kept for followers: in memory, and in the WAL, from which those further behind are served. */
+
+import { LogKeeper, walBytesLimit } from "./log-keeper.js";
+import type { ConsensusParts, ConsensusPorts } from "./ports.js";
+import type { RaftLoop } from "./raft-loop.js";
+import { catchUpBytesMax, WalCatchUp } from "./wal-catch-up.js";
+
+/** Entries kept in memory for slow followers at most. */
+const logMemoryBytesMax = 256 * 1024 * 1024;
+
+export class LogRetention {
+  readonly keeper: LogKeeper;
+  readonly #catchUp: WalCatchUp;
+
+  constructor(
+    parts: ConsensusParts,
+    ports: Pick<ConsensusPorts, "backend" | "commitBackend" | "failed">,
+    loop: RaftLoop,
+  ) {
+    const { clock, logger, raft, wal, log, metrics, settings, markedIndex } = parts;
+    const limit = settings.walCatchUpBytesMax;
+    const bytesMax = (): number => {
+      // After a second snapshot the follower would be as far behind as after the first.
+      if (this.keeper.isHeld && limit !== 0) return Number.POSITIVE_INFINITY;
+      return limit ?? catchUpBytesMax(ports.backend().sizeInUseBytes());
+    };
+    this.keeper = new LogKeeper(
+      {
+        ...{ clock, logger, wal, log },
+        counts: metrics,
+        snapshotCount: settings.snapshotCount,
+        catchupEntries: settings.snapshotCatchupEntries,
+        maxWals: settings.maxWals,
+        walBytesMax: walBytesLimit(settings),
+        readsWal: limit !== 0,
+        followerIndexes: () =>
+          raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
+        catchUpBytesMax: bytesMax,
+        memoryBytesMax: logMemoryBytesMax,
+        beforeCut: () => loop.sendHeld(),
+        commitBackend: () => ports.commitBackend(),
+        failed: (error) => ports.failed(error),
+      },
+      markedIndex,
+    );
+    const resume = (follower: bigint): void => {
+      raft.sendHeld(follower);
+      loop.poke();
+    };
+    this.#catchUp = new WalCatchUp({ history: wal.history, log, logger, bytesMax, resume });
+    if (limit !== 0) log.archive = this.#catchUp;
+  }
+
+  tick(nowMs: number): void {
+    this.#catchUp.tick(nowMs);
+    this.keeper.tick(nowMs);
+  }
+
+  stop(): void {
+    this.keeper.stop();
+    this.#catchUp.stop();
+  }
+}
