@@ -3,7 +3,9 @@
 import type { ServedRequest } from "../env.js";
 import { checkedBody } from "../peers/body-digest.js";
 import { Patience, unlessSilent } from "../peers/silence.js";
+import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import {
+  acceptHeader,
   connectTimeoutMs,
   describeResponse,
   headersTo,
@@ -96,7 +98,7 @@ export class CopyFetcher {
   }
 
   async #fetchAt(url: string, wanted: Pick<Awaited, "from" | "indexMin" | "save">): Promise<Fetched> {
-    const { clock, local, network, random, silenceMsMax } = this.#ports;
+    const { clock, compression, local, network, random, silenceMsMax } = this.#ports;
     const token = [...random.bytes(16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
     const patience = new Patience(clock, { silenceMsMax, bytesPerMsMin: 1 });
     const awaited: Awaited = { ...wanted, token, patience, result: undefined };
@@ -106,7 +108,12 @@ export class CopyFetcher {
       .post({
         url: url + requestPath,
         method: "POST",
-        headers: { ...headersTo(local, wanted.from), [tokenHeader]: token, [indexHeader]: String(wanted.indexMin) },
+        headers: {
+          ...headersTo(local, wanted.from),
+          [tokenHeader]: token,
+          [indexHeader]: String(wanted.indexMin),
+          ...(compression === undefined ? {} : { [acceptHeader]: rowStreamType }),
+        },
         timeoutMs: 0,
         connectTimeoutMs,
         signal: patience.signal,

@@ -6,7 +6,10 @@ import { counted } from "../peers/body.js";
 import { withDigest } from "../peers/body-digest.js";
 import { hexId } from "../peers/identity.js";
 import { Patience } from "../peers/silence.js";
+import type { SentImage } from "../storage/snapshot/image-maker.js";
+import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import {
+  acceptHeader,
   copyPath,
   describeResponse,
   headersTo,
@@ -52,7 +55,7 @@ export class CopySender {
     if (this.#member.quarantine.isActive) return refuse(request, Status.damaged, "this member is quarantined");
     if (this.#serving.has(to.id)) return refuse(request, 429, "a copy for this member is under way");
     this.#serving.add(to.id);
-    void showingLife(this.#ports, request, this.#serve(to, token, indexMin))
+    void showingLife(this.#ports, request, this.#serve(to, token, indexMin, request.headers[acceptHeader]))
       .then(
         (wasSent) => {
           if (wasSent) request.respond(Status.done, {}, "");
@@ -69,14 +72,14 @@ export class CopySender {
   }
 
   /** False when this member is behind. The image checks every row before its last byte leaves. */
-  async #serve(to: RepairPeer, token: string, indexMin: number): Promise<boolean> {
+  async #serve(to: RepairPeer, token: string, indexMin: number, accepted: string | undefined): Promise<boolean> {
     const { clock, digest, local, logger, network, silenceMsMax } = this.#ports;
     const member = this.#member;
     if (!(await new Promise((resolve) => member.waitForIndex(indexMin, catchUpMs, resolve)))) return false;
     const patience = new Patience(clock, { silenceMsMax, bytesPerMsMin });
     try {
-      await member.images.withImage("member", async (image) => {
-        const fields = { "remote-peer-id": hexId(to.id), index: image.index, bytes: image.sizeBytes };
+      await this.#withImage(accepted, async (image, type) => {
+        const fields = { "remote-peer-id": hexId(to.id), index: image.index, type };
         logger.log("info", "sending a copy of the database for a repair", fields);
         const pieces = counted(image.pieces(), (bytes) => {
           member.metrics.repair.sentBytes += bytes;
@@ -89,7 +92,7 @@ export class CopySender {
           headers: {
             ...headersTo(local, to.id),
             ...headers,
-            "content-type": "application/octet-stream",
+            "content-type": type,
             [tokenHeader]: token,
             [indexHeader]: String(image.index),
             [termHeader]: String(image.term),
@@ -108,5 +111,13 @@ export class CopySender {
     } finally {
       patience.end();
     }
+  }
+
+  #withImage(accepted: string | undefined, use: (image: SentImage, type: string) => Promise<void>): Promise<void> {
+    const { compression } = this.#ports;
+    const { images } = this.#member;
+    return compression !== undefined && accepted === rowStreamType
+      ? images.withRowStream(compression, (image) => use(image, rowStreamType))
+      : images.withImage("member", (image) => use(image, "application/octet-stream"));
   }
 }

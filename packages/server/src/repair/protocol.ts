@@ -22,6 +22,8 @@ export const indexHeader = "x-repair-index";
 export const termHeader = "x-repair-term";
 /** The sender's own term. No leader of this term or a later one lacks the copy's entries. */
 export const senderTermHeader = "x-repair-sender-term";
+/** In a request, the type of the row stream if the member can read one. Otherwise the copy is a bbolt image. */
+export const acceptHeader = "x-repair-accept";
 export const revisionHeader = "x-repair-revision";
 
 export const Status = { done: 204, unsupported: 404, damaged: 409, behind: 425 } as const;
@@ -34,7 +36,7 @@ export interface RepairPeer {
   readonly peerUrls: readonly string[];
 }
 
-export interface ProtocolPorts extends Pick<Env, "clock" | "digest" | "logger" | "network" | "random"> {
+export interface ProtocolPorts extends Pick<Env, "clock" | "compression" | "digest" | "logger" | "network" | "random"> {
   readonly local: LocalIdentity;
   /** How long the other member may send nothing while it is waited for. */
   readonly silenceMsMax: number;
