@@ -1,6 +1,7 @@
 /**
- * Keeps the index checkpoint up to date. The changes of the index are appended every few seconds. Once they are larger
- * than the base, a new base is written in pieces, so its cost is spread over as many changes. A small database has none.
+ * Keeps the index checkpoint up to date. The changes of the index are appended every few seconds. Loading a change
+ * takes many times as long as loading a key of the base, so a new base is written, in pieces, once the changes reach a
+ * share of its size, and sooner when writes pause. A small database has no checkpoint.
  *
  * Nothing counts before the database durably has it. A compaction deletes no rows until the checkpoint covers its
  * revision; if the checkpoint cannot be written it is given up, and compactions go on. No failure stops the member.
@@ -30,6 +31,10 @@ export interface CheckpointLimits {
   readonly appendValueBytes: number;
   /** Fewer bytes of changes never cause a new base. */
   readonly changesBytesMin: number;
+  /** Nor do fewer than this share of the base. Default: 1. */
+  readonly changesShare?: number;
+  /** After this long without a put, an eighth of those bytes is enough. Default: never. */
+  readonly pauseMs?: number;
   readonly pieceBytes: number;
   /** The pause after a failure. */
   readonly retryMs: number;
@@ -41,7 +46,9 @@ export const checkpointLimits: CheckpointLimits = {
   appendMs: 5000,
   appendBytes: 1 << 20,
   appendValueBytes: 32 << 20,
-  changesBytesMin: 8 << 20,
+  changesBytesMin: 4 << 20,
+  changesShare: 1 / 4,
+  pauseMs: 500,
   pieceBytes: 64 << 10,
   retryMs: 60_000,
 };
@@ -103,6 +110,7 @@ export class Checkpointer {
   #task: Promise<void> | undefined;
   #appendedAt: number;
   #appendedPutBytes = 0;
+  #lastPut = { count: 0, seenAt: 0 };
   #retryAt = 0;
   #stopBy: number | undefined;
 
@@ -148,11 +156,23 @@ export class Checkpointer {
       return this.#wantsCheckpoint() ? () => this.#begin() : undefined;
     }
     if (!this.#isValid(current)) return () => this.#remove();
-    const { baseBytes, changesBytes, changesFiles } = current;
+    const { baseBytes, changesBytes, changesFiles, log } = current;
+    const { changesBytesMin, changesShare = 1 } = this.#limits;
+    const { compactionPending } = this.#ports.mvcc;
     // A new base holds up compactions, so it waits for a moment without one, but not for ever.
-    const bytesMax = Math.max(baseBytes, this.#limits.changesBytesMin) * (this.#ports.mvcc.compactionPending ? 2 : 1);
+    const bytesMax = Math.max(baseBytes * changesShare, changesBytesMin) * (compactionPending ? 2 : 1);
     if (changesBytes > bytesMax || changesFiles > changesFilesMax) return () => this.#writeBase(current);
+    if (this.#havePutsPaused() && !compactionPending && changesBytes + log.publishedBytes > bytesMax / 8) {
+      return () => this.#append(current).then(() => this.#writeBase(current));
+    }
     return this.#isAppendDue(current) ? () => this.#append(current) : undefined;
+  }
+
+  #havePutsPaused(): boolean {
+    const now = this.#options.env.clock.now();
+    const count = this.#ports.mvcc.counts.puts;
+    if (count !== this.#lastPut.count) this.#lastPut = { count, seenAt: now };
+    return now - this.#lastPut.seenAt >= (this.#limits.pauseMs ?? Number.POSITIVE_INFINITY);
   }
 
   #wantsCheckpoint(): boolean {
