@@ -295,6 +295,7 @@ export class Cluster {
       messageBytesMax: options.messageBytesMax,
       inflightMessagesMax: options.inflightMessagesMax,
       applyUnitsPerTurn: options.applyUnitsPerTurn,
+      commitBytes: options.commitBytes,
       pacing: { heldMsMax: options.heldMsMax, quietAfterMs: options.heldMsMax > 10 ? 0 : 1000 },
       // Small, so that runs write several bases and most restarts load one.
       checkpoint: {

@@ -103,6 +103,8 @@ export interface SimOptions {
   readonly inflightMessagesMax: number;
   /** How much is applied in one loop turn: with little, entries go on over several. */
   readonly applyUnitsPerTurn: number;
+  /** Buffered bytes that start a commit: with few, such entries are staged in parts. */
+  readonly commitBytes: number;
   /** Whether a WAL write on the event loop, which only a member without peers makes, takes virtual time. */
   readonly holdsUpLoop: boolean;
   /** Milliseconds for which a leader may hold back appends; 0 = never, above 10 also while clients wait at followers. */
@@ -183,6 +185,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     messageBytesMax: pick("messageBytes", [0, 2000, 1 << 20, 1 << 20]),
     inflightMessagesMax: pick("inflightMessages", [2, 512, 512]),
     applyUnitsPerTurn: pick("applyUnits", [4, 3000, 3000]),
+    commitBytes: pick("applyUnits", [pick("commitBytes", [50, 1 << 23]), 1 << 23, 1 << 23]),
     holdsUpLoop: draw("holdsUpLoop").chance(0.4),
     heldMsMax: pick("noticeHeld", [10, 10, 50, 200]),
     watchEventsMax: pick("watchEvents", [1, 8, 16_384, 16_384]),

@@ -9,6 +9,8 @@ const bytesPerUnit = 2048;
 export class Budget {
   /** Units left in this slice. A task may overdraw it by one step. */
   left: number;
+  /** What the task holds for its result, if it counts that. */
+  keptBytes = 0;
 
   constructor(units: number) {
     this.left = units;
@@ -21,6 +23,12 @@ export class Budget {
   /** Takes what it costs to read, copy or compare so many bytes. */
   spendOnBytes(bytes: number): void {
     this.left -= bytes / bytesPerUnit;
+  }
+
+  /** The same for bytes that stay in memory until the task ends. */
+  keep(bytes: number): void {
+    this.spendOnBytes(bytes);
+    this.keptBytes += bytes;
   }
 }
 

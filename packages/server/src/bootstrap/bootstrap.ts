@@ -13,7 +13,8 @@ import { applyUnitsPerTurn } from "../consensus/applier.js";
 import { LogLostError } from "../consensus/log-lost-error.js";
 import { noPacing, type PacingLimits, pacingLimits } from "../consensus/pacing.js";
 import type { DiskLock, Env } from "../env.js";
-import { memoryLimitsOf, recordCacheBytes } from "../maintenance/memory-quota.js";
+import { type MemoryPlan, memoryPlan } from "../maintenance/memory-plan.js";
+import { memoryLimitsOf } from "../maintenance/memory-quota.js";
 import { Member } from "../member/member.js";
 import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
 import { syncedWrites } from "../observability/metrics/measured.js";
@@ -65,6 +66,8 @@ export interface MemberLimits {
   readonly watch?: Omit<WatchHubOptions, "onWork">;
   /** How many of the latest records are kept in memory. */
   readonly recordRing?: Pick<MvccOptions, "ringSizeBytes" | "ringBufferBytes">;
+  /** See `MemoryPlan`. */
+  readonly commitBytes?: number;
   /** When the index checkpoint is written. */
   readonly checkpoint?: CheckpointLimits;
 }
@@ -110,11 +113,18 @@ export async function openMember(env: Env, config: MemberConfig, options: Bootst
 }
 
 async function openUnderLock(
-  env: Env,
+  given: Env,
   config: MemberConfig,
   memberDirectory: string,
   options: BootstrapOptions,
 ): Promise<Omit<OpenedMember, "lock"> & Pick<OpenedLog, "wal">> {
+  const memoryLimits = memoryLimitsOf(given.process, config.memoryLimitBytes);
+  const plan = memoryPlan(memoryLimits?.totalBytes);
+  const env: Env = {
+    ...given,
+    openDatabase: (directory, wanted) => given.openDatabase(directory, { cacheBytes: plan.blockCacheBytes, ...wanted }),
+  };
+  const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   env.disk.onSynced = syncedWrites(options.metrics);
   let member: Member | undefined;
@@ -125,12 +135,12 @@ async function openUnderLock(
         isDamage(error) && member !== undefined && (member.backend !== made.backend || member.halt(error));
       if (!survives) options.failed(error);
     };
-    const made = liveDatabase(env, config, database, { metrics: options.metrics, failed: commitFailed });
+    const made = liveDatabase(env, config, database, { metrics: options.metrics, failed: commitFailed, commitBytes });
     return made;
   };
   const login = await openLogin(env, config, options.metrics.queues);
   const directories = { memberDirectory, walDirectory };
-  const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(env, config, options) };
+  const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(plan, options) };
   const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(
     options.checkDatabase?.(memberDirectory),
   )
@@ -160,7 +170,7 @@ async function openUnderLock(
     received: new ReceivedSnapshots(ownedEnv, memberDirectory),
     defragmentation: new Defragmentation(ownedEnv, memberDirectory),
     checkpoints: config.memory ? undefined : { ...checkpoints, limits: options.limits?.checkpoint },
-    memoryLimits: memoryLimitsOf(env.process, config.memoryLimitBytes),
+    memoryLimits,
     repairFiles: new RepairFiles(ownedEnv, memberDirectory),
     forgetTokens: () => login.assigned?.forgetAll(),
     metrics: options.metrics,
@@ -173,15 +183,10 @@ async function openUnderLock(
   return { member, peers, log: log.log, wal: log.wal, placeholder };
 }
 
-function storageSettings(
-  env: Env,
-  config: MemberConfig,
-  options: BootstrapOptions,
-): Pick<StorageOptions, "log" | "recordRing"> {
+function storageSettings(plan: MemoryPlan, options: BootstrapOptions): Pick<StorageOptions, "log" | "recordRing"> {
   const { segmentSizeBytes, recordRing } = options.limits ?? {};
-  const memory = memoryLimitsOf(env.process, config.memoryLimitBytes);
   return {
-    recordRing: recordRing ?? (memory && { ringSizeBytes: recordCacheBytes(memory.totalBytes) }),
+    recordRing: recordRing ?? { ringSizeBytes: plan.recordCacheBytes },
     log: {
       connectDiscovery: options.connectDiscovery,
       ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }),

@@ -17,6 +17,8 @@ export interface BackendPorts {
   readonly metrics: MemberMetrics;
   /** A commit failed: the member cannot go on. */
   failed(error: Error): void;
+  /** See `MemoryPlan`. */
+  readonly commitBytes?: number | undefined;
 }
 
 /** What serves an open database: the write buffer in front of it. */
@@ -24,7 +26,7 @@ export function liveDatabase(
   env: Env,
   config: MemberConfig,
   opened: Database,
-  { metrics, failed }: BackendPorts,
+  { metrics, failed, commitBytes }: BackendPorts,
 ): Live {
   const database = new LiveDatabase(opened);
   const backend = new BufferedBackend({
@@ -33,6 +35,7 @@ export function liveDatabase(
     database: measuredDatabase(database, metrics),
     commitIntervalMs: config.backendBatchIntervalMs || limits.backendBatchIntervalMs,
     commitOperations: config.backendBatchLimit || limits.backendBatchLimit,
+    ...(commitBytes === undefined ? {} : { commitBytes }),
     onFailure: failed,
   });
   return { backend, database };

@@ -52,6 +52,8 @@ export interface ApplierPorts {
 /** The database that entries are applied to. It takes what it is given; when it falls behind, the applier waits. */
 export interface AppliedBackend extends Backend {
   readonly isCongested: boolean;
+  /** Called between the slices of an entry; true when the next one has to wait. */
+  spill?(): boolean;
   whenRelieved(): Promise<void>;
 }
 
@@ -186,7 +188,8 @@ export class Applier {
       while (batch.next < batch.entries.length) {
         if (this.#stopped || this.#paused) return;
         if (units <= 0) return this.#schedule();
-        if (!this.#ports.machine.busy && this.#ports.backend().isCongested) return this.#waitForRelief();
+        const backend = this.#ports.backend();
+        if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
         const done = this.#applyOrHalt(entry, units);
         if (!done) return this.#schedule();

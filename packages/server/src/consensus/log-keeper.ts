@@ -37,6 +37,8 @@ export interface LogKeeperOptions {
   readonly walBytesMax: number;
   /** Bytes of applied entries kept in memory, about. */
   readonly memoryBytesMax: number;
+  /** Default: true. A member that is alone keeps few entries, since a new member needs a snapshot anyway. */
+  hasPeers?(): boolean;
   /** Whether followers can get entries from the WAL. If not, a hold keeps any number of them in memory. */
   readonly readsWal: boolean;
   /** Of a leader: the last entry that each follower is known or assumed to have. */
@@ -52,6 +54,7 @@ export interface LogKeeperOptions {
 
 /** The log in memory is cut when it has grown by this part of what it may hold: each cut copies what is kept. */
 const cutFraction = 1 / 8;
+const aloneMemoryBytesMax = 4 << 20;
 const defaultWalBytesMax = 1_000_000_000;
 const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
@@ -83,6 +86,8 @@ export function walBytesLimit({
 
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
+  /** As of the last cut. */
+  #memoryBytesMax: number;
   #markedIndex: number;
   #appliedIndex: number;
   #bytesSinceMark = 0;
@@ -103,6 +108,7 @@ export class LogKeeper {
   /** `markedIndex`: the last mark in the WAL. */
   constructor(options: LogKeeperOptions, markedIndex: number) {
     this.#options = options;
+    this.#memoryBytesMax = options.memoryBytesMax;
     this.#markedIndex = markedIndex;
     this.#appliedIndex = markedIndex;
   }
@@ -177,7 +183,7 @@ export class LogKeeper {
     }
     this.#bytesSinceCut += bytes;
     const grownByCount = index - this.#cutIndex > Math.max(100, this.#options.catchupEntries * cutFraction);
-    if (grownByCount || this.#bytesSinceCut > this.#options.memoryBytesMax * cutFraction) this.#cut(index, confState);
+    if (grownByCount || this.#bytesSinceCut > this.#memoryBytesMax * cutFraction) this.#cut(index, confState);
   }
 
   #isMarkDue(index: number): boolean {
@@ -213,7 +219,8 @@ export class LogKeeper {
     this.#stretches.push({ end: index, bytes });
     this.#cutIndex = index;
     this.#bytesSinceCut = 0;
-    const { log, catchupEntries, readsWal } = this.#options;
+    const { log, catchupEntries, readsWal, memoryBytesMax, hasPeers } = this.#options;
+    this.#memoryBytesMax = hasPeers?.() === false ? Math.min(memoryBytesMax, aloneMemoryBytesMax) : memoryBytesMax;
     if (this.isHeld && !readsWal) return;
     const to = Math.max(this.isHeld ? 0 : index - catchupEntries, this.#indexAboveMemoryLimit());
     if (to < log.firstIndex()) return;
@@ -225,13 +232,13 @@ export class LogKeeper {
 
   /** The newest index up to which entries must be forgotten for the rest to fit the limit in bytes: whole stretches. */
   #indexAboveMemoryLimit(): number {
-    const { log, memoryBytesMax } = this.#options;
+    const { log } = this.#options;
     const stretches = this.#stretches;
     while (stretches[0] !== undefined && stretches[0].end < log.firstIndex()) stretches.shift();
     let bytes = 0;
     for (const stretch of stretches.toReversed()) {
       bytes += stretch.bytes;
-      if (bytes > memoryBytesMax) return stretch.end;
+      if (bytes > this.#memoryBytesMax) return stretch.end;
     }
     return 0;
   }

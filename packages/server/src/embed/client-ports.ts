@@ -73,7 +73,7 @@ export class ClientPorts {
     this.#ports = ports;
     this.#tls = tls;
     this.#auditLines = auditLines;
-    const pressure = new ClientPressure(env, member.metrics, memoryBytes());
+    const pressure = new ClientPressure(env, member.metrics, memoryLimitOf(config));
     observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
     const audit = auditLines && this.#auditLog(member, auditLines);
     this.#quotas = new Quotas(member);
@@ -250,7 +250,7 @@ function clientServer(
   const limits = {
     streamsMax: config.maxConcurrentStreams,
     receiveMessageBytesMax: requestBytesMax,
-    unsentConnectionBytesMax: connectionBacklogBytesMax(memoryBytes()),
+    unsentConnectionBytesMax: connectionBacklogBytesMax(memoryLimitOf(config)),
     keepalive: {
       intervalMs: config.grpcKeepaliveIntervalMs,
       timeoutMs: config.grpcKeepaliveTimeoutMs,
@@ -266,9 +266,13 @@ function clientServer(
     ...pressure.observers,
     connectionsMax: connectionsMax({
       fileLimit: processFacts.fileDescriptorLimit,
-      memoryBytes: memoryBytes(),
+      memoryBytes: memoryLimitOf(config),
       configured: config.maxClientConnections,
     }),
     connectionsPerAddressMax: config.maxConnectionsPerAddress,
   });
+}
+
+function memoryLimitOf({ memoryLimitBytes = 0 }: MemberConfig): number {
+  return memoryLimitBytes > 0 ? memoryLimitBytes : memoryBytes();
 }

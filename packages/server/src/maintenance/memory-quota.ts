@@ -31,6 +31,8 @@ export interface MemoryQuotaParts {
 const reservedBytes = 256 << 20;
 /** Of the rest. What remains is for garbage, for the history of deletions, and for large responses. */
 const stateShare = 0.6;
+/** Of what the index and the leases leave of the rest. */
+const readShare = 0.75;
 /** Leases and their keys live on the heap. */
 const heapShare = 0.4;
 /** What a put adds to the index besides its key, at most. */
@@ -45,13 +47,8 @@ export function memoryLimitsOf(process: LimitedProcess, configuredBytes = 0): Me
 }
 
 /** What the index and the leases may take together. */
-function memoryQuotaBytes(totalBytes: number): number {
+export function memoryQuotaBytes(totalBytes: number): number {
   return Math.floor(Math.max(totalBytes / 8, (totalBytes - reservedBytes) * stateShare));
-}
-
-/** The size of the cache of recent records. */
-export function recordCacheBytes(totalBytes: number): number {
-  return Math.min(64 << 20, totalBytes / 32);
 }
 
 export class MemoryQuota {
@@ -66,6 +63,13 @@ export class MemoryQuota {
   constructor(parts: MemoryQuotaParts, limits: MemoryLimits) {
     this.#parts = parts;
     this.#limits = limits;
+  }
+
+  /** What the reads under way may gather for their responses together. */
+  get readBytesMax(): number {
+    const { totalBytes } = this.#limits;
+    const freeBytes = totalBytes - reservedBytes - this.#indexBytes - this.#parts.lessor.sizeBytes;
+    return Math.floor(Math.max(totalBytes / 8, freeBytes * readShare));
   }
 
   /** To be called at the start and at every tick. */

@@ -26,7 +26,12 @@ function readOf(name: string, slices: number): SlicedRead<string> {
     return --left <= 0 ? name : undefined;
   };
   const suspend = () => void worked.push(`${name} suspended`);
-  return { step, suspend, cancel: () => void worked.push(`${name} cancelled`) } as unknown as SlicedRead<string>;
+  return {
+    keptBytes: 0,
+    step,
+    suspend,
+    cancel: () => void worked.push(`${name} cancelled`),
+  } as unknown as SlicedRead<string>;
 }
 
 function turn(): void {
@@ -115,4 +120,29 @@ test("one too many is refused, and holds nothing", () => {
   worked.length = 0;
   reads.run(readOf("last", 2), (result) => done.push(result));
   expect([done, worked]).toEqual([[undefined], ["last", "last cancelled"]]);
+});
+
+test("reads that do not fit into memory together take turns, and one that does not fit alone is refused", () => {
+  const slices = { defer: (work) => void deferred.push(work) } as WorkQueue;
+  reads = new LongReads(slices, new FairQueue("long-reads"), () => 1000);
+  const ended: string[] = [];
+  const started = Object.entries({ a: 900, b: 900, huge: 5000, c: 900 }).map(([name, bytes]) => {
+    const drop = () => {
+      read.keptBytes = 0;
+    };
+    const step = () => {
+      read.keptBytes += 50;
+      if (read.keptBytes < bytes) return undefined;
+      drop();
+      return name;
+    };
+    const read = { keptBytes: 0, step, suspend: drop, cancel: drop };
+    const budget = { isAvailable: () => true, wait() {}, refuseSize: () => void ended.push(`${name} refused`) };
+    reads.run(read as unknown as SlicedRead<string>, (result) => ended.push(String(result)), budget);
+    return read;
+  });
+  for (; deferred.length > 0; turn()) {
+    expect(started.reduce((sum, read) => sum + read.keptBytes, 0)).toBeLessThanOrEqual(1050);
+  }
+  expect(ended.sort()).toEqual(["a", "b", "c", "huge refused"]);
 });

@@ -1,9 +1,13 @@
 /**
  * Reads that take more than one slice. What they gather stays in memory until they respond, and its size is unknown
  * beforehand, so a few run at once and the others wait. A read that ends in its first slice, as most do, never waits.
+ *
+ * When the running reads have gathered more than the memory allows, the oldest goes on, and the others start over later.
  */
 
+import { StatusCode } from "@etcd-ts/grpc";
 import type { SlicedRead } from "@etcd-ts/store";
+import type { PlainStatus } from "../refusal.js";
 import { type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
 import { longReads, quantumMs } from "../scheduler/limits.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
@@ -16,6 +20,13 @@ export interface ReadBudget {
   isAvailable(): boolean;
   /** Calls `resume` when it is, unless the request has ended or is refused. */
   wait(resume: () => void): void;
+  /** Ends the request, in place of `done`: its response alone needs more memory than there is. */
+  refuseSize?(bytesMax: number): void;
+}
+
+export function responseTooLarge(bytesMax: number): PlainStatus {
+  const message = `etcdserver: the response exceeds the ${bytesMax} bytes that the member's memory allows; read the range in pages, with a limit`;
+  return { code: StatusCode.resourceExhausted, message };
 }
 
 export class LongReads {
@@ -24,7 +35,14 @@ export class LongReads {
   /** The flow of each running read. */
   readonly #running: Flow[] = [];
 
-  constructor(slices: WorkQueue, waiting: FairQueue<() => void>) {
+  /** The running reads that hold a part of their response, oldest first. */
+  readonly #gathering = new Set<SlicedRead<unknown>>();
+  /** The steps of those that wait for the memory of another. */
+  readonly #paused: (() => void)[] = [];
+  readonly #bytesMax: () => number;
+
+  constructor(slices: WorkQueue, waiting: FairQueue<() => void>, bytesMax: () => number = () => Infinity) {
+    this.#bytesMax = bytesMax;
     this.#slices = slices;
     this.#waiting = waiting;
   }
@@ -49,21 +67,30 @@ export class LongReads {
     }
     let isOver = false;
     const step = (): void => {
-      if (isOver) return this.#end(flow);
+      if (isOver) return this.#end(flow, read);
       const result = stepOf(read, sliceUnits);
       this.#waiting.charge(flow, quantumMs);
-      if (result === undefined) return this.#slices.defer(step, flow);
-      isOver = true;
-      done(result);
+      if (result === undefined) {
+        const bytesMax = this.#bytesMax();
+        if (budget?.refuseSize === undefined || read.keptBytes <= bytesMax) {
+          return this.#continue(read, () => this.#slices.defer(step, flow));
+        }
+        isOver = true;
+        read.cancel();
+        budget.refuseSize(bytesMax);
+      } else {
+        isOver = true;
+        done(result);
+      }
       // The next read checks the response budget once this response is counted in it.
-      this.#end(flow);
+      this.#end(flow, read);
     };
     const begin = (): void => {
       if (isOver || budget?.isAvailable() !== false) return step();
       // A slow client must not hold back compaction, nor the reads of other clients.
       read.suspend();
       budget.wait(enqueue);
-      this.#end(flow);
+      this.#end(flow, read);
     };
     const enqueue = (): void => {
       if (this.#waiting.depth >= keepingMax) read.suspend();
@@ -77,7 +104,20 @@ export class LongReads {
     };
   }
 
-  #end(flow: Flow): void {
+  #continue(read: SlicedRead<unknown>, next: () => void): void {
+    const gathering = this.#gathering;
+    if (read.keptBytes > 0) gathering.add(read);
+    let bytes = 0;
+    for (const { keptBytes } of gathering) bytes += keptBytes;
+    const [oldest] = gathering;
+    if (bytes <= this.#bytesMax() || read === oldest || !gathering.has(read)) return next();
+    read.suspend();
+    gathering.delete(read);
+    this.#paused.push(next);
+  }
+
+  #end(flow: Flow, read: SlicedRead<unknown>): void {
+    if (this.#gathering.delete(read)) for (const next of this.#paused.splice(0)) next();
     this.#release(flow);
     this.#beginNext();
   }

@@ -33,7 +33,7 @@ import { writes as writeLimits } from "../scheduler/limits.js";
 import type { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import type { WriteQueue, WriteTicket } from "../scheduler/write-queue.js";
-import { LongReads } from "./long-reads.js";
+import { LongReads, responseTooLarge } from "./long-reads.js";
 import type { Caller, RequestContext } from "./request-context.js";
 
 /** The outcome of that kind; several kinds may share a type. */
@@ -110,6 +110,10 @@ export interface RequestPorts {
   readonly scheduler: Scheduler;
   readonly metrics?: QueueMetrics;
   readonly writes: WriteQueue;
+  /** See `MemoryPlan.queueBytes`. */
+  readonly queueBytesMax?: number;
+  /** See `MemoryQuota.readBytesMax`. */
+  readonly readBytesMax?: () => number;
   /** How long applying the last entry took. */
   applyMs(): number;
   readonly lessor: Pick<Lessor, "keysTask">;
@@ -125,7 +129,11 @@ export class Requests {
   constructor(ports: RequestPorts) {
     this.#ports = ports;
     const { scheduler, clock, metrics } = ports;
-    this.#longReads = new LongReads(scheduler.queues.bulk, new FairQueue("long-reads", clock, metrics));
+    this.#longReads = new LongReads(
+      scheduler.queues.bulk,
+      new FairQueue("long-reads", clock, metrics),
+      ports.readBytesMax,
+    );
   }
 
   /** When the read that was timed last began, its confirmation behind it. */
@@ -388,6 +396,10 @@ export class Requests {
     const budget = {
       isAvailable: () => requester.hasRoom,
       wait: (resume: () => void) => requester.waitForRoom(read.keptBytes, resume),
+      refuseSize: (bytesMax: number) => {
+        this.#longReadEnded(requester, read, beganMs, false);
+        requester.refuse(responseTooLarge(bytesMax));
+      },
     };
     const finish = (result: Result | Refused | "corrupt" | undefined): void => {
       try {

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { memoryPlan } from "../maintenance/memory-plan.js";
 import { BatchWriter } from "../storage/backend/batch.js";
 import type { Database, DatabaseOptions, ScrubPosition } from "../storage/backend/database.js";
 import { type BlockDatabase, openBlocks } from "../storage/blocks/block-database.js";
@@ -9,13 +10,11 @@ import type { ScrubFinding } from "../storage/blocks/scrub.js";
 import { CheckedDatabase, type CheckedDatabaseOptions, openChecked } from "../storage/checksums/checked-database.js";
 import { type Finding, keyTable, type VerifiedTables, verifyTables } from "../storage/checksums/verify-tables.js";
 import { nodeDigest } from "./digest.js";
+import { memoryBytes } from "./host.js";
 import { openLmdbDatabase, type RawLmdb } from "./lmdb-database.js";
 import { dataFile } from "./lmdb-files.js";
 import { nodeCodec } from "./lz4.js";
 
-/** Decoded blocks are kept up to this size, or this part of a container's memory. */
-const cacheBytesMax = 64 << 20;
-const cacheShareMax = 1 / 32;
 const verifyStepBytes = 8 << 20;
 /** After so many findings a verification ends, and the damage cannot be accepted. */
 const findingsMax = 1000;
@@ -23,11 +22,11 @@ const findingsMax = 1000;
 /** Rejects with `DatabaseDamagedError`, and as `openLmdbDatabase`. */
 export async function openCheckedLmdb(directory: string, options?: DatabaseOptions): Promise<Database> {
   const raw = await openLmdbDatabase(directory, { ...options, format: options?.format ?? 2 });
-  return raw.format === 1 ? openChecked(raw, checkOptions(directory)) : openFormat2(raw, directory);
+  return raw.format === 1 ? openChecked(raw, checkOptions(directory)) : openFormat2(raw, directory, options);
 }
 
-function openFormat2(raw: RawLmdb, directory: string): Promise<BlockDatabase> {
-  const cacheBytes = Math.min(cacheBytesMax, (process.constrainedMemory() || Number.POSITIVE_INFINITY) * cacheShareMax);
+function openFormat2(raw: RawLmdb, directory: string, options?: DatabaseOptions): Promise<BlockDatabase> {
+  const cacheBytes = options?.cacheBytes ?? memoryPlan(memoryBytes()).blockCacheBytes;
   return openBlocks(raw, { ...nodeCodec, path: join(directory, dataFile), cacheBytes });
 }
 

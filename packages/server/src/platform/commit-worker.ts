@@ -27,7 +27,7 @@ export interface WorkerData extends CommitOptions {
 /** One at a time; `undefined` ends the thread. The buffers of a batch go with it, and come back with the response. */
 export type WorkerRequest =
   /** With a root, the batch has rows that are first turned into blocks. */
-  | { readonly kind: "commit"; readonly batch: Batch; readonly root: Root | undefined }
+  | { readonly kind: "commit"; readonly batch: Batch; readonly root: Root | undefined; readonly isStaged: boolean }
   | {
       readonly kind: "scrub";
       readonly root: Root;

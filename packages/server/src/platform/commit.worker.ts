@@ -7,10 +7,8 @@ import { parentPort, workerData } from "node:worker_threads";
 import { open } from "lmdb";
 import { BatchWriter } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
-import type { Batch } from "../storage/backend/database.js";
 import { BlockDamage } from "../storage/blocks/block.js";
 import type { BlockSource } from "../storage/blocks/block-source.js";
-import type { Root } from "../storage/blocks/root.js";
 import { scrubBlocks } from "../storage/blocks/scrub.js";
 import { writeBlocks } from "../storage/blocks/tree-writer.js";
 import type { WorkerData, WorkerRequest, WorkerResponse, WorkerResults } from "./commit-worker.js";
@@ -46,7 +44,7 @@ parentPort?.on("message", (request: WorkerRequest | undefined) => {
 
 function respond(request: WorkerRequest): WorkerResponse {
   try {
-    if (request.kind === "commit") return commit(request.batch, request.root);
+    if (request.kind === "commit") return commit(request);
     return scrubBlocks(source, request.root, request.from, request.bytesMax);
   } catch (error) {
     return {
@@ -59,10 +57,15 @@ function respond(request: WorkerRequest): WorkerResponse {
   }
 }
 
-function commit(batch: Batch, before: Root | undefined): WorkerResults["commit"] {
+function commit({
+  batch,
+  root: before,
+  isStaged,
+}: Extract<WorkerRequest, { kind: "commit" }>): WorkerResults["commit"] {
   const beganMs = performance.now();
   const output = new BatchWriter(outputBuffers);
-  const written = before === undefined ? { batch, root: undefined } : writeBlocks(source, before, batch, output);
+  const written =
+    before === undefined ? { batch, root: undefined } : writeBlocks(source, before, batch, { output, isStaged });
   const encodeMs = performance.now() - beganMs;
   checkSpace(written.batch, lmdb.root, { directory, freeMin });
   const { changeMs, writeMs } = commitBatch(written.batch, lmdb);

@@ -29,7 +29,7 @@ import {
   storedTableNames,
 } from "../storage/backend/database.js";
 import { BlockDamage } from "../storage/blocks/block.js";
-import type { BlockStore } from "../storage/blocks/block-database.js";
+import type { BlockStore, StageOption } from "../storage/blocks/block-database.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
 import { blockTableNames, type Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
@@ -254,11 +254,15 @@ class LmdbDatabase implements RawLmdb {
     return isForLoop ? this.#commitInLoop(batch) : this.#commitInWorker(batch, undefined);
   }
 
-  commitOffLoop(before: Root, batch: Batch): Promise<Committed & { readonly root: Root }> | undefined {
+  commitOffLoop(
+    before: Root,
+    batch: Batch,
+    options?: StageOption,
+  ): Promise<Committed & { readonly root: Root }> | undefined {
     this.#guard.checkNow();
     // Under a limit the loop has to see the blocks, whose size says whether the map must grow.
     if (this.#hasAddressLimit || this.#isForLoop(() => blockCost(batch))) return undefined;
-    return this.#commitInWorker(batch, before) as Promise<Committed & { readonly root: Root }>;
+    return this.#commitInWorker(batch, before, options) as Promise<Committed & { readonly root: Root }>;
   }
 
   scrubOffLoop(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined {
@@ -268,7 +272,11 @@ class LmdbDatabase implements RawLmdb {
     return this.#request({ kind: "scrub", root, from, bytesMax }, []);
   }
 
-  async #commitInWorker(batch: Batch, before: Root | undefined): Promise<Committed & { readonly root?: Root }> {
+  async #commitInWorker(
+    batch: Batch,
+    before: Root | undefined,
+    { isStaged = false }: StageOption = {},
+  ): Promise<Committed & { readonly root?: Root }> {
     const copies: Uint8Array[] = [];
     let copiedBytes = 0;
     for (const block of batch) {
@@ -285,7 +293,7 @@ class LmdbDatabase implements RawLmdb {
       took,
       root,
       batch: returned,
-    } = await this.#request({ kind: "commit", batch: copies, root: before }, buffersOf(copies));
+    } = await this.#request({ kind: "commit", batch: copies, root: before, isStaged }, buffersOf(copies));
     for (const buffer of buffersOf(returned)) if (buffer.byteLength === spareBytes) this.#spares.give(buffer);
     this.#guard.checkNow();
     return { ...databaseSize(stats), took, ...(root === undefined ? {} : { root }) };

@@ -234,7 +234,7 @@ function* readInKeyOrder(read: Read): Task<RangeResult> {
   let lastSlot = -1;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
     if (request.keysOnly) appendKeyOnly(read, slot, index.located);
-    else budget.spendOnBytes(records.append(index.located, arena, recordChunkTag));
+    else budget.keep(records.append(index.located, arena, recordChunkTag));
     lastSlot = slot;
     return ++kvCount < limit;
   });
@@ -254,6 +254,9 @@ interface Selected extends Located {
   /** The value inside `chunk`; empty without one. */
   readonly value: Uint8Array;
 }
+
+/** What a `Selected` takes on the heap, with its places in the sorted lists. */
+const selectedBytes = 112;
 
 /** Ranges that are filtered or not in ascending key order: select, sort, cut, and only then fetch. */
 function* readSelected(read: Read): Task<RangeResult> {
@@ -277,12 +280,15 @@ function* readSelected(read: Read): Task<RangeResult> {
     const { main, sub, created, version, position } = index.located;
     if (!passesFilters(request, main, created)) return true;
     const chunk = byValue ? chunks.last(records.append(index.located, chunks, recordChunkTag)) : undefined;
-    if (chunk !== undefined) budget.spendOnBytes(chunk.length);
+    if (chunk !== undefined) budget.keep(chunk.length);
     const value = chunk === undefined ? emptyBytes : decodeRecord(recordOfChunk(chunk)).value;
     valueBytesMax = Math.max(valueBytesMax, value.length);
     const entry = { slot, main, sub, created, version, position, chunk, value };
     if (bestMax > 0 && compare !== undefined) keepBest(selected, entry, compare, bestMax);
-    else selected.push(entry);
+    else {
+      selected.push(entry);
+      budget.keptBytes += selectedBytes;
+    }
     return selected.length < selectedMax;
   });
   if (selected.length === selectedMax) {
@@ -294,10 +300,10 @@ function* readSelected(read: Read): Task<RangeResult> {
   if (more) sorted.length = request.limit;
   for (const entry of sorted) {
     if (request.keysOnly) appendKeyOnly(read, entry.slot, entry);
-    else if (entry.chunk === undefined) budget.spendOnBytes(records.append(entry, arena, recordChunkTag));
+    else if (entry.chunk === undefined) budget.keep(records.append(entry, arena, recordChunkTag));
     else {
       arena.append(entry.chunk, 0, entry.chunk.length);
-      budget.spendOnBytes(entry.chunk.length);
+      budget.keep(entry.chunk.length);
     }
     budget.left--;
     if (budget.spent) yield;
@@ -372,6 +378,7 @@ function appendKeyOnly({ arena, index, records, budget }: Read, slot: number, at
   const key = index.keyOf(slot);
   budget.spendOnBytes(key.length);
   const length = sizeRecord(key, 0, meta);
+  budget.keptBytes += length;
   const offset = arena.reserve(sizeChunk(length));
   const target = arena.target;
   target[offset] = recordChunkTag;

@@ -26,6 +26,11 @@ export class SlicedRead<Result> {
     this.#task = this.#hold.makeTask(this.#budget);
   }
 
+  /** What it has gathered so far. */
+  get keptBytes(): number {
+    return this.#budget.keptBytes;
+  }
+
   /** Works for about `units` keys; the result, once there is one. Must not be called after that, nor after `cancel`. */
   step(units: number): Result | undefined {
     assert(this.#hold !== undefined, "the read is still running");
@@ -46,6 +51,7 @@ export class SlicedRead<Result> {
     if (this.#hold === undefined || this.#task === undefined) return;
     this.#hold.release();
     this.#task = undefined;
+    this.#budget.keptBytes = 0;
   }
 
   /** Works to the end in one go. */

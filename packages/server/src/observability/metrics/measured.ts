@@ -28,6 +28,9 @@ export function measuredDatabase(database: Database, metrics: MemberMetrics): Da
       metrics.backendCommitWriteSeconds.observe(writeMs / 1000);
       return committed;
     },
+    get stage() {
+      return database.stage;
+    },
     refresh: () => database.refresh(),
     pin: () => database.pin(),
     size: () => database.size(),

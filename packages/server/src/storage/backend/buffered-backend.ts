@@ -5,7 +5,8 @@
  * uncommitted one or 10 000 operations have gathered, the generation is handed to the database as one transaction, with
  * the entry's index and term in it, and a new one is begun. One commit is under way at a time; reads consult both
  * generations until it is durable and the database's readers see it. A commit never cuts an entry: one that is asked
- * for within an entry takes the entries before it, and leaves the generation in place.
+ * for within an entry takes the entries before it, and leaves the generation in place. An entry that writes more than
+ * a generation should hold is staged in parts (`Database.stage`), which become durable with its end.
  *
  * If the database is slower than the writers, `isCongested` asks them to wait; nothing is refused here, as an entry
  * once begun must be finished. A failed commit is final: what is on disk is unknown, and the member must stop.
@@ -138,6 +139,13 @@ export class BufferedBackend implements Backend {
   /** Whether writers should wait: a whole batch has gathered behind the commit under way. */
   get isCongested(): boolean {
     return this.#isCommitting && this.#isFull();
+  }
+
+  /** To be called between the slices of an entry. Stages a full buffer; true when the entry should await `whenRelieved`. */
+  spill(): boolean {
+    if (this.#current.size < this.#bytesMax || this.#database.stage === undefined) return false;
+    this.#startCommit();
+    return this.isCongested;
   }
 
   /** Resolves when `isCongested` is false, or a commit failed. */
@@ -359,7 +367,7 @@ export class BufferedBackend implements Backend {
       this.#timer = undefined;
     }
     const index = this.#sealedIndex;
-    if (generation.sealedOperations === this.#takenOperations && index === this.#takenIndex) return;
+    if (generation.sealedOperations === this.#takenOperations && index === this.#takenIndex) return this.#stageIfFull();
     const batch = generation.encodeSealed(this.#indexRows());
     this.#takenIndex = index;
     this.#takenOperations = isWithinEntry ? generation.sealedOperations : 0;
@@ -367,8 +375,26 @@ export class BufferedBackend implements Backend {
       this.#committing = generation;
       this.#current = new Generation(keyTable, this.#spares);
     }
+    this.#track(this.#database.commit(batch), index);
+  }
+
+  /** All sealed entries are durable, so no commit is needed before the end of the one under way. */
+  #stageIfFull(): void {
+    const generation = this.#current;
+    if (!generation.isWithinEntry || generation.size < this.#bytesMax) return;
+    const { stage } = this.#database;
+    if (stage === undefined) return;
+    generation.seal();
+    this.#takenOperations = 0;
+    this.#committing = generation;
+    this.#current = new Generation(keyTable, this.#spares);
+    this.#current.continueEntry();
+    this.#track(stage(generation.encodeSealed([])), this.#takenIndex);
+  }
+
+  #track(commit: Promise<DatabaseSize>, index: number): void {
     this.#isCommitting = true;
-    this.#commit = this.#database.commit(batch).then(
+    this.#commit = commit.then(
       (size) => this.#committed(index, size),
       (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
     );

@@ -139,6 +139,11 @@ export interface Database {
    * Carries out a batch in one transaction; resolves once it is durable. One at a time. Reads see it after `refresh`.
    */
   commit(batch: Batch): Promise<Committed>;
+  /**
+   * As `commit`, but only `get` and `scan` see the batch. For everything else, and after a crash, it is part of the next
+   * commit. Undefined while the database cannot do that.
+   */
+  readonly stage?: ((batch: Batch) => Promise<Committed>) | undefined;
   /** Moves reads to the last commit. */
   refresh(): void;
   /** Pins what reads see now. */
@@ -159,4 +164,6 @@ export interface DatabaseOptions {
   readonly mapSizeBytes?: number;
   /** What a commit must leave free on the disk at least; a commit that may not is refused. */
   readonly freeBytesMin?: number;
+  /** Bytes of decoded blocks that are kept in memory at most. */
+  readonly cacheBytes?: number;
 }

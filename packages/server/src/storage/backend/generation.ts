@@ -47,6 +47,7 @@ export class Generation {
   #rowBytes = 0;
   #sealedOperations = 0;
   #sealedPlace: BatchPlace = batchStart;
+  #continuesEntry = false;
 
   constructor(keyTable: number, spares: GenerationPools = makePools()) {
     this.#keyTable = keyTable;
@@ -67,11 +68,17 @@ export class Generation {
 
   /** Whether an entry is under way: it has written, and is not sealed. */
   get isWithinEntry(): boolean {
-    return this.operations > this.#sealedOperations;
+    return this.#continuesEntry || this.operations > this.#sealedOperations;
+  }
+
+  /** Marks an empty generation as beginning in the middle of an entry. */
+  continueEntry(): void {
+    this.#continuesEntry = true;
   }
 
   /** Ends an entry. */
   seal(): void {
+    this.#continuesEntry = false;
     this.#sealedOperations = this.operations;
     this.#sealedPlace = this.#batch.place;
   }

@@ -99,6 +99,8 @@ export class LiveDatabase implements Database {
   /** Where transactions go as well, while a move is under way. */
   #copy: Database | undefined;
   #copyFailure: unknown;
+  /** The copy commits what the database only stages, so it must not become the live one until the next commit. */
+  #hasStaged = false;
   /** Why nothing may be committed any more. */
   #failure: unknown;
   /** Settles when the last turn asked for so far has ended; never rejects. */
@@ -135,7 +137,12 @@ export class LiveDatabase implements Database {
   }
 
   commit(batch: Batch): Promise<Committed> {
-    return this.#inTurn(() => this.#commit(batch));
+    return this.#inTurn(() => this.#commit(batch, { isStaged: false }));
+  }
+
+  get stage(): Database["stage"] {
+    if (this.#place.database.stage === undefined) return undefined;
+    return (batch) => this.#inTurn(() => this.#commit(batch, { isStaged: true }));
   }
 
   refresh(): void {
@@ -181,16 +188,24 @@ export class LiveDatabase implements Database {
         }
       }
       await readBack(copy, options);
-      return await this.#inTurn(() => this.#switch(copy, options));
+      for (;;) {
+        const former = await this.#inTurn(async () => (this.#hasStaged ? undefined : this.#switch(copy, options)));
+        if (former !== undefined) return former;
+        await options.pace.next();
+        options.checkpoint();
+      }
     } finally {
       this.#copy = undefined;
     }
   }
 
-  async #commit(batch: Batch): Promise<Committed> {
+  async #commit(batch: Batch, { isStaged }: { readonly isStaged: boolean }): Promise<Committed> {
     if (this.#failure !== undefined) throw this.#failure;
     const copy = this.#copy;
-    const size = await this.#place.database.commit(batch);
+    const { database } = this.#place;
+    const size = await (isStaged ? database.stage?.(batch) : database.commit(batch));
+    assert(size !== undefined, "a database that can stage moves only to one that can");
+    this.#hasStaged = isStaged;
     if (copy === undefined) return size;
     try {
       await copy.commit(batch);

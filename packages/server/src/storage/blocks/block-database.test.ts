@@ -1,7 +1,11 @@
 import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { expect, test } from "vitest";
+import { nodeClock } from "../../platform/clock.js";
+import { nodeDigest } from "../../platform/digest.js";
 import { BatchWriter, forEachOperation } from "../backend/batch.js";
-import type { Batch, Database, PinnedDatabase, ScrubPosition } from "../backend/database.js";
+import { BufferedBackend } from "../backend/buffered-backend.js";
+import { type Batch, type Database, type PinnedDatabase, type ScrubPosition, tableNames } from "../backend/database.js";
+import { LiveDatabase } from "../backend/live-database.js";
 import { TableDigest } from "../checksums/table-digest.js";
 import { type BlockDatabase, openBlocks } from "./block-database.js";
 import { blockLimits } from "./tree-builder.js";
@@ -202,4 +206,77 @@ test("opening, a digest and scattered deletions cost what they touch, and emptie
     numbers.filter((i) => i % 10 !== 0).map((i) => [keyOf(i)]),
   );
   expect(store.tables[0]!.size).toBeLessThan(size / 8);
+});
+
+/** An entry that deletes the row of the one before it, and writes 40 rows in slices. */
+async function beginLargeEntry(store: Store) {
+  const database = new LiveDatabase(await open(store));
+  const onFailure = (error: Error) => expect.unreachable(error.message);
+  const backend = new BufferedBackend({ clock: nodeClock, digest: nodeDigest, database, onFailure, commitBytes: 200 });
+  backend.putRecord(2, 0, false, bytesFromLatin1("old"));
+  backend.sealEntry(1, 1);
+  await backend.flush();
+  backend.putRecord(3, 0, false, bytesFromLatin1("sealed"));
+  backend.sealEntry(2, 1);
+  backend.deleteRecord(2, 0, false);
+  for (let sub = 0; sub < 40; sub++) {
+    backend.putRecord(4, sub, false, bytesFromLatin1(`value ${sub}`.repeat(5)));
+    backend.get("meta", bytesFromLatin1("term"));
+    backend.requestCommit();
+    if (backend.spill()) await backend.whenRelieved();
+  }
+  await backend.flush();
+  return { database, backend };
+}
+
+function recordsOf(database: Pick<PinnedDatabase, "scan">) {
+  const mains: number[] = [];
+  database.scan(tableNames.indexOf("key"), emptyBytes, undefined, (key) => mains.push(key[7]!) > 0);
+  return mains;
+}
+
+const afterLargeEntry = [3, ...Array(40).fill(4)];
+
+test("a large entry leaves the write buffer in parts, and is durable only as a whole", async () => {
+  const store = new Store();
+  const crashes: Store[] = [];
+  store.during = () => void crashes.push(Object.assign(new Store(), { tables: store.tables }));
+  const { database, backend } = await beginLargeEntry(store);
+  expect(recordsOf(database).length).toBeGreaterThan(30);
+  expect([backend.getRecord(2, 0), backend.getRecord(4, 0)?.length, backend.durableIndex]).toEqual([undefined, 35, 2]);
+  expect(recordsOf(database.pin())).toEqual([2, 3]);
+  for (const crashed of crashes.slice(1)) {
+    const reopened = await open(crashed);
+    expect(recordsOf(reopened)).toEqual([2, 3]);
+    // The next commits reuse the ids of the staged blocks.
+    await commit(reopened, [["a", "b"]]);
+    await scrub(reopened);
+  }
+
+  backend.sealEntry(3, 1);
+  await backend.flush();
+  const reopened = await open(store);
+  expect(recordsOf(reopened)).toEqual(afterLargeEntry);
+  // No block is left over: the scrub meets every one.
+  const unread = new Set(store.tables[0]!.keys());
+  const get = store.get.bind(store);
+  store.get = (number, key) => {
+    unread.delete(latin1FromBytes(key));
+    return get(number, key);
+  };
+  await scrub(reopened);
+  expect(unread.size).toBe(0);
+});
+
+test("a defragmentation does not switch to its copy while an entry is staged", async () => {
+  const { database, backend } = await beginLargeEntry(new Store());
+  const copy = await open(new Store());
+  let pauses = 0;
+  const next = async () => {
+    if (++pauses === 5) backend.sealEntry(3, 1);
+    if (pauses >= 5) await backend.flush();
+  };
+  const switchOver = async () => expect(recordsOf(copy)).toEqual(afterLargeEntry);
+  await database.moveTo(copy, { pace: { isOver: false, next }, checkpoint() {}, switchOver });
+  expect(pauses).toBe(5);
 });

@@ -5,6 +5,9 @@
  *
  * So opening reads only the root and the top of each tree, and yet a block that is damaged, missing, stale or
  * misdirected is found by the first read that needs it. That read throws `DatabaseDamagedError`.
+ *
+ * A staged batch only adds blocks, and its root stays in memory. After a crash no root names those blocks, and the next
+ * commits, which get the same ids, overwrite them.
  */
 
 import { emptyBytes } from "@etcd-ts/api";
@@ -31,7 +34,7 @@ import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, root
 import { type ScrubReport, scrubBlocks } from "./scrub.js";
 import type { BlockLimits } from "./tree-builder.js";
 import { TreeReader } from "./tree-reader.js";
-import { writeBlocks } from "./tree-writer.js";
+import { type WriteOptions, writeBlocks } from "./tree-writer.js";
 
 /**
  * The raw database, with the tables of `blockTableNames`. It may offer another thread for the work on blocks. These
@@ -39,10 +42,16 @@ import { writeBlocks } from "./tree-writer.js";
  */
 export interface BlockStore extends Database {
   /** `writeBlocks`, then a commit of the result. */
-  commitOffLoop?(root: Root, batch: Batch): Promise<Committed & { readonly root: Root }> | undefined;
+  commitOffLoop?(
+    root: Root,
+    batch: Batch,
+    options?: StageOption,
+  ): Promise<Committed & { readonly root: Root }> | undefined;
   /** `scrubBlocks`. */
   scrubOffLoop?(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined;
 }
+
+export type StageOption = Pick<WriteOptions, "isStaged">;
 
 export interface BlockDatabaseOptions {
   /** The file that errors name. */
@@ -90,7 +99,10 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   readonly #source: BlockSource;
   readonly #options: BlockDatabaseOptions;
   readonly #cache = new BlockCache(0);
+  /** The stored one. */
   #root: Root;
+  /** The same with the staged batches; `#reader` reads this one. */
+  #latestRoot: Root;
   #reader: TreeReader;
   /**
    * While a commit is under way, reads come from a pin of the state before it: the raw database may already show the
@@ -109,6 +121,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     this.#source = source;
     this.#options = options;
     this.#root = root;
+    this.#latestRoot = root;
     this.#reader = this.#readerOf(root);
   }
 
@@ -129,12 +142,19 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   }
 
   digest(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest {
-    return this.#read(() => this.#reader.digest(table, lo, hi));
+    const committed = this.#beforeCommit?.reader ?? new TreeReader(this.#source, this.#root, this.#cache);
+    return this.#read(() => committed.digest(table, lo, hi));
   }
 
   /** Reads see the commit when it has resolved, without `refresh`. */
   commit(batch: Batch): Promise<Committed> {
-    return this.#enqueue(() => this.#commit(batch));
+    return this.#enqueue(() => this.#commit(batch, { isStaged: false }));
+  }
+
+  /** Blocks without any root would look like damage, so the first batch cannot be staged. */
+  get stage(): Database["stage"] {
+    if (this.#root === emptyRoot) return undefined;
+    return (batch) => this.#enqueue(() => this.#commit(batch, { isStaged: true }));
   }
 
   refresh(): void {}
@@ -197,19 +217,20 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     });
   }
 
-  async #commit(batch: Batch): Promise<Committed> {
+  async #commit(batch: Batch, options: StageOption): Promise<Committed> {
     if (this.#failure !== undefined) throw this.#failure;
     try {
       const pin = this.#newPin();
       pin.users++;
       this.#beforeCommit = pin;
-      this.#reader = pin.reader;
-      const { root, ...committed } = await (this.#store.commitOffLoop?.(this.#root, batch) ??
-        this.#commitOnLoop(batch));
+      this.#reader = new TreeReader({ raw: pin.raw, codec: this.#source.codec }, this.#latestRoot, this.#cache);
+      const { root, ...committed } = await (this.#store.commitOffLoop?.(this.#latestRoot, batch, options) ??
+        this.#commitOnLoop(batch, options));
       this.#beforeCommit = undefined;
       release(pin);
       this.#store.refresh();
-      this.#root = root;
+      if (options.isStaged !== true) this.#root = root;
+      this.#latestRoot = root;
       this.#reader = this.#readerOf(root);
       return { ...committed, ...this.#sizeOf(committed) };
     } catch (error) {
@@ -218,8 +239,11 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     }
   }
 
-  async #commitOnLoop(rows: Batch): Promise<Committed & { readonly root: Root }> {
-    const { batch, root } = writeBlocks(this.#source, this.#root, rows, undefined, this.#options.limits);
+  async #commitOnLoop(rows: Batch, options: StageOption): Promise<Committed & { readonly root: Root }> {
+    const { batch, root } = writeBlocks(this.#source, this.#latestRoot, rows, {
+      ...options,
+      limits: this.#options.limits,
+    });
     return { ...(await this.#store.commit(batch)), root };
   }
 

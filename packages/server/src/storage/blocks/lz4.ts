@@ -26,7 +26,9 @@ const lastLiteralBytes = 5;
 const continued = 15;
 const hashBits = 13;
 /** From this length on, the call of a built-in is cheaper than a loop. */
-const longCopyBytes = 32;
+const longCopyBytes = 96;
+/** A short copy moves this much at a time, and so may write beyond its end. */
+const strideBytes = 8;
 
 /** The size that `compress` has put in front. */
 export function originalSize(compressed: Uint8Array): number {
@@ -78,6 +80,8 @@ function writeLongLength(length: number, target: Uint8Array, start: number): num
 }
 
 function decompress(source: Uint8Array, target: Uint8Array): boolean {
+  const from = new DataView(source.buffer, source.byteOffset, source.length);
+  const to = new DataView(target.buffer, target.byteOffset, target.length);
   let out = 0;
   let at = sizeBytes;
   while (at < source.length) {
@@ -85,8 +89,9 @@ function decompress(source: Uint8Array, target: Uint8Array): boolean {
     let literals = token >>> 4;
     for (let byte = literals === continued ? 255 : 0; byte === 255; literals += byte) byte = source[at++] ?? 0;
     if (at + literals > source.length || out + literals > target.length) break;
-    if (literals >= longCopyBytes) target.set(source.subarray(at, at + literals), out);
-    else for (let i = 0; i < literals; i++) target[out + i] = source[at + i] as number;
+    const hasRoom = at + literals + strideBytes <= source.length && out + literals + strideBytes <= target.length;
+    if (literals < longCopyBytes && hasRoom) copyWords(from, at, to, out, literals);
+    else target.set(source.subarray(at, at + literals), out);
     at += literals;
     out += literals;
     if (out === target.length) return true;
@@ -99,11 +104,19 @@ function decompress(source: Uint8Array, target: Uint8Array): boolean {
     if (offset === 0 || offset > out || end > target.length) break;
     // A match may overlap the bytes that it produces.
     if (length >= longCopyBytes && end - offset <= out) target.copyWithin(out, out - offset, end - offset);
+    else if (offset >= 4 && end + strideBytes <= target.length) copyWords(to, out - offset, to, out, end - out);
     else for (let i = out; i < end; i++) target[i] = target[i - offset] as number;
     out = end;
   }
   target.fill(0, out);
   return false;
+}
+
+function copyWords(from: DataView, at: number, to: DataView, out: number, length: number): void {
+  for (let i = 0; i < length; i += strideBytes) {
+    to.setInt32(out + i, from.getInt32(at + i, true), true);
+    to.setInt32(out + i + 4, from.getInt32(at + i + 4, true), true);
+  }
 }
 
 function wordAt(bytes: Uint8Array, at: number): number {

@@ -39,6 +39,8 @@ export interface Root {
   readonly peakBytes: number;
   /** By table number; undefined for an empty table. */
   readonly trees: readonly (Tree | undefined)[];
+  /** Only in a staged root, which is not stored: the ids of the blocks that the next commit removes. */
+  readonly replacedIds?: readonly number[];
 }
 
 export const emptyRoot: Root = { nextId: 1, peakBytes: 0, trees: [] };

@@ -15,9 +15,16 @@ import { blockKey, blocksTable, dataBytes, encodeRoot, type Root, rootKey, rootT
 import { type BlockLimits, blockLimits, type Subtree, TreeBuilder } from "./tree-builder.js";
 
 export interface WrittenBlocks {
-  /** For one transaction of the raw database; it includes the new root. */
+  /** For one transaction of the raw database; it includes the new root, unless that is staged. */
   readonly batch: Batch;
   readonly root: Root;
+}
+
+export interface WriteOptions {
+  readonly output?: BatchWriter;
+  readonly limits?: BlockLimits | undefined;
+  /** Only add blocks, so that the stored root stays valid. */
+  readonly isStaged?: boolean;
 }
 
 /** `source` must read the state that `root` names. Throws `BlockDamage` when a block that is needed is damaged. */
@@ -25,15 +32,15 @@ export function writeBlocks(
   source: BlockSource,
   before: Root,
   batch: Batch,
-  output: BatchWriter = new BatchWriter(),
-  limits: BlockLimits = blockLimits,
+  { output = new BatchWriter(), limits = blockLimits, isStaged = false }: WriteOptions = {},
 ): WrittenBlocks {
   let { nextId } = before;
   const store = (bytes: Uint8Array): number => {
     output.add(blocksTable, blockKey(nextId), bytes);
     return nextId++;
   };
-  const remove = ({ id }: Reference): void => void output.add(blocksTable, blockKey(id), undefined);
+  const replacedIds = [...(before.replacedIds ?? [])];
+  const remove = ({ id }: Reference): void => void replacedIds.push(id);
   const trees = [...before.trees];
   for (const [table, changes] of Changes.of(batch)) {
     while (trees.length <= table) trees.push(undefined);
@@ -41,6 +48,8 @@ export function writeBlocks(
     trees[table] = new TreeUpdate({ source, table, changes, builder, limits, remove }).run(trees[table]);
   }
   const root = { nextId, peakBytes: Math.max(before.peakBytes, dataBytes(trees)), trees };
+  if (isStaged) return { batch: output.upTo(output.place), root: { ...root, replacedIds } };
+  for (const id of replacedIds) output.add(blocksTable, blockKey(id), undefined);
   output.add(rootTable, rootKey, encodeRoot(root));
   return { batch: output.upTo(output.place), root };
 }
