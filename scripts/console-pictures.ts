@@ -18,17 +18,23 @@ import { Trio } from "../harness/trio.js";
 
 const pages = {
   keys: "#/key//config/web/features",
+  folder: "#/folder//config/web/",
+  editor: "#/key//config/plan",
   live: "#/live/",
   leases: "#/leases",
   cluster: "#/cluster",
+  load: "#/load",
   access: "#/access",
 } as const;
 /** What is there once a page has loaded. */
 const pageContent = {
   keys: ".value-text",
+  folder: ".folder-table .table",
+  editor: ".value-text",
   live: ".beating",
   leases: ".table",
   cluster: ".chart",
+  load: ".quotas .table",
   access: ".table",
 } as const;
 const sizes = { "": { width: 1440, height: 900 }, "-narrow": { width: 360, height: 740 } } as const;
@@ -50,6 +56,7 @@ async function fill(etcd: Etcd): Promise<void> {
     "/config/web/features",
     '{"search":{"enabled":true,"engine":"bleve"},"checkout":{"retries":3},"banner":null}',
   );
+  await keys.put("/config/web/tls/ciphers", "TLS_AES_128_GCM_SHA256");
   await keys.put("/config/plan", "steps:\n  - build\n  - test\nretries: 3\n");
   for (let number = 0; number < 40; number++)
     await keys.put(`/services/web/10.0.${number}.7:8080`, `{"weight":${number}}`);
@@ -57,6 +64,8 @@ async function fill(etcd: Etcd): Promise<void> {
   await client.kv.put("/services/api/10.0.0.9:443", "up", { lease: lease.id });
   await etcd.campaign("/elections/scheduler", "host-a");
   await etcd.lock("/locks/backup");
+  await client.quota.set("services", { prefix: "/services/", keys: 100, bytes: 5e6 });
+  await client.quota.set("ci", { user: "ci", requestsPerSecond: 200, watchers: 1000, reportOnly: true });
   await client.auth.roleAdd("web");
   await client.auth.roleGrantPermission("web", { type: "READWRITE", key: "/config/web/", prefix: true });
   await client.auth.userAdd("ann", "secret");
@@ -82,11 +91,16 @@ async function takePictures(browser: Browser, origin: string, etcd: Etcd): Promi
       for (const [name, address] of Object.entries(pages)) {
         const page = await context.newPage();
         await page.goto(`${origin}/console/${address}`);
+        if (name === "load") await use(etcd, 0.05);
         await page
           .locator(pageContent[name as keyof typeof pages])
           .first()
           .waitFor();
         if (name === "keys") await page.locator(".tree-row.current").waitFor({ state: "attached" });
+        if (name === "editor") {
+          await page.getByRole("button", { name: "Edit" }).click();
+          await page.getByText("Valid YAML").waitFor();
+        }
         if (name === "live") {
           await etcd.keyspace("/config/web/").put("level", colorScheme === "light" ? "debug" : "info");
           await page.locator(".change-head").first().click();
@@ -115,7 +129,8 @@ async function takeOutagePicture(browser: Browser, { leader, followers: [survivo
 }
 
 const trio = await Trio.start({ name: "shop-etcd", command: splitCommand(ourServer) });
-const etcd = connect(trio.members.map(({ endpoint }) => endpoint));
+// The Load page shows only the requests of its own member.
+const etcd = connect([trio.leader.endpoint]);
 const browser = await startChromium();
 try {
   await fill(etcd);

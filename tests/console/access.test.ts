@@ -74,6 +74,8 @@ test("a role, a user who has it, and signing in required; who may do less is off
   await page.getByRole("link", { name: "Cluster", exact: true }).click();
   await page.getByRole("heading", { name: "The cluster is healthy" }).waitFor();
   expect(await page.getByRole("main").getByRole("button").count()).toBe(0);
+  await page.getByRole("link", { name: "Load" }).click();
+  await page.getByText("Only a user with the root role may see who loads").waitFor();
   await page.getByRole("link", { name: "Keys" }).click();
   await page.getByRole("treeitem", { name: "level" }).click();
   await page.locator(".value-text", { hasText: "info" }).waitFor();

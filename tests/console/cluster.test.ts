@@ -71,6 +71,18 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
   await page.getByRole("button", { name: "Write" }).click();
   await page.locator(".value-text", { hasText: "debug" }).waitFor();
   expect((await desk.other.keyspace("").get("/app/level"))?.value).toBe("debug");
+  await page.getByRole("button", { name: "History" }).click();
+  await page.getByText("This member records no times").waitFor();
+
+  for (const name of ["Rename…", "Preview", "Rename 1 key"]) {
+    await page.getByRole("button", { name }).click();
+    if (name === "Rename…") await page.getByLabel("New name").fill("/app/renamed");
+  }
+  await page.getByRole("heading", { name: "/app/renamed", exact: true }).waitFor();
+  expect(await desk.other.keyspace("").get("/app/level")).toBeUndefined();
+
+  await page.getByRole("link", { name: "Load" }).click();
+  await page.getByText("This member is Go etcd or an older release.").waitFor();
 
   await page.getByRole("link", { name: "Live" }).click();
   await page.getByText("No changes so far").waitFor();

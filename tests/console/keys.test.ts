@@ -70,9 +70,11 @@ test("a hundred thousand keys are asked for only as far as they are looked at; a
   const page = await desk.open();
   page.on("response", (response) => {
     if (!response.url().endsWith("/kv/range")) return;
-    void response.json().then(({ kvs = [] }: { kvs?: unknown[] }) => {
-      read += kvs.length;
-    });
+    // A request that the page aborts when it leaves a folder has no body.
+    void response.json().then(
+      ({ kvs = [] }: { kvs?: unknown[] }) => (read += kvs.length),
+      () => undefined,
+    );
   });
   await row(page, "/pods/").click();
   await page.locator(".count", { hasText: "100,000" }).waitFor();
@@ -135,7 +137,7 @@ test("change it, safely: the first key, a change that somebody else overtakes, a
   await button(page, "Write").click();
   await page.getByText("Not written: another client changed the key").waitFor();
   expect((await keys.get("/app/level"))?.value).toBe("warn");
-  expect(await page.locator(".removed .diff-text").textContent()).toBe("warn");
+  expect(await page.locator(".review .removed .diff-text").textContent()).toBe("warn");
   await page.getByLabel("Expires after").check();
   await page.getByLabel("seconds").fill("500");
   await button(page, "Write").click();
@@ -164,7 +166,7 @@ test("what somebody types is kept while he looks at other keys, and the page ask
   await page.getByRole("heading", { name: "/app/plan" }).waitFor();
   await page.locator(".value-text", { hasText: "a" }).waitFor();
   await row(page, "level").click();
-  expect(await page.getByLabel("Value", { exact: true }).inputValue()).toBe("half of");
+  expect(await page.getByLabel("Value", { exact: true }).textContent()).toBe("half of");
 
   const [question] = await Promise.all([page.waitForEvent("dialog"), page.close({ runBeforeUnload: true })]);
   expect(question.type()).toBe("beforeunload");

@@ -74,12 +74,15 @@ test("an empty cluster offers Import, which writes the right value or names the 
 });
 
 test("for random text, saving changes nothing, and typing one character changes one byte", async () => {
-  for (const [index, value] of samples([texts, jsonLines]).entries()) {
+  const mixed = Buffer.from("\ufeff \u00a0\u2028\uffff\t\r\n\n\r  } \r\r\n");
+  for (const [index, value] of [mixed, ...samples([texts, jsonLines])].entries()) {
     const key = `edit-${index}`;
     await openKey(key, value);
     for (const typed of ["", "x"]) {
       await click("Edit");
-      await valueField().press("Control+Home");
+      // The last line and a line ending are removed and restored, which must leave no trace.
+      const keys = ["Control+End", "Shift+ArrowUp", "Delete", "Control+z", "Control+Home"];
+      for (const each of keys) await page.locator(".cm-content").press(each);
       await page.keyboard.type(typed);
       await page.keyboard.press("Control+Enter");
       await page.getByText(typed === "" ? "No difference." : "first difference at offset").waitFor();

@@ -1,8 +1,9 @@
-/** The diagnosis of a cluster, which the console and `etcdctl doctor` share. Not promised to users. */
+/** What the console shares with `etcdctl`: the diagnosis of a cluster, and quota rules. Not promised to users. */
 
 export {
   type Alarm,
   alarmsIn,
+  type BackupView,
   type ClusterMember,
   type ClusterReport,
   type ClusterState,
@@ -48,3 +49,4 @@ export {
   witnessesOf,
 } from "./diagnosis/topology.js";
 export { type DiagnosisWords, diagnosisWords } from "./diagnosis/words.js";
+export { type QuotaRule, quotaKeyPrefix, quotaNameError, quotaRuleError, quotaRulesMax } from "./quota-rule.js";

@@ -12,6 +12,7 @@ export type Place =
   | { readonly page: "live"; readonly prefix: ByteText }
   | { readonly page: "leases" }
   | { readonly page: "cluster" }
+  | { readonly page: "load" }
   | { readonly page: "access" };
 
 export const home: Place = { page: "folder", prefix: "" };
@@ -52,6 +53,7 @@ export function placeOf(address: string): Place {
       return { page, prefix: key };
     case "leases":
     case "cluster":
+    case "load":
     case "access":
       return { page };
     default:

@@ -4,13 +4,17 @@
  */
 
 import { both } from "./words/both.js";
+import { editingWords } from "./words/editing.js";
 import { healthWords } from "./words/health.js";
+import { loadWords } from "./words/load.js";
 import { transferWords } from "./words/transfer.js";
 
 export type Language = "en" | "zh";
 
 const table = {
+  ...editingWords,
   ...healthWords,
+  ...loadWords,
   ...transferWords,
 
   // The frame.
@@ -111,6 +115,9 @@ const table = {
   newKey: both("New key", "新建键"),
   watchThis: both("Watch live", "实时观察"),
   deleteAll: both("Delete all…", "全部删除…"),
+  folderContents: both("Contents", "内容"),
+  emptyShort: both("empty", "空"),
+  binaryValue: both("binary", "二进制"),
   writtenLast: both("Recently modified", "最近写入"),
   atRevision: both(
     (revision: string) => `at revision ${revision}`,
@@ -221,6 +228,21 @@ const table = {
   nothingRemembered: both("The cluster has no history for this key.", "集群中没有该键的历史。"),
   comparedWith: both("compared with", "对比"),
   theOneBefore: both("the previous revision", "上一个版本"),
+  revisionTime: both(
+    {
+      about: (time: string) => `about ${time}`,
+      before: (time: string) => `before ${time}`,
+    },
+    { about: (time) => `约 ${time}`, before: (time) => `${time} 之前` },
+  ),
+  timesApproximate: both(
+    "Times say when this member applied a revision, in your time zone.",
+    "时间为本成员应用该修订版本的时刻，按你的时区显示。",
+  ),
+  noTimes: both(
+    "This member records no times: it is Go etcd or an older release.",
+    "该成员不记录时间：它是 Go 版 etcd 或较早的版本。",
+  ),
   restore: both("Restore this…", "恢复此版本…"),
 
   // A value.
@@ -264,12 +286,6 @@ const table = {
   write: both("Write", "写入"),
   editFurther: both("Continue editing", "继续编辑"),
   controlEnter: both("Ctrl+Enter", "Ctrl+Enter"),
-  notJson: both("Not valid JSON yet", "还不是有效的 JSON"),
-  changedMeanwhile: both(
-    (revision: string) =>
-      `Not written: another client changed the key at revision ${revision}. The difference below compares its value with yours.`,
-    (revision) => `未写入：有人已在修订版本 ${revision} 抢先写入。下面是对方内容与你的内容的差异。`,
-  ),
   deletedMeanwhile: both(
     "Not written: another client has deleted the key. Write again to create it.",
     "未写入：期间有人删除了该键。再次写入将重新创建它。",

@@ -35,8 +35,25 @@ export interface MemberView {
   readonly repair?: "waiting" | "copying" | "unsupported" | "no-healthy-peer" | undefined;
   readonly connected: readonly string[];
   readonly alarms: readonly Alarm[];
+  /** Absent unless the member takes backups. */
+  readonly backup?: BackupView | undefined;
   /** Absent without `--join`. */
   readonly autoMembership?: AutoMembership | undefined;
+}
+
+/** All figures count from the member's start. */
+export interface BackupView {
+  /** A continuous backup runs only while the member is the leader. */
+  readonly kind: "continuous" | "scheduled";
+  /** Since the last success; absent before the first. */
+  readonly ageSeconds?: number | undefined;
+  /** Since the continuous backup last had all changes. */
+  readonly lagSeconds: number;
+  /** The last scheduled backup failed. */
+  readonly isFailing: boolean;
+  readonly failures: number;
+  readonly revision: number;
+  readonly bytes: number;
 }
 
 export interface AutoMembership {

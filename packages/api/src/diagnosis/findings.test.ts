@@ -129,3 +129,14 @@ test.each([
 ])("the members %s name the cluster %j", (names, name) => {
   expect(clusterName({ members: names.split(" ").map((each) => ({ ...down("1"), name: each })) })).toBe(name);
 });
+
+test("backups: lag counts on the leader, a failed scheduled backup on any member", () => {
+  const continuous = (lagSeconds: number) => ({ backup: { kind: "continuous", lagSeconds } });
+  const withViews = (follower, leader) =>
+    kinds(stateOf([up("1", "23", follower), up("2", "13", leader), up("3", "12")]));
+  expect(withViews(continuous(0), continuous(60))).toBe("");
+  expect(withViews(continuous(0), continuous(61))).toBe("backupLagging");
+  expect(withViews(continuous(0), {})).toBe("backupMissing");
+  expect(withViews({ backup: { kind: "scheduled", isFailing: false } }, {})).toBe("");
+  expect(withViews({ backup: { kind: "scheduled", isFailing: true } }, {})).toBe("backupFailing");
+});

@@ -35,6 +35,12 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundNearQuota(`${Math.round(finding.share * 100)}%`);
     case "behind":
       return words.foundBehind(name, String(finding.entries));
+    case "backupLagging":
+      return words.foundBackupLagging(name, Math.round(finding.seconds));
+    case "backupFailing":
+      return words.foundBackupFailing(name);
+    case "backupMissing":
+      return words.foundBackupMissing(name);
     case "slowDisk":
       return words.foundSlowDisk(formatMoment(finding.seconds));
     case "stalled":

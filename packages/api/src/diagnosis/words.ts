@@ -27,6 +27,11 @@ export const diagnosisWords = {
   foundNearQuota: (share: string): string =>
     `The database uses ${share} of its quota. At 100% the cluster refuses writes.`,
   foundBehind: (member: string, entries: string): string => `${member} is ${entries} log entries behind.`,
+  foundBackupLagging: (member: string, seconds: number): string =>
+    `The continuous backup of ${member} is ${seconds} s behind. Check its log and the backup store.`,
+  foundBackupFailing: (member: string): string => `The last scheduled backup of ${member} failed. Its log says why.`,
+  foundBackupMissing: (member: string): string =>
+    `The continuous backup has stopped, because the leader ${member} has no --backup-url. Give the flag to all members.`,
   foundSlowDisk: (time: string): string =>
     `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
   foundStalled: (time: string): string =>

@@ -80,6 +80,11 @@ export function prefixEnd(prefix: ByteText): ByteText {
   return kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1);
 }
 
+/** A prefix that the user typed, as a folder: `/app` means `/app/`. The empty prefix stays empty. */
+export function asFolder(prefix: ByteText, separator: ByteText): ByteText {
+  return prefix === "" || prefix.endsWith(separator) ? prefix : prefix + separator;
+}
+
 /** The first key behind this one. */
 export function after(key: ByteText): ByteText {
   return `${key}\0`;

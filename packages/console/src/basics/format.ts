@@ -41,3 +41,10 @@ export function formatSeconds(seconds: number, language: Language): string {
     .filter((text) => text !== "")
     .join(" ");
 }
+
+/** In the browser's time zone, with the date unless it is today. */
+export function formatTime(timeMs: number, language: Language): string {
+  const date = new Date(timeMs);
+  const day = date.toDateString() === new Date().toDateString() ? {} : { dateStyle: "medium" as const };
+  return date.toLocaleString(language === "zh" ? "zh-Hans" : "en-GB", { ...day, timeStyle: "medium" });
+}

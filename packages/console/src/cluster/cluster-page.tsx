@@ -3,6 +3,8 @@
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { useConsole } from "../context.js";
+import { AutoMembership } from "./auto-membership.js";
+import { Backups } from "./backups.js";
 import { Diagnosis } from "./diagnosis.js";
 import { HourCharts } from "./hour-charts.js";
 import { Maintenance, useMayAdminister } from "./maintenance.js";
@@ -16,7 +18,9 @@ export function ClusterPage(): JSX.Element {
     <main class="cluster page" id="main">
       <Diagnosis />
       {cluster !== undefined && <MembersTable state={cluster} />}
+      {cluster !== undefined && <AutoMembership state={cluster} />}
       {status !== undefined && status.quotaBytes > 0 && <Space status={status} />}
+      {cluster !== undefined && <Backups state={cluster} />}
       {cluster !== undefined && <HourCharts state={cluster} />}
       {status !== undefined && mayAdminister && <Maintenance status={status} />}
     </main>

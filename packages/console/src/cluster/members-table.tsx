@@ -104,6 +104,9 @@ function MemberCells({ member, state }: RowProps): JSX.Element {
       </th>
       <td data-label={words.role}>
         <span class={`role ${role}`}>{words.roles[role]}</span>
+        {probe.view?.repair !== undefined && (
+          <div class="hint probe-error">{words.repairStates[probe.view.repair]}</div>
+        )}
         {probe.error && <div class="hint probe-error">{probe.error}</div>}
       </td>
       {hasOthers && (

@@ -89,6 +89,18 @@ export interface Unchanged {
   readonly modRevision: number;
 }
 
+/** No key of the range has been written after the revision. */
+export interface Unwritten {
+  readonly range: KeyRange;
+  readonly revision: number;
+}
+
+/** What must hold besides the keys that are written. */
+export interface Conditions {
+  readonly unchanged?: readonly Unchanged[];
+  readonly unwritten?: Unwritten | undefined;
+}
+
 export interface NewValue {
   readonly key: ByteText;
   readonly value: ByteText;
@@ -197,9 +209,10 @@ export class Api {
   /** Writes all entries, or none if one of the keys has changed. An entry without a value is deleted. */
   async putAll(
     entries: readonly (Unchanged & { readonly value: ByteText | undefined; readonly lease: string })[],
+    { unchanged = [], unwritten }: Conditions = {},
   ): Promise<boolean> {
     const answer = await this.write<WireTxn>("kv/txn", {
-      compare: entries.map(isUnchanged),
+      compare: [...[...entries, ...unchanged].map(isUnchanged), ...(unwritten ? [isUnwritten(unwritten)] : [])],
       success: entries.map(({ key, value, lease }) =>
         value === undefined
           ? { request_delete_range: { key: btoa(key) } }
@@ -238,7 +251,7 @@ export class Api {
   async deleteRange({ start, end }: KeyRange, revision: number): Promise<number | undefined> {
     const range = { key: btoa(start), range_end: btoa(end) };
     const answer = await this.write<WireTxn>("kv/txn", {
-      compare: [{ ...range, target: "MOD", result: "LESS", mod_revision: revision + 1 }],
+      compare: [isUnwritten({ range: { start, end }, revision })],
       success: [{ request_delete_range: range }],
     });
     if (answer.succeeded !== true) return undefined;
@@ -264,6 +277,10 @@ export class Api {
 
 function isUnchanged({ key, modRevision }: Unchanged): object {
   return { key: btoa(key), target: "MOD", result: "EQUAL", mod_revision: modRevision };
+}
+
+function isUnwritten({ range: { start, end }, revision }: Unwritten): object {
+  return { key: btoa(start), range_end: btoa(end), target: "MOD", result: "LESS", mod_revision: revision + 1 };
 }
 
 /** All keys that begin so. */

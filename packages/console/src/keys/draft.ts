@@ -1,8 +1,9 @@
 /** An edit in progress. It is kept while the user looks at other keys, and the page asks before it is lost. */
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import type { ByteText } from "../basics/bytes.js";
 import { useConsole } from "../context.js";
+import type { Syntax } from "../editing/syntax.js";
 import type { KeyValue } from "../gateway/api.js";
 
 /** How long a key is to live. */
@@ -16,12 +17,16 @@ export type Lifetime =
 export interface Draft {
   /** The key, as it is shown. */
   readonly name: string;
-  /** The bytes that the edit began with: the current value, or the one being restored. */
+  /** The bytes that the edit began with: the current value, one that is restored, or a file. */
   readonly original: ByteText;
-  /** The content of the text area; undefined for a binary value, which is written as it is. */
+  /** With its line endings as they are stored; undefined for a binary value, which is written as it is. */
   readonly text: string | undefined;
+  /** Undefined until the user chooses one. */
+  readonly syntax: Syntax | undefined;
   readonly lifetime: Lifetime;
-  /** What the text was made from, and must still be there when it is written; undefined for no such key. */
+  /** The key that the text was made from; undefined for no such key. */
+  readonly origin: KeyValue | undefined;
+  /** What must still be there when it is written. After a conflict it is the other client's version. */
   readonly base: KeyValue | undefined;
 }
 
@@ -38,12 +43,14 @@ export interface DraftState {
 export function useDraft(address: string, first: () => Draft): DraftState {
   const { drafts } = useConsole();
   const [draft, setDraft] = useState(() => drafts.get(address) ?? first());
+  // A file or a response may arrive after the user has typed more.
+  const latest = useRef(draft);
   return {
     draft,
     change: (part) => {
-      const changed = { ...draft, ...part };
-      drafts.set(address, changed);
-      setDraft(changed);
+      latest.current = { ...latest.current, ...part };
+      drafts.set(address, latest.current);
+      setDraft(latest.current);
     },
     forget: () => drafts.delete(address),
   };

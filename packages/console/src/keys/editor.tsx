@@ -5,15 +5,18 @@
 
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { type ByteText, parseKey, showKey } from "../basics/bytes.js";
-import { formatNumber } from "../basics/format.js";
+import { type ByteText, encodeText, parseKey, showKey } from "../basics/bytes.js";
 import { useConsole, useWords } from "../context.js";
+import { Conflict } from "../editing/conflict.js";
+import { guessSyntax, type Syntax } from "../editing/syntax.js";
+import { UploadButton } from "../editing/upload-button.js";
+import { type SyntaxCheck, useSyntaxCheck } from "../editing/use-syntax-check.js";
+import { problemText, ValueField } from "../editing/value-field.js";
 import type { KeyValue } from "../gateway/api.js";
 import { isOutcomeUnknown } from "../gateway/write-error.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
-import { compactJson, formatJson, isJson } from "../values/json-text.js";
-import { editableText, editedValue } from "../values/text-edit.js";
+import { editableText } from "../values/text-edit.js";
 import { type Draft, type Lifetime, useDraft } from "./draft.js";
 import { LifetimeChoice } from "./lifetime.js";
 import { useWrite } from "./use-write.js";
@@ -34,88 +37,161 @@ export interface EditorProps {
 export function Editor(props: EditorProps): JSX.Element {
   const { current, name, address, onDone, onCancel } = props;
   const words = useWords();
-  const { preferences } = useConsole();
+  const separator = useConsole().preferences.separator.value;
   const { draft, change, forget } = useDraft(address, () => firstDraft(props));
-  const { text, lifetime, base } = draft;
-  const [isReviewed, setReviewed] = useState(props.draft !== undefined || text === undefined);
+  const { text, lifetime, origin, base } = draft;
+  const [wantsReview, setReviewed] = useState(props.draft !== undefined);
+  const isReviewed = wantsReview || text === undefined;
   const [isNew] = useState(current === undefined);
   const key = isNew ? parseKey(draft.name) : name;
+  const syntax = draft.syntax ?? guessSyntax(key, text ?? "");
+  const check = useSyntaxCheck(text, syntax);
   // Not with every letter that is typed: a value may have a megabyte.
   const value = useMemo(() => (isReviewed ? draftValue(draft) : ""), [isReviewed, draft.original, text]);
-  const { write, stop, isPending, hasConflict, error } = useWrite(
+  const { write, stop, isPending, error } = useWrite(
     { key, value, lifetime, modRevision: base?.modRevision ?? 0 },
-    {
-      onWritten: forget,
-      onDone: () => onDone(key),
-      // The review then compares with what the other client wrote.
-      onConflict: (now) => change({ base: now }),
-    },
+    { onWritten: forget, onDone: () => onDone(key), onConflict: (now) => change(afterConflict(draft, now)) },
   );
   const submit = (event: Event): void => {
     event.preventDefault();
-    if (key === "") return;
-    if (isReviewed) write();
-    else setReviewed(true);
+    if (!isReviewed) setReviewed(key !== "");
+    else if (key !== "") write();
   };
   const cancel = (): void => {
     forget();
     onCancel();
   };
-  const revision = formatNumber(base?.modRevision ?? 0, preferences.language.value);
+  // What another client did to one key says nothing about a key of another name.
+  const rename = (typed: string): void => change({ name: typed, origin: undefined, base: undefined });
+  const merge = (merged: ByteText): void => change({ ...contentOf(merged), origin: base });
+  const hasConflict = base?.modRevision !== origin?.modRevision;
+  const isNameFixed = isPending || (isReviewed && text !== undefined);
   return (
     <form class="editor" onSubmit={submit} onKeyDown={submitOnControlEnter}>
-      {isNew && <NameField value={draft.name} isFixed={isReviewed} onChange={(typed) => change({ name: typed })} />}
-      {hasConflict && (
-        <Notice kind="past">{base === undefined ? words.deletedMeanwhile : words.changedMeanwhile(revision)}</Notice>
-      )}
+      {isNew && <NameField value={draft.name} isFixed={isNameFixed} onChange={rename} />}
+      {hasConflict && <Conflict origin={origin} theirs={base} mine={isReviewed ? value : undefined} onMerge={merge} />}
       {error !== undefined && <Failure error={error} />}
       {isOutcomeUnknown(error) && <p>{words.safeToRetry}</p>}
-      {isReviewed || text === undefined ? (
-        <div class="review">
-          <DiffView before={base?.value} after={value} />
-        </div>
-      ) : (
-        <TextField text={text} onChange={(typed) => change({ text: typed })} />
+      {text !== undefined && (
+        <ValueField
+          {...{ text, syntax, check }}
+          isHidden={isReviewed}
+          takesFocus={!isNew}
+          onChange={(typed) => change({ text: typed })}
+          onSyntax={(chosen) => change({ syntax: chosen })}
+        />
       )}
-      <LifetimeChoice
-        lifetime={lifetime}
-        lease={base?.lease ?? "0"}
-        onChange={(chosen) => change({ lifetime: chosen })}
+      {isReviewed && <Review draft={draft} value={value} syntax={syntax} check={check} />}
+      <LifetimeChoice lifetime={lifetime} lease={base?.lease ?? "0"} onChange={(each) => change({ lifetime: each })} />
+      <Actions
+        {...{ isReviewed, isPending }}
+        isNamed={key !== ""}
+        isText={text !== undefined}
+        onEdit={() => setReviewed(false)}
+        onFile={(file, bytes) => change({ ...contentOf(bytes), name: nameAfterUpload(key, file, separator) })}
+        onCancel={isPending ? stop : cancel}
       />
+    </form>
+  );
+}
+
+interface ReviewProps {
+  readonly draft: Draft;
+  readonly value: ByteText;
+  readonly syntax: Syntax;
+  readonly check: SyntaxCheck;
+}
+
+function Review({ draft, value, syntax, check }: ReviewProps): JSX.Element {
+  const words = useWords();
+  return (
+    <div class="review">
+      {draft.text === undefined && <Notice kind="plain">{words.binaryNotEditable}</Notice>}
+      {check.kind === "invalid" && <Notice kind="past">{problemText(check.problem, syntax, words)}</Notice>}
+      <DiffView before={draft.base?.value} after={value} />
+    </div>
+  );
+}
+
+interface ActionsProps {
+  readonly isNamed: boolean;
+  readonly isText: boolean;
+  readonly isReviewed: boolean;
+  readonly isPending: boolean;
+  readonly onEdit: () => void;
+  readonly onFile: (name: string, value: ByteText) => void;
+  readonly onCancel: () => void;
+}
+
+function Actions({ isNamed, isText, isReviewed, isPending, onEdit, onFile, onCancel }: ActionsProps): JSX.Element {
+  const words = useWords();
+  const [refusal, setRefusal] = useState<string>();
+  const accept = (name: string, value: ByteText): void => {
+    setRefusal(undefined);
+    onFile(name, value);
+  };
+  const mayUpload = !isPending && (!isReviewed || !isText);
+  return (
+    <>
+      {mayUpload && refusal !== undefined && <Notice kind="bad">{refusal}</Notice>}
       <div class="actions">
-        <button type="submit" class="button primary" disabled={key === "" || isPending}>
+        <button type="submit" class="button primary" disabled={!isNamed || isPending}>
           {isPending ? words.working : isReviewed ? words.write : words.review}
         </button>
-        {isReviewed && text !== undefined && !isPending && (
-          <button type="button" class="button" onClick={() => setReviewed(false)}>
+        {isReviewed && isText && !isPending && (
+          <button type="button" class="button" onClick={onEdit}>
             {words.editFurther}
           </button>
         )}
-        <button type="button" class="button quiet" onClick={isPending ? stop : cancel}>
+        {mayUpload && <UploadButton onFile={accept} onRefused={setRefusal} />}
+        <button type="button" class="button quiet" onClick={onCancel}>
           {isPending ? words.stopWaiting : words.cancel}
         </button>
         <span class="hint">{words.controlEnter}</span>
       </div>
-    </form>
+    </>
   );
+}
+
+/** A new key that has only a folder so far is named after the file. */
+function nameAfterUpload(key: ByteText, fileName: string, separator: ByteText): string {
+  const isUnnamed = key === "" || (separator !== "" && key.endsWith(separator));
+  return showKey(isUnnamed ? key + encodeText(fileName) : key);
 }
 
 function submitOnControlEnter(event: KeyboardEvent & { readonly currentTarget: HTMLFormElement }): void {
   if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
   event.preventDefault();
+  // The field is about to be hidden, and the next Ctrl+Enter must reach the form too.
+  event.currentTarget.querySelector<HTMLElement>("[type=submit]")?.focus();
   // This validates the fields, as a click on the button does.
   event.currentTarget.requestSubmit();
 }
 
 function draftValue({ original, text }: Draft): ByteText {
-  return text === undefined ? original : editedValue(original, text);
+  return text === undefined ? original : encodeText(text);
+}
+
+function contentOf(original: ByteText): Pick<Draft, "original" | "text"> {
+  return { original, text: editableText(original) };
 }
 
 function firstDraft({ current, name, draft }: EditorProps): Draft {
-  const original = draft ?? current?.value ?? "";
-  const lease = current?.lease ?? "0";
-  const lifetime: Lifetime = lease === "0" ? { kind: "forever" } : { kind: "lease", id: lease };
-  return { name: showKey(name), original, text: editableText(original), lifetime, base: current };
+  const content = contentOf(draft ?? current?.value ?? "");
+  // A value that is JSON or YAML is still checked as that when the edit has broken it.
+  const guess = guessSyntax(name, content.text ?? "");
+  const syntax = current === undefined || guess === "text" ? undefined : guess;
+  return { ...content, name: showKey(name), syntax, lifetime: lifetimeOf(current), origin: current, base: current };
+}
+
+function lifetimeOf(entry: KeyValue | undefined): Lifetime {
+  return entry === undefined || entry.lease === "0" ? { kind: "forever" } : { kind: "lease", id: entry.lease };
+}
+
+/** Unless the user chose another expiry, the key keeps the lease that the other client gave it. */
+function afterConflict({ lifetime, base }: Draft, now: KeyValue | undefined): Partial<Draft> {
+  const isChosen = lifetime.kind !== lifetimeOf(base).kind;
+  return { base: now, lifetime: isChosen || now === undefined ? lifetime : lifetimeOf(now) };
 }
 
 interface NameFieldProps {
@@ -142,50 +218,4 @@ function NameField({ value, isFixed, onChange }: NameFieldProps): JSX.Element {
       />
     </label>
   );
-}
-
-/** Characters. Wrapping the lines of longer texts holds up whoever types. */
-const wrappedMax = 100_000;
-
-interface TextFieldProps {
-  readonly text: string;
-
-  readonly onChange: (text: string) => void;
-}
-
-function TextField({ text, onChange }: TextFieldProps): JSX.Element {
-  const words = useWords();
-  const looksLikeJson = /^\s*[[{]/.test(text);
-  const isValid = looksLikeJson && isJson(text);
-  const isOneLine = !text.trim().includes("\n");
-  return (
-    <div class="field grows">
-      <div class="field-head">
-        <label for="value-text">{words.value}</label>
-        {looksLikeJson && !isValid && <span class="warned">{words.notJson}</span>}
-        {isValid && (
-          <button
-            type="button"
-            class="link"
-            onClick={() => onChange(reformatted(text, isOneLine ? formatJson : compactJson))}
-          >
-            {isOneLine ? words.formatJson : words.minifyJson}
-          </button>
-        )}
-      </div>
-      <textarea
-        id="value-text"
-        class="mono"
-        value={text}
-        wrap={text.length > wrappedMax ? "off" : "soft"}
-        spellcheck={false}
-        onInput={({ currentTarget }) => onChange(currentTarget.value)}
-      />
-    </div>
-  );
-}
-
-/** Whitespace around the JSON, such as a final newline, is kept. */
-function reformatted(text: string, format: (json: string) => string): string {
-  return text.replace(text.trim(), (json) => format(json));
 }

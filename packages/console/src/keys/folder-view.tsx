@@ -1,6 +1,6 @@
 /** A folder: how much is in it, what changed last, and what can be done with all of it. */
 
-import type { JSX } from "preact";
+import { Fragment, type JSX } from "preact";
 import { useState } from "preact/hooks";
 import { mayWrite, readableIn } from "../access/rights.js";
 import { type ByteText, showKey } from "../basics/bytes.js";
@@ -12,11 +12,13 @@ import { prefixRange } from "../gateway/api.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { useAnswer } from "../parts/use-answer.js";
 import { addressOf } from "../place.js";
+import { CopyDialog } from "../transfer/copy-dialog.js";
 import { ExportDialog } from "../transfer/export-dialog.js";
 import { ImportDialog } from "../transfer/import-dialog.js";
 import { RestoreDialog } from "../transfer/restore-dialog.js";
 import { DeleteFolder } from "./delete-folder.js";
 import { EmptyCluster } from "./empty-cluster.js";
+import { FolderTable } from "./folder-table.js";
 import { KeyPath } from "./key-path.js";
 import { recentChanges } from "./recent-changes.js";
 
@@ -25,14 +27,16 @@ export interface FolderViewProps {
   readonly at: number | undefined;
 }
 
-type Task = "delete" | "export" | "import" | "restore";
+type Task = "delete" | "export" | "import" | "restore" | "copy" | "rename";
 
 export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const words = useWords();
   const { api, preferences, session } = useConsole();
   const language = useCell(preferences.language);
   const rights = useCell(session.rights);
+  const separator = useCell(preferences.separator);
   const [task, setTask] = useState<Task>();
+  const [round, setRound] = useState(0);
   // Counting costs a large cluster time: it is done once, and again after something was done here.
   const count = useAnswer(
     (signal) => api.count(readableIn(rights, prefixRange(prefix)), at, signal),
@@ -41,6 +45,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const close = (): void => {
     setTask(undefined);
     count.again();
+    setRound(round + 1);
   };
   if (rights.readable.length === 0) return <Notice kind="plain">{words.mayReadNothing}</Notice>;
   const isEmpty = prefix === "" && count.value === 0 && at === undefined;
@@ -48,7 +53,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
     return (
       <>
         <EmptyCluster onImport={() => setTask("import")} />
-        {task === "import" && <ImportDialog onClose={close} />}
+        {task === "import" && <ImportDialog prefix={prefix} onClose={close} />}
       </>
     );
   }
@@ -63,11 +68,19 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
         </p>
       )}
       <FolderActions prefix={prefix} at={at} onTask={setTask} />
-      {count.value !== undefined && count.value > 0 && <Recent prefix={prefix} at={at} count={count.value} />}
+      {count.value !== undefined && count.value > 0 && (
+        <Fragment key={`${round} ${at} ${separator}`}>
+          <FolderTable prefix={prefix} separator={separator} at={at} />
+          <Recent prefix={prefix} at={at} count={count.value} />
+        </Fragment>
+      )}
       {task === "restore" && at !== undefined && <RestoreDialog prefix={prefix} revision={at} onClose={close} />}
       {task === "delete" && <DeleteFolder prefix={prefix} onClose={close} />}
       {task === "export" && <ExportDialog prefix={prefix} at={at} count={count.value ?? 0} onClose={close} />}
-      {task === "import" && <ImportDialog onClose={close} />}
+      {task === "import" && <ImportDialog prefix={prefix} onClose={close} />}
+      {(task === "copy" || task === "rename") && (
+        <CopyDialog mode={task} source={{ kind: "folder", name: prefix }} onClose={close} />
+      )}
     </article>
   );
 }
@@ -104,6 +117,16 @@ function FolderActions({ prefix, at, onTask }: FolderActionsProps): JSX.Element 
       {!isNow && mayWrite(rights, prefixRange(prefix)) && (
         <button type="button" class="button" onClick={() => onTask("restore")}>
           {words.restoreFolder}
+        </button>
+      )}
+      {isNow && prefix !== "" && rights.writable.length > 0 && covers(rights.readable, prefixRange(prefix)) && (
+        <button type="button" class="button" onClick={() => onTask("copy")}>
+          {words.copyActions.copy}
+        </button>
+      )}
+      {isWritable && prefix !== "" && (
+        <button type="button" class="button" onClick={() => onTask("rename")}>
+          {words.copyActions.rename}
         </button>
       )}
       {isWritable && prefix !== "" && (

@@ -10,6 +10,7 @@ import type { KeyValue } from "../gateway/api.js";
 import { Failure } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
 import { type Moment, type Past, readLog, stepBack } from "./history.js";
+import { useRevisionTimes } from "./revision-times.js";
 
 export interface HistoryViewProps {
   readonly name: ByteText;
@@ -24,6 +25,7 @@ export interface HistoryViewProps {
 export function HistoryView({ name, current, changes, onRestore }: HistoryViewProps): JSX.Element {
   const words = useWords();
   const { moments, end, error, isWaiting, more, readAll } = useHistory(name, current, changes);
+  const times = useRevisionTimes(moments.map(({ revision }) => revision));
   // Who reads a difference keeps it, whatever is written meanwhile.
   const [chosen, choose] = useState(current?.modRevision);
   const shown = moments.find(({ revision }) => revision === chosen) ?? moments[0];
@@ -33,7 +35,12 @@ export function HistoryView({ name, current, changes, onRestore }: HistoryViewPr
         <ol aria-label={words.history}>
           {moments.map((moment) => (
             <li key={moment.revision}>
-              <MomentButton moment={moment} isShown={moment === shown} onClick={() => choose(moment.revision)} />
+              <MomentButton
+                moment={moment}
+                time={times.textOf(moment.revision)}
+                isShown={moment === shown}
+                onClick={() => choose(moment.revision)}
+              />
             </li>
           ))}
         </ol>
@@ -52,6 +59,9 @@ export function HistoryView({ name, current, changes, onRestore }: HistoryViewPr
             </button>
             <p class="hint">{words.earlierLivesCost}</p>
           </>
+        )}
+        {times.isOffered !== undefined && (
+          <p class="hint">{times.isOffered ? words.timesApproximate : words.noTimes}</p>
         )}
       </div>
       {shown === undefined && !isWaiting && error === undefined && <p class="value-empty">{words.nothingRemembered}</p>}
@@ -120,11 +130,12 @@ function useHistory(name: ByteText, now: KeyValue | undefined, changes: readonly
 
 interface MomentButtonProps {
   readonly moment: Moment;
+  readonly time: string | undefined;
   readonly isShown: boolean;
   readonly onClick: () => void;
 }
 
-function MomentButton({ moment: { revision, entry }, isShown, onClick }: MomentButtonProps): JSX.Element {
+function MomentButton({ moment: { revision, entry }, time, isShown, onClick }: MomentButtonProps): JSX.Element {
   const words = useWords();
   const language = useCell(useConsole().preferences.language);
   const kind = entry === undefined ? "deleted" : entry.version === 1 ? "created" : "changed";
@@ -133,6 +144,7 @@ function MomentButton({ moment: { revision, entry }, isShown, onClick }: MomentB
       <b>{formatNumber(revision, language)}</b>
       <span class={kind}>{words.changeKinds[kind]}</span>
       <span class="quiet-text">{entry !== undefined && formatBytes(entry.value.length)}</span>
+      {time !== undefined && <span class="moment-time">{time}</span>}
     </button>
   );
 }

@@ -12,6 +12,7 @@ import { CopyButton } from "../parts/copy-button.js";
 import { download } from "../parts/download.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { addressOf } from "../place.js";
+import { CopyDialog } from "../transfer/copy-dialog.js";
 import { DiffView } from "../values/diff-view.js";
 import { editableText } from "../values/text-edit.js";
 import { ValueView } from "../values/value-view.js";
@@ -20,11 +21,12 @@ import { Editor } from "./editor.js";
 import { HistoryView } from "./history-view.js";
 import { KeyPath } from "./key-path.js";
 import { LeaseFact } from "./lease-fact.js";
+import { useRevisionTimes } from "./revision-times.js";
 import { useKey } from "./use-key.js";
 
 /** What somebody does with the key besides looking at it. */
 type Task =
-  | { readonly kind: "look" | "delete" | "history" }
+  | { readonly kind: "look" | "delete" | "history" | "copy" | "rename" }
   /** Undefined: begins with the current value. */
   | { readonly kind: "edit"; readonly draft: ByteText | undefined };
 
@@ -70,13 +72,16 @@ export function KeyView({ name, at }: { readonly name: ByteText; readonly at: nu
           onRestore={isWritable ? edit : undefined}
         />
       )}
-      {(task.kind === "look" || task.kind === "delete") && current !== undefined && (
+      {task.kind !== "edit" && task.kind !== "history" && current !== undefined && (
         <>
           {before !== undefined && <JustChanged before={before} current={current} />}
           <ValueView value={current.value} />
         </>
       )}
       {current !== undefined && task.kind === "delete" && <DeleteKey current={current} onClose={done} />}
+      {(task.kind === "copy" || task.kind === "rename") && (
+        <CopyDialog mode={task.kind} source={{ kind: "key", name }} onClose={done} />
+      )}
     </article>
   );
 }
@@ -108,10 +113,13 @@ function Missing({ at }: { readonly at: number | undefined }): JSX.Element {
 function Facts({ current }: { readonly current: KeyValue }): JSX.Element {
   const words = useWords();
   const language = useCell(useConsole().preferences.language);
+  const time = useRevisionTimes([current.modRevision]).textOf(current.modRevision);
   return (
     <dl class="facts">
       <dt>{words.writtenAt}</dt>
-      <dd>{formatNumber(current.modRevision, language)}</dd>
+      <dd>
+        {formatNumber(current.modRevision, language)} {time !== undefined && <span class="fact-time hint">{time}</span>}
+      </dd>
       <dt>{words.createdAt}</dt>
       <dd>{formatNumber(current.createRevision, language)}</dd>
       <dt>{words.version}</dt>
@@ -137,12 +145,13 @@ function Actions({ current, lost, isWritable, task, onTask }: ActionsProps): JSX
   const words = useWords();
   const text = current === undefined ? undefined : decodeText(current.value);
   const isText = current !== undefined && editableText(current.value) !== undefined;
+  const mayCopy = useCell(useConsole().session.rights).writable.length > 0;
   const isHistory = task.kind === "history";
   return (
     <div class="actions">
-      {isWritable && isText && (
+      {isWritable && current !== undefined && (
         <button type="button" class="button primary" onClick={() => onTask({ kind: "edit", draft: undefined })}>
-          {words.edit}
+          {isText ? words.edit : words.replaceValue}
         </button>
       )}
       {isWritable && current === undefined && lost !== undefined && (
@@ -162,6 +171,16 @@ function Actions({ current, lost, isWritable, task, onTask }: ActionsProps): JSX
       {current !== undefined && (
         <button type="button" class="button" onClick={() => download(showKey(current.key), toBytes(current.value))}>
           {words.download}
+        </button>
+      )}
+      {mayCopy && current !== undefined && (
+        <button type="button" class="button" onClick={() => onTask({ kind: "copy" })}>
+          {words.copyActions.copy}
+        </button>
+      )}
+      {isWritable && current !== undefined && (
+        <button type="button" class="button" onClick={() => onTask({ kind: "rename" })}>
+          {words.copyActions.rename}
         </button>
       )}
       {isWritable && current !== undefined && (

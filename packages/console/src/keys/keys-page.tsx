@@ -139,7 +139,7 @@ function FindField({ text, onText, findBy, onFindBy }: FindFieldProps): JSX.Elem
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent): void => {
-      if (event.key !== "/" || isWriting(event.target)) return;
+      if (event.key !== "/" || isWriting(event.composedPath()[0])) return;
       event.preventDefault();
       input.current?.select();
     };
@@ -173,6 +173,8 @@ function FindField({ text, onText, findBy, onFindBy }: FindFieldProps): JSX.Elem
   );
 }
 
-function isWriting(target: EventTarget | null): boolean {
-  return target instanceof HTMLElement && /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName);
+function isWriting(target: EventTarget | undefined): boolean {
+  return (
+    target instanceof HTMLElement && (target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName))
+  );
 }

@@ -3,7 +3,7 @@
  * recognises the first one's value and reports success instead of a conflict, so nothing is written twice.
  */
 
-import { useRef, useState } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { type ByteText, showKey } from "../basics/bytes.js";
 import { useConsole, useWords } from "../context.js";
 import type { Api, KeyValue, NewValue } from "../gateway/api.js";
@@ -30,18 +30,14 @@ export interface WriteListeners {
 
 export interface WriteState extends Omit<Action, "run"> {
   readonly write: () => void;
-  /** The last attempt was refused because the key had changed. */
-  readonly hasConflict: boolean;
 }
 
 export function useWrite(writing: Writing, { onWritten, onDone, onConflict }: WriteListeners): WriteState {
   const { api } = useConsole();
   const { key, value, lifetime, modRevision } = writing;
   const { run, ...action } = useAction(`${useWords().write} ${showKey(key)}`);
-  const [hasConflict, setConflict] = useState(false);
   const unconfirmed = useRef<readonly NewValue[]>([]);
   const attempt = async (): Promise<boolean> => {
-    setConflict(false);
     const sent = { key, value, lease: await leaseFor(api, lifetime) };
     const earlier = unconfirmed.current;
     unconfirmed.current = [...earlier, sent];
@@ -53,7 +49,6 @@ export function useWrite(writing: Writing, { onWritten, onDone, onConflict }: Wr
       const { current } = result;
       const isOwn = current?.value === value && earlier.some((entry) => isSame(entry, current));
       if (!isOwn) {
-        setConflict(true);
         onConflict(current);
         return false;
       }
@@ -61,7 +56,7 @@ export function useWrite(writing: Writing, { onWritten, onDone, onConflict }: Wr
     onWritten();
     return true;
   };
-  return { ...action, hasConflict, write: () => run(attempt, onDone) };
+  return { ...action, write: () => run(attempt, onDone) };
 }
 
 function isSame(a: NewValue, b: NewValue): boolean {

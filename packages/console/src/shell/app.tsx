@@ -10,6 +10,7 @@ import { useConsole, useWords } from "../context.js";
 import { KeysPage } from "../keys/keys-page.js";
 import { LeasesPage } from "../leases/leases-page.js";
 import { LivePage } from "../live/live-page.js";
+import { LoadPage } from "../load/load-page.js";
 import { Mark } from "../parts/icon.js";
 
 import { addressOf, home, type Place } from "../place.js";
@@ -90,6 +91,7 @@ function Pages({ place }: { readonly place: Place }): JSX.Element {
     { label: words.live, to: { page: "live", prefix: "" } as const, isCurrent: place.page === "live" },
     { label: words.leases, to: { page: "leases" } as const, isCurrent: place.page === "leases" },
     { label: words.cluster, to: { page: "cluster" } as const, isCurrent: place.page === "cluster" },
+    { label: words.load, to: { page: "load" } as const, isCurrent: place.page === "load" },
     { label: words.access, to: { page: "access" } as const, isCurrent: place.page === "access" },
   ];
   return (
@@ -111,6 +113,8 @@ function Page({ place }: { readonly place: Place }): JSX.Element {
       return <LeasesPage />;
     case "access":
       return <AccessPage />;
+    case "load":
+      return <LoadPage />;
     case "cluster":
       return <ClusterPage />;
     case "folder":

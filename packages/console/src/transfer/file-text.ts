@@ -5,32 +5,42 @@ import { ImportError } from "./import-error.js";
 /** Reads UTF-8 and UTF-16 (which Windows PowerShell writes), with or without a byte order mark. Throws `ImportError`. */
 export function decodeFile(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new ImportError({ kind: "encoding" }, lineOfInvalidByte(bytes, encoding));
-  }
+  const text = decodeOrUndefined(bytes, encoding, { stream: false });
+  if (text === undefined) throw new ImportError({ kind: "encoding" }, lineOfInvalidByte(bytes, encoding));
+  // UTF-32 and most binary files decode without an error, but into control characters.
+  const control = text.search(/[^\P{Cc}\t\n\r\x7f-\x9f]/u);
+  if (control >= 0) throw new ImportError({ kind: "encoding" }, lineAt(text, control));
+  return text;
 }
 
-/** JSON begins with an ASCII character, so a zero byte shows UTF-16 and its byte order. Source: RFC 4627, section 3. */
+/** Counted from 1. */
+export function lineAt(text: string, offset: number): number {
+  return text.slice(0, offset).split(/\r\n|\r|\n/).length;
+}
+
+/** These files begin with an ASCII character, so a zero byte shows UTF-16 and its byte order. Source: RFC 4627, section 3. */
 function encodingOf([first, second]: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
   return "utf-8";
 }
 
-/** Decodes line by line, until the decoder fails. */
-function lineOfInvalidByte(bytes: Uint8Array, encoding: string): number {
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  let line = 1;
+function decodeOrUndefined(bytes: Uint8Array, encoding: string, options: TextDecodeOptions): string | undefined {
   try {
-    for (let start = 0; start < bytes.length; ) {
-      const end = bytes.indexOf(0x0a, start) + 1 || bytes.length;
-      line += decoder.decode(bytes.subarray(start, end), { stream: true }).split("\n").length - 1;
-      start = end;
-    }
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes, options);
   } catch {
-    return line;
+    return undefined;
   }
-  return line;
+}
+
+/** Bisects for the longest beginning that is valid. */
+function lineOfInvalidByte(bytes: Uint8Array, encoding: string): number {
+  let [valid, lo, hi] = ["", 0, bytes.length];
+  while (lo < hi) {
+    const middle = Math.ceil((lo + hi) / 2);
+    const text = decodeOrUndefined(bytes.subarray(0, middle), encoding, { stream: true });
+    if (text === undefined) hi = middle - 1;
+    else [valid, lo] = [text, middle];
+  }
+  return lineAt(valid, valid.length);
 }

@@ -1,9 +1,11 @@
-/** Reads a file of keys, previews what it would change, and writes that. */
+/** Reads a file, previews what it would change, and writes that. */
 
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
+import { asFolder, type ByteText, parseKey, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
 import { formatNumber } from "../basics/format.js";
+import { pause } from "../basics/pause.js";
 import { useConsole, useWords } from "../context.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
@@ -12,74 +14,156 @@ import type { Words } from "../words.js";
 import { ImportError } from "./import-error.js";
 import { entriesToWrite, type MissingLeasePolicy, type Planned, planImport, writeImport } from "./import-keys.js";
 import { ImportPlan } from "./import-plan.js";
-import { fileBytesMax, type KeyFile, readKeyFile } from "./read-key-file.js";
+import { fileBytesMax, type ImportFormat, importFormats, type ReadImport, readImport } from "./read-import.js";
 
-type Step =
-  | { readonly kind: "choose"; readonly error?: unknown }
-  | { readonly kind: "read" }
-  | { readonly kind: "plan"; readonly file: KeyFile; readonly planned: readonly Planned[] }
-  | { readonly kind: "write"; readonly total: number; readonly done: number };
+interface Choices {
+  readonly file: File | undefined;
+  /** Undefined: by the file's name and content. */
+  readonly format: ImportFormat | undefined;
+  /** As it is typed. */
+  readonly prefix: string;
+}
 
-export function ImportDialog({ onClose }: { readonly onClose: () => void }): JSX.Element {
+type Preview =
+  | { readonly kind: "none" | "reading" }
+  | { readonly kind: "failed"; readonly error: unknown }
+  | { readonly kind: "plan"; readonly file: ReadImport; readonly planned: readonly Planned[] };
+
+export interface ImportDialogProps {
+  /** The folder that is open. */
+  readonly prefix: ByteText;
+  readonly onClose: () => void;
+}
+
+export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const [step, setStep] = useState<Step>({ kind: "choose" });
+  const [choices, setChoices] = useState<Choices>({ file: undefined, format: undefined, prefix: showKey(prefix) });
   const [policy, setPolicy] = useState<MissingLeasePolicy>("skip");
+  const [progress, setProgress] = useState<{ readonly total: number; readonly done: number }>();
   const action = useAction(words.importKeys);
-  const reading = useRef(new AbortController());
-  useEffect(() => () => reading.current.abort(), []);
-  const read = async (chosen: File): Promise<void> => {
-    setStep({ kind: "read" });
-    if (chosen.size > fileBytesMax) throw new ImportError({ kind: "tooLarge" });
-    const file = readKeyFile(new Uint8Array(await chosen.arrayBuffer()));
-    setStep({ kind: "plan", file, planned: await planImport(api, file.entries, reading.current.signal) });
-  };
-  const total = step.kind === "plan" ? entriesToWrite(step.planned, policy).length : 0;
+  const preview = usePreview(choices);
+  const plan = preview.kind === "plan" && progress === undefined ? preview : undefined;
+  const total = plan === undefined ? 0 : entriesToWrite(plan.planned, policy).length;
   const write = (planned: readonly Planned[]): void => {
-    setStep({ kind: "write", total, done: 0 });
-    action.run((signal) =>
-      writeImport(api, planned, { policy, signal }, (done) => setStep({ kind: "write", total, done })),
-    );
+    setProgress({ total, done: 0 });
+    action.run((signal) => writeImport(api, planned, { policy, signal }, (done) => setProgress({ total, done })));
   };
   const close = action.isPending ? action.stop : onClose;
   return (
-    <Dialog title={words.importKeys} onClose={close} isWide={step.kind === "plan"}>
-      {step.kind === "choose" && (
-        <>
-          <p>{words.importHow}</p>
-          <input
-            type="file"
-            aria-label={words.chooseFile}
-            onChange={({ currentTarget }) => {
-              const chosen = currentTarget.files?.[0];
-              if (chosen !== undefined) read(chosen).catch((error: unknown) => setStep({ kind: "choose", error }));
-            }}
-          />
-          {step.error instanceof ImportError ? (
-            <Notice kind="bad">{refusalText(step.error, words)}</Notice>
-          ) : (
-            step.error !== undefined && <Failure error={step.error} />
-          )}
-        </>
-      )}
-      {step.kind === "read" && <p class="quiet-text">{words.loading}</p>}
-      {step.kind === "plan" && <ImportPlan {...step} policy={policy} onPolicy={setPolicy} />}
-      {step.kind === "write" && action.isPending && (
-        <progress max={step.total} value={step.done} aria-label={words.writing} />
+    <Dialog title={words.importKeys} onClose={close} isWide={progress === undefined}>
+      {progress === undefined && <Fields choices={choices} format={plan?.file.format} onChange={setChoices} />}
+      {preview.kind === "reading" && <p class="quiet-text">{words.loading}</p>}
+      {preview.kind === "failed" &&
+        (preview.error instanceof ImportError ? (
+          <Notice kind="bad">{refusalText(preview.error, words)}</Notice>
+        ) : (
+          <Failure error={preview.error} retry={() => setChoices({ ...choices })} />
+        ))}
+      {plan !== undefined && <ImportPlan {...plan} policy={policy} onPolicy={setPolicy} />}
+      {progress !== undefined && action.isPending && (
+        <progress max={progress.total} value={progress.done} aria-label={words.writing} />
       )}
       {action.error !== undefined && <Failure error={action.error} />}
-      {step.kind === "write" && !action.isPending && <Written {...step} />}
+      {progress !== undefined && !action.isPending && <Written {...progress} />}
       <div class="actions">
-        {step.kind === "plan" && total > 0 && (
-          <button type="button" class="button primary" onClick={() => write(step.planned)}>
+        {plan !== undefined && total > 0 && (
+          <button type="button" class="button primary" onClick={() => write(plan.planned)}>
             {words.writeCount(total)}
           </button>
         )}
         <button type="button" class="button" onClick={close}>
-          {action.isPending ? words.stop : step.kind === "write" ? words.close : words.cancel}
+          {action.isPending ? words.stop : progress === undefined ? words.cancel : words.close}
         </button>
       </div>
     </Dialog>
+  );
+}
+
+const typingPauseMs = 200;
+
+/** Never one of earlier choices, so that what is written is what the fields say. */
+function usePreview(choices: Choices): Preview {
+  const { api, preferences } = useConsole();
+  const [last, setLast] = useState<{ readonly choices: Choices; readonly preview: Preview }>();
+  useEffect(() => {
+    const { file: chosen, format } = choices;
+    if (chosen === undefined) return undefined;
+    const controller = new AbortController();
+    const { signal } = controller;
+    const read = async (): Promise<Preview> => {
+      await pause(last?.choices.file === chosen ? typingPauseMs : 0, signal);
+      signal.throwIfAborted();
+      if (chosen.size > fileBytesMax) throw new ImportError({ kind: "tooLarge" });
+      const bytes = new Uint8Array(await chosen.arrayBuffer());
+      const separator = preferences.separator.value;
+      const destination = { prefix: asFolder(parseKey(choices.prefix), separator), separator: separator || "/" };
+      const file = await readImport({ name: chosen.name, bytes }, format, destination);
+      return { kind: "plan", file, planned: await planImport(api, file.entries, signal) };
+    };
+    void read()
+      .catch((error: unknown): Preview => ({ kind: "failed", error }))
+      .then((preview) => signal.aborted || setLast({ choices, preview }));
+    return () => controller.abort();
+  }, [choices]);
+  return last?.choices === choices ? last.preview : { kind: choices.file === undefined ? "none" : "reading" };
+}
+
+interface FieldsProps {
+  readonly choices: Choices;
+  /** As which the file was read. */
+  readonly format: ImportFormat | undefined;
+  readonly onChange: (choices: Choices) => void;
+}
+
+function Fields({ choices, format = choices.format, onChange }: FieldsProps): JSX.Element {
+  const words = useWords();
+  return (
+    <>
+      <p>{format === undefined ? words.importHow : words.importFormatNotes[format]}</p>
+      <div class="import-fields">
+        <label class="field">
+          <span>{words.chooseFile}</span>
+          <input
+            type="file"
+            onClick={({ currentTarget }) => {
+              // A file that has been corrected has the same name, and choosing it again must count as a change.
+              currentTarget.value = "";
+              onChange({ ...choices, file: undefined });
+            }}
+            onChange={({ currentTarget }) => onChange({ ...choices, file: currentTarget.files?.[0] })}
+          />
+        </label>
+        <label class="field">
+          <span>{words.importFormat}</span>
+          <select
+            value={choices.format ?? ""}
+            onChange={({ currentTarget }) =>
+              onChange({ ...choices, format: importFormats.find((each) => each === currentTarget.value) })
+            }
+          >
+            <option value="">{words.detectFormat}</option>
+            {importFormats.map((each) => (
+              <option key={each} value={each}>
+                {words.importFormats[each]}
+              </option>
+            ))}
+          </select>
+        </label>
+        {format !== "keys" && (
+          <label class="field">
+            <span>{words.importPrefix}</span>
+            <input
+              class="mono"
+              value={choices.prefix}
+              spellcheck={false}
+              autocomplete="off"
+              onInput={({ currentTarget }) => onChange({ ...choices, prefix: currentTarget.value })}
+            />
+          </label>
+        )}
+      </div>
+    </>
   );
 }
 
@@ -91,13 +175,12 @@ function Written({ done, total }: { readonly done: number; readonly total: numbe
 }
 
 function refusalText({ problem, line }: ImportError, words: Words): string {
-  const cause =
-    "field" in problem
-      ? words.importFieldProblems[problem.kind](JSON.stringify(problem.field.slice(0, 60)))
-      : problem.kind === "syntax"
-        ? words.importSyntax(problem.near)
-        : problem.kind === "duplicateKey"
-          ? words.importDuplicate(problem.key)
-          : words.importProblems[problem.kind];
-  return words.importRefused(line, cause);
+  const refused = (cause: string): string => words.importRefused(line, cause);
+  if ("field" in problem) {
+    return refused(words.importFieldProblems[problem.kind](JSON.stringify(problem.field.slice(0, 60))));
+  }
+  if (problem.kind === "syntax") return refused(words.importSyntax(problem.near));
+  if (problem.kind === "yaml") return refused(words.importYamlSyntax(problem.detail.slice(0, 200)));
+  if (problem.kind === "duplicateKey") return refused(words.importDuplicate(problem.key));
+  return refused(words.importProblems[problem.kind]);
 }

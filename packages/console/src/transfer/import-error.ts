@@ -2,6 +2,11 @@
 
 export type ImportProblem =
   | { readonly kind: "encoding" | "tooLarge" | "notKeyFile" | "noKeys" | "keysOnly" | "notEntry" }
+  | {
+      readonly kind: "notMapping" | "badName" | "severalDocuments" | "yamlTooLarge" | "expandsTooFar" | "notAssignment";
+    }
+  /** `detail` is the YAML parser's message. */
+  | { readonly kind: "yaml"; readonly detail: string }
   | { readonly kind: "syntax"; readonly near: string }
   | { readonly kind: FieldProblem; readonly field: string }
   /** `key` is written as `showKey` writes it. */
@@ -16,7 +21,11 @@ export type FieldProblem =
   | "notBase64"
   | "loneSurrogate"
   | "badLease"
-  | "badTtl";
+  | "badTtl"
+  | "unknownTag"
+  | "unknownAlias"
+  | "unclosedQuote"
+  | "afterQuote";
 
 export class ImportError extends Error {
   override readonly name = "ImportError";

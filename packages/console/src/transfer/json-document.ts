@@ -2,6 +2,7 @@
 
 import { type Node, type ParseError, parseTree } from "jsonc-parser";
 import { type ByteText, encodeText } from "../basics/bytes.js";
+import { lineAt } from "./file-text.js";
 import { ImportError, type ImportProblem } from "./import-error.js";
 
 export type { Node };
@@ -14,7 +15,7 @@ export class JsonDocument {
   constructor(text: string) {
     this.#text = text;
     const errors: ParseError[] = [];
-    const root = parse(text, errors);
+    const root = parseTree(text, errors, { disallowComments: true });
     const [error] = errors;
     if (text.trim() === "") throw new ImportError({ kind: "noKeys" });
     if (error !== undefined || root === undefined) {
@@ -24,8 +25,12 @@ export class JsonDocument {
     this.root = root;
   }
 
-  error(problem: ImportProblem, { offset }: Pick<Node, "offset">): ImportError {
-    return new ImportError(problem, this.#text.slice(0, offset).split(/\r\n|\r|\n/).length);
+  error(problem: ImportProblem, node: Pick<Node, "offset">): ImportError {
+    return new ImportError(problem, this.lineOf(node));
+  }
+
+  lineOf({ offset }: Pick<Node, "offset">): number {
+    return lineAt(this.#text, offset);
   }
 
   source({ offset, length }: Node): string {
@@ -65,15 +70,5 @@ export class JsonDocument {
   #string(node: Node, field: string): string {
     if (node.type !== "string") throw this.error({ kind: "notString", field }, node);
     return String(node.value);
-  }
-}
-
-function parse(text: string, errors: ParseError[]): Node | undefined {
-  try {
-    return parseTree(text, errors, { disallowComments: true });
-  } catch (error) {
-    // The parser recurses, so thousands of nested brackets overflow the stack.
-    if (error instanceof RangeError) throw new ImportError({ kind: "notKeyFile" });
-    throw error;
   }
 }

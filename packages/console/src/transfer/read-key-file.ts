@@ -1,30 +1,25 @@
 /**
- * Reads a file to import: the console's export format, or the output of `etcdctl get --write-out=json`. Every value is
+ * Reads the console's export format, or the output of `etcdctl get --write-out=json`. Every value is
  * either read exactly or refused with its cause and line; nothing is guessed.
  */
 
 import { type ByteText, encodeText, showKey } from "../basics/bytes.js";
 import { ttlSecondsMax } from "../gateway/api.js";
 import { compactJson } from "../values/json-text.js";
-import { decodeFile } from "./file-text.js";
 import { ImportError } from "./import-error.js";
-import { JsonDocument, type Node } from "./json-document.js";
+import type { JsonDocument, Node } from "./json-document.js";
 import type { Entry, EntryLease } from "./key-file.js";
 
 export interface KeyFile {
   readonly entries: readonly Entry[];
-  /** Values that the file gives as a JSON number, boolean, object or array. They are stored as JSON text. */
+  /** Values that are not strings in the file, and are stored as JSON text. */
   readonly jsonValueCount: number;
   /** etcdctl stopped at its `--limit`, so the file lacks some keys of the range. */
   readonly isPartial: boolean;
 }
 
-/** The file and its syntax tree are held in memory. */
-export const fileBytesMax = 256 * 1024 * 1024;
-
 /** Throws `ImportError`. */
-export function readKeyFile(bytes: Uint8Array): KeyFile {
-  const document = new JsonDocument(decodeFile(bytes));
+export function readKeyFile(document: JsonDocument): KeyFile {
   if (document.root.type !== "object") throw document.error({ kind: "notKeyFile" }, document.root);
   const fields = document.fields(document.root);
   const isEtcdctl = fields.has("header") && !fields.has("keys");

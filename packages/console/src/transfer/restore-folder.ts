@@ -3,10 +3,11 @@
  * are left alone: they belong to running clients, and restoring them could hand a lock to a second holder.
  */
 
-import { after, type ByteText } from "../basics/bytes.js";
+import type { ByteText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { Api, KeyValue } from "../gateway/api.js";
 import { batches } from "./batches.js";
+import { keysIn } from "./keys-in.js";
 
 export interface Restoration {
   readonly key: ByteText;
@@ -22,8 +23,6 @@ export interface RestorePlan {
   readonly leasedCount: number;
 }
 
-/** Values may be a megabyte each. */
-const pageKeys = 100;
 /** The plan is held in memory, with an estimate for each entry's objects. */
 const planBytesMax = 256 * 1024 * 1024;
 const entryBytes = 300;
@@ -77,22 +76,4 @@ export async function writeRestore(
     onProgress(count);
   }
   return true;
-}
-
-/** All pages are of one revision: `at`, or the current one when the first page is read. */
-async function* keysIn(
-  api: Pick<Api, "range">,
-  range: KeyRange,
-  at: number | undefined,
-  signal: AbortSignal,
-): AsyncGenerator<KeyValue, undefined> {
-  let [start, revision] = [range.start, at];
-  for (;;) {
-    const page = await api.range({ start, end: range.end, limit: pageKeys, revision }, signal);
-    revision ??= page.revision;
-    yield* page.kvs;
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return undefined;
-    start = after(last.key);
-  }
 }

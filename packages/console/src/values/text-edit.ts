@@ -1,35 +1,42 @@
 /**
- * Editing a value in a text area without changing bytes that the user did not touch. A text area turns CRLF and CR into
- * LF, so the line endings are put back from the original value.
+ * Editing a text without changing bytes that the user did not touch. A text area turns CRLF and CR into LF, so the line
+ * endings are put back from the text before the edit. CodeMirror has `editing/line-endings.ts` for that.
  *
  * Source: html.spec.whatwg.org/multipage/form-elements.html#the-textarea-element (API value).
  */
 
-import { type ByteText, decodeText, encodeText } from "../basics/bytes.js";
+import { type ByteText, decodeText } from "../basics/bytes.js";
 import { diffLines } from "./text-diff.js";
 import { hasControls } from "./value-kind.js";
 
 const lineEnding = /\r\n|\r|\n/g;
 
-/** The value as a text area holds it; undefined for a binary value, which cannot be edited as text. */
+/** Undefined for a binary value, which cannot be edited as text. */
 export function editableText(value: ByteText): string | undefined {
   const text = decodeText(value);
-  return text === undefined || hasControls(text) ? undefined : text.replace(lineEnding, "\n");
+  return text === undefined || hasControls(text) ? undefined : text;
+}
+
+/** The text as a text area holds it. */
+export function withLineFeeds(text: string): string {
+  return text.replace(/\r\n?/g, "\n");
+}
+
+export function lineEndingsOf(text: string): readonly string[] {
+  return text.match(lineEnding) ?? [];
 }
 
 /**
- * The value after `editableText(original)` was edited into `text`. Unchanged and changed lines keep their line endings;
+ * The text after `withLineFeeds(original)` was edited into `edited`. Unchanged and changed lines keep their line endings;
  * new lines get the ending that most lines have.
  */
-export function editedValue(original: ByteText, text: string): ByteText {
-  const before = editableText(original) ?? "";
-  if (text === before) return original;
-  if (!original.includes("\r")) return encodeText(text);
-  const endings = original.match(lineEnding) ?? [];
-  const usual = mostFrequent(endings);
-  const sources = sourceLines(before, text);
+export function editedText(original: string, edited: string): string {
+  if (!original.includes("\r")) return edited;
+  const endings = lineEndingsOf(original);
+  const usual = usualEnding(endings);
+  const sources = sourceLines(withLineFeeds(original), edited);
   let line = 0;
-  return encodeText(text.replace(/\n/g, () => endings[sources[line++] ?? -1] ?? usual));
+  return edited.replace(/\n/g, () => endings[sources[line++] ?? -1] ?? usual);
 }
 
 /** For each line of `after`, the index of the line of `before` that it came from; undefined for a new line. */
@@ -55,7 +62,8 @@ function sourceLines(before: string, after: string): readonly (number | undefine
   return sources;
 }
 
-function mostFrequent(endings: readonly string[]): string {
+/** The most frequent one; LF if there is none. */
+export function usualEnding(endings: readonly string[]): string {
   const count = (ending: string): number => endings.filter((each) => each === ending).length;
-  return ["\r\n", "\n", "\r"].reduce((best, ending) => (count(ending) > count(best) ? ending : best));
+  return ["\n", "\r\n", "\r"].reduce((best, ending) => (count(ending) > count(best) ? ending : best));
 }

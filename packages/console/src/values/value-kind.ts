@@ -20,7 +20,7 @@ export function kindOf(value: ByteText): ValueKind {
 }
 
 /** Several lines, most of them `name: value`, list entries or comments. */
-function isYaml(text: string): boolean {
+export function isYaml(text: string): boolean {
   const lines = text
     .slice(0, 4000)
     .split("\n")

@@ -120,6 +120,15 @@ export const healthWords = {
     (share) => `数据库已占用配额的 ${share}。达到 100% 后集群将不再接受写入。`,
   ),
   foundBehind: both(english.foundBehind, (member, entries) => `${member} 的日志落后 ${entries} 条。`),
+  foundBackupLagging: both(
+    english.foundBackupLagging,
+    (member, seconds) => `${member} 的持续备份已落后 ${seconds} 秒。请查看其日志，并检查备份存储。`,
+  ),
+  foundBackupFailing: both(english.foundBackupFailing, (member) => `${member} 最近一次定时备份失败，原因见其日志。`),
+  foundBackupMissing: both(
+    english.foundBackupMissing,
+    (member) => `持续备份已停止：leader ${member} 没有设置 --backup-url。请为所有成员设置该参数。`,
+  ),
   foundSlowDisk: both(
     english.foundSlowDisk,
     (time) => `WAL fsync 延迟为 ${time}，每次写入都要等待。正常应低于 10 ms。`,
@@ -182,6 +191,89 @@ export const healthWords = {
       quarantined: "数据损坏，已隔离",
       unreachable: "不可达",
       unresponsive: "无响应",
+    },
+  ),
+  repairStates: both(
+    {
+      waiting: "Repair: waiting for a copy from another member",
+      copying: "Repair: copying from another member",
+      unsupported: "Cannot repair itself: the other members are Go etcd or an older release",
+      "no-healthy-peer": "Cannot repair itself: no member is healthy",
+    },
+    {
+      waiting: "修复：等待其他成员发来副本",
+      copying: "修复：正在从其他成员复制",
+      unsupported: "无法自行修复：其他成员是 Go 版 etcd 或较早的版本",
+      "no-healthy-peer": "无法自行修复：没有健康的成员",
+    },
+  ),
+  backups: both("Backups", "备份"),
+  noBackups: both(
+    "No member reports backups. Set --backup-url or --backup-dir for that. Backups that etcdctl takes are not shown here.",
+    "没有成员报告备份。可通过 --backup-url 或 --backup-dir 启用。etcdctl 执行的备份不会显示在这里。",
+  ),
+  backupIdle: both(
+    "The continuous backup is not running: it needs a leader that has --backup-url.",
+    "持续备份未运行：需要有设置了 --backup-url 的 leader。",
+  ),
+  backupsUnknown: both(
+    "etcd console cannot see backups, and Go etcd takes none by itself.",
+    "etcd console 无法查看备份；Go 版 etcd 不会自行备份。",
+  ),
+  backupTable: both(
+    {
+      columns: { kind: "Kind", last: "Last success", lag: "Lag", failures: "Failures" },
+      kinds: { continuous: "Continuous", scheduled: "Scheduled" },
+      never: "None since its start",
+    },
+    {
+      columns: { kind: "类型", last: "上次成功", lag: "延迟", failures: "失败次数" },
+      kinds: { continuous: "持续备份", scheduled: "定时备份" },
+      never: "启动以来尚无",
+    },
+  ),
+  autoMembership: both("Automatic membership", "自动成员管理"),
+  membershipTarget: both(
+    (size: number, voters: number) =>
+      `The cluster is meant to have ${size} voting ${size === 1 ? "member" : "members"}, and has ${voters}.`,
+    (size, voters) => `集群的目标是 ${size} 个投票成员，目前有 ${voters} 个。`,
+  ),
+  membershipPaused: both(
+    "No changes are made until there is a leader that has --join.",
+    "在设置了 --join 的成员成为 leader 之前，不会进行任何变更。",
+  ),
+  membershipWaiting: both(
+    (reason: string) => `The next change is held back: ${reason}`,
+    (reason) => `下一项变更暂缓：${reason}`,
+  ),
+  membershipTable: both(
+    {
+      columns: { time: "Time", step: "Change", by: "Made by" },
+      steps: {
+        found: "Founded the cluster",
+        join: "Joined",
+        "set-aside": "Set its old data aside",
+        "add-learner": "Added as a learner",
+        promote: "Promoted to a voter",
+        "remove-replaced": "Removed, because it came back without its data",
+        "remove-dead": "Removed, because it stopped responding",
+        "remove-surplus": "Removed, because the cluster size was lowered",
+        "remove-learner": "Removed as a learner",
+      },
+    },
+    {
+      columns: { time: "时间", step: "变更", by: "执行者" },
+      steps: {
+        found: "创建了集群",
+        join: "已加入",
+        "set-aside": "已移开旧数据",
+        "add-learner": "已添加为 learner",
+        promote: "已提升为投票成员",
+        "remove-replaced": "已移除：重新启动后没有数据",
+        "remove-dead": "已移除：不再响应",
+        "remove-surplus": "已移除：集群规模已调小",
+        "remove-learner": "已移除 learner",
+      },
     },
   ),
   connections: both("Peer connections", "成员间连接"),

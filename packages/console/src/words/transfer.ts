@@ -7,9 +7,30 @@ export const transferWords = {
   exporting: both("Exporting", "正在导出"),
   importKeys: both("Import", "导入"),
   importHow: both(
-    "Choose a file exported here, or the output of etcdctl get --write-out=json. Keys keep their full names, whichever folder is open. You see a preview before anything is written.",
-    "选择从这里导出的文件，或 etcdctl get --write-out=json 的输出。键按完整名称写入，与当前目录无关。写入前会先显示将要更改的内容。",
+    "Choose a JSON, YAML or .env file, a file exported here, or the output of etcdctl get --write-out=json. You see a preview before anything is written.",
+    "选择 JSON、YAML 或 .env 文件、从这里导出的文件，或 etcdctl get --write-out=json 的输出。写入前会先显示将要更改的内容。",
   ),
+  importFormat: both("Format", "格式"),
+  detectFormat: both("Detect", "自动识别"),
+  importFormats: both(
+    { keys: "Export or etcdctl", json: "Plain JSON", yaml: "YAML", env: ".env" },
+    { keys: "导出文件或 etcdctl", json: "普通 JSON", yaml: "YAML", env: ".env" },
+  ),
+  importFormatNotes: both(
+    {
+      keys: "Read as an export or as etcdctl's output. Keys keep their full names, whichever folder is open.",
+      json: "Read as plain JSON. Nested objects become folders under the prefix.",
+      yaml: "Read as YAML. Nested mappings become folders under the prefix, and values are stored as they are written.",
+      env: "Read as .env. Each variable becomes a key under the prefix. References such as $HOME are not expanded.",
+    },
+    {
+      keys: "按导出文件或 etcdctl 的输出读取。键按完整名称写入，与当前目录无关。",
+      json: "按普通 JSON 读取。嵌套对象成为前缀下的目录。",
+      yaml: "按 YAML 读取。嵌套映射成为前缀下的目录，值按原样保存。",
+      env: "按 .env 读取。每个变量成为前缀下的一个键，$HOME 之类的引用不会展开。",
+    },
+  ),
+  importPrefix: both("Into the prefix", "导入到前缀"),
   importFirst: both("Or import keys from a file.", "也可以从文件导入键。"),
   chooseFile: both("File of keys", "键文件"),
   importRefused: both(
@@ -19,21 +40,34 @@ export const transferWords = {
   ),
   importProblems: both(
     {
-      encoding: "The file is not valid UTF-8 or UTF-16. If it is in GBK or Windows-1252, save it as UTF-8.",
+      encoding: "The file is not valid UTF-8 or UTF-16 text. If it is in GBK or Windows-1252, save it as UTF-8.",
       tooLarge: "The file is larger than 256 MB. Split it, or restore a snapshot instead.",
       notKeyFile: 'Expected {"keys": [{"key": "…", "value": "…"}]}, or the output of etcdctl get --write-out=json.',
       noKeys: "The file contains no keys.",
       keysOnly:
         'No key has a value, as in the output of --keys-only. Run etcdctl without that flag, or add "value": "" if the values are empty.',
       notEntry: 'Each entry must be an object with "key" and "value".',
+      notMapping:
+        "Expected names with values, as in an object or a mapping. To store a whole file as one value, choose New key and upload it.",
+      badName: "A name must be text that is not empty. If this is a template such as {{ … }}, put it in quotes.",
+      severalDocuments: "A second YAML document begins here. Import each from a file of its own.",
+      yamlTooLarge: "The YAML file is larger than 10 MB. Split it, or convert it to JSON.",
+      expandsTooFar: "The file is nested too deeply, or its aliases repeat too much of it.",
+      notAssignment: "Expected NAME=value, or a comment that begins with #.",
     },
     {
-      encoding: "文件不是有效的 UTF-8 或 UTF-16。如果是 GBK 或 Windows-1252 编码，请另存为 UTF-8。",
+      encoding: "文件不是有效的 UTF-8 或 UTF-16 文本。如果是 GBK 或 Windows-1252 编码，请另存为 UTF-8。",
       tooLarge: "文件超过 256 MB。请拆分文件，或改用快照恢复。",
       notKeyFile: '文件应为 {"keys": [{"key": "…", "value": "…"}]}，或 etcdctl get --write-out=json 的输出。',
       noKeys: "文件中没有键。",
       keysOnly: '所有键都没有值，像是 --keys-only 的输出。请去掉该参数重新导出；如果值确实为空，请添加 "value": ""。',
       notEntry: '每个条目都必须是包含 "key" 和 "value" 的对象。',
+      notMapping: "应为名称与值的集合（对象或映射）。如需把整个文件保存为一个值，请新建键并上传该文件。",
+      badName: "名称必须是非空文本。如果这是 {{ … }} 之类的模板，请加上引号。",
+      severalDocuments: "这里开始了第二个 YAML 文档。请把每个文档分别保存为文件再导入。",
+      yamlTooLarge: "YAML 文件超过 10 MB。请拆分文件，或转换为 JSON。",
+      expandsTooFar: "文件嵌套过深，或别名重复的内容过多。",
+      notAssignment: "应为 NAME=value，或以 # 开头的注释。",
     },
   ),
   importFieldProblems: both(
@@ -47,6 +81,10 @@ export const transferWords = {
       loneSurrogate: (field: string) => `The field ${field} contains half a surrogate pair, which UTF-8 cannot store.`,
       badLease: (field: string) => `The field ${field} is not a lease ID.`,
       badTtl: (field: string) => `The field ${field} must be a whole number of seconds, from 1 to 9,000,000,000.`,
+      unknownTag: (tag: string) => `The tag ${tag} is unknown. Remove it, or put the value in quotes.`,
+      unknownAlias: (alias: string) => `No earlier anchor is named ${alias}. If this is text, put it in quotes.`,
+      unclosedQuote: (field: string) => `The value of ${field} has no closing quote.`,
+      afterQuote: (field: string) => `The value of ${field} goes on after its closing quote, or lacks one.`,
     },
     {
       missingField: (field) => `条目缺少 ${field}。`,
@@ -58,11 +96,19 @@ export const transferWords = {
       loneSurrogate: (field) => `字段 ${field} 含有不成对的代理项，无法保存为 UTF-8。`,
       badLease: (field) => `字段 ${field} 不是租约 ID。`,
       badTtl: (field) => `字段 ${field} 必须是 1 到 9,000,000,000 之间的整数秒。`,
+      unknownTag: (tag) => `未知标签 ${tag}。请删除它，或给值加上引号。`,
+      unknownAlias: (alias) => `前面没有名为 ${alias} 的锚点。如果这是文本，请加上引号。`,
+      unclosedQuote: (field) => `${field} 的值缺少结束引号。`,
+      afterQuote: (field) => `${field} 的值在结束引号之后还有内容，或缺少结束引号。`,
     },
   ),
   importSyntax: both(
     (near: string): string => (near === "" ? "The JSON is incomplete." : `Invalid JSON at: ${near}`),
     (near) => (near === "" ? "JSON 不完整。" : `JSON 无效，位置：${near}`),
+  ),
+  importYamlSyntax: both(
+    (detail: string) => `Invalid YAML: ${detail}.`,
+    (detail) => `YAML 无效：${detail}。`,
   ),
   importDuplicate: both(
     (key: string) => `The key ${key} appears earlier with another value or lease.`,

@@ -59,7 +59,7 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
       });
       const routes = createRouter(
         new Map([
-          ["/console/", createConsole({ read: readConsoleFile, lastHour: forward, cluster })],
+          ["/console/", createConsole({ read: readConsoleFile, lastHour: forward, revisionTimes: forward, cluster })],
           ["/v3/", forward],
           ["/debug/vars", forward],
         ]),

@@ -6,7 +6,7 @@ import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { AccessOptions } from "../http/access.js";
 import { createClientHandler, createMetricsHandler, type HandlerParts } from "../http/client-handler.js";
-import { createConsole, reportHandler } from "../http/console.js";
+import { createConsole, reportHandler, revisionsHandler } from "../http/console.js";
 import { createGateway } from "../http/gateway.js";
 import { hostRule } from "../http/hosts.js";
 import { scheduled } from "../http/scheduled.js";
@@ -16,6 +16,7 @@ import { memberProbe } from "../member/probe.js";
 import type { ClusterReport } from "../observability/cluster-report/report.js";
 import { clusterSurvey } from "../observability/cluster-report/survey.js";
 import { MetricsRegistry } from "../observability/metrics/registry.js";
+import { revisionTimes } from "../observability/revision-times.js";
 import { AuditLog } from "../observability/telemetry/audit-log.js";
 import type { CallListener } from "../observability/telemetry/call-listeners.js";
 import { reportExpiredKeys } from "../observability/telemetry/expired-keys.js";
@@ -111,6 +112,7 @@ export class ClientPorts {
       services,
       parts: { ...parts, refusesCommonName },
       lastHour: () => JSON.stringify(member.lastHour.report(env.clock.now())),
+      times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
       consoleQueue: member.share.scheduler.queues.console,
     });
@@ -202,6 +204,7 @@ interface ClientServerParts {
   readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName">;
   /** For the console, as JSON. */
   readonly lastHour: () => string;
+  readonly times: (revisions: readonly number[]) => string;
   readonly cluster: () => Promise<ClusterReport>;
   readonly consoleQueue: WorkQueue;
 }
@@ -210,7 +213,7 @@ function clientServer(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour, cluster, consoleQueue }: ClientServerParts,
+  { services, parts, lastHour, times, cluster, consoleQueue }: ClientServerParts,
 ): GrpcServer {
   const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
   const gatewayOptions = { services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer };
@@ -242,6 +245,7 @@ function clientServer(
             createConsole({
               read: readConsoleFile,
               lastHour: reportHandler(lastHour),
+              revisionTimes: revisionsHandler(times),
               cluster: reportHandler(async () => JSON.stringify(await cluster())),
             }),
           )

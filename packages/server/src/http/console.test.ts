@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import { type ConsoleFile, createConsole, reportHandler } from "./console.js";
+import { type ConsoleFile, createConsole, reportHandler, revisionsHandler } from "./console.js";
 import { guarding } from "./guarded-exchange.js";
 import { ask } from "./testing/fake-exchange.js";
 
@@ -19,7 +19,12 @@ const handler = () => {
     return files.get(name);
   };
   return guarding(
-    createConsole({ read, lastHour: reportHandler(() => '{"secondsAgo":[]}'), cluster: reportHandler(() => "{}") }),
+    createConsole({
+      read,
+      lastHour: reportHandler(() => '{"secondsAgo":[]}'),
+      cluster: reportHandler(() => "{}"),
+      revisionTimes: revisionsHandler(JSON.stringify),
+    }),
     {
       log: () => undefined,
     },
@@ -74,4 +79,10 @@ test("shows the last hour as it is now, and never as anything but data", async (
     "content-type": "application/json",
     "x-content-type-options": "nosniff",
   });
+});
+
+test("revision times are served for a list of up to 100 numbers", async () => {
+  const get = (list: string) => ask(handler(), `/console/revision-times.json?revisions=${list}`);
+  expect(await get("3,20")).toMatchObject({ status: 200, body: "[3,20]" });
+  for (const list of ["", "3,", "-1", "1e3", Array(101).fill(1).join()]) expect((await get(list)).status).toBe(400);
 });

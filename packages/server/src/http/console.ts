@@ -1,8 +1,8 @@
 /**
  * Serves the console, the page of `packages/console`. The page is made of a few files that the build puts beside the
  * member; it asks the gateway like any other client, so nothing here knows who asks. Beside the files are
- * `last-hour.json` and `cluster.json`, which need no sign-in either: they hold what `/metrics` and `/debug/vars` show to
- * everybody.
+ * `last-hour.json`, `cluster.json` and `revision-times.json`, which need no sign-in either: they hold what everybody can
+ * collect from `/metrics` and `/debug/vars`.
  *
  * Whatever a value holds, the page cannot run it: scripts come from these files only, and text never becomes HTML.
  * Source: w3.org/TR/CSP3, w3.org/TR/trusted-types.
@@ -11,7 +11,7 @@
 import type { HttpHeaders } from "@etcd-ts/grpc";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
 import { answering, plainError } from "./response.js";
-import { pathOf } from "./target.js";
+import { pathOf, queryOf } from "./target.js";
 
 /** A file as the build left it. */
 export interface ConsoleFile {
@@ -28,6 +28,8 @@ export type ReadConsoleFile = (name: string) => Promise<ConsoleFile | undefined>
 const contentTypes: ReadonlyMap<string, string> = new Map([
   ["index.html", "text/html; charset=utf-8"],
   ["console.js", "text/javascript; charset=utf-8"],
+  ["code-editor.js", "text/javascript; charset=utf-8"],
+  ["yaml.js", "text/javascript; charset=utf-8"],
   ["console.css", "text/css; charset=utf-8"],
   ["icon.svg", "image/svg+xml"],
   ["text.woff2", "font/woff2"],
@@ -58,6 +60,7 @@ const figuresHeaders: HttpHeaders = { ...guards, "cache-control": "no-store", "c
 
 const notFound = answering(() => plainError(404, "404 page not found"));
 const notBuilt = answering(() => plainError(503, "the console was not built; run `npm run build`"));
+const badRevisions = answering(() => plainError(400, "revisions must be 1 to 100 numbers, separated by commas"));
 const methodNotAllowed = answering(() => plainError(405, "Method Not Allowed", { allow: "GET, HEAD" }));
 
 export interface ConsoleParts {
@@ -67,6 +70,8 @@ export interface ConsoleParts {
   readonly lastHour: MemberHandler;
   /** Serves `cluster.json`. */
   readonly cluster: MemberHandler;
+  /** Serves `revision-times.json`. */
+  readonly revisionTimes?: MemberHandler;
 }
 
 /** `report` gives JSON. */
@@ -74,14 +79,24 @@ export function reportHandler(report: () => string | Promise<string>): MemberHan
   return answering(async () => ({ status: 200, headers: figuresHeaders, body: await report() }));
 }
 
+/** For requests with `?revisions=1,2,3`. `report` gives JSON. */
+export function revisionsHandler(report: (revisions: readonly number[]) => string): MemberHandler {
+  return (exchange) => {
+    const list = queryOf(exchange).get("revisions") ?? "";
+    if (!/^\d{1,15}(,\d{1,15}){0,99}$/.test(list)) return badRevisions(exchange);
+    reportHandler(() => report(list.split(",").map(Number)))(exchange);
+  };
+}
+
 /** For the path `/console/` and what is below it. */
-export function createConsole({ read, lastHour, cluster }: ConsoleParts): MemberHandler {
+export function createConsole({ read, lastHour, cluster, revisionTimes = notFound }: ConsoleParts): MemberHandler {
   const files = new Map<string, Promise<ConsoleFile | undefined>>();
   return (exchange) => {
     if (exchange.method !== "GET" && exchange.method !== "HEAD") return methodNotAllowed(exchange);
     const name = pathOf(exchange).slice("/console/".length) || "index.html";
     if (name === "last-hour.json") return lastHour(exchange);
     if (name === "cluster.json") return cluster(exchange);
+    if (name === "revision-times.json") return revisionTimes(exchange);
     const contentType = contentTypes.get(name);
     if (contentType === undefined) return notFound(exchange);
     const file = files.get(name) ?? read(name);

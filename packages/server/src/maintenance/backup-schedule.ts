@@ -12,7 +12,7 @@ type ScheduledReport = BackupReport & Partial<TakenBackup>;
 export interface BackupPorts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metrics: Pick<MemberMetrics, "backup">;
+  readonly metrics: Pick<MemberMetrics, "backup" | "backupState">;
   readonly intervalMs: number;
   /** Given up when the signal is aborted. */
   take(signal: AbortSignal): Promise<ScheduledReport>;
@@ -32,6 +32,7 @@ export class BackupSchedule {
   }
 
   start(): void {
+    this.#ports.metrics.backupState ??= { kind: "scheduled", isFailing: false };
     this.#running = this.#take();
   }
 
@@ -50,6 +51,7 @@ export class BackupSchedule {
     try {
       isComplete = this.#record(await take(this.#stopping.signal), startedAt);
       if (isComplete) this.#ports.metrics.backup.lastSuccessSeconds = Math.floor(clock.wallTime() / 1000);
+      this.#ports.metrics.backupState = { kind: "scheduled", isFailing: false };
     } catch (error) {
       if (this.#stopping.signal.aborted) return;
       // A `CopyError`: the backup is in the directory, but not yet everywhere that it should be.
@@ -93,6 +95,7 @@ export class BackupSchedule {
 
   #fail(error: string): void {
     this.#ports.metrics.backup.failures++;
+    this.#ports.metrics.backupState = { kind: "scheduled", isFailing: true };
     this.#ports.logger.log("error", "failed to take a backup", { error });
   }
 }

@@ -34,6 +34,7 @@ export class BackupShipper {
   }
 
   start(): void {
+    this.#ports.member.metrics.backupState = { kind: "continuous", isFailing: false };
     this.#unsubscribe = this.#ports.member.onLeaderChange(() => this.#update());
     this.#tick();
   }

@@ -1,6 +1,7 @@
 /** This member's part of the cluster report. Other members fetch it from the peer port. */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import type { BackupView } from "@etcd-ts/api/internal";
 import type { Member } from "../../member/member.js";
 import { serverVersion } from "../../version.js";
 import type { MemberView } from "./report.js";
@@ -31,6 +32,7 @@ export function trackMemberView(member: Member): () => MemberView {
       appliedIndex: member.appliedIndex,
       isQuarantined: member.quarantine.isActive,
       repair: member.quarantine.repairState,
+      backup: backupView(member),
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({
         memberId: String(memberId),
@@ -38,4 +40,10 @@ export function trackMemberView(member: Member): () => MemberView {
       })),
     };
   };
+}
+
+function backupView({ clock, metrics: { backup, backupState } }: Member): BackupView | undefined {
+  const { lastSuccessSeconds, ...figures } = backup;
+  const ageSeconds = lastSuccessSeconds > 0 ? Math.max(0, clock.wallTime() / 1000 - lastSuccessSeconds) : undefined;
+  return backupState && { ...backupState, ...figures, ageSeconds };
 }

@@ -6,6 +6,8 @@
  * `/debug/vars` show to everyone; names and URLs are included only where the member list is open to the caller.
  */
 
+import type { BackupView } from "@etcd-ts/api/internal";
+
 export interface ClusterReport {
   readonly clusterId: string;
   /** The member that handles the page's requests. */
@@ -54,6 +56,8 @@ export interface MemberView {
   readonly isQuarantined: boolean;
   /** Absent unless it is trying to replace its damaged database. */
   readonly repair?: RepairState | undefined;
+  /** Absent unless it takes backups. */
+  readonly backup?: BackupView | undefined;
   /** The peers with which it has a working connection. */
   readonly connected: readonly string[];
   readonly alarms: readonly { readonly memberId: string; readonly kind: string }[];

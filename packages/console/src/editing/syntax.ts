@@ -1,0 +1,66 @@
+/** Which syntax a value is edited in, and its first syntax error. An error is a warning only: etcd stores any bytes. */
+
+import { visit } from "jsonc-parser";
+import type { ByteText } from "../basics/bytes.js";
+import { isJson } from "../values/json-text.js";
+import { withLineFeeds } from "../values/text-edit.js";
+import { isYaml } from "../values/value-kind.js";
+
+export const syntaxes = ["text", "json", "yaml"] as const;
+export type Syntax = (typeof syntaxes)[number];
+
+export interface SyntaxProblem {
+  /** Each line ending counts as one character. */
+  readonly offset: number;
+  /** Both are counted from 1. */
+  readonly line: number;
+  readonly column: number;
+  /** The YAML parser's own words. */
+  readonly detail: string | undefined;
+}
+
+/** The YAML parser takes about a second for this many characters, during which nobody can type. */
+export const yamlCheckedMax = 300_000;
+
+/** `[section]` begins an INI file, and `{{` a template. */
+const jsonStart = /^\s*(\{(?!\{)|\[\s*([[\]{"\d-]|true\b|false\b|null\b|$))/;
+
+export function guessSyntax(key: ByteText, text: string): Syntax {
+  if (/\.json$/i.test(key)) return "json";
+  if (/\.ya?ml$/i.test(key)) return "yaml";
+  if (jsonStart.test(text)) return "json";
+  return isYaml(text) ? "yaml" : "text";
+}
+
+/** Undefined when there is none. Rejects if the YAML parser cannot be loaded. */
+export async function findProblem(exact: string, syntax: Syntax): Promise<SyntaxProblem | undefined> {
+  const text = withLineFeeds(exact);
+  if (syntax === "text" || text.trim() === "") return undefined;
+  if (syntax === "json") {
+    const json = text.replace(/^\ufeff/, " ");
+    return isJson(json) ? undefined : problemAt(text, jsonErrorOffset(json), undefined);
+  }
+  const { parseAllDocuments } = await import("../on-demand/yaml.js");
+  const [error] = parseAllDocuments(text, { prettyErrors: false }).flatMap(({ errors }) => errors);
+  return error && problemAt(text, error.pos[0], error.message);
+}
+
+/** Browsers do not agree on whether and how `JSON.parse` names the position. */
+function jsonErrorOffset(json: string): number {
+  let first: number | undefined;
+  const onError = (_: unknown, offset: number): void => {
+    first ??= offset;
+  };
+  try {
+    visit(json, { onError }, { disallowComments: true });
+  } catch (error) {
+    // Thousands of nested brackets overflow the stack.
+    if (!(error instanceof RangeError)) throw error;
+  }
+  return first ?? json.length;
+}
+
+function problemAt(text: string, offset: number, detail: string | undefined): SyntaxProblem {
+  const lines = text.slice(0, offset).split("\n");
+  return { offset, line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1, detail };
+}

@@ -1,0 +1,98 @@
+/** Who loads the member, and the quota rules that limit them. */
+
+import { nameOf, nameOfId } from "@etcd-ts/api/internal";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { useCell } from "../basics/cell.js";
+import { consoleOf } from "../cluster/member-list.js";
+import { useConsole, useWords } from "../context.js";
+import { Code, isCode } from "../gateway/gateway.js";
+import { Failure, Notice } from "../parts/notice.js";
+import { addressOf } from "../place.js";
+import { QuotasSection } from "./quotas-section.js";
+import { measurementMs, measureTop, rowsMax, type Top } from "./top.js";
+import { TopTables } from "./top-tables.js";
+import { usePolled } from "./use-polled.js";
+
+export function LoadPage(): JSX.Element {
+  const words = useWords();
+  const { isRoot } = useCell(useConsole().session.rights);
+  return (
+    <main class="load page" id="main">
+      <h1>{words.load}</h1>
+      {isRoot ? <Load /> : <Notice kind="plain">{words.loadNeedsRoot}</Notice>}
+    </main>
+  );
+}
+
+const depths = [1, 2, 3, 4, 5, 6];
+
+function Load(): JSX.Element {
+  const words = useWords();
+  const { api } = useConsole();
+  const [depth, setDepth] = useState(2);
+  const [isPaused, setPaused] = useState(false);
+  const { value: top, error } = usePolled<Top>(
+    async (before, signal) => {
+      const now = await measureTop(api, depth, signal);
+      // A slow request is rare, and would be gone before it can be read.
+      const slowest = [...(before?.slowest ?? []), ...now.slowest].sort((a, b) => b.seconds - a.seconds);
+      return { ...now, slowest: slowest.slice(0, rowsMax) };
+    },
+    { pauseMs: 0, isPaused },
+    [api, depth],
+  );
+  if (isCode(error, Code.notFound) || isCode(error, Code.unimplemented)) {
+    return <Notice kind="plain">{words.loadNotOffered}</Notice>;
+  }
+  return (
+    <>
+      <Scope />
+      <div class="actions">
+        <button type="button" class="button" onClick={() => setPaused(!isPaused)}>
+          {isPaused ? words.goOn : words.pause}
+        </button>
+        <label class="field inline">
+          <span>{words.prefixDepth}</span>
+          <select value={depth} onChange={({ currentTarget }) => setDepth(Number(currentTarget.value))}>
+            {depths.map((each) => (
+              <option key={each}>{each}</option>
+            ))}
+          </select>
+        </label>
+      </div>
+      {error !== undefined && <Failure error={error} />}
+      {error === undefined &&
+        (top === undefined ? <p class="quiet-text">{words.measuring}</p> : <TopTables top={top} />)}
+      {(top ?? error) !== undefined && <QuotasSection />}
+    </>
+  );
+}
+
+/** A member measures only its own clients. */
+function Scope(): JSX.Element | null {
+  const words = useWords();
+  const { cluster } = useCell(useConsole().session.health.state);
+  if (cluster === undefined) return null;
+  const { members, servedBy, isProxied } = cluster;
+  const links = members.flatMap((member) => {
+    const url = isProxied || member.id === servedBy || member.probe.view === undefined ? undefined : consoleOf(member);
+    return url === undefined ? [] : [{ url, name: nameOf(member) }];
+  });
+  return (
+    <div>
+      <p>{words.loadScope(nameOfId(cluster, servedBy), measurementMs / 1000)}</p>
+      {members.length > 1 && (
+        <p class="elsewhere quiet-text">
+          {words.loadElsewhere}
+          {links.map(({ url, name }) => (
+            <a key={url} href={url + addressOf({ page: "load" })}>
+              {name}
+            </a>
+          ))}
+          <code>etcdctl top --cluster</code>
+        </p>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,117 @@
+/** Asks for a new name, previews what copying or renaming would write, and writes that. */
+
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { asFolder, parseKey, showKey } from "../basics/bytes.js";
+import { useConsole, useWords } from "../context.js";
+import { Dialog } from "../parts/dialog.js";
+import { Failure, Notice } from "../parts/notice.js";
+import { ChangeList } from "./change-list.js";
+import type { CopyMode, CopyPlan, CopySource } from "./copy-keys.js";
+import { useCopy } from "./use-copy.js";
+
+export interface CopyDialogProps {
+  readonly mode: CopyMode;
+  readonly source: CopySource;
+  readonly onClose: () => void;
+}
+
+export function CopyDialog({ mode, source, onClose }: CopyDialogProps): JSX.Element {
+  const words = useWords();
+  const { preferences, whereabouts } = useConsole();
+  const title = words.copyTitles[mode](showKey(source.name));
+  const [typed, setTyped] = useState(showKey(source.name));
+  const [mayOverwrite, setMayOverwrite] = useState(false);
+  const { action, result, error, isPlanning, stage, done, preview, write } = useCopy(title, mode, source);
+  const plan = typeof result === "object" ? result : undefined;
+  const isStopped = stage === "writing" && !action.isPending;
+  const isReady = plan !== undefined && !isStopped;
+  const isAllowed = mayOverwrite || plan?.copies.every(({ current }) => current === undefined);
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    const name = source.kind === "key" ? parseKey(typed) : asFolder(parseKey(typed), preferences.separator.value);
+    if (!isReady) {
+      setMayOverwrite(false);
+      return preview(name);
+    }
+    write(plan, () => {
+      onClose();
+      whereabouts.go(source.kind === "key" ? { page: "key", key: name } : { page: "folder", prefix: name });
+    });
+  };
+  const close = action.isPending ? action.stop : onClose;
+  const label = !isReady
+    ? words.preview
+    : stage === "needsSteps"
+      ? words.continueInSteps
+      : words.copyCount[mode](plan.copies.length);
+  return (
+    <Dialog title={title} onClose={close}>
+      <form onSubmit={submit}>
+        <label class="field">
+          <span>{words.copyTargets[source.kind]}</span>
+          <input
+            class="mono"
+            value={typed}
+            readOnly={action.isPending}
+            spellcheck={false}
+            autocomplete="off"
+            onInput={({ currentTarget }) => {
+              setTyped(currentTarget.value);
+              preview(undefined);
+            }}
+          />
+        </label>
+        {isPlanning && <p class="quiet-text">{words.loading}</p>}
+        {error !== undefined && <Failure error={error} />}
+        {typeof result === "string" && <Notice kind="bad">{words.copyRefusals[result]}</Notice>}
+        {plan !== undefined && stage === "preview" && (
+          <Preview plan={plan} mode={mode} mayOverwrite={mayOverwrite} onOverwrite={setMayOverwrite} />
+        )}
+        {stage === "needsSteps" && <Notice kind="past">{words.copyNeedsSteps}</Notice>}
+        {action.isPending && <progress max={plan?.copies.length} value={done} aria-label={words.writing} />}
+        {isStopped && action.error !== undefined && <Failure error={action.error} />}
+        {isStopped && (done > 0 || action.error === undefined) && (
+          <Notice kind="past">{`${words.copiedCount[mode](done, plan?.copies.length ?? 0)} ${words.copyIncomplete}`}</Notice>
+        )}
+        <div class="actions">
+          <button type="submit" class="button primary" disabled={action.isPending || (isReady && !isAllowed)}>
+            {action.isPending ? words.working : label}
+          </button>
+          <button type="button" class="button" onClick={close}>
+            {action.isPending ? words.stop : isStopped ? words.close : words.cancel}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+interface PreviewProps {
+  readonly plan: CopyPlan;
+  readonly mode: CopyMode;
+  readonly mayOverwrite: boolean;
+  readonly onOverwrite: (mayOverwrite: boolean) => void;
+}
+
+function Preview({ plan: { copies }, mode, mayOverwrite, onOverwrite }: PreviewProps): JSX.Element {
+  const words = useWords();
+  const overwritten = copies.filter(({ current }) => current !== undefined);
+  const created = copies.filter(({ current }) => current === undefined);
+  const leasedCount = copies.filter(({ from }) => from.lease !== "0").length;
+  return (
+    <>
+      <p>
+        {words.copyPlan(created.length, overwritten.length)} {mode === "rename" && words.renameEffect}{" "}
+        {leasedCount > 0 && words.copyLeases(leasedCount)}
+      </p>
+      <ChangeList changes={[...overwritten, ...created]} />
+      {overwritten.length > 0 && (
+        <label class="tick warned">
+          <input type="checkbox" checked={mayOverwrite} onChange={() => onOverwrite(!mayOverwrite)} />
+          {words.overwrite(overwritten.length)}
+        </label>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,93 @@
+import { expect, test } from "vitest";
+import { encodeText } from "../basics/bytes.js";
+import { readImport } from "./read-import.js";
+
+const read = (name: string, file: string | Buffer, format?) =>
+  readImport({ name, bytes: Buffer.from(file) }, format, { prefix: "p/", separator: "/" });
+const values = async (name: string, file: string | Buffer, format?) =>
+  Object.fromEntries((await read(name, file, format)).entries.map(({ key, value }) => [key.slice(2), value]));
+
+const nested = {
+  "db/id": "9007199254740993",
+  "db/version": "1.10",
+  "db/name": encodeText("é值 "),
+  on: "true",
+  ports: '[80,1.10,{"a":null}]',
+  none: "{}",
+  text: "a\nb\n",
+};
+
+test.each([
+  [
+    "a.json",
+    `{"db": {"id": 9007199254740993, "version": 1.10, "name": "é值 "},
+      "on": true, "ports": [80, 1.10, {"a": null}], "none": {}, "text": "a\\nb\\n"}`,
+    nested,
+  ],
+  [
+    "a.yaml",
+    '# a\n---\ndb:\n  id: 9007199254740993\n  version: 1.10 # b\n  name: "é值 "\non: true\nports:\n- 80\n- 1.10\n- a:\nnone: {}\ntext: |\n  a\n  b\n---\n',
+    nested,
+  ],
+  [
+    ".env.local",
+    `# a\nexport A = 1 # b\nB=a#b=c\nC="x\\ny\\"\\q" # c\nD='\\n $A\n#2'\nE=\nF= # d\nG=\${A}é\nA=1`,
+    { A: "1", B: "a#b=c", C: 'x\ny"\\q', D: "\\n $A\n#2", E: "", F: "", G: encodeText("$" + "{A}é") },
+  ],
+])("%s is read alike in every encoding, with every line ending, and without its name", async (name, text, expected) => {
+  const files = [text, `\ufeff${text}`, text.replaceAll("\n", "\r\n"), text.replaceAll("\n", "\r")];
+  for (const file of [...files, Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
+    expect(await values(name, file)).toEqual(expected);
+    expect(await values("file.txt", file)).toEqual(expected);
+  }
+});
+
+test("YAML scalars stay as they are written; aliases, merge keys and binary values are resolved", async () => {
+  const file = "a: &a {mode: 0755, b: no}\nc:\n  b: 1e3\n  <<: *a\nd: [0x1f, True, *a]\n007: !!binary AP8B\n";
+  expect(await values("a.yml", file)).toEqual({
+    ...{ "a/mode": "0755", "a/b": "no", "c/mode": "0755", "c/b": "1e3" },
+    ...{ d: '["0x1f",true,{"mode":"0755","b":"no"}]', "007": "\0\xff\x01" },
+  });
+});
+
+test("an export keeps its full names, unless plain JSON is chosen", async () => {
+  const file = '{"keys":[{"key":"a","value":"b"}]}';
+  expect(await read("a.json", file)).toMatchObject({ format: "keys", entries: [{ key: "a", value: "b" }] });
+  expect(await values("a.json", file, "json")).toEqual({ keys: '[{"key":"a","value":"b"}]' });
+  expect(await values("a.json", '{"header":{"a":1},"keys":["x"]}')).toEqual({ "header/a": "1", keys: '["x"]' });
+});
+
+const aliases = Array.from({ length: 30 }, (_, n) => `a${n + 1}: &a${n + 1} [*a${n}, *a${n}]`);
+
+test.each([
+  ["a.json", '{"a": 1,\n"b": null}', "line 2: nullValue b"],
+  ["a.json", '{"a": {"b": 1},\n"a/b": 2}', "line 2: duplicateKey p/a/b"],
+  ["a.json", '{"a": 1,\n"a": 2}', "line 2: repeatedField a"],
+  ["a.json", '{"a": 1,\n"\\ud800": 2}', /^line 2: loneSurrogate/],
+  ["a.json", "\n[1]", "line 2: notMapping"],
+  ["a.json", "{}", "noKeys"],
+  ["a.json", "[".repeat(200_000), "expandsTooFar"],
+  ["a.json", '{"keys":[\n{"key":"a"}]}', "line 2: missingField value"],
+  ["a.yaml", "a: 1\nb:\nc: 2", "line 2: nullValue b"],
+  ["a.yaml", "a: 1\na: 2", "line 2: repeatedField a"],
+  ["a.yaml", "a:\n\tb: 1", /^line 2: yaml Tabs/],
+  ["a.yaml", "a: 1\n---\nb: 2", "line 2: severalDocuments"],
+  ["a.yaml", "a: 1\nb: !vault x", "line 2: unknownTag !vault"],
+  ["a.yaml", "a: 1\nb: *c", "line 2: unknownAlias c"],
+  ["a.yaml", "a: 1\nb: !!binary hello!", /^line 2: /],
+  ["a.yaml", "a: 1\nb: {{ .Value }}", "line 2: badName"],
+  ["a.yaml", "a: &a\n  b: *a", /expandsTooFar$/],
+  ["a.yaml", `a0: &a0 ${"x".repeat(10_000)}\n${aliases.join("\n")}`, /expandsTooFar$/],
+  ["a.yaml", "just text", "line 1: notMapping"],
+  ["a.yaml", "# nothing\n", "noKeys"],
+  ["a.yaml", "a: 1\nb: 2\0", "line 2: encoding"],
+  [".env", "A=1\nB: 2", "line 2: notAssignment"],
+  [".env", 'A=1\nB="2\nC=3', "line 2: unclosedQuote B"],
+  [".env", 'A=1\nB="2\nC="3"', "line 2: afterQuote B"],
+  [".env", "A=1\nA=2", "line 2: duplicateKey p/A"],
+  [".env", Buffer.from("A=1\rB=caf\xe9", "latin1"), "line 2: encoding"],
+])("refuses %s, case %#", async (name, file, message) => {
+  const error = await read(name, file).catch((caught) => caught);
+  expect(error.name).toBe("ImportError");
+  expect(error.message).toMatch(message);
+});

@@ -1,0 +1,70 @@
+/** Reads a file to import, in the format that the user chose or that its name and content show. */
+
+import { envSettings } from "./env-settings.js";
+import { decodeFile } from "./file-text.js";
+import { ImportError } from "./import-error.js";
+import { JsonDocument } from "./json-document.js";
+import { jsonSettings } from "./json-settings.js";
+import { type KeyFile, readKeyFile } from "./read-key-file.js";
+import { type Destination, entriesOf } from "./settings.js";
+import { yamlSettings } from "./yaml-settings.js";
+
+/** `keys` is the export format, or etcdctl's JSON output. Its keys have their full names. */
+export const importFormats = ["keys", "json", "yaml", "env"] as const;
+export type ImportFormat = (typeof importFormats)[number];
+
+export interface ImportFile {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+export interface ReadImport extends KeyFile {
+  readonly format: ImportFormat;
+}
+
+/** The file and its syntax tree are held in memory. */
+export const fileBytesMax = 256 * 1024 * 1024;
+
+/** Throws `ImportError`. */
+export async function readImport(
+  { name, bytes }: ImportFile,
+  chosen: ImportFormat | undefined,
+  destination: Destination,
+): Promise<ReadImport> {
+  const text = decodeFile(bytes);
+  const format = chosen ?? guessFormat(name, text);
+  try {
+    const document = format === "keys" || format === "json" ? new JsonDocument(text) : undefined;
+    if (document !== undefined && (chosen === undefined ? isKeyFile(document) : chosen === "keys")) {
+      return { format: "keys", ...readKeyFile(document) };
+    }
+    const settings =
+      document !== undefined ? jsonSettings(document) : format === "env" ? envSettings(text) : await yamlSettings(text);
+    const jsonValueCount = settings.filter(({ isJson }) => isJson).length;
+    return { format, entries: entriesOf(settings, destination), jsonValueCount, isPartial: false };
+  } catch (error) {
+    // The parsers recurse, so thousands of nested brackets overflow the stack.
+    throw error instanceof RangeError ? new ImportError({ kind: "expandsTooFar" }) : error;
+  }
+}
+
+function guessFormat(name: string, text: string): ImportFormat {
+  if (/\.ya?ml$/i.test(name)) return "yaml";
+  if (/\.json$/i.test(name) || /^\s*[[{]/.test(text)) return "json";
+  const firstLine = /^[ \t]*[^\s#].*/m.exec(text)?.[0] ?? "";
+  return /(^|\.)env(\.|$)/i.test(name) || /^\s*(export\s+)?[^\s:=]+\s*=/.test(firstLine) ? "env" : "yaml";
+}
+
+/** A faulty export must be refused, not taken for settings with the name `keys`. */
+function isKeyFile(document: JsonDocument): boolean {
+  if (document.root.type !== "object") return false;
+  const fields = document.fields(document.root);
+  const holdsObjects = (name: string): boolean => {
+    const list = fields.get(name);
+    if (list?.type !== "array") return false;
+    return fields.size === 1 || list.children?.some(({ type }) => type === "object") === true;
+  };
+  const header = fields.get("header");
+  const isEtcdctl = header?.type === "object" && document.fields(header).has("revision");
+  return isEtcdctl || holdsObjects("keys") || holdsObjects("kvs");
+}

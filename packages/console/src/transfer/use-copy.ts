@@ -1,0 +1,61 @@
+/** The stages of a copy or rename: the preview, one transaction, and several if the member refuses one. */
+
+import { useState } from "preact/hooks";
+import type { ByteText } from "../basics/bytes.js";
+import { useConsole } from "../context.js";
+import { type Action, useAction } from "../parts/use-action.js";
+import { useAnswer } from "../parts/use-answer.js";
+import {
+  type CopyMode,
+  type CopyPlan,
+  type CopyRefusal,
+  type CopySource,
+  copyAtomically,
+  copyInSteps,
+  planCopy,
+} from "./copy-keys.js";
+
+export interface CopyState {
+  readonly action: Action;
+  /** Of the last call of `preview`. */
+  readonly result: CopyPlan | CopyRefusal | undefined;
+  readonly error: unknown;
+  readonly isPlanning: boolean;
+  readonly stage: "preview" | "needsSteps" | "writing";
+  /** Keys written so far. */
+  readonly done: number;
+  /** Starts again. Without a target it only drops the preview. */
+  readonly preview: (target: ByteText | undefined) => void;
+  readonly write: (plan: CopyPlan, onDone: () => void) => void;
+}
+
+export function useCopy(title: string, mode: CopyMode, source: CopySource): CopyState {
+  const { api } = useConsole();
+  const action = useAction(title);
+  // A new object for each preview, so that an earlier plan for the same target is never taken for it.
+  const [request, setRequest] = useState<{ readonly target: ByteText }>();
+  const [stage, setStage] = useState<CopyState["stage"]>("preview");
+  const [done, setDone] = useState(0);
+  const { value, error, isWaiting } = useAnswer(
+    async (signal) => request && { request, result: await planCopy(api, source, request.target, signal) },
+    [api, request],
+  );
+  const write = async (plan: CopyPlan, signal: AbortSignal): Promise<boolean> => {
+    setStage("writing");
+    if (stage === "needsSteps") return copyInSteps(api, plan, { mode, signal }, setDone);
+    const outcome = await copyAtomically(api, plan, mode);
+    if (outcome === "tooLarge") setStage("needsSteps");
+    return outcome === "written";
+  };
+  return {
+    ...{ action, error, stage, done },
+    result: value?.request === request ? value?.result : undefined,
+    isPlanning: request !== undefined && isWaiting,
+    preview: (target) => {
+      setRequest(target === undefined ? undefined : { target });
+      setStage("preview");
+      setDone(0);
+    },
+    write: (plan, onDone) => action.run((signal) => write(plan, signal), onDone),
+  };
+}
