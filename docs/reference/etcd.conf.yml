@@ -238,6 +238,24 @@ backup-url:
 # Public age keys (age1...) that the files in --backup-url are encrypted to.
 backup-recipient: []
 
+# Found or join a cluster, and replace members, automatically. Either the domain under which members are named PREFIX-0, PREFIX-1 and so on, or the peer URLs of the founders.
+join:
+
+# Number of voting members that --join keeps, from 1 to 9.
+cluster-size: 0
+
+# File that holds the number of --cluster-size. A change takes effect without a restart.
+cluster-size-file:
+
+# File with a secret of at least 16 characters that all members share. --join needs it unless peers are authenticated by certificates.
+join-token-file:
+
+# How long a learner must keep up before --join promotes it, and how long a smaller size must hold before members are removed.
+join-stable-time: 10000000000
+
+# How long a member must be silent before --join replaces it with a waiting member of another name.
+join-dead-time: 300000000000
+
 # URL or directory of backups. A founder of a new cluster that has no data starts from the latest one, or not at all.
 restore-from:
 

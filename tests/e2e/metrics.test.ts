@@ -16,6 +16,7 @@ import { until } from "../../harness/cluster/cluster.js";
 import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 
+const autoMembership = "../../../tests/e2e/auto-membership.test.ts";
 const damagedRows = "../../../tests/e2e/damaged-rows.test.ts";
 const quotas = "../../../tests/e2e/quotas.test.ts";
 const repair = "../../../tests/e2e/repair.test.ts";
@@ -30,6 +31,8 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_network_snapshot_receive_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
   etcd_network_snapshot_send_failures: ["peers/snapshot-transfer.test.ts", "successes: 0, failures: 1"],
   etcd_network_snapshot_send_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
+  etcd_ts_auto_membership_cluster_size: [autoMembership, "etcd_ts_auto_membership_cluster_size 3"],
+  etcd_ts_auto_membership_steps_total: [autoMembership, "etcd_ts_auto_membership_steps_total"],
   etcd_ts_repairs_total: [repair, "etcd_ts_repairs_total"],
   etcd_ts_repair_failures_total: [repair, "etcd_ts_repair_failures_total"],
   etcd_ts_repair_blocked: [repair, "etcd_ts_repair_blocked"],

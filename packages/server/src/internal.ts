@@ -15,6 +15,7 @@ export { configFromFlags, loadConfig } from "./config/load-config.js";
 export type { MemberConfig, TlsFiles, TlsVersion } from "./config/member-config.js";
 export { parseUrlList } from "./config/member-url.js";
 export { type AssembledMember, assembleMember, requestTimeoutMs } from "./embed/assembly.js";
+export { type EnteredMember, enterCluster } from "./embed/enter-cluster.js";
 export type {
   Bcrypt,
   Clock,

@@ -1,7 +1,7 @@
 /** The program `etcd`: reads flags, variables and file, starts a member, and stops it on a signal. */
 
 import { readFileSync } from "node:fs";
-import { getPriority } from "node:os";
+import { getPriority, hostname } from "node:os";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { versionText } from "./config/help.js";
 import { configFilePath, loadConfig } from "./config/load-config.js";
@@ -25,6 +25,9 @@ async function main(): Promise<void> {
       // Asked only for a member that listens everywhere.
       get defaultHost() {
         return defaultHost();
+      },
+      get hostName() {
+        return hostname();
       },
     },
     readFile: (path, notes) => {

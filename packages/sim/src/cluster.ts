@@ -7,10 +7,10 @@
 import { connectInProcess, type InProcessConnection } from "@etcd-ts/grpc";
 import {
   type AssembledMember,
-  assembleMember,
   BootstrapError,
   configFromFlags,
   type DiskError,
+  enterCluster,
   HealthService,
   type Logger,
   type Member,
@@ -22,6 +22,7 @@ import {
 } from "@etcd-ts/server/internal";
 import { isDamaged } from "./damage.js";
 import { Incarnation } from "./incarnation.js";
+import { founderNames, hostOf, joinFlags, mountJoinFiles } from "./join-setup.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
 import { restoreMember } from "./restore.js";
@@ -56,6 +57,10 @@ export class Node {
   removed = false;
   restarts = 0;
   isRestored = false;
+  /** The id under which it last ran. With `--join` it may change. */
+  memberId: bigint | undefined;
+  /** What its `--cluster-size-file` holds. */
+  clusterSize = 0;
   /** Its database was damaged or lost at some time. No other member may ever be quarantined. */
   wasDamaged = false;
   /** What the databases held before they were lost: the operator brings it back if the member refuses to start. */
@@ -64,7 +69,7 @@ export class Node {
   constructor(name: string, machine: Machine, joins: boolean, initialCluster: string) {
     this.name = name;
     this.machine = machine;
-    this.peerUrl = peerUrlOf(name);
+    this.peerUrl = `http://${machine.host}`;
     this.joins = joins;
     this.initialCluster = initialCluster;
   }
@@ -107,18 +112,21 @@ export class Cluster {
     this.#options = options;
     this.#events = events;
     this.fabric = new SimNetworkFabric(world, random.split("network"));
-    const names = Array.from({ length: options.members }, (_, i) => `m${i + 1}`);
+    const names = founderNames(options);
     const initialCluster = names.map((name) => `${name}=${peerUrlOf(name)}`).join(",");
-    for (const name of names) this.#addNode(name, false, initialCluster);
+    for (const name of names) this.addNode(name, false, initialCluster).clusterSize = options.members;
   }
 
   start(): void {
-    for (const node of this.nodes) this.boot(node);
+    for (const node of this.nodes) {
+      if (this.#options.join === undefined) this.boot(node);
+      else this.world.schedule(this.#random.exponential(500), () => this.boot(node));
+    }
   }
 
   /** A machine for a member that was added to the cluster. */
   join(name: string, initialCluster: string): Node {
-    const node = this.#addNode(name, true, initialCluster);
+    const node = this.addNode(name, true, initialCluster);
     this.boot(node);
     return node;
   }
@@ -205,9 +213,10 @@ export class Cluster {
     });
   }
 
-  #addNode(name: string, joins: boolean, initialCluster: string): Node {
+  /** An empty machine, which is not started. */
+  addNode(name: string, joins = false, initialCluster = ""): Node {
     const machine: Machine = {
-      host: `${name}:2380`,
+      host: hostOf(this.#options, name),
       disk: new DiskContent(),
       databases: new Map(),
       clockRate: 1,
@@ -246,18 +255,23 @@ export class Cluster {
       await restoreMember(env, config);
       node.isRestored = true;
     }
-    const opened = await assembleMember(env, config, {
+    const rejoins = config.join !== undefined;
+    if (rejoins) mountJoinFiles(env.disk, () => node.clusterSize);
+    const opened = await enterCluster(env, config, {
+      listenUrls: [node.peerUrl],
+      restore: async () => {},
       metrics: this.#events.metrics(),
       limits: this.#limits(),
       failed,
       removed: () => {
-        node.removed = true;
-        failed(new Error("removed"));
+        if (!rejoins) node.removed = true;
+        failed(new RemovedError("removed"));
       },
     });
     if (!incarnation.alive) return;
     const { member, versions, corruption, repairer } = opened;
     running.log = opened.log;
+    node.memberId = member.memberId;
     node.lostDatabases = undefined;
     const health = new HealthService();
     const services = memberServices(member, health, {
@@ -275,6 +289,7 @@ export class Cluster {
     member.start();
     corruption.start();
     repairer.start();
+    opened.autoMembership?.start();
     await repairer.whenWhole();
     versions.start();
     await publishAttributes(member, { name: node.name, clientUrls: [`http://${node.name}:2379`] }, () => false);
@@ -320,7 +335,7 @@ export class Cluster {
 
   #memberFailed(node: Node, running: Running, error: Error): void {
     if (!running.incarnation.alive) return;
-    const isExpected = node.removed || isDiskError(error);
+    const isExpected = node.removed || error instanceof RemovedError || isDiskError(error);
     if (!isExpected) this.#events.violation(`${node.name} failed: ${error.stack ?? error.message}`);
     // After a failed sync the page cache is not to be trusted, so that the power goes too.
     const losesPower = this.#random.chance(0.5);
@@ -334,12 +349,13 @@ export class Cluster {
     const loaded = configFromFlags({
       name: node.name,
       "data-dir": `/${node.name}`,
-      "listen-peer-urls": node.peerUrl.replace(node.name, "127.0.0.1"),
+      "listen-peer-urls": "http://127.0.0.1:2380",
       "listen-client-urls": "http://127.0.0.1:2379",
       "advertise-client-urls": `http://${node.name}:2379`,
       "initial-advertise-peer-urls": node.peerUrl,
-      "initial-cluster": node.initialCluster,
-      "initial-cluster-state": node.joins ? "existing" : "new",
+      ...(options.join === undefined
+        ? { "initial-cluster": node.initialCluster, "initial-cluster-state": node.joins ? "existing" : "new" }
+        : joinFlags(options)),
       "heartbeat-interval": String(options.heartbeatMs),
       "election-timeout": String(options.electionMs),
       "snapshot-count": String(options.snapshotCount),
@@ -359,6 +375,8 @@ export class Cluster {
     return loaded.config;
   }
 }
+
+class RemovedError extends Error {}
 
 function isDiskError(error: unknown): error is DiskError {
   if (!(error instanceof Error)) return false;

@@ -54,5 +54,5 @@ export function scrub({ member, running, wasDamaged }: Node): void {
 
 /** Without those that a repair is building or has moved aside. */
 function databasesOf(node: Node): readonly (readonly [string, DatabaseContent])[] {
-  return [...node.machine.databases].filter(([path]) => /\/member\/lmdb-\d+$/.test(path));
+  return [...node.machine.databases].filter(([path]) => /^\/[^/]+\/member\/lmdb-\d+$/.test(path));
 }

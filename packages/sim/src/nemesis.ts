@@ -4,6 +4,7 @@
 
 import { cluster as clusterService, maintenance } from "@etcd-ts/api";
 import { RaftState } from "@etcd-ts/raft";
+import { type AutoOperator, autoOperationIntervalMs } from "./auto-operator.js";
 import { Caller } from "./client.js";
 import { type Cluster, type Node, peerUrlOf } from "./cluster.js";
 import { injectDamage } from "./damage.js";
@@ -36,13 +37,15 @@ const crashMoments: readonly ("now" | StorageStep)[] = ["now", "now", "sync", "s
 
 export interface NemesisPorts {
   readonly workload: Workload;
+  /** Set when members run with `--join`: it takes the place of changes by hand. */
+  readonly autoOperator?: AutoOperator | undefined;
   revision(): number;
   note(event: string): void;
 }
 
 /** A fault or an operation of a run. */
 export interface Step {
-  /** `f` and the number of the fault, or `o` and that of the operation: what `only` selects. */
+  /** `f` and the number of the fault, or `o` or `a` and that of the operation: what `only` selects. */
   readonly name: string;
   readonly atMs: number;
   readonly text: string;
@@ -94,6 +97,10 @@ export class Nemesis {
     if (operations.length > 0) {
       const random = this.#random.split("operations");
       this.#plan("o", random, operationIntervalMs, (own) => this.#operate(own.pick(operations), own));
+    }
+    const { autoOperator } = this.#ports;
+    if (autoOperator !== undefined) {
+      this.#plan("a", this.#random.split("join"), autoOperationIntervalMs, (own) => autoOperator.operate(own));
     }
     if (this.#options.starved) {
       const random = this.#random.split("starved");
@@ -387,7 +394,7 @@ export class Nemesis {
   }
 
   #changeMembers(node: Node, random: SimRandom): string | undefined {
-    if (this.#changing) return undefined;
+    if (this.#changing || this.#ports.autoOperator !== undefined) return undefined;
     const members = this.#cluster.nodes.filter((one) => !one.removed);
     const done = (): void => {
       this.#changing = false;

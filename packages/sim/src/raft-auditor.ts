@@ -80,7 +80,7 @@ export class RaftAuditor {
     if (member === undefined || log === undefined) return;
     let seen = this.#seen.get(node);
     if (seen?.running !== running) {
-      if (seen !== undefined) this.#restarted(node, seen, running);
+      if (seen?.memberId === member.memberId) this.#restarted(node, seen, running);
       const durableIndex = member.backend.durableIndex;
       seen = {
         running,

@@ -6,6 +6,7 @@ import { kv, maintenance } from "@etcd-ts/api";
 import type { ConfState } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server/internal";
 import type { Auditor } from "./auditor.js";
+import type { AutoOperator } from "./auto-operator.js";
 import type { Caller } from "./client.js";
 import type { Cluster, Node } from "./cluster.js";
 import { scrub } from "./damage.js";
@@ -23,6 +24,7 @@ export interface HealedRun {
   readonly workload: Workload;
   readonly auditor: Auditor;
   readonly raft: RaftAuditor;
+  readonly autoOperator?: AutoOperator | undefined;
   /** What was reported first. */
   readonly violation: string | undefined;
   report(reason: string): void;
@@ -82,7 +84,11 @@ export class Recovery {
     if (this.#putRevision === 0) return "no put succeeds";
     const { auditor, cluster, raft, workload } = this.#run;
     if (auditor.model.permissions.isOn) return "authentication cannot be turned off";
-    const members = cluster.nodes.filter((node) => !node.removed);
+    const { autoOperator } = this.#run;
+    const unfinished = autoOperator?.unsettled();
+    if (unfinished !== undefined) return unfinished;
+    // With --join, those for which there is no room wait.
+    const members = cluster.nodes.filter((node) => !node.removed && (!autoOperator || node.member !== undefined));
     const leaders = members.filter((node) => node.member?.isLeader === true);
     if (leaders.length !== 1) return `${leaders.length} leaders`;
     for (const node of members) {

@@ -94,8 +94,11 @@ export function createSimEnv(options: SimEnvOptions): Env {
       holdsUpLoop: options.holdsUpLoop,
       began,
       renamed: (from, to) => {
-        const content = machine.databases.get(from);
-        if (content !== undefined && machine.databases.delete(from)) machine.databases.set(to, content);
+        for (const [directory, content] of [...machine.databases]) {
+          if (directory !== from && !directory.startsWith(`${from}/`)) continue;
+          machine.databases.delete(directory);
+          machine.databases.set(to + directory.slice(from.length), content);
+        }
       },
       removed: (path) => {
         for (const directory of [...machine.databases.keys()]) {

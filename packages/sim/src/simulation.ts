@@ -5,6 +5,7 @@
 
 import { MemberMetrics } from "@etcd-ts/server/internal";
 import { Auditor } from "./auditor.js";
+import { AutoOperator } from "./auto-operator.js";
 import { Caller } from "./client.js";
 import { Cluster } from "./cluster.js";
 import type { Fact } from "./history.js";
@@ -57,6 +58,7 @@ class Run implements HealedRun {
   readonly workload: Workload;
   readonly auditor: Auditor;
   readonly raft: RaftAuditor;
+  readonly autoOperator: AutoOperator | undefined;
   readonly #nemesis: Nemesis;
   readonly #random: SimRandom;
   readonly #runOptions: RunOptions;
@@ -83,6 +85,7 @@ class Run implements HealedRun {
       metrics: () => runOptions.metrics ?? new MemberMetrics({ extensive: false }),
       violation,
       turned: (node, running) => {
+        this.autoOperator?.observe(node);
         this.raft.turned(node, running);
         this.#nemesis.turned(node);
       },
@@ -98,7 +101,9 @@ class Run implements HealedRun {
       isAuthOn: () => auditor.model.permissions.isOn,
       violation,
     });
+    this.autoOperator = options.join && new AutoOperator(this.cluster, options, { violation });
     this.#nemesis = new Nemesis(this.cluster, this.#random.split("nemesis"), options, {
+      autoOperator: this.autoOperator,
       workload: this.workload,
       revision: () => auditor.model.revision,
       note: (event) => this.#say(() => `-- ${event}`),

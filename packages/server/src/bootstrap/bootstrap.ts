@@ -29,7 +29,7 @@ import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import { recordLogEnd, recordLoss } from "./lost-records.js";
 import { claimDirectory, liveDatabase } from "./open-database.js";
-import type { ConnectDiscovery, Identity, OpenedLog } from "./open-log.js";
+import type { Admission, ConnectDiscovery, Identity, OpenedLog } from "./open-log.js";
 import { openLogin } from "./open-login.js";
 import { type OpenedStorage, openStorage, type StorageOptions } from "./open-storage.js";
 import { openWithPlaceholder, type Placeholder } from "./placeholder.js";
@@ -79,6 +79,8 @@ export interface BootstrapOptions {
   readonly limits?: MemberLimits;
   /** Reaches the discovery service; a configuration without discovery needs none. */
   readonly connectDiscovery?: ConnectDiscovery;
+  /** Who the member is if its log begins now. */
+  readonly admission?: Admission | undefined;
   /** Called under the directory's lock before the database is opened; rejects as opening a damaged one does. */
   checkDatabase?(memberDirectory: string): Promise<void>;
   /** Sends the answers that are ready; called when the loop is about to be held up. */
@@ -151,7 +153,8 @@ async function openUnderLock(
   const failed = (error: Error): void => {
     const isLearner = state.membership.member(log.memberId)?.isLearner;
     const isVoter = isLearner === false || member?.quarantine.isWithoutDatabase === true;
-    if (!(error instanceof LogLostError && isVoter)) return options.failed(error);
+    // With --join the record makes a learner, too, come back under a new id.
+    if (!(error instanceof LogLostError && (isVoter || config.join !== undefined))) return options.failed(error);
     void recordLoss(env, memberDirectory, error.message).then(() =>
       options.failed(new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, replaceOrForce))),
     );
@@ -189,6 +192,7 @@ function storageSettings(plan: MemoryPlan, options: BootstrapOptions): Pick<Stor
     recordRing: recordRing ?? { ringSizeBytes: plan.recordCacheBytes },
     log: {
       connectDiscovery: options.connectDiscovery,
+      admission: options.admission,
       ...(segmentSizeBytes === undefined ? {} : { segmentSizeBytes }),
     },
   };

@@ -11,7 +11,7 @@
  */
 
 import { latin1FromBytes } from "@etcd-ts/api";
-import { BootstrapError } from "../config/bootstrap-error.js";
+import { LostRecordsError } from "../config/bootstrap-error.js";
 import type { Disk, Env } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
@@ -24,7 +24,7 @@ const lostName = "WAL_LOST";
 
 /** What the two files say. */
 export interface LossEvidence {
-  /** Throws `BootstrapError` when the log has lost records. */
+  /** Throws `LostRecordsError` when the log has lost records. */
   check(log: LogContents): void;
 }
 
@@ -34,7 +34,7 @@ export async function readLossEvidence(disk: Disk, directories: MemberDirectorie
   const bytes = await disk.readFile(`${memberDirectory}/${endName}`);
   const [, owner, sequence, offset] = /^([0-9a-f]+) (\d+) (\d+)\n$/.exec(bytes ? latin1FromBytes(bytes) : "") ?? [];
   const refusal = (finding: string): Error =>
-    new BootstrapError(withAdvice(`${finding}, so this member must not vote again`, replaceOrForce));
+    new LostRecordsError(withAdvice(`${finding}, so this member must not vote again`, replaceOrForce));
   return {
     check: ({ metadata, end }) => {
       if (isLost) {

@@ -7,7 +7,7 @@ import { compareBytes, emptyBytes } from "@etcd-ts/api";
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { ConfChangeType, type Entry, EntryType } from "@etcd-ts/raft";
-import { BootstrapError } from "../config/bootstrap-error.js";
+import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { Digest, Disk } from "../env.js";
 import { replaceOrKeepDatabase, withAdvice } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
@@ -76,7 +76,7 @@ export async function findMatchingRecord(
     if (log.lastIndex < index) {
       const ends = `${directory}/${log.end.segment.name} ends at index ${log.lastIndex}`;
       const finding = `the write-ahead log has lost records: ${ends}, and ${database.description} has applied index ${index}`;
-      throw new BootstrapError(withAdvice(finding, replaceOrKeepDatabase));
+      throw new LostRecordsError(withAdvice(finding, replaceOrKeepDatabase));
     }
     const reason = database.owner === undefined ? describeOtherHistory(database, mark, log) : undefined;
     if (reason !== undefined) throw mismatch(reason);

@@ -8,7 +8,7 @@ import { encodeUtf8 } from "@etcd-ts/api";
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { emptyHardState, type HardState, isEmptyHardState, MemoryStorage, type Peer } from "@etcd-ts/raft";
 import { type Member as ClusterMember, type Membership, stringifyMember } from "@etcd-ts/store";
-import { BootstrapError } from "../config/bootstrap-error.js";
+import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import { checkedInitialCluster, localCluster, type NewCluster, newCluster } from "../config/initial-cluster.js";
 import type { DiscoveryConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -41,8 +41,14 @@ export interface OpenedLog extends Identity {
 
 export type ConnectDiscovery = (config: DiscoveryConfig) => DiscoveryService;
 
+/** The place that a cluster has given to a new member by automatic membership. */
+export interface Admission extends Identity {
+  readonly members: readonly ClusterMember[];
+}
+
 export interface LogOptions extends WalOptions {
   readonly connectDiscovery: ConnectDiscovery | undefined;
+  readonly admission?: Admission | undefined;
 }
 
 /** What the database says, which the log has to fit. */
@@ -64,7 +70,7 @@ export async function openLog(
     const finding = `${walDirectory} has no write-ahead log, but ${state.facts.description} has data`;
     throw new BootstrapError(withAdvice(finding, `check --wal-dir; ${replaceOrKeepDatabase}`));
   }
-  const begun = await identify(env, config, options.connectDiscovery);
+  const begun = await identify(env, config, options);
   env.logger.log("info", "starting local member", {
     "local-member-id": begun.memberId.toString(16),
     "cluster-id": begun.clusterId.toString(16),
@@ -167,7 +173,7 @@ async function beginAgain(
   found: Identity & { readonly wal: Wal },
   options: LogOptions,
 ): Promise<OpenedLog> {
-  const begun = await identify(env, config, options.connectDiscovery);
+  const begun = await identify(env, config, options);
   env.logger.log("info", "starting local member again, after its first start was cut short");
   const isSame = begun.memberId === found.memberId && begun.clusterId === found.clusterId;
   if (isSame) return { ...begun, wal: found.wal, log: new MemoryStorage(), markedIndex: 0 };
@@ -191,8 +197,12 @@ async function beginLog(env: Env, directory: string, begun: Beginning, options: 
 async function identify(
   env: Env,
   config: MemberConfig,
-  connectDiscovery: ConnectDiscovery | undefined,
+  { connectDiscovery, admission }: LogOptions,
 ): Promise<Beginning> {
+  if (admission !== undefined) return { ...admission, bootstrapPeers: undefined };
+  if (config.join !== undefined && config.initialCluster === "") {
+    throw new LostRecordsError("the write-ahead log is empty, and nothing records which cluster it was begun for");
+  }
   if (config.initialClusterState === "existing") {
     if (config.discovery !== undefined) {
       throw new BootstrapError("discovery URL should not be set when joining existing initial cluster");

@@ -13,6 +13,7 @@ import type { Note } from "./environment.js";
 import { type FlagValues, parseFlagText } from "./flag-values.js";
 import { type FlagName, flagNames, flagTable } from "./flags.js";
 import { InvalidConfig } from "./invalid-config.js";
+import { applyJoinDefaults, buildJoin } from "./join-settings.js";
 import { buildLogOutputs, buildLogRotation } from "./log-settings.js";
 import type {
   DiscoveryConfig,
@@ -48,8 +49,10 @@ export function buildConfig(values: FlagValues, options: BuildOptions, notes: No
 
 function build(values: FlagValues, options: BuildOptions, notes: Note[]): MemberConfig {
   const log = buildLog(values);
+  applyJoinDefaults(values, options.host);
   const urls = buildUrls(values, options);
-  const initialCluster = buildInitialCluster(values, urls.initialAdvertisePeerUrls);
+  const join = buildJoin(values, urls.initialAdvertisePeerUrls);
+  const initialCluster = join === undefined ? buildInitialCluster(values, urls.initialAdvertisePeerUrls) : "";
   const discovery = buildDiscovery(values, initialCluster);
   checkTicks(values);
   checkAdvertised(values, options);
@@ -77,6 +80,7 @@ function build(values: FlagValues, options: BuildOptions, notes: Note[]): Member
     ...urls,
     initialCluster,
     discovery,
+    join,
     autoCompaction: autoCompaction.value,
     clientTls,
     peerTls,

@@ -54,6 +54,8 @@ export interface MemberConfig {
   readonly discoverySrvName: string;
   /** Undefined = none. */
   readonly discovery: DiscoveryConfig | undefined;
+  /** Absent = members are managed by hand. */
+  readonly join?: JoinConfig | undefined;
   readonly forceNewCluster: boolean;
   /** Whether a voter without data may join the cluster that knows it. */
   readonly unsafeRejoin: boolean;
@@ -143,6 +145,28 @@ export interface MemberConfig {
   readonly tracing: TracingConfig | undefined;
 }
 
+/** Automatic membership. */
+export interface JoinConfig {
+  readonly target: JoinTarget;
+  /** The number of voters to keep. */
+  readonly size: { readonly kind: "fixed"; readonly count: number } | { readonly kind: "file"; readonly path: string };
+  /** "" = peer certificates authenticate. */
+  readonly tokenFile: string;
+  readonly stableMs: number;
+  readonly deadMs: number;
+}
+
+/** The sorted peer URLs of the founders, or members at `SCHEME://PREFIX-ORDINAL.DOMAIN:PORT`. */
+export type JoinTarget =
+  | { readonly kind: "urls"; readonly urls: readonly string[] }
+  | {
+      readonly kind: "domain";
+      readonly scheme: string;
+      readonly prefix: string;
+      readonly domain: string;
+      readonly port: string;
+    };
+
 export interface TracingConfig {
   /** `host:port` of the collector. */
   readonly address: string;
@@ -204,4 +228,5 @@ export interface LogConfig {
 export interface HostFacts {
   /** Address of the default route's interface; undefined when there is none. */
   readonly defaultHost: string | undefined;
+  readonly hostName?: string | undefined;
 }

@@ -31,11 +31,13 @@ import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 import { memoryConfig, memoryEnv } from "../storage/memory/memory-env.js";
 import { loadJournal, saveJournal } from "../storage/saved-journal.js";
 import { supervisedClock } from "../supervised-clock.js";
-import { type AssembledMember, assembleMember, requestTimeoutMs } from "./assembly.js";
+import { type AssembledMember, requestTimeoutMs } from "./assembly.js";
 import { type ClientAccess, ClientPorts } from "./client-ports.js";
 import { openContinuousBackup } from "./continuous-backup.js";
 import { completeConfig, completeEnv, type GivenConfig, type GivenEnv } from "./deprecated.js";
+import { enterCluster } from "./enter-cluster.js";
 import { MemberEnd } from "./member-end.js";
+import { serveWaitingProbes } from "./waiting-probes.js";
 
 /** Time after which a full backup is followed by another. */
 const fullIntervalMs = 24 * 3_600_000;
@@ -68,18 +70,24 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   const env = { ...world, clock: supervisedClock(world.clock, failed) };
   env.logger.log("info", "starting an etcd server", startFields(config));
   const crashes = new CrashCounter(env, probeLmdb);
+  const closeProbes = config.join && serveWaitingProbes(access.ports, env.logger);
   try {
     const continuousBackup = await openContinuousBackup(env, config, fullIntervalMs);
-    if (config.restoreFrom) await (await import("../bootstrap/restore-from.js")).restoreFounder(env, config);
-    const assembled = await assembleMember(env, config, {
+    const assembled = await enterCluster(env, config, {
+      listenUrls: config.listenPeerUrls.map((url) => url.text),
+      restore: (founder) => restoreFromBackup(env, founder),
       metrics: createMetrics(config),
       connectDiscovery: discoveryService,
       ...(config.memory ? {} : { checkDatabase: (directory) => crashes.starting(directory) }),
       flushResponses,
       failed,
-      removed: () => end.removed(),
+      removed: () => end.removed({ rejoins: config.join !== undefined }),
     });
-    const { member } = assembled;
+    const { member, autoMembership } = assembled;
+    close = async () => {
+      await autoMembership?.close();
+      await access.ports.close();
+    };
     options.onOpened?.(assembled);
     const clients = new ClientPorts(env, config, member, access);
     const backups = scheduledBackups(member, config);
@@ -88,6 +96,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     close = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));
+      autoMembership?.stop();
       // Before clients are drained, which takes the whole grace period when they have watches.
       await member.resign();
       survey.stop();
@@ -100,6 +109,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       await clients.close(requestTimeoutMs(config));
       await member.stop();
       if (!config.memory) await saveJournal(env, config.dataDir, member);
+      await Promise.all([autoMembership?.close(), closeProbes?.()]);
       await access.ports.close();
       await crashes.ended();
       await assembled.lock.release();
@@ -108,7 +118,9 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await loadJournal(env, config.dataDir, member);
     await defragmentAtStart(member, config);
     await takePart(assembled, config);
+    autoMembership?.start();
     clients.serveMetrics();
+    await closeProbes?.();
     // Clients wait: a member without its database knows neither keys nor users.
     await assembled.repairer.whenWhole();
     assembled.versions.start();
@@ -125,10 +137,14 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     if (!config.memory) await markAsOurs(env.disk, config.dataDir);
     return { clientUrls, member, close };
   } catch (error) {
-    await close();
+    await Promise.all([closeProbes?.(), close()]);
     await crashes.ended();
     throw error;
   }
+}
+
+async function restoreFromBackup(env: Env, config: MemberConfig): Promise<void> {
+  if (config.restoreFrom) await (await import("../bootstrap/restore-from.js")).restoreFounder(env, config);
 }
 
 function nameFields({ name, dataDir }: MemberConfig): Record<string, string> {

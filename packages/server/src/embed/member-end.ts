@@ -38,15 +38,19 @@ export class MemberEnd {
     else this.#options.onFailure(error);
   }
 
-  /** Nothing is wrong: what starts it again learns the same. Source: etcd server.go run. */
-  removed(): void {
+  /**
+   * Nothing is wrong: what starts it again learns the same. One that `rejoins` needs a restart for that, so its exit
+   * status is a failure. Source: etcd server.go run.
+   */
+  removed({ rejoins }: { readonly rejoins: boolean } = { rejoins: false }): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     const { logger, process } = this.#env;
     const error = new Error("the member has been permanently removed from the cluster");
     logger.log("warn", "server error", { error: error.message });
-    logger.log("warn", "data-dir used by this member must be removed");
+    const advice = "automatic membership: at its next start this member applies for a new id";
+    logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
     if (this.#options.onFailure !== undefined) this.#options.onFailure(error);
-    else void this.#options.close().finally(() => process.exit(0));
+    else void this.#options.close().finally(() => process.exit(rejoins ? 1 : 0));
   }
 }

@@ -35,6 +35,7 @@ import { BackgroundWork } from "../maintenance/background-work.js";
 import { defragment } from "../maintenance/defragment.js";
 import { LeaseLoop } from "../maintenance/lease-loop.js";
 import { MemoryQuota } from "../maintenance/memory-quota.js";
+import type { AutoMembershipView } from "../observability/cluster-report/report.js";
 import { LastHour } from "../observability/metrics/last-hour.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { mirrorState } from "../observability/metrics/mirror-state.js";
@@ -99,6 +100,8 @@ export class Member {
   /** Called on the leader with the revision after the revoke. */
   onLeaseExpired: ((id: bigint, revision: number) => void) | undefined;
   onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
+  /** Set when the member runs with `--join`. */
+  autoMembership?: () => AutoMembershipView;
   readonly scheduler: Scheduler;
   /** @deprecated Use `scheduler`. */
   readonly share: TurnShare;

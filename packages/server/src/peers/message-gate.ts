@@ -6,10 +6,11 @@
  * Source: etcd server/etcdserver/server.go Process, which does not look at the entries.
  */
 
-import { DecodeError, emptyBytes } from "@etcd-ts/api";
+import { DecodeError, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { type Entry, EntryType, type Message, MessageType } from "@etcd-ts/raft";
 import { faultOfRequest } from "@etcd-ts/store";
+import type { PostResponse } from "../env.js";
 import type { LocalIdentity } from "./identity.js";
 
 export interface Recipient {
@@ -17,10 +18,20 @@ export interface Recipient {
   isRemoved(id: bigint): boolean;
 }
 
+const otherRecipient = "cannot process message to mismatch member";
+
+/**
+ * Whether a peer's response says that the sender was removed. A member that has replaced the recipient at its URL also
+ * responds with 403; etcd's senders take that for their own removal, and stop.
+ */
+export function reportsRemoval({ status, body }: Pick<PostResponse, "body" | "status">): boolean {
+  return status === 403 && !latin1FromBytes(body).includes(otherRecipient);
+}
+
 /** Why a message is not this member's to process; undefined when it is. */
 export function misdirected({ from, to }: Message, recipient: Recipient): string | undefined {
   if (recipient.isRemoved(from)) return "cannot process message from removed member";
-  return to === recipient.local.memberId ? undefined : "cannot process message to mismatch member";
+  return to === recipient.local.memberId ? undefined : otherRecipient;
 }
 
 /** Why no correct member sends this message, but by `/raft/snapshot`; undefined when one may. */

@@ -89,6 +89,14 @@ test("403 means that this member was removed", async () => {
   expect(reports).toEqual(["removed"]);
 });
 
+test("403 from a member that has replaced the recipient does not", async () => {
+  const { network, pipeline, reports } = setup();
+  pipeline.send(message(1));
+  network.posts[0]?.answer(403, Buffer.from('{"message":"cannot process message to mismatch member"}'));
+  await settle();
+  expect(reports).toEqual(["unreachable"]);
+});
+
 test("after a stop nothing is sent and nothing reported", async () => {
   const { network, pipeline, reports } = setup();
   for (let index = 0; index < 6; index++) pipeline.send(message(index));

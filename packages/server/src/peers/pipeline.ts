@@ -11,6 +11,7 @@ import type { Message } from "@etcd-ts/raft";
 import type { Network, PostResponse } from "../env.js";
 import { waitLimits } from "../scheduler/limits.js";
 import { type LocalIdentity, requestHeaders } from "./identity.js";
+import { reportsRemoval } from "./message-gate.js";
 import type { PeerStatus } from "./peer-status.js";
 import type { UrlPicker } from "./url-picker.js";
 
@@ -87,7 +88,7 @@ export class Pipeline {
       throw error;
     }
     if (this.#stopped) return;
-    if (response.status === 403) return this.#ports.removed();
+    if (reportsRemoval(response)) return this.#ports.removed();
     if (response.status !== 204) {
       picker.unreachable(url);
       throw new Error(`unexpected http status ${response.status} while posting to ${url}`);

@@ -15,6 +15,7 @@ import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";
 import { withDigest } from "./body-digest.js";
 import { hexId, type LocalIdentity, requestHeaders } from "./identity.js";
+import { reportsRemoval } from "./message-gate.js";
 import type { PeerStatus } from "./peer-status.js";
 import { Patience, signsPreference } from "./silence.js";
 import { encodeMessageFrame } from "./stream-codec.js";
@@ -136,7 +137,7 @@ export class SnapshotSender {
       onSign: () => patience.heard(),
       responseBytesMax,
     });
-    if (response.status === 403) this.#ports.removed();
+    if (reportsRemoval(response)) this.#ports.removed();
     if (response.status !== 204) {
       const text = new TextDecoder().decode(response.body).trim();
       throw new Error(`unexpected http status ${response.status} while posting to ${url}: ${text}`);

@@ -33,6 +33,7 @@ export function trackMemberView(member: Member): () => MemberView {
       isQuarantined: member.quarantine.isActive,
       repair: member.quarantine.repairState,
       backup: backupView(member),
+      autoMembership: member.autoMembership?.(),
       connected: peers.filter(({ id }) => isActive(id)).map(({ id }) => String(id)),
       alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({
         memberId: String(memberId),

@@ -61,6 +61,39 @@ export interface MemberView {
   /** The peers with which it has a working connection. */
   readonly connected: readonly string[];
   readonly alarms: readonly { readonly memberId: string; readonly kind: string }[];
+  /** Absent unless it runs with `--join`. */
+  readonly autoMembership?: AutoMembershipView | undefined;
+}
+
+export interface AutoMembershipView {
+  /** The number of voters that this member is configured for. */
+  readonly clusterSize: number;
+  /** On the leader: why the next step is held back, as a sentence that names nobody. */
+  readonly waitingFor?: string | undefined;
+  /** The latest steps that this member has taken since it started, oldest first. */
+  readonly steps: readonly MembershipStep[];
+}
+
+export type MembershipStepKind =
+  | "found"
+  | "join"
+  | "set-aside"
+  | "add-learner"
+  | "promote"
+  | "remove-replaced"
+  | "remove-dead"
+  | "remove-surplus"
+  | "remove-learner";
+
+export interface MembershipStep {
+  /** Milliseconds since the Unix epoch. */
+  readonly time: number;
+  /** A `MembershipStepKind`, or a step of a later release. */
+  readonly step: string;
+  /** The member that the step concerns. */
+  readonly memberId: string;
+  /** Empty when it is unknown or redacted. */
+  readonly name: string;
 }
 
 /**
@@ -75,9 +108,17 @@ export const probeTimeoutMs = 2000;
 export function redacted(report: ClusterReport): ClusterReport {
   const members = report.members.map(({ id, isLearner, probe }) => ({
     ...{ id, isLearner, name: "", peerUrls: [], clientUrls: [] },
-    probe: probe.kind === "failed" ? { ...probe, error: "" } : probe,
+    probe: redactedProbe(probe),
   }));
   return { ...report, isRedacted: true, members };
+}
+
+function redactedProbe(probe: Probe): Probe {
+  if (probe.kind === "failed") return { ...probe, error: "" };
+  if (probe.kind !== "responded" || probe.view?.autoMembership === undefined) return probe;
+  const { autoMembership } = probe.view;
+  const steps = autoMembership.steps.map((step) => ({ ...step, name: "" }));
+  return { ...probe, view: { ...probe.view, autoMembership: { ...autoMembership, steps } } };
 }
 
 /** Callers share a result while it is pending and for `ms` afterwards, so that requests cannot multiply the probes. */

@@ -302,6 +302,17 @@ export const families: readonly Family[] = [
   gauge("etcd_ts_repair_blocked", "1 while the damaged database needs an operator.", (m) => m.repair.blocked),
   counter("etcd_ts_repair_received_bytes_total", "Bytes of copies received.", (m) => m.repair.receivedBytes),
   counter("etcd_ts_repair_sent_bytes_total", "Bytes of copies sent to damaged members.", (m) => m.repair.sentBytes),
+  gauge(
+    "etcd_ts_auto_membership_cluster_size",
+    "Voters that --join is configured to keep; 0 without it.",
+    (m) => m.autoMembership.clusterSize,
+  ),
+  counters(
+    "etcd_ts_auto_membership_steps_total",
+    ["step"],
+    "Steps of automatic membership that this member took.",
+    (m) => m.autoMembership.steps,
+  ),
   counter("etcd_ts_scrubbed_bytes_total", "Bytes of rows checked in the background.", (m) => m.scrub.bytes),
   gauge(
     "etcd_ts_scrub_last_completed_timestamp_seconds",

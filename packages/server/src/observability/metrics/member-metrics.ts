@@ -149,6 +149,11 @@ export class MemberMetrics {
   checksumFailures = 0;
   /** `blocked` is 1 while no peer is able to send a copy. */
   readonly repair = { completed: 0, failures: 0, blocked: 0, receivedBytes: 0, sentBytes: 0 };
+  /** The size is 0 without `--join`. */
+  readonly autoMembership: { clusterSize: number; readonly steps: LabelledNumbers } = {
+    clusterSize: 0,
+    steps: new LabelledNumbers(),
+  };
   /** Of the background check of all rows. Unix time in seconds. */
   readonly scrub = { bytes: 0, lastCompletedSeconds: 0 };
   /** Of the backups that the member takes. Unix time in seconds; what the directory has. */

@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { completedFounding, nextFoundingStep } from "./founding.js";
+
+const waiting = (name, more = {}) => ({
+  ...{ kind: "waiting", url: `http://${name}:1`, id: name, name, peerUrls: [`http://${name}:1`] },
+  ...{ clusterSize: 2, isEmpty: true, settings: "same", ...more },
+});
+const founding = { initialCluster: "a=http://a:1,b=http://b:1", ids: ["a", "b"] };
+const [a, b] = [waiting("a", { agreed: founding }), waiting("b", { agreed: founding })];
+
+test("a founder agrees first, and founds once all have agreed to the same", () => {
+  expect(nextFoundingStep(waiting("a"), [waiting("a"), b])).toEqual({ kind: "agree", founding });
+  expect(nextFoundingStep(a, [a, waiting("b")]).kind).toBe("wait");
+  expect(nextFoundingStep(a, [a, b])).toEqual({ kind: "found", founding });
+});
+
+test("a founder that was wiped after it agreed makes all agree anew", () => {
+  const step = nextFoundingStep(a, [a, waiting("b", { id: "bb" })]);
+  expect(step).toMatchObject({ kind: "agree", founding: { ids: ["a", "bb"] } });
+});
+
+test.each([
+  [{ kind: "silent", error: "timeout" }, "does not respond: timeout"],
+  [{ kind: "unmanaged" }, "runs without --join"],
+  [{ kind: "starting" }, "belongs to a cluster"],
+  [{ isEmpty: false }, "holds the files of a former member"],
+  [{ settings: "other" }, "has other settings"],
+  [{ name: "a" }, "has the name of another founder"],
+  [{ peerUrls: ["http://c:1"] }, "does not have that URL"],
+  [{ peerUrls: ["http://a:1", "http://b:1"] }, "advertises a URL of another founder"],
+])("nobody founds beside a founder with %j", (change, reason) => {
+  expect(nextFoundingStep(a, [a, { ...b, ...change }]).reason).toContain(`founder http://b:1 ${reason}`);
+});
+
+test("only a listed founder founds, and only the disk that agreed follows a completed founding", () => {
+  expect(nextFoundingStep(waiting("c", { agreed: founding }), [a, b]).kind).toBe("wait");
+  const contacts = [{ kind: "starting", url: a.url, founding }];
+  expect(completedFounding(b, contacts)).toBe(founding);
+  expect(completedFounding(waiting("b", { id: "bb" }), contacts)).toBeUndefined();
+});

@@ -1,0 +1,73 @@
+/**
+ * `DATA_DIR/JOIN`: what a process has promised on its way into a cluster. A missing or unreadable file is safe, since
+ * the process then draws a new id, as if its disk had been wiped.
+ */
+
+import type { Disk } from "../env.js";
+import { replaceFile } from "../storage/backend/directory.js";
+import { textOf } from "./exchange.js";
+import { type Founding, foundingOf, isId, parseFields } from "./messages.js";
+
+const fileName = "JOIN";
+
+export interface AgreedRecord {
+  readonly kind: "agreed";
+  readonly id: string;
+  readonly founding: Founding;
+}
+
+/** Set before the member sends its first Raft message. From then on the record holds only together with its log. */
+interface Started {
+  readonly hasStarted: boolean;
+}
+
+export interface FoundedRecord extends Started {
+  readonly kind: "founded";
+  readonly founding: Founding;
+}
+
+export interface AdmittedRecord extends Started {
+  readonly kind: "admitted";
+  readonly id: string;
+  readonly clusterId: string;
+  /** The member table as `/members` gives it. */
+  readonly members: string;
+  /** The files of a former member are still to be moved. */
+  readonly mustSetAside: boolean;
+}
+
+/** The member was told that it has been removed, which the next start verifies. */
+export interface RemovedRecord {
+  readonly kind: "removed";
+  readonly id: string;
+  /** Peer URLs of the members that it knew. */
+  readonly contacts: readonly string[];
+}
+
+export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord;
+
+export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecord | undefined> {
+  const bytes = await disk.readFile(`${dataDir}/${fileName}`);
+  if (bytes === undefined) return undefined;
+  // A process that was killed may have renamed the file and not synced the directory.
+  await disk.syncDirectory(dataDir);
+  const fields = parseFields(textOf(bytes));
+  const { kind, id, clusterId, members, contacts } = fields;
+  const [founding, hasStarted] = [foundingOf(fields["founding"]), fields["hasStarted"] !== false];
+  if (kind === "founded" && founding !== undefined) return { kind, founding, hasStarted };
+  if (!isId(id)) return undefined;
+  if (kind === "agreed" && founding !== undefined) return { kind, id, founding };
+  if (kind === "removed" && Array.isArray(contacts)) return { kind, id, contacts: contacts.map(String) };
+  if (kind !== "admitted" || !isId(clusterId) || typeof members !== "string") return undefined;
+  return { kind, id, clusterId, members, hasStarted, mustSetAside: fields["mustSetAside"] === true };
+}
+
+export function writeRecord(disk: Disk, dataDir: string, record: JoinRecord): Promise<void> {
+  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return replaceFile(disk, dataDir, fileName, `${JSON.stringify(record).replace(/[^ -~]/g, escaped)}\n`);
+}
+
+export async function removeRecord(disk: Disk, dataDir: string): Promise<void> {
+  await disk.remove(`${dataDir}/${fileName}`);
+  await disk.syncDirectory(dataDir);
+}

@@ -1,0 +1,44 @@
+/** What a data directory holds, and moving a former member's files out of the way. */
+
+import { BootstrapError } from "../config/bootstrap-error.js";
+import type { MemberConfig } from "../config/member-config.js";
+import type { Disk } from "../env.js";
+import { Wal } from "../storage/wal/wal.js";
+
+type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
+
+/** `leftovers`: files of a member, but no write-ahead log. */
+export async function memberFiles(disk: Disk, { dataDir, walDir }: Directories): Promise<"log" | "leftovers" | "none"> {
+  if (await Wal.exists(disk, walDir ?? `${dataDir}/member/wal`)) return "log";
+  return (await disk.list(`${dataDir}/member`)).every((name) => name === "LOCK") ? "none" : "leftovers";
+}
+
+/**
+ * Moves the files to `DATA_DIR/set-aside`, and a separate log to `WAL_DIR.set-aside`, in place of any that were set
+ * aside earlier. It may be repeated after a crash. Returns the new data directory.
+ */
+export async function setAside(disk: Disk, { dataDir, walDir }: Directories): Promise<string> {
+  const [member, target] = [`${dataDir}/member`, `${dataDir}/set-aside`];
+  const hasFiles = (await disk.list(member)).length > 0;
+  if (hasFiles) await checkUnused(disk, dataDir);
+  if (walDir !== undefined) {
+    const log = walDir.replace(/\/+$/, "");
+    if ((await disk.list(log)).length > 0) {
+      await disk.remove(`${log}.set-aside`);
+      await disk.rename(log, `${log}.set-aside`);
+    }
+    await disk.syncDirectory(log.includes("/") ? log.slice(0, log.lastIndexOf("/")) || "/" : ".");
+  }
+  if (hasFiles) await disk.remove(target);
+  await disk.makeDirectory(target);
+  if (hasFiles) await disk.rename(member, `${target}/member`);
+  await disk.syncDirectory(target);
+  await disk.syncDirectory(dataDir);
+  return target;
+}
+
+async function checkUnused(disk: Disk, dataDir: string): Promise<void> {
+  const lock = await disk.lock(`${dataDir}/member/LOCK`);
+  if (lock === undefined) throw new BootstrapError(`data directory ${dataDir} is in use by another process`);
+  await lock.release();
+}

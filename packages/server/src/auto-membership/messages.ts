@@ -1,0 +1,136 @@
+/**
+ * The one request of automatic membership and its response, as JSON. Ids are hexadecimal. A request changes nothing by
+ * itself: the leader acts only on what it has fetched from the applicant's own address.
+ */
+
+import { clusterSizeMax } from "../config/join-settings.js";
+import { parseHexId } from "../peers/identity.js";
+
+export interface StatusRequest {
+  /** The sender asks to be added under this id. */
+  readonly applicant?: { readonly id: string; readonly url: string } | undefined;
+  /** The response says whether this id has been removed. */
+  readonly subjectId?: string | undefined;
+  /** From a leader to a founder that is not in its cluster: where to look before founding another. */
+  readonly leaderUrl?: string | undefined;
+}
+
+/** What all founders agree on. The ids are random, so no two foundings give the same cluster id or member ids. */
+export interface Founding {
+  /** In the form of `--initial-cluster`. */
+  readonly initialCluster: string;
+  /** The `id` of each founder's `WaitingStatus`. */
+  readonly ids: readonly string[];
+}
+
+/** A process that belongs to no cluster. */
+export interface WaitingStatus {
+  readonly kind: "waiting";
+  /** Random, and never used again once a log has been started with it. */
+  readonly id: string;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly clusterSize: number;
+  /** False when it holds the files of a former member. */
+  readonly isEmpty: boolean;
+  /** The settings that all founders must share, as text. */
+  readonly settings: string;
+  /** What it has durably agreed to. */
+  readonly agreed?: Founding | undefined;
+  /** Where a member has just responded to it. */
+  readonly memberUrl?: string | undefined;
+}
+
+/** A process that has founded a cluster or was admitted to one, and is opening its files. */
+export interface StartingStatus {
+  readonly kind: "starting";
+  readonly founding?: Founding | undefined;
+}
+
+export interface MemberStatus {
+  readonly kind: "member";
+  readonly id: string;
+  readonly clusterId: string;
+  readonly name: string;
+  readonly clusterSize: number;
+  readonly isQuarantined: boolean;
+  /** The member table as `/members` gives it. */
+  readonly members: string;
+  readonly isSubjectRemoved: boolean;
+  /** Set on a founder, for founders that are late. */
+  readonly founding?: Founding | undefined;
+}
+
+export type Status = WaitingStatus | StartingStatus | MemberStatus;
+
+/** The result of a request to one URL. `unmanaged`: an etcd without `--join` runs there. */
+export type Contact = { readonly url: string } & (
+  | Status
+  | { readonly kind: "unmanaged" }
+  | { readonly kind: "silent"; readonly error: string }
+);
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** The fields of a JSON object; none for any other text. */
+export function parseFields(text: string): Fields {
+  try {
+    return fieldsOf(JSON.parse(text));
+  } catch {
+    return {};
+  }
+}
+
+export function parseRequest(text: string): StatusRequest {
+  const { applicant, subjectId, leaderUrl } = parseFields(text);
+  const { id, url } = fieldsOf(applicant);
+  return {
+    applicant: isId(id) && typeof url === "string" ? { id, url } : undefined,
+    subjectId: isId(subjectId) ? subjectId : undefined,
+    leaderUrl: typeof leaderUrl === "string" ? leaderUrl : undefined,
+  };
+}
+
+/** Undefined for what is not a status. */
+export function parseStatus(text: string): Status | undefined {
+  const fields = parseFields(text);
+  const { kind, id, name, clusterSize } = fields;
+  const founding = foundingOf(fields["founding"]);
+  if (kind === "starting") return { kind, founding };
+  if (!isId(id) || typeof name !== "string" || !isClusterSize(clusterSize)) return undefined;
+  const { peerUrls, settings, clusterId, members } = fields;
+  if (kind === "waiting" && isTextList(peerUrls) && typeof settings === "string") {
+    const [isEmpty, agreed] = [fields["isEmpty"] === true, foundingOf(fields["agreed"])];
+    const memberUrl = typeof fields["memberUrl"] === "string" ? fields["memberUrl"] : undefined;
+    return { kind, id, name, peerUrls, clusterSize, isEmpty, settings, agreed, memberUrl };
+  }
+  if (kind !== "member" || !isId(clusterId) || typeof members !== "string") return undefined;
+  const [isQuarantined, isSubjectRemoved] = [fields["isQuarantined"] === true, fields["isSubjectRemoved"] === true];
+  return { kind, id, clusterId, name, clusterSize, isQuarantined, members, isSubjectRemoved, founding };
+}
+
+export function foundingOf(value: unknown): Founding | undefined {
+  const { initialCluster, ids } = fieldsOf(value);
+  return typeof initialCluster === "string" && isTextList(ids) ? { initialCluster, ids } : undefined;
+}
+
+export function isId(value: unknown): value is string {
+  return typeof value === "string" && (parseHexId(value) ?? 0n) !== 0n;
+}
+
+/** For a text that `isId` has accepted. */
+export function idOf(text: string): bigint {
+  return BigInt(`0x${text}`);
+}
+
+export function isClusterSize(value: unknown): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= clusterSizeMax;
+}
+
+function fieldsOf(value: unknown): Fields {
+  return typeof value === "object" && value !== null ? (value as Fields) : {};
+}
+
+function isTextList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === "string");
+}

@@ -1,0 +1,143 @@
+/**
+ * Runs on every member, and acts on the leader: it observes, plans one step, and carries it out as an ordinary
+ * configuration change, which members of any release can apply.
+ */
+
+import { addMemberChange, type ConfChange, promoteMemberChange, removeMemberChange } from "@etcd-ts/store";
+import type { Timer } from "../env.js";
+import type { Member } from "../member/member.js";
+import { hexId } from "../peers/identity.js";
+import { plainStatusOf, type Refusal } from "../refusal.js";
+import type { StatusRequest } from "./messages.js";
+import { Observer } from "./observer.js";
+import type { JoinParts } from "./parts.js";
+import { type Candidate, type ChangeKind, planStep } from "./plan.js";
+
+export class Reconciler {
+  readonly #parts: JoinParts;
+  readonly #member: Member;
+  #observer: Observer | undefined;
+  #waitingFor: string | undefined;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(parts: JoinParts, member: Member) {
+    this.#parts = parts;
+    this.#member = member;
+  }
+
+  /** Why the next step is held back; undefined when none is, or this member does not lead. */
+  get waitingFor(): string | undefined {
+    return this.#waitingFor;
+  }
+
+  start(): void {
+    if (this.#isStopped) return;
+    const { clock, logger } = this.#member;
+    this.#timer = clock.setTimer(this.#parts.intervalMs, () => {
+      this.#round()
+        .catch((error: unknown) =>
+          logger.log("error", "automatic membership: a round failed", { error: String(error) }),
+        )
+        .finally(() => this.start());
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  noteApplicant(applicant: NonNullable<StatusRequest["applicant"]>): void {
+    this.#observer?.noteApplicant(applicant);
+  }
+
+  async #round(): Promise<void> {
+    const member = this.#member;
+    const { size, exchange } = this.#parts;
+    await size.refresh();
+    member.metrics.autoMembership.clusterSize = size.value;
+    const term = this.#leadingTerm();
+    if (term === undefined) {
+      this.#observer = undefined;
+      return this.#wait(undefined);
+    }
+    const observer = this.#observer?.term === term ? this.#observer : new Observer(this.#parts, member, term);
+    this.#observer = observer;
+    const polledAt = member.clock.now();
+    await observer.poll();
+    const draft = planStep(observer.situation());
+    if (draft === undefined || draft.kind === "wait") return this.#wait(draft?.reason);
+    if (!(await this.#confirmTable())) return;
+    // The process may have been paused, so that its observations are old.
+    if (this.#leadingTerm() !== term || member.clock.now() - polledAt > 2 * exchange.timeoutMs) return;
+    const plan = planStep(observer.situation());
+    if (plan === undefined || plan.kind === "wait") return this.#wait(plan?.reason);
+    this.#wait(undefined);
+    if (plan.kind === "transfer-leadership") await new Promise((done) => member.moveLeader(plan.subject.id, done));
+    else await this.#change(plan.kind, plan.subject);
+  }
+
+  /** Undefined unless this member leads and is fit to change the cluster. */
+  #leadingTerm(): number | undefined {
+    const member = this.#member;
+    if (this.#isStopped || !member.isLeader || member.quarantine.isActive) return undefined;
+    const { hardState, leadTransferee } = member.raftStatus();
+    return leadTransferee === 0n ? hardState.term : undefined;
+  }
+
+  /** True when a quorum has confirmed this leader, and every earlier change in its log has been applied. */
+  async #confirmTable(): Promise<boolean> {
+    const member = this.#member;
+    if (this.#leadingTerm() === undefined) return false;
+    if ((await new Promise((done) => member.linearizableRead(done))) !== undefined) return false;
+    const own = member.raftStatus().progress.find(({ id }) => id === member.memberId);
+    if (own === undefined) return false;
+    return new Promise((done) => member.waitForIndex(own.next - 1, member.requestTimeoutMs, done));
+  }
+
+  async #change(step: ChangeKind, subject: Candidate): Promise<void> {
+    const { logger } = this.#member;
+    const fields = { step, "member-id": hexId(subject.id), name: subject.name, "peer-urls": subject.peerUrls };
+    logger.log("info", "automatic membership: proposing a step", fields);
+    const refusal = await this.#propose(changeFor(step, subject));
+    if (refusal === undefined) return this.#parts.steps.record(step, subject);
+    const error = plainStatusOf(refusal).message;
+    logger.log("warn", "automatic membership: a step was not confirmed", { ...fields, error });
+  }
+
+  /** A change that still waits is withdrawn when the leader changes, since it must not be forwarded to the next one. */
+  async #propose(change: ConfChange): Promise<Refusal | undefined> {
+    const member = this.#member;
+    let end: (refusal: Refusal | undefined) => void = () => {};
+    const ended = new Promise<Refusal | undefined>((resolve) => {
+      end = resolve;
+    });
+    const withdraw = member.proposeConfChange(change, (outcome) =>
+      end(outcome.kind === "refused" ? outcome.reason : undefined),
+    );
+    const giveUp = (refusal: Refusal): void => {
+      withdraw();
+      end(refusal);
+    };
+    const timer = member.clock.setTimer(member.requestTimeoutMs, () => giveUp("timeout"));
+    const stopListening = member.onLeaderChange(() => giveUp("leaderChanged"));
+    const refusal = await ended;
+    timer.cancel();
+    stopListening();
+    return refusal;
+  }
+
+  #wait(reason: string | undefined): void {
+    if (reason !== undefined && reason !== this.#waitingFor) {
+      this.#member.logger.log("info", "automatic membership: the next step has to wait", { reason });
+    }
+    this.#waitingFor = reason;
+  }
+}
+
+function changeFor(step: ChangeKind, { id, peerUrls }: Candidate): ConfChange {
+  if (step === "promote") return promoteMemberChange(id);
+  if (step !== "add-learner") return removeMemberChange(id);
+  return addMemberChange({ id, peerUrls: peerUrls.toSorted(), isLearner: true, name: "", clientUrls: [] });
+}

@@ -1,0 +1,55 @@
+/**
+ * The peer port of a process that may have to serve it before it has a member. The listeners stay open when the member
+ * takes over, so that connections made earlier reach the member too.
+ */
+
+import type { Listener, Network, ServedRequest } from "../env.js";
+import { joinPath } from "./exchange.js";
+
+type Handler = (request: ServedRequest) => void;
+
+export class SharedPeerPort {
+  /** The network to give to the member. */
+  readonly network: Network;
+  readonly #underlying: Network;
+  readonly #serveJoin: Handler;
+  readonly #listeners = new Map<string, Listener>();
+  #serveMember: Handler | undefined;
+
+  constructor(underlying: Network, serveJoin: Handler) {
+    this.#underlying = underlying;
+    this.#serveJoin = serveJoin;
+    this.network = {
+      post: (request) => underlying.post(request),
+      openStream: (request) => underlying.openStream(request),
+      serve: async (url, handler) => {
+        this.#serveMember = handler;
+        await this.listen(url);
+        return { close: () => this.#close(url) };
+      },
+    };
+  }
+
+  /** Does nothing for a URL that is served already. */
+  async listen(url: string): Promise<void> {
+    if (this.#listeners.has(url)) return;
+    this.#listeners.set(url, await this.#underlying.serve(url, (request) => this.#serve(request)));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#listeners.keys()].map((url) => this.#close(url)));
+  }
+
+  async #close(url: string): Promise<void> {
+    const listener = this.#listeners.get(url);
+    this.#listeners.delete(url);
+    await listener?.close();
+  }
+
+  #serve(request: ServedRequest): void {
+    if (request.target === joinPath) this.#serveJoin(request);
+    else if (this.#serveMember !== undefined) this.#serveMember(request);
+    else
+      request.respond(503, { "content-type": "text/plain; charset=utf-8", connection: "close" }, "not a member yet\n");
+  }
+}
