@@ -6,14 +6,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../ports.js";
 import { foreignPrograms, repository } from "../repository.js";
-import { earlierBuild } from "./earlier-build.js";
+import { type Release, releaseDirectory } from "./earlier-build.js";
 
-/** Go etcd of the line before is there after `tests/interop/build.sh 3.6`, an earlier build of ours after `buildEarlier`. */
-export type Kind = "ours" | "earlier" | "go" | "go3.6";
+/** Go etcd of the line before is there after `tests/interop/build.sh 3.6`, an earlier release after `buildRelease`. */
+export type Kind = "ours" | Release | "go" | "go3.6";
 
 const programs: Readonly<Record<Kind, readonly [string, ...string[]]>> = {
   ours: [process.execPath, join(repository, "bin/etcd")],
-  earlier: [process.execPath, join(earlierBuild, "bin/etcd")],
+  "004d604": [process.execPath, join(releaseDirectory("004d604"), "bin/etcd")],
+  b0a6836: [process.execPath, join(releaseDirectory("b0a6836"), "bin/etcd")],
   go: [join(foreignPrograms, "server")],
   "go3.6": [join(foreignPrograms, "etcd-3.6")],
 };

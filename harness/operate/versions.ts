@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { Load } from "../cluster/load.js";
 import { repository } from "../repository.js";
-import { buildEarlier } from "./earlier-build.js";
+import { buildRelease, type Release } from "./earlier-build.js";
 import { etcdctl } from "./listening.js";
 import { ourTool } from "./our-tool.js";
 import { type Kind, Program } from "./program.js";
@@ -71,18 +71,20 @@ async function downAndUp(kind: Kind): Promise<string> {
   return seen.join(", ");
 }
 
-/** Whether the earlier build refuses the migrated directory of a stopped member, and leaves its files. */
-async function refusesOurData(member: Program, cluster: Record<string, string>): Promise<boolean> {
+const refusals: Readonly<Record<Release, RegExp>> = { "004d604": /CURRENT/, b0a6836: /written by a newer build/ };
+
+/** Whether the release refuses the migrated directory of a stopped member, and leaves its files. */
+async function refusesOurData(release: Release, member: Program, cluster: Record<string, string>): Promise<boolean> {
   const files = (): string => readdirSync(member.dataDirectory, { recursive: true }).sort().join();
   const before = files();
-  const end = await member.start(cluster, { as: "earlier" }).ended();
-  return end === "exit 1" && member.reason.includes("written by a newer build") && files() === before;
+  const end = await member.start(cluster, { as: release }).ended();
+  return end === "exit 1" && refusals[release].test(member.reason) && files() === before;
 }
 
-/** An earlier build is replaced by this one and comes back, member by member, while clients write through all of them. */
-async function builtApart(): Promise<string> {
-  buildEarlier();
-  const members = await Promise.all(["m1", "m2", "m3"].map((name) => Program.place("earlier", name)));
+/** A release is replaced by this build and comes back, member by member, while clients write through all of them. */
+async function upgradeAndBack(release: Release): Promise<string> {
+  buildRelease(release);
+  const members = await Promise.all(["m1", "m2", "m3"].map((name) => Program.place(release, name)));
   const cluster = { "initial-cluster": members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",") };
   for (const member of members) member.start(cluster);
   for (const member of members) await member.ready();
@@ -93,12 +95,13 @@ async function builtApart(): Promise<string> {
   load.start();
   const seen: string[] = [];
   try {
-    for (const as of ["ours", "earlier"] as const) {
+    for (const as of ["ours", release] as const) {
       for (const member of members) {
         await member.stop();
-        if (as === "earlier") {
-          if (!(await refusesOurData(member, cluster))) return `${member.name} was not refused: ${member.reason}`;
-          // The earlier build imports Go etcd's format.
+        if (as === release) {
+          if (!(await refusesOurData(release, member, cluster)))
+            return `${member.name} was not refused: ${member.reason}`;
+          // The release imports Go etcd's format.
           execFileSync(join(repository, "bin/etcdutl"), ["convert", "--data-dir", member.dataDirectory]);
         }
         if (!(await member.start(cluster, { as }).ready())) return `${member.name} as ${as}: ${member.reason}`;
@@ -143,12 +146,12 @@ async function newerData(): Promise<string> {
 }
 
 export const versionRows: readonly Row[] = [
-  {
-    name: "an earlier build, this one, and back, under load",
-    observe: builtApart,
-    expected: "ours: replaced, earlier: replaced, nothing is lost, all hold the same",
+  ...(["004d604", "b0a6836"] as const).map((release) => ({
+    name: `release ${release}, this build, and back, under load`,
+    observe: () => upgradeAndBack(release),
+    expected: `ours: replaced, ${release}: replaced, nothing is lost, all hold the same`,
     isOurs: true,
-  },
+  })),
   {
     name: "data of a newer build",
     observe: newerData,
