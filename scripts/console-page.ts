@@ -17,7 +17,7 @@ const fonts = {
     "@fontsource-variable/atkinson-hyperlegible-mono/files/atkinson-hyperlegible-mono-latin-wght-normal.woff2",
 };
 /** What goes out with the page and is not ours. */
-const notice = `/*! Holds Preact (MIT, (c) 2015-present Jason Miller) and jsonc-parser (MIT, (c) Microsoft). Fonts: Atkinson Hyperlegible (OFL-1.1, Braille Institute). */`;
+const notice = `/*! Holds Preact (MIT, (c) 2015-present Jason Miller). Fonts: Atkinson Hyperlegible (OFL-1.1, Braille Institute). */`;
 
 /**
  * Each is complete in itself and keeps the names of its exports, so that a page that was opened before an upgrade can
@@ -25,6 +25,7 @@ const notice = `/*! Holds Preact (MIT, (c) 2015-present Jason Miller) and jsonc-
  */
 const onDemand = {
   "code-editor.js": "/*! Holds CodeMirror and Lezer (MIT, (c) Marijn Haverbeke and others). */",
+  "readers.js": "/*! Holds jsonc-parser (MIT, (c) Microsoft). */",
   "yaml.js": "/*! Holds yaml (ISC, (c) Eemeli Aro). */",
 };
 

@@ -24,6 +24,7 @@ const pages = {
   leases: "#/leases",
   cluster: "#/cluster",
   load: "#/load",
+  quotas: "#/load",
   access: "#/access",
 } as const;
 /** What is there once a page has loaded. */
@@ -34,7 +35,8 @@ const pageContent = {
   live: ".beating",
   leases: ".table",
   cluster: ".chart",
-  load: ".quotas .table",
+  load: ".load-tables .table",
+  quotas: ".quotas .table",
   access: ".table",
 } as const;
 const sizes = { "": { width: 1440, height: 900 }, "-narrow": { width: 360, height: 740 } } as const;
@@ -91,7 +93,8 @@ async function takePictures(browser: Browser, origin: string, etcd: Etcd): Promi
       for (const [name, address] of Object.entries(pages)) {
         const page = await context.newPage();
         await page.goto(`${origin}/console/${address}`);
-        if (name === "load") await use(etcd, 0.05);
+        if (name === "load") await use(etcd, 0.06);
+        if (name === "quotas") await page.getByRole("button", { name: "Quotas" }).click();
         await page
           .locator(pageContent[name as keyof typeof pages])
           .first()

@@ -82,7 +82,10 @@ test("a member of Go etcd is looked after as well, through `etcd console`", asyn
   expect(await desk.other.keyspace("").get("/app/level")).toBeUndefined();
 
   await page.getByRole("link", { name: "Load" }).click();
-  await page.getByText("This member is Go etcd or an older release.").waitFor();
+  for (const name of ["Requests", "Quotas"]) {
+    await page.getByRole("button", { name }).click();
+    await page.getByText("This member is Go etcd or an older release.").waitFor();
+  }
 
   await page.getByRole("link", { name: "Live" }).click();
   await page.getByText("No changes so far").waitFor();

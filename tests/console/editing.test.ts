@@ -68,7 +68,7 @@ test("the editor is loaded on demand, highlights, and names the line of a syntax
   await click("Review change");
   await write();
   expect(await values("app.json")).toEqual({ "app.json": '{\r\n  "a": 1\r\n  ,"b": 2\r\n}' });
-  expect(await page.evaluate(scripts)).toEqual(["console.js", "code-editor.js"]);
+  expect(await page.evaluate(scripts)).toEqual(["console.js", "code-editor.js", "readers.js"]);
 });
 
 test("after a conflict the other change is shown, and both changes and the new lease are kept", async () => {
@@ -104,6 +104,8 @@ test("an uploaded file is stored byte for byte, and is listed with its size", as
   await open("folder", "files/");
   await page.getByRole("row", { name: "a.bin binary 4 B" }).waitFor();
   await page.getByRole("row", { name: "b.txt a b c 10 B" }).waitFor();
+  await put("files/a.bin", "changed");
+  await page.getByRole("row", { name: "a.bin changed 7 B" }).waitFor();
 });
 
 async function preview(action: string, name: string) {

@@ -42,6 +42,7 @@ test("a busy prefix and its slowest requests are listed", async () => {
 
 test("a quota is added, enforced, changed unless another client was faster, and deleted", async () => {
   const { kv, quota } = desk.other.client;
+  await click("Quotas");
   await click("Add a quota");
   await page.getByLabel("Name", { exact: true }).fill("team");
   await page.getByLabel("Prefix; empty").fill("/busy/");

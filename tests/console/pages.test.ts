@@ -34,7 +34,7 @@ const pages: readonly (readonly [address: string, isDrawn: (page: Page) => Promi
   ["#/live/", (page) => page.getByText("No changes so far").waitFor()],
   ["#/leases", (page) => page.getByText("/services/web").waitFor()],
   ["#/cluster", (page) => page.getByRole("heading", { name: "The cluster is healthy" }).waitFor()],
-  ["#/load", (page) => page.getByRole("button", { name: "Add a quota" }).waitFor()],
+  ["#/load", (page) => page.getByText("Busiest prefixes").waitFor()],
   ["#/access", (page) => page.getByRole("button", { name: "Add a user" }).waitFor()],
 ];
 

@@ -33,6 +33,8 @@ export const theme: Extension = EditorView.theme({
   ".cm-searchMatch-selected": { outline: "1px solid var(--then)" },
   ".cm-panels": { borderColor: "var(--line)", background: "var(--sunken)", color: "var(--ink)" },
   ".cm-panel.cm-search [name=close]": { color: "var(--ink)" },
+  // It selects all matches, and this editor has only one selection.
+  ".cm-search [name=select]": { display: "none" },
   ".cm-textfield": control,
   ".cm-button": control,
   ".cm-button:active": control,

@@ -1,6 +1,5 @@
 /** Which syntax a value is edited in, and its first syntax error. An error is a warning only: etcd stores any bytes. */
 
-import { visit } from "jsonc-parser";
 import type { ByteText } from "../basics/bytes.js";
 import { isJson } from "../values/json-text.js";
 import { withLineFeeds } from "../values/text-edit.js";
@@ -32,32 +31,19 @@ export function guessSyntax(key: ByteText, text: string): Syntax {
   return isYaml(text) ? "yaml" : "text";
 }
 
-/** Undefined when there is none. Rejects if the YAML parser cannot be loaded. */
+/** Undefined when there is none. Rejects if the parser cannot be loaded. */
 export async function findProblem(exact: string, syntax: Syntax): Promise<SyntaxProblem | undefined> {
   const text = withLineFeeds(exact);
   if (syntax === "text" || text.trim() === "") return undefined;
   if (syntax === "json") {
     const json = text.replace(/^\ufeff/, " ");
-    return isJson(json) ? undefined : problemAt(text, jsonErrorOffset(json), undefined);
+    if (isJson(json)) return undefined;
+    const { jsonErrorOffset } = await import("../on-demand/readers.js");
+    return problemAt(text, jsonErrorOffset(json), undefined);
   }
   const { parseAllDocuments } = await import("../on-demand/yaml.js");
   const [error] = parseAllDocuments(text, { prettyErrors: false }).flatMap(({ errors }) => errors);
   return error && problemAt(text, error.pos[0], error.message);
-}
-
-/** Browsers do not agree on whether and how `JSON.parse` names the position. */
-function jsonErrorOffset(json: string): number {
-  let first: number | undefined;
-  const onError = (_: unknown, offset: number): void => {
-    first ??= offset;
-  };
-  try {
-    visit(json, { onError }, { disallowComments: true });
-  } catch (error) {
-    // Thousands of nested brackets overflow the stack.
-    if (!(error instanceof RangeError)) throw error;
-  }
-  return first ?? json.length;
 }
 
 function problemAt(text: string, offset: number, detail: string | undefined): SyntaxProblem {

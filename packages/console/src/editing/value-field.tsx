@@ -30,7 +30,7 @@ export function ValueField(props: ValueFieldProps): JSX.Element {
   const errorLine = check.kind === "invalid" ? check.problem.line : undefined;
   const settings = { text, syntax, errorLine, label: words.value, phrases: words.editorPhrases };
   useEffect(() => {
-    if (takesFocus && module !== undefined) editor.current?.focusAt(0);
+    if (takesFocus && module !== undefined) editor.current?.focusAt(text.startsWith("\ufeff") ? 1 : 0);
   }, [module]);
   return (
     <div class="field value-field" hidden={isHidden}>

@@ -1,10 +1,10 @@
 /** One page of a folder's table: its subfolders, and its keys with their sizes and the beginnings of their values. */
 
-import { after, type ByteText, toBytes } from "../basics/bytes.js";
+import { after, type ByteText } from "../basics/bytes.js";
 import { allKeys, intersect, type KeyRange } from "../basics/ranges.js";
 import type { KeyValue } from "../gateway/api.js";
 import { isKubernetes } from "../values/kubernetes.js";
-import { editableText } from "../values/text-edit.js";
+import { previewOf } from "../values/preview.js";
 import { type Ask, type Child, scanFolder } from "./folder-scan.js";
 
 export type FolderRow = { readonly kind: "folder"; readonly prefix: ByteText } | KeyRow;
@@ -35,7 +35,6 @@ const pageRows = 25;
 /** etcd gives a value's size only with the value. A page ends early when it has read this much. */
 const pageBytesMax = 8 * 1024 * 1024;
 const keysPerRequest = 5;
-const previewLength = 200;
 
 export async function readFolderPage(ask: Ask, query: FolderQuery, from: ByteText): Promise<FolderPage> {
   const children = await listChildren(ask, query, from);
@@ -84,10 +83,7 @@ function nameOf(child: Child): ByteText {
 }
 
 function keyRow({ key, value, lease, modRevision }: KeyValue): KeyRow {
-  const isText = editableText(value) !== undefined;
-  const content = isText ? "text" : isKubernetes(value) ? "kubernetes" : "binary";
-  // Decoding makes a new string, where a slice would keep the whole value in memory. `stream` drops half a character.
-  const head = new TextDecoder().decode(toBytes(isText ? value.slice(0, previewLength) : ""), { stream: true });
-  const preview = head.replace(/\s+/g, " ") + (isText && value.length > previewLength ? "…" : "");
-  return { kind: "key", key, lease, modRevision, sizeBytes: value.length, content, preview };
+  const preview = previewOf(value);
+  const content = preview !== undefined ? "text" : isKubernetes(value) ? "kubernetes" : "binary";
+  return { kind: "key", key, lease, modRevision, sizeBytes: value.length, content, preview: preview ?? "" };
 }

@@ -1,7 +1,7 @@
 /** What lies directly in a folder, with values and sizes. */
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { readableIn } from "../access/rights.js";
 import { type ByteText, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
@@ -19,9 +19,13 @@ export interface FolderTableProps {
   readonly prefix: ByteText;
   readonly separator: ByteText;
   readonly at: number | undefined;
+  /** The table is read again when this changes, unless it has several pages or large values. */
+  readonly revision: number;
 }
 
-export function FolderTable({ prefix, separator, at }: FolderTableProps): JSX.Element {
+const liveBytesMax = 256 * 1024;
+
+export function FolderTable({ prefix, separator, at, revision }: FolderTableProps): JSX.Element {
   const words = useWords();
   const { api, session } = useConsole();
   const rights = useCell(session.rights);
@@ -35,6 +39,10 @@ export function FolderTable({ prefix, separator, at }: FolderTableProps): JSX.El
     [api, rights, from],
   );
   const { rows = earlier, next } = value ?? {};
+  useEffect(() => {
+    const bytes = rows.reduce((sum, row) => sum + (row.kind === "key" ? row.sizeBytes : 0), 0);
+    if (!isWaiting && earlier.length === 0 && bytes <= liveBytesMax) again();
+  }, [revision]);
   return (
     <section class="folder-table">
       <h2>{words.folderContents}</h2>
@@ -49,14 +57,14 @@ export function FolderTable({ prefix, separator, at }: FolderTableProps): JSX.El
       {isWaiting && value === undefined && <p class="quiet-text">{words.loading}</p>}
       {next !== undefined && (
         <button type="button" class="button" onClick={() => setStart({ earlier: rows, from: next })}>
-          {isWaiting ? words.loading : words.showMore}
+          {from === next ? words.loading : words.showMore}
         </button>
       )}
     </section>
   );
 }
 
-function Row({ row, prefix, at }: { readonly row: FolderRow } & Omit<FolderTableProps, "separator">): JSX.Element {
+function Row({ row, prefix, at }: { readonly row: FolderRow } & Pick<FolderTableProps, "prefix" | "at">): JSX.Element {
   const words = useWords();
   const language = useCell(useConsole().preferences.language);
   if (row.kind === "folder") {

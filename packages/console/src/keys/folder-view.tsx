@@ -1,7 +1,7 @@
 /** A folder: how much is in it, what changed last, and what can be done with all of it. */
 
 import { Fragment, type JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { mayWrite, readableIn } from "../access/rights.js";
 import { type ByteText, showKey } from "../basics/bytes.js";
 import { useCell } from "../basics/cell.js";
@@ -21,6 +21,7 @@ import { EmptyCluster } from "./empty-cluster.js";
 import { FolderTable } from "./folder-table.js";
 import { KeyPath } from "./key-path.js";
 import { recentChanges } from "./recent-changes.js";
+import { useThrottledRevision } from "./use-throttled-revision.js";
 
 export interface FolderViewProps {
   readonly prefix: ByteText;
@@ -28,6 +29,9 @@ export interface FolderViewProps {
 }
 
 type Task = "delete" | "export" | "import" | "restore" | "copy" | "rename";
+
+/** Smaller folders are read again when the cluster has changed. */
+const liveKeysMax = 1000;
 
 export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const words = useWords();
@@ -37,11 +41,16 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const separator = useCell(preferences.separator);
   const [task, setTask] = useState<Task>();
   const [round, setRound] = useState(0);
-  // Counting costs a large cluster time: it is done once, and again after something was done here.
+  // Counting a large folder is expensive, so that is done once, and again only after something was done here.
   const count = useAnswer(
     (signal) => api.count(readableIn(rights, prefixRange(prefix)), at, signal),
     [api, prefix, at, rights],
   );
+  const isLive = at === undefined && task === undefined && count.value !== undefined && count.value <= liveKeysMax;
+  const revision = useThrottledRevision(isLive);
+  useEffect(() => {
+    if (isLive) count.again();
+  }, [revision]);
   const close = (): void => {
     setTask(undefined);
     count.again();
@@ -70,8 +79,8 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
       <FolderActions prefix={prefix} at={at} onTask={setTask} />
       {count.value !== undefined && count.value > 0 && (
         <Fragment key={`${round} ${at} ${separator}`}>
-          <FolderTable prefix={prefix} separator={separator} at={at} />
-          <Recent prefix={prefix} at={at} count={count.value} />
+          <FolderTable prefix={prefix} separator={separator} at={at} revision={revision} />
+          <Recent prefix={prefix} at={at} count={count.value} revision={revision} />
         </Fragment>
       )}
       {task === "restore" && at !== undefined && <RestoreDialog prefix={prefix} revision={at} onClose={close} />}
@@ -140,12 +149,14 @@ function FolderActions({ prefix, at, onTask }: FolderActionsProps): JSX.Element 
 
 interface RecentProps extends FolderViewProps {
   readonly count: number;
+  /** It is read again when this changes. */
+  readonly revision: number;
 }
 
 /** Sorting by revision makes a member read all that is in the folder. */
 const sortedMax = 10_000;
 
-function Recent({ prefix, at, count }: RecentProps): JSX.Element | null {
+function Recent({ prefix, at, count, revision: seenRevision }: RecentProps): JSX.Element | null {
   const words = useWords();
   const { api, preferences, session } = useConsole();
   const language = useCell(preferences.language);
@@ -153,7 +164,7 @@ function Recent({ prefix, at, count }: RecentProps): JSX.Element | null {
   const isAsked = count <= sortedMax;
   const recent = useAnswer(
     async (signal) => (isAsked ? await recentChanges(api, readableIn(rights, prefixRange(prefix)), at, signal) : []),
-    [api, prefix, at, isAsked, rights],
+    [api, prefix, at, isAsked, rights, seenRevision],
   );
   if (recent.value === undefined || recent.value.length === 0) return null;
   const when = (modRevision: number, version: number): string => {

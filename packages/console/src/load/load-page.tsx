@@ -6,28 +6,46 @@ import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
 import { consoleOf } from "../cluster/member-list.js";
 import { useConsole, useWords } from "../context.js";
-import { Code, isCode } from "../gateway/gateway.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { addressOf } from "../place.js";
 import { QuotasSection } from "./quotas-section.js";
-import { measurementMs, measureTop, rowsMax, type Top } from "./top.js";
+import { isNotOffered, measurementMs, measureTop, rowsMax, type Top } from "./top.js";
 import { TopTables } from "./top-tables.js";
 import { usePolled } from "./use-polled.js";
 
 export function LoadPage(): JSX.Element {
   const words = useWords();
   const { isRoot } = useCell(useConsole().session.rights);
+  // The tables of requests change their height with every measurement, so the quotas have a view of their own.
+  const [view, setView] = useState<"requests" | "quotas">("requests");
   return (
     <main class="load page" id="main">
-      <h1>{words.load}</h1>
-      {isRoot ? <Load /> : <Notice kind="plain">{words.loadNeedsRoot}</Notice>}
+      <div class="actions">
+        <h1>{words.load}</h1>
+        {isRoot && (
+          <fieldset class="choices" aria-label={words.showAs}>
+            {(["requests", "quotas"] as const).map((each) => (
+              <button type="button" key={each} aria-pressed={each === view} onClick={() => setView(each)}>
+                {words.loadViews[each]}
+              </button>
+            ))}
+          </fieldset>
+        )}
+      </div>
+      {!isRoot ? (
+        <Notice kind="plain">{words.loadNeedsRoot}</Notice>
+      ) : view === "requests" ? (
+        <Requests />
+      ) : (
+        <QuotasSection />
+      )}
     </main>
   );
 }
 
 const depths = [1, 2, 3, 4, 5, 6];
 
-function Load(): JSX.Element {
+function Requests(): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
   const [depth, setDepth] = useState(2);
@@ -42,9 +60,7 @@ function Load(): JSX.Element {
     { pauseMs: 0, isPaused },
     [api, depth],
   );
-  if (isCode(error, Code.notFound) || isCode(error, Code.unimplemented)) {
-    return <Notice kind="plain">{words.loadNotOffered}</Notice>;
-  }
+  if (isNotOffered(error)) return <Notice kind="plain">{words.loadNotOffered}</Notice>;
   return (
     <>
       <Scope />
@@ -64,7 +80,6 @@ function Load(): JSX.Element {
       {error !== undefined && <Failure error={error} />}
       {error === undefined &&
         (top === undefined ? <p class="quiet-text">{words.measuring}</p> : <TopTables top={top} />)}
-      {(top ?? error) !== undefined && <QuotasSection />}
     </>
   );
 }

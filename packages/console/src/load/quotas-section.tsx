@@ -21,6 +21,7 @@ import {
   roundedSize,
   subjectOf,
 } from "./quotas.js";
+import { isNotOffered } from "./top.js";
 import { usePolled } from "./use-polled.js";
 
 type Task = { readonly kind: "edit"; readonly quota?: Quota } | { readonly kind: "delete"; readonly quota: Quota };
@@ -38,9 +39,9 @@ export function QuotasSection(): JSX.Element {
   const others = (cluster?.members ?? []).filter(({ probe }) => probe.kind === "responded" && probe.view === undefined);
   const close = (): void => setTask(undefined);
   const { columns } = words.quotaTable;
+  if (isNotOffered(error)) return <Notice kind="plain">{words.loadNotOffered}</Notice>;
   return (
-    <section class="quotas" aria-label={words.quotas}>
-      <h2>{words.quotas}</h2>
+    <section class="quotas" aria-label={words.loadViews.quotas}>
       {others.length > 0 && <Notice kind="past">{words.quotasNotEnforced(others.map(nameOf).join(", "))}</Notice>}
       {error !== undefined && <Failure error={error} />}
       {quotas?.length === 0 && <p class="quiet-text">{words.noQuotas}</p>}

@@ -2,6 +2,7 @@
 
 import type { ByteText } from "../basics/bytes.js";
 import type { Api } from "../gateway/api.js";
+import { Code, isCode } from "../gateway/gateway.js";
 
 /** All are per second. */
 export interface Traffic {
@@ -79,6 +80,11 @@ export async function measureTop(api: Api, depth: number, signal: AbortSignal): 
       queuedBytes: numberIn(row, "queued_bytes"),
     })),
   };
+}
+
+/** The member has no Load service: it is Go etcd or an older release. */
+export function isNotOffered(error: unknown): boolean {
+  return isCode(error, Code.notFound) || isCode(error, Code.unimplemented);
 }
 
 function numberIn(row: Wire, field: string): number {

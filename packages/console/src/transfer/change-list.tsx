@@ -1,12 +1,13 @@
 /** The keys that an import or a restore would change. Each opens to show its difference. */
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { type ByteText, showKey } from "../basics/bytes.js";
 import { formatId } from "../basics/format.js";
 import { useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { DiffView } from "../values/diff-view.js";
+import { previewOf } from "../values/preview.js";
 import type { EntryLease } from "./key-file.js";
 
 export interface ListedChange {
@@ -43,12 +44,14 @@ function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
   const words = useWords();
   const [isOpen, setOpen] = useState(false);
   const kind = changeKind(change);
+  const preview = useMemo(() => previewOf(value ?? ""), [value]);
   return (
     <li>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
         <summary>
           <span class={kind}>{words.changeKinds[kind]}</span>
           <span class="mono">{showKey(key)}</span>
+          <span class="value-preview mono quiet-text">{preview}</span>
           {lease !== undefined && <span class="hint">{`${words.lease} ${formatId(lease.id)}`}</span>}
         </summary>
         {isOpen && <DiffView before={current?.value} after={value} />}

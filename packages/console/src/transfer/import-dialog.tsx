@@ -11,10 +11,11 @@ import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { useAction } from "../parts/use-action.js";
 import type { Words } from "../words.js";
-import { ImportError } from "./import-error.js";
+import { ImportError, isImportError } from "./import-error.js";
+import { fileBytesMax, type ImportFormat, importFormats } from "./import-formats.js";
 import { entriesToWrite, type MissingLeasePolicy, type Planned, planImport, writeImport } from "./import-keys.js";
 import { ImportPlan } from "./import-plan.js";
-import { fileBytesMax, type ImportFormat, importFormats, type ReadImport, readImport } from "./read-import.js";
+import type { ReadImport } from "./read-import.js";
 
 interface Choices {
   readonly file: File | undefined;
@@ -55,7 +56,7 @@ export function ImportDialog({ prefix, onClose }: ImportDialogProps): JSX.Elemen
       {progress === undefined && <Fields choices={choices} format={plan?.file.format} onChange={setChoices} />}
       {preview.kind === "reading" && <p class="quiet-text">{words.loading}</p>}
       {preview.kind === "failed" &&
-        (preview.error instanceof ImportError ? (
+        (isImportError(preview.error) ? (
           <Notice kind="bad">{refusalText(preview.error, words)}</Notice>
         ) : (
           <Failure error={preview.error} retry={() => setChoices({ ...choices })} />
@@ -98,6 +99,7 @@ function usePreview(choices: Choices): Preview {
       const bytes = new Uint8Array(await chosen.arrayBuffer());
       const separator = preferences.separator.value;
       const destination = { prefix: asFolder(parseKey(choices.prefix), separator), separator: separator || "/" };
+      const { readImport } = await import("../on-demand/readers.js");
       const file = await readImport({ name: chosen.name, bytes }, format, destination);
       return { kind: "plan", file, planned: await planImport(api, file.entries, signal) };
     };

@@ -39,3 +39,8 @@ export class ImportError extends Error {
     this.line = line;
   }
 }
+
+/** The readers are a module of their own, with their own copy of the class. */
+export function isImportError(error: unknown): error is ImportError {
+  return error instanceof Error && error.name === "ImportError";
+}

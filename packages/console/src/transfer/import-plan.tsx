@@ -8,10 +8,10 @@ import { useConsole, useWords } from "../context.js";
 import { Notice } from "../parts/notice.js";
 import { ChangeList } from "./change-list.js";
 import { entriesToWrite, type MissingLeasePolicy, type Planned } from "./import-keys.js";
-import type { KeyFile } from "./read-key-file.js";
+import type { ReadImport } from "./read-import.js";
 
 export interface ImportPlanProps {
-  readonly file: KeyFile;
+  readonly file: ReadImport;
   readonly planned: readonly Planned[];
   readonly policy: MissingLeasePolicy;
   readonly onPolicy: (policy: MissingLeasePolicy) => void;
@@ -36,7 +36,11 @@ export function ImportPlan(props: ImportPlanProps): JSX.Element {
         {skipped > 0 && ` ${words.importSkipped(number(skipped))}`}
       </p>
       {file.isPartial && <Notice kind="past">{words.importPartial}</Notice>}
-      {file.jsonValueCount > 0 && <Notice kind="plain">{words.importJsonValues(file.jsonValueCount)}</Notice>}
+      {file.jsonValueCount > 0 && (
+        <Notice kind="plain">
+          {(file.format === "keys" ? words.importJsonValues : words.importLists)(file.jsonValueCount)}
+        </Notice>
+      )}
       <MissingLeases {...props} />
       <ChangeList changes={written} />
     </>

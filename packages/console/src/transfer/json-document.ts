@@ -1,6 +1,6 @@
 /** A JSON file as a syntax tree, which keeps the source text of numbers and the line of every node. */
 
-import { type Node, type ParseError, parseTree } from "jsonc-parser";
+import { type Node, type ParseError, parseTree, visit } from "jsonc-parser";
 import { type ByteText, encodeText } from "../basics/bytes.js";
 import { lineAt } from "./file-text.js";
 import { ImportError, type ImportProblem } from "./import-error.js";
@@ -71,4 +71,19 @@ export class JsonDocument {
     if (node.type !== "string") throw this.error({ kind: "notString", field }, node);
     return String(node.value);
   }
+}
+
+/** Browsers do not agree on whether and how `JSON.parse` names the position. */
+export function jsonErrorOffset(json: string): number {
+  let first: number | undefined;
+  const onError = (_: unknown, offset: number): void => {
+    first ??= offset;
+  };
+  try {
+    visit(json, { onError }, { disallowComments: true });
+  } catch (error) {
+    // Thousands of nested brackets overflow the stack.
+    if (!(error instanceof RangeError)) throw error;
+  }
+  return first ?? json.length;
 }

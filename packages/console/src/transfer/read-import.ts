@@ -3,15 +3,12 @@
 import { envSettings } from "./env-settings.js";
 import { decodeFile } from "./file-text.js";
 import { ImportError } from "./import-error.js";
+import type { ImportFormat } from "./import-formats.js";
 import { JsonDocument } from "./json-document.js";
 import { jsonSettings } from "./json-settings.js";
 import { type KeyFile, readKeyFile } from "./read-key-file.js";
 import { type Destination, entriesOf } from "./settings.js";
 import { yamlSettings } from "./yaml-settings.js";
-
-/** `keys` is the export format, or etcdctl's JSON output. Its keys have their full names. */
-export const importFormats = ["keys", "json", "yaml", "env"] as const;
-export type ImportFormat = (typeof importFormats)[number];
 
 export interface ImportFile {
   readonly name: string;
@@ -21,9 +18,6 @@ export interface ImportFile {
 export interface ReadImport extends KeyFile {
   readonly format: ImportFormat;
 }
-
-/** The file and its syntax tree are held in memory. */
-export const fileBytesMax = 256 * 1024 * 1024;
 
 /** Throws `ImportError`. */
 export async function readImport(

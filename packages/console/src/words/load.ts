@@ -4,6 +4,7 @@ import { both } from "./both.js";
 
 export const loadWords = {
   load: both("Load", "负载"),
+  loadViews: both({ requests: "Requests", quotas: "Quotas" }, { requests: "请求", quotas: "配额" }),
   loadNeedsRoot: both(
     "Only a user with the root role may see who loads the cluster and manage quotas, because that shows other users' keys and addresses.",
     "只有拥有 root 角色的用户才能查看集群负载来源和管理配额，因为其中包含其他用户的键和地址。",
@@ -32,7 +33,7 @@ export const loadWords = {
         users: "Busiest users",
         addresses: "Busiest addresses",
         lagging: "Lagging watchers",
-        slowest: "Slowest requests since this page was opened",
+        slowest: "Slowest requests since this view was opened",
       },
       unnamed: { prefixes: "(no prefix)", users: "(not signed in)", addresses: "(local)" },
       columns: {
@@ -76,7 +77,6 @@ export const loadWords = {
     },
   ),
 
-  quotas: both("Quotas", "配额"),
   noQuotas: both(
     "There are no quota rules. A rule limits what a prefix may hold, or what a user may do.",
     "目前没有配额规则。规则可以限制某个前缀的存储量，或某个用户的请求。",

@@ -132,6 +132,10 @@ export const transferWords = {
       `${count === 1 ? "1 value is" : `${count} values are`} not a string in the file, and will be stored as JSON text.`,
     (count) => `文件中有 ${count} 个值不是字符串，将按 JSON 文本保存。`,
   ),
+  importLists: both(
+    (count: number) => `Lists and empty objects are stored as JSON text; the file has ${count}.`,
+    (count) => `列表和空对象将按 JSON 文本保存，文件中共有 ${count} 个。`,
+  ),
   missingLeases: both(
     (count: number) =>
       `${count === 1 ? "1 key has" : `${count} keys have`} a lease that does not exist in this cluster`,

@@ -1,0 +1,6 @@
+/** `keys` is the export format, or etcdctl's JSON output. Its keys have their full names. */
+export const importFormats = ["keys", "json", "yaml", "env"] as const;
+export type ImportFormat = (typeof importFormats)[number];
+
+/** The file and its syntax tree are held in memory. */
+export const fileBytesMax = 256 * 1024 * 1024;
