@@ -1,6 +1,6 @@
 /** Writes to a file that has lost its name succeed, and no restart finds them. */
 
-import { cpSync, renameSync, rmSync } from "node:fs";
+import { cpSync, renameSync, rmSync, truncateSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { newLayout, startMember } from "../../harness/data-files/cluster.js";
@@ -36,3 +36,25 @@ test.each([
     }
   }),
 );
+
+test("a member stops when its segment is truncated, and does not start again without the lost records", () =>
+  withDirectory(async (root) => {
+    const layout = await newLayout(1);
+    let onFailure: (error: Error) => void;
+    const failure = new Promise<Error>((resolve) => (onFailure = resolve));
+    // The database does not have the put, so it cannot show the loss.
+    const flags = { "backend-batch-interval": "1h" };
+    const etcd = await startMember(layout, root, 0, { onFailure, flags });
+    try {
+      await etcd.client.client.kv.put("a", "x".repeat(10_000));
+      await delay(20);
+      const path = `${root}/m0/member/wal/${segment}`;
+      truncateSync(path, 5000);
+      expect((await failure).message).toMatch(/was truncated while the member was running.*0+-0+\.wal/);
+      // The process of a member that has failed ends without a commit.
+      cpSync(`${root}/m0`, `${root}/after/m0`, { recursive: true });
+    } finally {
+      await etcd.close();
+    }
+    await expect(startMember(layout, `${root}/after`, 0)).rejects.toThrow("has lost synced records");
+  }));

@@ -58,13 +58,16 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+/** `removed`: its path leads to no file or to another one. `truncated`: it is shorter than at an earlier check. */
+export type FileState = "in place" | "removed" | "truncated";
+
 /** An exclusive advisory lock on a file; released by `release` or by the end of the process, however it ends. */
 export interface DiskLock {
   /**
-   * False when the path no longer leads to the locked file. A positive result may be reused for `maxAgeMs`. Absent
-   * where nobody else can change the files.
+   * What others have done to the locked file. "in place" may be reused for `maxAgeMs`. `keptBytes`: the length to which
+   * the holder itself truncates the file. Absent where nobody else can change the files.
    */
-  isInPlace?(maxAgeMs: number): boolean;
+  state?(maxAgeMs: number, keptBytes?: number): FileState;
   release(): Promise<void>;
 }
 
@@ -84,6 +87,8 @@ export interface Disk {
   exists(path: string): Promise<boolean>;
   /** Permission bits of a path, e.g. 0o700. */
   mode(path: string): Promise<number>;
+  /** Free bytes on the disk of a directory; undefined where that is unknown. */
+  freeBytes?(path: string): number | undefined;
   /**
    * Creates the directory and its parents with mode 0700, durably: their names are synced, and those of the last two
    * even if they existed.

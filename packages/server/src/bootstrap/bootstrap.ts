@@ -27,6 +27,7 @@ import { isDamage } from "../storage/checksums/damage.js";
 import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+import { WalError } from "../storage/wal/errors.js";
 import { recordLogEnd, recordLoss } from "./lost-records.js";
 import { claimDirectory, liveDatabase } from "./open-database.js";
 import type { Admission, ConnectDiscovery, Identity, OpenedLog } from "./open-log.js";
@@ -150,7 +151,14 @@ async function openUnderLock(
     .catch((cause: unknown) => openWithPlaceholder(env, config, directories, storage, cause));
   const { live, state, log, placeholder } = opened;
   const ownedEnv = withOwner(env, log.wal.metadata);
+  let truncationRecorded: Promise<void> | undefined;
   const failed = (error: Error): void => {
+    // The next start would take what is left for a complete log.
+    if (error instanceof WalError && error.code === "truncated") {
+      const end = { ...log.wal.syncedEnd, metadata: log.wal.metadata };
+      truncationRecorded ??= recordLogEnd(env, memberDirectory, end);
+      return void truncationRecorded.then(() => options.failed(error));
+    }
     const isLearner = state.membership.member(log.memberId)?.isLearner;
     const isVoter = isLearner === false || member?.quarantine.isWithoutDatabase === true;
     // With --join the record makes a learner, too, come back under a new id.

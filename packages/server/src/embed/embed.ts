@@ -12,6 +12,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import { startFields } from "../config/start-fields.js";
 import type { Env } from "../env.js";
 import { BackupSchedule } from "../maintenance/backup-schedule.js";
+import { DatabaseKeeper } from "../maintenance/database-keeper.js";
 import { migrateFormat } from "../maintenance/format-migration.js";
 import { Scrubber } from "../maintenance/scrubber.js";
 import { SpaceSurvey } from "../maintenance/space-survey.js";
@@ -93,6 +94,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     const backups = scheduledBackups(member, config);
     const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
     const scrubber = scrubberOf(member, config);
+    const keeper = new DatabaseKeeper(member);
     close = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));
@@ -101,6 +103,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       await member.resign();
       survey.stop();
       scrubber.stop();
+      keeper.stop();
       await backups?.stop();
       await continuousBackup?.stop();
       assembled.versions.stop();
@@ -132,6 +135,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     backups?.start();
     await continuousBackup?.start(member);
     if (!config.memory) scrubber.start();
+    if (!config.memory) keeper.start();
     if (config.metricsLargestPrefixes > 0) survey.start();
     env.logger.log("info", "ready to serve client requests");
     if (!config.memory) await markAsOurs(env.disk, config.dataDir);

@@ -278,7 +278,7 @@ export class Member {
   }
 
   /** The committed rows below the backend. */
-  get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "format" | "diskFreeBytes"> {
+  get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "format" | "diskFreeBytes" | "isInPlace"> {
     return this.#live.database;
   }
 

@@ -7,6 +7,8 @@ import { concatBytes } from "@etcd-ts/api";
 import { tryLock, unlock } from "fs-native-extensions";
 import { type Disk, DiskError, type DiskFile, type DiskLock, type OnSynced, type OpenMode } from "../env.js";
 import { type FileCalls, pooledCalls, unlessMissing } from "./file-calls.js";
+import { diskFreeBytes } from "./lmdb-commit.js";
+import { placeCheck } from "./place-check.js";
 import { SyncWorker, totalSize } from "./sync-worker.js";
 
 const read = promisify(fs.read);
@@ -65,6 +67,10 @@ export class NodeDisk implements Disk {
     return stat.mode & 0o777;
   }
 
+  freeBytes(path: string): number | undefined {
+    return diskFreeBytes(path);
+  }
+
   async makeDirectory(path: string): Promise<void> {
     const first = await makeDirectories(path, this.calls).catch((error: NodeJS.ErrnoException) => {
       throw new DiskError("mkdir", error.path ?? path, codeOf(error), error);
@@ -118,7 +124,7 @@ export class NodeDisk implements Disk {
     }
     let isHeld = true;
     return {
-      isInPlace: placeCheck(fd, resolve(path)),
+      state: placeCheck(fd, resolve(path)),
       release: async () => {
         if (!isHeld) return;
         isHeld = false;
@@ -127,30 +133,6 @@ export class NodeDisk implements Disk {
       },
     };
   }
-}
-
-/** One `stat` of a name that the kernel has cached, which takes microseconds. */
-function placeCheck(fd: number, path: string): (maxAgeMs: number) => boolean {
-  const identity = ({ dev, ino }: fs.BigIntStats): string => `${dev}:${ino}`;
-  const atPath = (): string | undefined => {
-    try {
-      return identity(fs.statSync(path, { bigint: true }));
-    } catch (error) {
-      // Other failures say nothing about the file.
-      return codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR" ? "missing" : undefined;
-    }
-  };
-  const locked = atPath();
-  let checkedAtMs = Number.NEGATIVE_INFINITY;
-  return (maxAgeMs) => {
-    const nowMs = performance.now();
-    if (nowMs - checkedAtMs < maxAgeMs) return true;
-    const found = atPath() ?? locked;
-    // Some file systems renumber their files, and overlays may report a path and a descriptor differently.
-    if (found !== locked && found !== identity(fs.fstatSync(fd, { bigint: true }))) return false;
-    checkedAtMs = nowMs;
-    return true;
-  };
 }
 
 /**

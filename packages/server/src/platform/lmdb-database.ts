@@ -267,7 +267,7 @@ class LmdbDatabase implements RawLmdb {
 
   scrubOffLoop(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined {
     this.#guard.checkNow();
-    if (this.#workerFile === undefined) return undefined;
+    if (!this.#canUseWorker) return undefined;
     if (this.#worker === undefined && this.#guard.fileBytes <= loopScrubBytesMax) return undefined;
     return this.#request({ kind: "scrub", root, from, bytesMax }, []);
   }
@@ -323,8 +323,13 @@ class LmdbDatabase implements RawLmdb {
     }
   }
 
+  /** A new worker opens the file by its path, and would make an empty database where that leads to none. */
+  get #canUseWorker(): boolean {
+    return this.#workerFile !== undefined && (this.#worker !== undefined || this.#guard.isInPlace);
+  }
+
   #isForLoop(costBytes: () => number): boolean {
-    if (this.#workerFile === undefined) return true;
+    if (!this.#canUseWorker) return true;
     if (this.#worker !== undefined || this.#workerFailure !== undefined) return false;
     if (this.#greedyCommits >= greedyCommitsMax) return false;
     return costBytes() <= loopBytesMax;
@@ -356,6 +361,10 @@ class LmdbDatabase implements RawLmdb {
   lastCommitId(): number {
     this.#guard.check();
     return (this.#root.getStats() as { readonly lastTxnId: number }).lastTxnId;
+  }
+
+  isInPlace(): boolean {
+    return this.#guard.isInPlace;
   }
 
   diskFreeBytes(): number | undefined {

@@ -4,6 +4,8 @@
  */
 
 import { closeSync, fstatSync, ftruncateSync, openSync } from "node:fs";
+import { resolve } from "node:path";
+import { placeCheck } from "./place-check.js";
 
 /** A look costs as much as a few reads. */
 const intervalMs = 1;
@@ -13,18 +15,25 @@ const metaPagesBytes = 128 << 10;
 export class TruncationGuard {
   /** Undefined once closed. LMDB's locks are on another file, so closing it does not drop them. */
   #fd: number | undefined;
+  readonly #state: ReturnType<typeof placeCheck>;
   #fileBytes = 0;
   #checkedAtMs = 0;
   #failure: Error | undefined;
 
   constructor(path: string) {
     this.#fd = openSync(path, "r+");
+    this.#state = placeCheck(this.#fd, resolve(path));
     this.checkNow();
   }
 
   /** The greatest length that was seen. */
   get fileBytes(): number {
     return this.#fileBytes;
+  }
+
+  /** False when the path leads to no file or to another one. */
+  get isInPlace(): boolean {
+    return this.#fd === undefined || this.#state(0) !== "removed";
   }
 
   /** As `checkNow`, at most once in the interval. */

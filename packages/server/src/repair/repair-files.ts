@@ -17,6 +17,10 @@ import {
 } from "../storage/backend/directory.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 
+/** A transfer leaves half of the free space, within these bounds: what the log writes ahead, and its next segment. */
+const reserveBytesMin = 16 << 20;
+const reserveBytesMax = 80 << 20;
+
 export class RepairFiles {
   readonly #env: Env;
   readonly #member: string;
@@ -36,7 +40,7 @@ export class RepairFiles {
     this.#receiving = receiving;
     await this.discard();
     await this.#env.disk.makeDirectory(this.#staging);
-    await receiving.receive(body, { term: 0, index, rows, offer: () => true });
+    await receiving.receive(this.#leavingSpace(body), { term: 0, index, rows, offer: () => true });
   }
 
   /** Removes a copy that will not be used, or what a crash left of one. */
@@ -72,6 +76,23 @@ export class RepairFiles {
   /** Ends a transfer that is under way. */
   async stop(): Promise<void> {
     await this.#receiving?.stop();
+  }
+
+  /**
+   * Ends the transfer before it fills the disk, which would fail the log and stop a member that should go on voting. The
+   * files of the last repair are then removed, as they would be at the end of this one.
+   */
+  async *#leavingSpace(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const { disk } = this.#env;
+    const freeBytes = (): number => disk.freeBytes?.(this.#member) ?? Number.POSITIVE_INFINITY;
+    const reserveBytes = Math.max(reserveBytesMin, Math.min(reserveBytesMax, Math.floor(freeBytes() / 2)));
+    for await (const piece of body) {
+      if (freeBytes() < reserveBytes) {
+        await disk.remove(`${this.#member}/damaged`);
+        throw new Error(`the disk of ${this.#member} has no room for a copy and ${reserveBytes} bytes for the log`);
+      }
+      yield piece;
+    }
   }
 
   async #keep(names: readonly string[]): Promise<void> {

@@ -152,6 +152,8 @@ export interface Database {
   size(): DatabaseSize;
   /** Free bytes on the database's disk; undefined where that is unknown. */
   diskFreeBytes?(): number | undefined;
+  /** False when the open file was deleted, moved or replaced. */
+  isInPlace?(): boolean;
   close(): Promise<void>;
 }
 

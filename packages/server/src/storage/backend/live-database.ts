@@ -132,6 +132,10 @@ export class LiveDatabase implements Database {
     return this.#place.database.integrity?.scrub?.(from, bytesMax);
   }
 
+  isInPlace(): boolean {
+    return this.#place.database.isInPlace?.() ?? true;
+  }
+
   diskFreeBytes(): number | undefined {
     return this.#place.database.diskFreeBytes?.();
   }

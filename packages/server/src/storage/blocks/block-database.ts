@@ -175,6 +175,10 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     return this.#sizeOf(this.#read(() => this.#store.size()));
   }
 
+  isInPlace(): boolean {
+    return this.#store.isInPlace?.() ?? true;
+  }
+
   diskFreeBytes(): number | undefined {
     return this.#store.diskFreeBytes?.();
   }

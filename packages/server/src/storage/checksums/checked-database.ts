@@ -174,6 +174,10 @@ export class CheckedDatabase implements Database, DatabaseIntegrity {
     return this.#database.close();
   }
 
+  isInPlace(): boolean {
+    return this.#database.isInPlace?.() ?? true;
+  }
+
   diskFreeBytes(): number | undefined {
     return this.#database.diskFreeBytes?.();
   }

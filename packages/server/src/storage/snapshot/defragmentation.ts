@@ -96,7 +96,8 @@ export class Defragmentation {
       if (!isSwitching) await disk.remove(directory);
       throw error;
     }
-    this.#cleaning = this.#clean(former, previous);
+    // A file that somebody has put in its place is left for the next start to examine.
+    this.#cleaning = this.#clean(former, former.database.isInPlace?.() === false ? undefined : previous);
   }
 
   async #clean({ database, unpinned }: FormerDatabase, directory: string | undefined): Promise<void> {

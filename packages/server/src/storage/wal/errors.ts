@@ -19,6 +19,7 @@ export class WalError extends Error {
  * - `snapshotNotFound`, `snapshotMismatch`: the log has no mark at the index it was to be opened at, or another term.
  * - `locked`: another process has the log open.
  * - `removed`: a segment was deleted, moved or replaced while the log was open.
+ * - `truncated`: a segment became shorter while the log was open.
  * - `exists`: a log is already there.
  */
 export type WalErrorCode =
@@ -28,4 +29,5 @@ export type WalErrorCode =
   | "snapshotMismatch"
   | "locked"
   | "removed"
+  | "truncated"
   | "exists";

@@ -5,7 +5,7 @@
  * must also wait for the zeros that are on their way to the disk.
  */
 
-import type { DiskFile, DiskLock } from "../../env.js";
+import type { DiskFile, DiskLock, FileState } from "../../env.js";
 import type { SegmentName } from "./names.js";
 
 const zeroPieceBytes = 1 << 20;
@@ -50,9 +50,9 @@ export class SegmentWriter {
     return this.#offset;
   }
 
-  /** See `DiskLock.isInPlace`. */
-  isInPlace(maxAgeMs: number): boolean {
-    return this.#lock.isInPlace?.(maxAgeMs) ?? true;
+  /** See `DiskLock.state`. */
+  state(maxAgeMs: number): FileState {
+    return this.#lock.state?.(maxAgeMs, this.#stopped ? this.#offset : undefined) ?? "in place";
   }
 
   /** Fills the file up to `size`, in the background. */

@@ -23,7 +23,7 @@ import {
   type HardState,
   isEmptyHardState,
 } from "@etcd-ts/raft";
-import type { Disk, DiskLock, Env } from "../../env.js";
+import type { Disk, DiskLock, Env, FileState } from "../../env.js";
 import { WalError } from "./errors.js";
 import { Framer } from "./framer.js";
 import { WalHistory } from "./history.js";
@@ -92,7 +92,7 @@ export class Wal {
   readonly #purger: Purger;
   readonly #metadata: Uint8Array;
   /** Older segments whose locks are held, oldest first. */
-  readonly #older: { readonly name: SegmentName; readonly lock: DiskLock }[];
+  readonly #older: { readonly name: SegmentName; readonly lock: DiskLock; readonly sizeBytes?: number }[];
   #segment: SegmentWriter;
   #hardState: HardState;
   /** Whether `#hardState` is not framed yet; if it needs no sync, it waits for something that does. */
@@ -133,7 +133,7 @@ export class Wal {
       digest: options.env.digest,
       directory: options.directory,
       segmentSizeBytes: options.segmentSizeBytes,
-      syncedEnd: () => ({ sequence: this.#segment.name.sequence, offset: this.#segment.offset }),
+      syncedEnd: () => this.syncedEnd,
     });
     this.#metadata = options.position.metadata;
     this.#hardState = options.position.hardState;
@@ -244,6 +244,11 @@ export class Wal {
     return this.#metadata;
   }
 
+  /** Where the records end that are synced. */
+  get syncedEnd(): LogPosition {
+    return { sequence: this.#segment.name.sequence, offset: this.#segment.offset };
+  }
+
   /** Where the records ended that others may rely on, once the log was closed without a failure. */
   get endAtClose(): LogPosition | undefined {
     return this.#endAtClose;
@@ -351,23 +356,27 @@ export class Wal {
   }
 
   /**
-   * Throws `WalError` if a segment that a restart needs is no longer under its name: writes to the open file would
+   * Throws `WalError` if a segment that a restart needs is truncated or not under its name: writes to the open file would
    * succeed and be lost. The log has failed then. Also done after each sync, before that is reported.
    */
   checkInPlace(): void {
     if (this.#closed) return;
-    const lost = this.#segment.isInPlace(inPlaceAgeMsMax)
-      ? this.#older.find(({ lock }) => lock.isInPlace?.(inPlaceAgeMsMax) === false)
-      : this.#segment;
-    if (lost === undefined) return;
-    const reason = "a file of the write-ahead log was deleted, moved or replaced while the member was running";
-    throw this.#fail(new WalError("removed", reason, joinPath(this.#directory, lost.name.name)));
+    this.#checkState(this.#segment.name, this.#segment.state(inPlaceAgeMsMax));
+    for (const { name, lock, sizeBytes } of this.#older)
+      this.#checkState(name, lock.state?.(inPlaceAgeMsMax, sizeBytes));
+  }
+
+  #checkState({ name }: SegmentName, state: FileState | undefined): void {
+    if (state === undefined || state === "in place") return;
+    const change = state === "removed" ? "deleted, moved or replaced" : state;
+    const reason = `a file of the write-ahead log was ${change} while the member was running`;
+    throw this.#fail(new WalError(state, reason, joinPath(this.#directory, name)));
   }
 
   /** Writes what waits, and closes. */
   async close(): Promise<void> {
     if (this.#closed) return;
-    const end = { sequence: this.#segment.name.sequence, offset: this.#segment.offset };
+    const end = this.syncedEnd;
     try {
       if (this.#failure === undefined && this.#stateWaits) {
         this.#begin();
@@ -509,7 +518,7 @@ export class Wal {
     await this.#disk.rename(spare.path, joinPath(this.#directory, name.name));
     await this.#disk.syncDirectory(this.#directory);
     const lock = await lockSegment(this.#disk, this.#directory, name);
-    this.#older.push({ name: previous.name, lock: previous.handOverLock() });
+    this.#older.push({ name: previous.name, lock: previous.handOverLock(), sizeBytes: previous.offset });
     await previous.close();
     const offset = parts.reduce((sum, part) => sum + part.length, 0);
     this.#segment = new SegmentWriter({ name, file: spare.file, lock, offset });
