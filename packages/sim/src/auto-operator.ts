@@ -75,7 +75,8 @@ export class AutoOperator {
     const downMs = random.exponential(random.pick([200, 3000]));
     if (kind === "lose log" || kind === "bar") return this.#loseRecords(node, kind, downMs);
     this.#switchOff(node);
-    const isRenamed = kind === "lose machine" && this.#options.join === "urls";
+    // The founding needs every founder's URL.
+    const isRenamed = kind === "lose machine" && this.#options.join === "urls" && this.#table.length > 0;
     const next = this.#add(isRenamed ? `n${++this.#addedCount}` : node.name, downMs);
     return `replace ${node.name} with an empty ${next.name} in ${downMs.toFixed(0)} ms`;
   }

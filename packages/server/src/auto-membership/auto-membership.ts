@@ -12,22 +12,15 @@ import type { Member } from "../member/member.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
 import { WalError } from "../storage/wal/errors.js";
-import { founderUrls } from "./addresses.js";
 import { ClusterSize } from "./cluster-size.js";
 import { readToken, StatusExchange } from "./exchange.js";
-import {
-  type AdmittedRecord,
-  type FoundedRecord,
-  type RemovedRecord,
-  readRecord,
-  removeRecord,
-  writeRecord,
-} from "./join-record.js";
+import { type AdmittedRecord, type FoundedRecord, readRecord, removeRecord, writeRecord } from "./join-record.js";
 import { memberFiles, setAside } from "./member-files.js";
 import { type Founding, idOf, type Status, type StatusRequest } from "./messages.js";
 import { Newcomer, type NewcomerOptions, tableOf } from "./newcomer.js";
-import type { JoinParts } from "./parts.js";
+import type { JoinParts, RunningMember } from "./parts.js";
 import { Reconciler } from "./reconciler.js";
+import { isRemovalConfirmed, removedRecord } from "./removal.js";
 import { SharedPeerPort } from "./shared-peer-port.js";
 import { StepLog } from "./step-log.js";
 
@@ -40,9 +33,10 @@ export interface OpenPorts<Opened> {
   assemble(env: Env, config: MemberConfig, admission: Admission | undefined): Promise<Opened>;
   /** Closes a member that was assembled, but cannot be started. */
   abandon(opened: Opened): Promise<void>;
+  /** The member has been removed, and must stop. */
+  removed(): void;
 }
 
-type WithMember = { readonly member: Member };
 type Decision = FoundedRecord | AdmittedRecord;
 
 const timeoutMsMin = 2000;
@@ -83,7 +77,7 @@ export class AutoMembership {
   }
 
   /** Waits as long as the process has no place in a cluster. Rejects as `assemble` does. */
-  async open<Opened extends WithMember>(ports: OpenPorts<Opened>): Promise<Opened> {
+  async open<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Opened> {
     const { env, config, size, steps } = this.#parts;
     await env.disk.makeDirectory(config.dataDir);
     const lock = await env.disk.lock(`${config.dataDir}/JOIN.lock`);
@@ -91,7 +85,7 @@ export class AutoMembership {
     try {
       const opened = await this.#openUnderLock(ports);
       const { member } = opened;
-      const reconciler = new Reconciler(this.#parts, member);
+      const reconciler = new Reconciler(this.#parts, opened, ports.removed);
       this.#running = { member, reconciler };
       member.autoMembership = () => ({
         clusterSize: size.value,
@@ -127,15 +121,14 @@ export class AutoMembership {
     const { env, config } = this.#parts;
     const member = this.#running?.member;
     if (member === undefined) return Promise.resolve();
-    const contacts = member.membership.members().flatMap(({ peerUrls }) => peerUrls);
-    const record = { kind: "removed", id: hexId(member.memberId), contacts } as const;
+    const record = removedRecord({ member });
     this.#removalNoted ??= writeRecord(env.disk, config.dataDir, record).catch((error: unknown) =>
       env.logger.log("warn", "automatic membership: failed to record the removal", { error: String(error) }),
     );
     return this.#removalNoted;
   }
 
-  async #openUnderLock<Opened extends WithMember>(ports: OpenPorts<Opened>): Promise<Opened> {
+  async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Opened> {
     const { env, config } = this.#parts;
     const record = await readRecord(env.disk, config.dataDir);
     const files = await memberFiles(env.disk, config);
@@ -146,7 +139,8 @@ export class AutoMembership {
     if (files === "none")
       return this.#enter(ports, { isEmpty: true, agreed: record?.kind === "agreed" ? record : undefined });
     if (files === "leftovers") return this.#enterAgain(ports, "its write-ahead log is missing");
-    if (record?.kind === "removed" && !isForced && (await this.#isRemovalConfirmed(record))) {
+    // Unconfirmed, the member runs again under its id: the others may not have applied the removal, and need its vote.
+    if (record?.kind === "removed" && !isForced && (await isRemovalConfirmed(this.#parts, record))) {
       return this.#enterAgain(ports, "it has been removed from the cluster", record.contacts);
     }
     if (record !== undefined && (isForced || decision === undefined)) await removeRecord(env.disk, config.dataDir);
@@ -158,15 +152,7 @@ export class AutoMembership {
     }
   }
 
-  /** Unconfirmed, the member runs again under its id: the others may not have applied the removal, and need its vote. */
-  async #isRemovalConfirmed({ id, contacts }: RemovedRecord): Promise<boolean> {
-    const { join, size, exchange } = this.#parts;
-    const urls = new Set([...founderUrls(join.target, size.value), ...contacts]);
-    const responses = await Promise.all([...urls].map((url) => exchange.request(url, { subjectId: id })));
-    return responses.some((response) => response.kind === "member" && response.isSubjectRemoved);
-  }
-
-  #enterAgain<Opened extends WithMember>(
+  #enterAgain<Opened extends RunningMember>(
     ports: OpenPorts<Opened>,
     reason: string,
     contacts: readonly string[] = [],
@@ -176,14 +162,14 @@ export class AutoMembership {
     return this.#enter(ports, { isEmpty: false, contacts });
   }
 
-  async #enter<Opened extends WithMember>(ports: OpenPorts<Opened>, options: NewcomerOptions): Promise<Opened> {
+  async #enter<Opened extends RunningMember>(ports: OpenPorts<Opened>, options: NewcomerOptions): Promise<Opened> {
     this.#founding = undefined;
     this.#newcomer = new Newcomer(this.#parts, options);
     for (const url of ports.listenUrls) await this.#port.listen(url);
     return this.#openFirstTime(ports, await this.#newcomer.decide());
   }
 
-  async #openFirstTime<Opened extends WithMember>(ports: OpenPorts<Opened>, recorded: Decision): Promise<Opened> {
+  async #openFirstTime<Opened extends RunningMember>(ports: OpenPorts<Opened>, recorded: Decision): Promise<Opened> {
     const { env, config, steps } = this.#parts;
     this.#newcomer = undefined;
     this.#founding = recorded.kind === "founded" ? recorded.founding : undefined;

@@ -11,7 +11,7 @@ export interface StatusRequest {
   readonly applicant?: { readonly id: string; readonly url: string } | undefined;
   /** The response says whether this id has been removed. */
   readonly subjectId?: string | undefined;
-  /** From a leader to a founder that is not in its cluster: where to look before founding another. */
+  /** From a leader: where a waiting process finds the cluster, even if no founder is a member any more. */
   readonly leaderUrl?: string | undefined;
 }
 

@@ -2,9 +2,9 @@
 
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
-import { ordinalOf } from "./addresses.js";
+import { founderUrls, ordinalOf } from "./addresses.js";
 import { type Contact, idOf, type StatusRequest, type WaitingStatus } from "./messages.js";
-import type { JoinParts } from "./parts.js";
+import type { JoinParts, RunningMember } from "./parts.js";
 import type { Candidate, ObservedMember, Situation } from "./plan.js";
 
 /** Further applicants are ignored until there is room; they repeat their request. */
@@ -21,6 +21,8 @@ export class Observer {
   readonly term: number;
   readonly #parts: JoinParts;
   readonly #member: Member;
+  readonly #peers: RunningMember["peers"];
+  readonly #request: StatusRequest;
   /** Ids by URL. */
   readonly #applications = new Map<string, string>();
   #applicants: readonly WaitingStatus[] = [];
@@ -29,9 +31,11 @@ export class Observer {
   #expectedIndex: number;
   #size = { value: 0, since: 0 };
 
-  constructor(parts: JoinParts, member: Member, term: number) {
+  constructor(parts: JoinParts, { member, peers }: RunningMember, term: number) {
     this.#parts = parts;
     this.#member = member;
+    this.#peers = peers;
+    this.#request = { leaderUrl: parts.config.initialAdvertisePeerUrls[0]?.text };
     this.term = term;
     this.#expectedIndex = member.committedIndex;
   }
@@ -80,7 +84,7 @@ export class Observer {
   async #reach({ id, peerUrls }: ClusterMember): Promise<Contact | undefined> {
     const { memberId, clusterId } = this.#member;
     if (id === memberId) return undefined;
-    const contacts = await Promise.all(peerUrls.map((url) => this.#parts.exchange.request(url)));
+    const contacts = await Promise.all(peerUrls.map((url) => this.#parts.exchange.request(url, this.#request)));
     return contacts.find((contact) =>
       contact.kind === "member"
         ? idOf(contact.id) === id && idOf(contact.clusterId) === clusterId
@@ -88,15 +92,12 @@ export class Observer {
     );
   }
 
-  /** Founders that have all been replaced would otherwise never find the cluster. Under a domain they are never replaced. */
+  /** Founders that are not members might otherwise never find the cluster, or found another. */
   async #informFounders(): Promise<void> {
-    const { join, config, exchange } = this.#parts;
-    if (join.target.kind !== "urls") return;
+    const { join, size, exchange } = this.#parts;
     const taken = this.#member.membership.members().flatMap(({ peerUrls }) => peerUrls);
-    const request = { leaderUrl: config.initialAdvertisePeerUrls[0]?.text };
-    await Promise.all(
-      join.target.urls.filter((url) => !taken.includes(url)).map((url) => exchange.request(url, request)),
-    );
+    const urls = founderUrls(join.target, size.value).filter((url) => !taken.includes(url));
+    await Promise.all(urls.map((url) => exchange.request(url, this.#request)));
   }
 
   /** A request may be old, or come from a process that others cannot reach. */
@@ -116,13 +117,15 @@ export class Observer {
       return { healthySince, silentSince: undefined, status };
     }
     const status = contact?.kind === "member" ? contact : undefined;
-    const isConnected = member.connections.isActive(id);
+    const isActive = member.connections.isActive(id);
+    // One failed request marks a peer as inactive for as long as its streams stay open.
+    const isConnected = isActive || this.#peers.connectedSince(id) !== undefined;
     const match = member.raftStatus().progress.find((each) => each.id === id)?.match ?? 0;
     const keepsUp = isConnected && match > 0 && match >= this.#expectedIndex;
     return {
       healthySince: contact !== undefined && keepsUp && status?.isQuarantined !== true ? healthySince : undefined,
       // A member with another token gives no status, but it takes part in Raft.
-      silentSince: contact === undefined && !isConnected ? silentSince : undefined,
+      silentSince: contact === undefined && !isActive ? silentSince : undefined,
       status,
     };
   }

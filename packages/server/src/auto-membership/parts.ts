@@ -2,6 +2,8 @@
 
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Clock, Env } from "../env.js";
+import type { Member } from "../member/member.js";
+import type { PeerNetwork } from "../peers/peer-network.js";
 import type { ClusterSize } from "./cluster-size.js";
 import type { StatusExchange } from "./exchange.js";
 import type { StepLog } from "./step-log.js";
@@ -15,6 +17,12 @@ export interface JoinParts {
   readonly steps: StepLog;
   /** The pause between two rounds of requests. */
   readonly intervalMs: number;
+}
+
+/** A member that has been assembled, with its connections. */
+export interface RunningMember {
+  readonly member: Member;
+  readonly peers: Pick<PeerNetwork, "connectedSince">;
 }
 
 export function sleep(clock: Clock, ms: number): Promise<void> {

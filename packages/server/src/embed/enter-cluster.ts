@@ -27,6 +27,7 @@ export async function enterCluster(env: Env, config: MemberConfig, options: Entr
   const assembled = await autoMembership.open({
     listenUrls: options.listenUrls,
     restore: options.restore,
+    removed,
     assemble: (ownEnv, ownConfig, admission) => assembleMember(ownEnv, ownConfig, { ...options, admission, removed }),
     abandon: ({ member, lock }) => member.stop().finally(() => lock.release()),
   });

@@ -4,6 +4,7 @@ import { errorSpecs } from "@etcd-ts/api";
 import { RaftState } from "@etcd-ts/raft";
 import type { MemberProbe, RaftStatus } from "../http/client-handler.js";
 import type { Refusal } from "../refusal.js";
+import { isDamage } from "../storage/checksums/damage.js";
 import type { Member } from "./member.js";
 
 export const alarmNames: Readonly<Record<number, string>> = { 1: "NOSPACE", 2: "CORRUPT" };
@@ -30,7 +31,7 @@ export function memberProbe(member: Member): MemberProbe {
         member.linearizableRead((refusal) => resolve(refusal === undefined ? undefined : textOf(refusal)));
       }),
     clusterVersion: () => member.membership.clusterVersion(),
-    storageVersion: () => member.storageVersion || undefined,
+    storageVersion: () => readableStorageVersion(member),
     raftStatus: (): RaftStatus => {
       const { id, hardState, softState, applied, leadTransferee, progress } = member.raftStatus();
       const { term, vote, commit } = hardState;
@@ -48,4 +49,14 @@ export function memberProbe(member: Member): MemberProbe {
       };
     },
   };
+}
+
+/** Undefined when none is stored, or its row is damaged. Peers request it, and an exception would end the member. */
+function readableStorageVersion(member: Member): string | undefined {
+  try {
+    return member.storageVersion || undefined;
+  } catch (error) {
+    if (isDamage(error)) return undefined;
+    throw error;
+  }
 }
