@@ -27,7 +27,7 @@
  */
 
 import { spawn } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -174,7 +174,9 @@ function add(measured: readonly Line[]): void {
 async function measureGroup(group: Group, rows: readonly Row[]): Promise<void> {
   const measured = rows.map((row) => ({ row, ours: [] as Run[], peer: [] as Run[], stallsMs: [] as number[] }));
   for (let i = 0; i < options.processes; i++) {
-    const pair = await startPair(group.members ?? 1, group.flags?.(options.directory) ?? []);
+    const backups = join(options.directory, `backups-${process.pid}`);
+    const ourFlags = group.backsUp ? ["--backup-url", backups] : [];
+    const pair = await startPair(group.members ?? 1, group.flags?.(options.directory) ?? [], ourFlags);
     try {
       await group.prepare(pair.ours);
       await group.prepare(pair.peer);
@@ -185,6 +187,7 @@ async function measureGroup(group: Group, rows: readonly Row[]): Promise<void> {
       }
     } finally {
       await closePair(pair);
+      rmSync(backups, { recursive: true, force: true });
     }
   }
   const ceilings = options.ceiling ? await measureCeilings(group, rows) : undefined;
@@ -428,8 +431,8 @@ async function sampleGets(side: Side): Promise<void> {
   await reads?.run(side, Math.min(1, options.seconds));
 }
 
-async function startPair(members: 1 | 3, flags: readonly string[]): Promise<Pair> {
-  const ours = await startServer("ours", members, flags);
+async function startPair(members: 1 | 3, flags: readonly string[], ourFlags: readonly string[] = []): Promise<Pair> {
+  const ours = await startServer("ours", members, [...flags, ...ourFlags]);
   try {
     return { ours: new Side(ours), peer: new Side(await startServer("peer", members, flags)) };
   } catch (error) {

@@ -29,6 +29,8 @@ export interface Group {
   readonly members?: 3;
   /** Of the members, besides those that all have; `directory` is one for files that they name. */
   readonly flags?: (directory: string) => readonly string[];
+  /** Our member backs itself up continuously into a directory; the peer has no such feature. */
+  readonly backsUp?: true;
   readonly prepare: (side: Side) => Promise<unknown>;
   readonly rows: readonly Row[];
 }
@@ -55,6 +57,15 @@ const puts: Group = {
     { name: "put 256 B, 100 k keys, 10×10", compared: "rate", target: 4, run: unary(10, 10, put) },
     { name: "put 256 B, 100 k keys, 100×10", compared: "rate", target: 4, run: unary(100, 10, put) },
     { name: "put 256 B, 1×1, p50", compared: "p50", target: 0.7, isLatencyBound: true, run: unary(1, 1, put) },
+  ],
+};
+
+const backedUpPuts: Group = {
+  name: "backup",
+  backsUp: true,
+  prepare: (side) => side.fill(keyCount),
+  rows: [
+    { name: "put 256 B, 10×10, ours with continuous backup", compared: "rate", target: 2, run: unary(10, 10, put) },
   ],
 };
 
@@ -195,6 +206,7 @@ function authenticated(tokens: "simple" | "jwt"): Group {
 
 export const groups: readonly Group[] = [
   puts,
+  backedUpPuts,
   reads,
   transactions,
   watches,
