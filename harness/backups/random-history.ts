@@ -6,7 +6,7 @@
  */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import {
@@ -19,6 +19,7 @@ import {
 } from "@etcd-ts/backup";
 import type { Kind } from "../cluster/cluster.js";
 import { seededDraw } from "../random.js";
+import { damageFiles } from "./damage.js";
 import { type Below, changeKeys, changeOtherState } from "./operations.js";
 import { type ClusterState, keysOf, missingLeases, restoredStateOf, stateOf } from "./state.js";
 import { Subject } from "./subject.js";
@@ -165,18 +166,7 @@ class Run {
   /** On a copy of the directory in which some files are removed, cut short or changed. */
   async #checkDamaged(directory: string): Promise<void> {
     cpSync(this.#directory, directory, { recursive: true });
-    const names = readdirSync(directory);
-    const damaged = new Set<string>();
-    for (const name of new Set([0, 1].map(() => names[this.#below(names.length)] ?? ""))) {
-      const path = join(directory, name);
-      const bytes = readFileSync(path);
-      const at = this.#below(bytes.length);
-      const how = this.#below(4);
-      if (how < 2) rmSync(path);
-      else damaged.add(name);
-      if (how === 2) writeFileSync(path, bytes.subarray(0, at));
-      if (how === 3) writeFileSync(path, bytes.fill((bytes[at] ?? 0) ^ 1, at, at + 1));
-    }
+    const damaged = damageFiles(directory, this.#below);
     const problems = (await verifyBackups(directory)).flatMap((history) => history.problems).join("\n");
     for (const name of damaged) assert.ok(problems.includes(name), `verify names ${name}: ${problems}`);
     await this.#checkAll(directory, { isIntact: false });

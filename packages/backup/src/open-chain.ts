@@ -106,7 +106,7 @@ export class OpenChain {
     // A compaction may have removed the last revision's record, which a file that overlaps the full backup still has.
     last = Math.max(last, this.chain.full.last);
     for (const file of this.chain.changes) {
-      if (file.first > revision) return;
+      if (file.first > revision || last >= revision) return;
       if (file.last <= last) continue;
       await this.#eachChange(file, { after: last, upTo: revision }, visit);
       last = file.last;
