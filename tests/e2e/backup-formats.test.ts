@@ -105,6 +105,22 @@ test("a directory in format 1 goes on in format 2 for the same data, and for no 
   }
 });
 
+test("a time in format 1 does not get the users of a later backup as exact", async () => {
+  const states = unpack("format-1");
+  const [{ newest }] = await historiesIn(directory);
+  const subject = await Subject.start("ours", join(root, "data"));
+  try {
+    await subject.restore(directory);
+    await subject.client.auth.roleAdd("later");
+    await subject.client.kv.put("d", "1");
+    await takeBackup(subject.client, directory, { fullIntervalMs: 1e12, keptMs: 0 });
+  } finally {
+    await subject.stop();
+  }
+  const point = await findRestorePoint(directory, undefined, { time: newest.takenAt });
+  expect([await restoredStateOf(point), point.approximate]).toEqual([states.at(-1), expect.arrayContaining(["auth"])]);
+});
+
 test("changes that an earlier release adds in format 1 after a backup in format 2 are not passed over", async () => {
   const states = unpack("format-1");
   const name = readdirSync(directory).find((file) => file.includes("changes-10"));

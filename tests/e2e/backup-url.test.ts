@@ -9,6 +9,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test } from "vitest";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import { Subject } from "../../harness/backups/subject.js";
 import { Cluster, until } from "../../harness/cluster/cluster.js";
 import { memberEnvironment } from "../../harness/member.js";
 
@@ -58,7 +59,7 @@ test("writes go on while the store hangs, and the next leader ships them into th
   s3.heal();
   const second = await cluster.leader(others);
   await reaches(second, "etcd_ts_backup_revision", await write(second, 4n));
-  expect([...s3.objects.keys()].filter((name) => !name.endsWith(".gz.age"))).toEqual([]);
+  expect([...s3.objects.keys()].filter((name) => !/\.gz\.age$|-recipients-/.test(name))).toEqual([]);
   await Repository.use(url, { identityFile }, async (backups) => {
     expect(await verifyBackups(backups)).toMatchObject([{ problems: [] }]);
     for (const state of states) {
@@ -80,6 +81,22 @@ test("a member starts, serves and stops while the store refuses it, and counts t
   await reaches(member, "etcd_ts_backup_revision", 2);
   await member.process.stop();
   expect(await member.process.ended()).toContain("cannot list s3://bucket/prod: AccessDenied");
+});
+
+test("a member that is stopped ships its last write", async () => {
+  const { root } = await openStore();
+  const store = join(root, "store");
+  const subject = await Subject.start("ours", join(root, "data"), { "backup-url": store });
+  onTestFinished(() => subject.stop());
+  await reaches({ process: { endpoint: new URL(subject.endpoint).host } }, "etcd_ts_backup_revision", 1);
+  await subject.client.lease.grant(1000, { id: 1n });
+  await subject.client.kv.put("last", "write", { lease: 1n });
+  const state = await stateOf(subject.client);
+  await subject.stop();
+  const restored = await Repository.use(store, {}, (backups) =>
+    findRestorePoint(backups, undefined).then(restoredStateOf),
+  );
+  expect(restored).toEqual(state);
 });
 
 test.each([

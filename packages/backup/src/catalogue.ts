@@ -30,6 +30,8 @@ export interface History {
   readonly gaps: readonly Gap[];
   /** The history that this one's cluster was founded from with `--restore-from`. */
   readonly predecessor?: string | undefined;
+  /** Digests of the recipients that continuous backup encrypted the last full backup to. Several only after an interruption. */
+  readonly recipientIds?: readonly string[] | undefined;
 }
 
 /** Files are missing: `next` is there, but no chain leads to it. */

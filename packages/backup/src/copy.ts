@@ -107,7 +107,11 @@ function runCommand(command: string, input: number, name: string, signal: AbortS
       else setTimeout(() => child.stderr?.destroy(), outputWaitMs).unref();
     });
     child.once("close", (code, killer) => {
-      reject(new BackupError(`the copy command failed with ${killer ?? `exit code ${code}`}: ${errorOutput.trim()}`));
+      reject(
+        new BackupError(
+          `the copy command failed with ${killer ?? `exit code ${code}`}: ${errorOutput.trim() || "it printed no error"}`,
+        ),
+      );
     });
   }).finally(() => child.stderr?.destroy());
 }

@@ -8,6 +8,8 @@ import { throwIfAborted } from "./checksum.js";
 import { prepareDirectory, renameDurably, unlessMissing, withPart } from "./directory.js";
 import { MissingObjectError, type ObjectStore, type StoredObject } from "./object-store.js";
 
+const readingsMax = 10;
+
 export class DirectoryStore implements ObjectStore {
   readonly location: string;
   readonly directory: string;
@@ -19,12 +21,18 @@ export class DirectoryStore implements ObjectStore {
 
   /** Empty where there is no directory. */
   async list(): Promise<readonly StoredObject[]> {
-    const objects: StoredObject[] = [];
-    for (const name of (await unlessMissing(readdir(this.directory)))?.sort() ?? []) {
-      const status = await unlessMissing(stat(join(this.directory, name)));
-      if (status !== undefined) objects.push({ name, sizeBytes: status.size });
+    const sizes = new Map<string, number | undefined>();
+    for (let reading = 1; ; reading++) {
+      const names = (await unlessMissing(readdir(this.directory)))?.sort() ?? [];
+      const unseen = names.filter((name) => !sizes.has(name));
+      for (const name of unseen) sizes.set(name, (await unlessMissing(stat(join(this.directory, name))))?.size);
+      // A file that has gone may have been merged into one that was not there yet, and would leave a gap.
+      if (reading < readingsMax && unseen.some((name) => sizes.get(name) === undefined)) continue;
+      return names.flatMap((name) => {
+        const sizeBytes = sizes.get(name);
+        return sizeBytes === undefined ? [] : [{ name, sizeBytes }];
+      });
     }
-    return objects;
   }
 
   async *get(name: string, signal?: CancelSignal): AsyncGenerator<Uint8Array> {

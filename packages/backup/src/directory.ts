@@ -36,6 +36,8 @@ export async function unlessMissing<Result>(operation: Promise<Result>): Promise
 export async function prepareDirectory(directory: string): Promise<void> {
   // Not with those above it: Node.js never ends with that below /proc.
   await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT")
+      error.message = `cannot create ${directory}: ${error.code}: its parent directory is missing`;
     if (error.code !== "EEXIST") throw error;
   });
   for (const name of await readdir(directory)) {

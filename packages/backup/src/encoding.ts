@@ -1,5 +1,6 @@
 /** Files in a store are compressed with gzip and, on request, encrypted with age: `age --decrypt | gunzip` reads them. */
 
+import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { pipeline, Readable } from "node:stream";
@@ -19,10 +20,17 @@ export interface EncodingOptions {
 const chunkSize = 64 << 10;
 
 export class Encoding {
+  /** A digest of the recipients, which an encrypted file does not reveal. Undefined without encryption. */
+  readonly recipientId: string | undefined;
   readonly #encrypter: Encrypter | undefined;
   readonly #decrypter: Decrypter | undefined;
 
-  private constructor(encrypter: Encrypter | undefined, decrypter: Decrypter | undefined) {
+  private constructor(
+    encrypter: Encrypter | undefined,
+    decrypter: Decrypter | undefined,
+    recipientId: string | undefined,
+  ) {
+    this.recipientId = recipientId;
     this.#encrypter = encrypter;
     this.#decrypter = decrypter;
   }
@@ -32,6 +40,7 @@ export class Encoding {
     return new Encoding(
       recipients.length === 0 ? undefined : await encrypterOf(recipients),
       identityFile === undefined ? undefined : await decrypterOf(identityFile),
+      recipients.length === 0 ? undefined : digestOf(recipients),
     );
   }
 
@@ -93,6 +102,13 @@ export class Encoding {
 /** Those after `.db` or `.pb`; empty for a plain file. */
 export function extensionsOf(path: string): string {
   return /\.[dp]b((?:\.\w+)+)$/.exec(path)?.[1] ?? "";
+}
+
+function digestOf(recipients: readonly string[]): string {
+  return createHash("sha256")
+    .update([...new Set(recipients)].sort().join())
+    .digest("hex")
+    .slice(0, 16);
 }
 
 function ignore(): void {}

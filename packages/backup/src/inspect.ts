@@ -96,6 +96,7 @@ class Inspection {
   readonly #unreadable = new Set<BackupFile>();
   readonly #headers = new Map<BackupFile, FileHeader | undefined>();
   readonly #encrypted = new Set<BackupFile>();
+  readonly #undecrypted: string[] = [];
 
   constructor(history: History) {
     this.#history = history;
@@ -121,6 +122,12 @@ class Inspection {
         await checkChain?.(chain, this.#headers.get(chain.changes.at(-1) ?? chain.state ?? chain.full));
         ranges.push(this.#rangeOf(chain, await this.#oldestRevisionOf(chain), ranges.at(-1)));
       });
+    }
+    const [undecrypted, ...more] = this.#undecrypted.sort();
+    if (undecrypted !== undefined) {
+      this.#problems.push(
+        more.length === 0 ? undecrypted : `${undecrypted}, and so are ${more.length} of the later files`,
+      );
     }
     const { predecessor } = this.#history;
     return {
@@ -150,7 +157,9 @@ class Inspection {
       await read();
     } catch (error) {
       if (!isUnreadable(error) || (error instanceof EncryptedFileError && !error.hasIdentity)) throw error;
-      this.#problems.push(error.message);
+      // A wrong identity fails on every file.
+      if (error instanceof EncryptedFileError) this.#undecrypted.push(error.message);
+      else this.#problems.push(error.message);
       this.#unreadable.add(file);
     }
   }

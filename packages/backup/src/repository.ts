@@ -3,10 +3,10 @@
  * when it is first read, so a restore transfers only what it needs.
  *
  * Beside backup files a store may hold empty objects named `HISTORY-succeeds-HISTORY`: the first history is that of a
- * cluster that was founded from the second.
+ * cluster that was founded from the second. `HISTORY-recipients-DIGEST` says what its last full backup is encrypted to.
  */
 
-import { randomBytes } from "node:crypto";
+import { createHash, type Hash, randomBytes } from "node:crypto";
 import { createWriteStream } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -15,9 +15,10 @@ import { pipeline } from "node:stream/promises";
 import type { CancelSignal } from "@etcd-ts/client";
 import { type BackupFile, type FileContent, type NamedFile, nameOf, parseFileName } from "./backup-file.js";
 import { type History, historiesIn, historiesOf } from "./catalogue.js";
+import { openChecked } from "./checksum.js";
 import { DirectoryStore } from "./directory-store.js";
 import { Encoding, type EncodingOptions, extensionsOf } from "./encoding.js";
-import { isUnreadable, UnreadableFileError } from "./error.js";
+import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
 import { MissingObjectError, type ObjectStore, parseStoreUrl } from "./object-store.js";
 
 export interface RepositoryOptions extends EncodingOptions {
@@ -34,6 +35,9 @@ export type Backups = string | Repository;
 
 const timeoutMsDefault = 10_000;
 const successionPattern = /^([0-9a-f]{8})-succeeds-([0-9a-f]{8})$/;
+const recipientsPattern = /^([0-9a-f]{8})-recipients-([0-9a-f]{16})$/;
+/** Merging keeps a chain far below this many files. */
+const digestsMax = 10_000;
 
 export class Repository {
   readonly store: ObjectStore;
@@ -42,6 +46,8 @@ export class Repository {
   /** By name. */
   readonly #downloads = new Map<string, Promise<string>>();
   readonly #expected = new Set<string>();
+  /** SHA-256 of the stored bytes of the files that were uploaded last, by path. */
+  readonly #digests = new Map<string, string>();
   #scratch: Promise<string> | undefined;
   #progress = { sizeBytes: 0, totalBytes: 0 };
   #vanishedCount = 0;
@@ -78,20 +84,70 @@ export class Repository {
   async histories(signal?: CancelSignal): Promise<readonly History[]> {
     const files: NamedFile[] = [];
     const predecessors = new Map<string, string>();
+    const recipients: { readonly history: string; readonly id: string }[] = [];
     for (const { name, sizeBytes } of await this.store.list(signal)) {
+      const [, history, id] = recipientsPattern.exec(name) ?? [];
+      if (history !== undefined && id !== undefined) recipients.push({ history, id });
       const [, successor, predecessor] = successionPattern.exec(name) ?? [];
       if (successor !== undefined && predecessor !== undefined) predecessors.set(successor, predecessor);
       const description = parseFileName(name);
       if (description !== undefined) files.push({ ...description, ...this.#stored(name, sizeBytes) });
     }
-    return historiesOf(files).map((history) => ({ ...history, predecessor: predecessors.get(history.id) }));
+    return historiesOf(files).map((history) => ({
+      ...history,
+      predecessor: predecessors.get(history.id),
+      recipientIds: recipients.filter((each) => each.history === history.id).map(({ id }) => id),
+    }));
   }
 
   /** Encodes and stores a local file that has its final name. */
   async upload(file: NamedFile, signal?: CancelSignal): Promise<NamedFile> {
     const name = nameOf(file) + this.#encoding.extension;
-    const sizeBytes = await this.store.put(name, this.#encoding.encode(file.path), signal);
-    return { ...file, ...this.#stored(name, sizeBytes) };
+    const digest = createHash("sha256");
+    const sizeBytes = await this.store.put(name, hashed(this.#encoding.encode(file.path), digest), signal);
+    const stored = { ...file, ...this.#stored(name, sizeBytes) };
+    this.#digests.set(stored.path, digest.digest("hex"));
+    const [oldest = ""] = this.#digests.keys();
+    if (this.#digests.size > digestsMax) this.#digests.delete(oldest);
+    return stored;
+  }
+
+  async remove(file: NamedFile, signal?: CancelSignal): Promise<void> {
+    await this.store.remove(nameOf(file), signal);
+    this.#digests.delete(file.path);
+  }
+
+  /**
+   * Reads a listed file without using disk space, and says what is wrong with it. An encrypted file can be checked only
+   * with its key, or if it was uploaded through this repository.
+   */
+  async damageOf(file: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
+    const expected = this.#digests.get(file.path);
+    try {
+      if (expected !== undefined) {
+        const digest = createHash("sha256");
+        for await (const piece of this.#read(nameOf(file), signal)) digest.update(piece);
+        if (digest.digest("hex") !== expected) throw new UnreadableFileError(`${file.path} is damaged`);
+      } else if (file.content === undefined) await (await openChecked(file, signal)).close();
+      // Decoding verifies the checksum of gzip.
+      else for await (const _ of file.content.stream(signal));
+      return undefined;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      return error instanceof EncryptedFileError ? undefined : error;
+    }
+  }
+
+  /** Whether new files are encrypted as the history's last full backup is. */
+  hasRecipientsOf({ recipientIds = [] }: History): boolean {
+    return recipientIds.join() === (this.#encoding.recipientId ?? "");
+  }
+
+  /** To be called after a full backup was uploaded. `earlier` are the history's `recipientIds` before it. */
+  async recordRecipients(history: string, earlier: readonly string[], signal?: CancelSignal): Promise<void> {
+    const own = this.#encoding.recipientId;
+    if (own !== undefined && !earlier.includes(own)) await this.store.put(`${history}-recipients-${own}`, [], signal);
+    for (const id of earlier) if (id !== own) await this.store.remove(`${history}-recipients-${id}`, signal);
   }
 
   async recordSuccession(history: string, predecessor: string, signal?: CancelSignal): Promise<void> {
@@ -155,7 +211,7 @@ export class Repository {
     } catch (error) {
       if (!(error instanceof MissingObjectError)) throw error;
       this.#vanishedCount++;
-      throw new UnreadableFileError(error.message);
+      throw new UnreadableFileError(error.message, { cause: error });
     }
   }
 
@@ -220,6 +276,13 @@ export async function eachConcurrently<Item>(
   };
   await Promise.all(Array.from({ length: concurrentDownloadsMax }, work));
   if (errors.length > 0) throw errors[0];
+}
+
+async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    hash.update(piece);
+    yield piece;
+  }
 }
 
 async function openStore(url: string, timeoutMs: number): Promise<ObjectStore> {

@@ -12,6 +12,7 @@ import { Pacer } from "./pacer.js";
 import { openLastReadable } from "./readable-chain.js";
 import { type Backups, listHistories, locationOf, prefetch, withStableListing } from "./repository.js";
 import { type StateAtRevision, stateAtRevision } from "./state-at-revision.js";
+import { stateParts } from "./unversioned-state.js";
 
 /** What can be restored: a chain up to one of its revisions. */
 export interface RestorePoint {
@@ -101,8 +102,11 @@ async function search(backups: Backups, wanted: number | undefined, choice: Rest
     // Later full backups are compacted at least as far.
     if (found === undefined && causes.size === 0) break;
     if (found === undefined || (found.isCutShort && needsAll)) continue;
-    if (best === undefined || found.approximate.length < best.approximate.length) {
-      best = pointOf({ ...target, chain, stateTime: moment?.time }, found, [...causes]);
+    // A time in format 1 names only a revision. A later backup knows the last state of that revision, not the one at that time.
+    const isOfLaterTime = moment !== undefined && moment.index === undefined && found.lastFile.origin !== undefined;
+    const approximate = isOfLaterTime ? stateParts : found.approximate;
+    if (best === undefined || approximate.length < best.approximate.length) {
+      best = pointOf({ ...target, chain, stateTime: moment?.time }, { ...found, approximate }, [...causes]);
     }
     if (best.approximate.length === 0) break;
   }

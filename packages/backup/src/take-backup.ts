@@ -95,7 +95,7 @@ async function take(
   let result = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
   if (plainDirectory === undefined) result = await uploadResult(repository, result, signal);
   const history = (await repository.histories(signal)).find(({ id }) => id === result.history);
-  const removed = keptMs === 0 || history === undefined ? 0 : await removeExpired(store, history, keptMs, signal);
+  const removed = keptMs === 0 || history === undefined ? 0 : await removeExpired(repository, history, keptMs, signal);
   const kept = await repository.histories(signal);
   const totalBytes = totalBytesOf(kept.flatMap(({ files }) => files));
   const backup = { ...result, source: member.source, totalBytes, removed };

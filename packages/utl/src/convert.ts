@@ -19,7 +19,7 @@ export function convertCommand(env: OfflineEnv): Command<Invocation> {
       if (args.length > 0) throw badArguments("convert takes no arguments");
       const config = directoriesOf(flags.string("data-dir"), flags.string("wal-dir"));
       await convertToGo(env, config);
-      io.out(`Go etcd may start from ${config.dataDir}\n`);
+      io.out(`Go etcd, or an earlier release of etcd-ts, may start from ${config.dataDir}\n`);
     },
   };
 }

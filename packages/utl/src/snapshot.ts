@@ -89,7 +89,9 @@ export function snapshotCommand(env: OfflineEnv): Command<Invocation> {
 
 A directory of "etcdctl backup" may stand in the place of the file; --revision=N says which of its revisions, by default
 the last, and --history=ID which of its histories, if "etcdctl backup list" shows several. --time=2026-12-24T09:30:00Z or
---time=-15m restores the state at a time, and bumps the revision unless --bump-revision is given. --for-go writes a directory that Go etcd starts from.`,
+--time=-15m restores the state at a time. s3://bucket/prefix and file:///path may stand there too, with
+--identity-file=FILE if the backups are encrypted. A restore by time or from a URL bumps the revision unless
+--bump-revision is given. --for-go writes a directory that Go etcd starts from.`,
         flags: restoreFlags,
         run: (invocation) => restore(env, invocation),
       },

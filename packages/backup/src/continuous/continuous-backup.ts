@@ -15,7 +15,9 @@ import type { Repository } from "../repository.js";
 import { removeExpired } from "../retention.js";
 import { SourceMember } from "../source-member.js";
 import { uploadResult } from "../take-backup.js";
+import { withTimeLimit } from "../time-limit.js";
 import { type ChangeSource, FullBackupNeeded, journalSource, PolledSource } from "./change-source.js";
+import { ReadBack } from "./read-back.js";
 import { BufferFullError } from "./record-buffer.js";
 import { type Prepared, Shipment } from "./shipment.js";
 import { isRestorable, nextHistoryId, witnessedHistory } from "./takeover.js";
@@ -44,7 +46,7 @@ export interface ContinuousOptions {
   readonly predecessor?: string | undefined;
   /** Milliseconds between two shipments. Default: one second. */
   readonly intervalMs?: number | undefined;
-  /** Milliseconds between two listings, which find missing files, a due full backup and expired files. Default: a minute. */
+  /** Milliseconds between two listings, which find missing and damaged files, a due full backup and expired files. Default: a minute. */
   readonly listIntervalMs?: number | undefined;
   /** Milliseconds that the member may take to respond. Default: one minute. */
   readonly timeoutMs?: number | undefined;
@@ -74,10 +76,12 @@ export class ContinuousBackup {
   readonly #listener: ContinuousListener;
   readonly #closing = new AbortController();
   readonly #pacer = new Pacer(this.#closing.signal);
+  readonly #readBack: ReadBack;
   #attachment: Attachment | undefined;
   #shipment: Shipment | undefined;
   /** Why the next step is a full backup. */
   #fullReason: string | undefined;
+  #isFinishing = false;
   #listedAt = Number.NEGATIVE_INFINITY;
   #stepping: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | undefined;
@@ -88,6 +92,7 @@ export class ContinuousBackup {
   constructor(client: EtcdClient, repository: Repository, options: ContinuousOptions) {
     this.#client = client;
     this.#repository = repository;
+    this.#readBack = new ReadBack(repository);
     this.#options = options;
     this.#listener = options.listener ?? {};
   }
@@ -107,6 +112,21 @@ export class ContinuousBackup {
   /** Resolves when the merging, full backup and retention that the last shipment began have ended. */
   async settled(): Promise<void> {
     await Promise.all([this.#merging, this.#maintaining]);
+  }
+
+  /** Ships once more, for at most `timeoutMs`, and closes. A failure goes to the listener. */
+  async finish(timeoutMs: number): Promise<void> {
+    this.#isFinishing = true;
+    const message = `the last changes were not stored within ${timeoutMs / 1000} s`;
+    const shipUntil = (signal: AbortSignal): Promise<void> =>
+      new Promise((resolve, reject) => {
+        signal.addEventListener("abort", reject);
+        this.ship().then(resolve, reject);
+      });
+    await withTimeLimit({ limitMs: timeoutMs, message, signal: undefined }, shipUntil).catch((error: unknown) =>
+      this.#report(error),
+    );
+    await this.close();
   }
 
   /** Gives up what is under way. */
@@ -147,7 +167,7 @@ export class ContinuousBackup {
       this.#listener.caughtUp?.(prepared?.readAt ?? startedAt, shipment.position.revision);
       // A file from before a failure of the store is followed at once by what has happened since.
       isComplete = prepared === undefined || prepared.readAt >= startedAt;
-      if (isComplete) this.#startBackgroundWork(shipment);
+      if (isComplete && !this.#isFinishing) this.#startBackgroundWork(shipment);
     }
   }
 
@@ -231,6 +251,10 @@ export class ContinuousBackup {
       await this.#repository.recordSuccession(result.history, predecessor, signal);
     }
     const { file, reason } = await uploadResult(this.#repository, result, signal);
+    if (file?.kind === "full") {
+      const history = histories.find(({ id }) => id === result.history);
+      await this.#repository.recordRecipients(result.history, history?.recipientIds ?? [], signal);
+    }
     if (file !== undefined) this.#listener.stored?.(file, reason);
   }
 
@@ -278,9 +302,9 @@ export class ContinuousBackup {
     const histories = await this.#repository.histories(signal);
     this.#listener.listed?.(totalBytesOf(histories.flatMap(({ files }) => files)));
     const history = histories.find((each) => each.id === id);
-    const reason = this.#reasonForFull(history, position);
+    const reason = this.#reasonForFull(history, position) ?? (await this.#readBack.findDamage(history, signal));
     if (reason === undefined) {
-      if (history !== undefined && keptMs > 0) await removeExpired(this.#repository.store, history, keptMs, signal);
+      if (history !== undefined && keptMs > 0) await removeExpired(this.#repository, history, keptMs, signal);
     } else if (this.#attachment?.source.journalId === 0n) {
       // Without a journal, files do not have exact indexes, so none may span the full backup.
       this.#fullReason = reason;
@@ -305,6 +329,8 @@ export class ContinuousBackup {
       return history?.gaps.at(-1)?.message ?? "files of the last backup are missing";
     }
     const { full, changes } = chain;
+    // Otherwise a restore would need the private key of the earlier recipients too, which may be lost.
+    if (!this.#repository.hasRecipientsOf(history)) return "the recipients have changed";
     if (changes.length > 0 && Date.now() - full.takenAt.getTime() >= this.#options.fullIntervalMs)
       return "the last full one is old";
     const isOutgrown = totalBytesOf(changes) > Math.max(full.sizeBytes, outgrownBytesMin);

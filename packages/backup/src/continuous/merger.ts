@@ -6,7 +6,7 @@
 import { rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { FileHeader, StateChange, Uncertainty } from "@etcd-ts/api/backuppb";
-import { fileNameOf, type NamedFile, nameOf, totalBytesOf } from "../backup-file.js";
+import { fileNameOf, type NamedFile, totalBytesOf } from "../backup-file.js";
 import { notHashed, type RecordVisitor, readRecords, readState, writeChangesFile } from "../changes-file.js";
 import { openChecked, openUnchecked } from "../checksum.js";
 import { BackupError } from "../error.js";
@@ -28,8 +28,8 @@ export class Merger {
   readonly #runLength: number;
   /** Consecutive files by how often they have been merged, oldest first. */
   readonly #levels: ShippedFile[][] = Array.from({ length: levelCount }, () => []);
-  /** Names of stored files that a merged one has replaced. */
-  readonly #replaced = new Set<string>();
+  /** Stored files that a merged one has replaced. */
+  readonly #replaced = new Set<NamedFile>();
 
   constructor(repository: Repository, runLength: number) {
     this.#repository = repository;
@@ -55,9 +55,9 @@ export class Merger {
         await removeLocal(run);
       }
     }
-    await eachConcurrently([...this.#replaced], async (name) => {
-      await this.#repository.store.remove(name, pacer.signal);
-      this.#replaced.delete(name);
+    await eachConcurrently([...this.#replaced], async (file) => {
+      await this.#repository.remove(file, pacer.signal);
+      this.#replaced.delete(file);
     });
   }
 
@@ -75,7 +75,7 @@ export class Merger {
     let isKept = false;
     try {
       const stored = await this.#repository.upload(local, pacer.signal);
-      for (const file of run) this.#replaced.add(nameOf(file.stored));
+      for (const file of run) this.#replaced.add(file.stored);
       if (nextLevel === undefined || local.sizeBytes >= runBytesMax) return;
       // After a run that was left as it is, the files of the next level are not consecutive.
       const last = nextLevel.at(-1)?.local;

@@ -1,14 +1,15 @@
 /** `etcdctl backup`: into a directory, a full backup or the changes since the last one. */
 
 import { basename } from "node:path";
-import type { Backups, ContinuousOptions, TakenBackup } from "@etcd-ts/backup";
+import type { Backups, TakenBackup } from "@etcd-ts/backup";
 import { badArguments, ExitCode, ExitError, flag, humanBytes, ProgressBar, stringFlag } from "@etcd-ts/cli";
-import type { EtcdClient } from "@etcd-ts/client";
-import type { Command, Connected, Context } from "../context.js";
+import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
 import { backupListCommand, backupVerifyCommand, uncertaintyText } from "./backup-catalogue.js";
+import { follow } from "./backup-follow.js";
 import { backupRestoreCommand } from "./backup-restore.js";
+import { chooseSource, sourcesOf } from "./backup-source.js";
 import { identityFlag, withRepository } from "./backup-store.js";
 import { groups } from "./groups.js";
 
@@ -104,7 +105,7 @@ async function backUp({ args, flags, connect, io }: Context): Promise<void> {
     } as const;
     if (flags.bool("follow")) return await follow(connected, directory, keys, options, io);
     const take = async (backups: Backups): Promise<TakenBackup> =>
-      takeBackup(await oneMember(connected), backups, options);
+      takeBackup((await chooseSource(connected, sourcesOf(connected))).client, backups, options);
     const isPlain = !directory.includes("://") && keys.recipients.length === 0 && keys.identityFile === "";
     const backup = await (isPlain ? take(directory) : withRepository(directory, keys, take)).finally(() => bar?.end());
     io.out(reportText(backup));
@@ -113,36 +114,6 @@ async function backUp({ args, flags, connect, io }: Context): Promise<void> {
     explainUnreachable(error, connected.endpoints, io);
     throw new ExitError(ExitCode.error, messageOf(error));
   }
-}
-
-/** Ships until it is interrupted. A failure of the first shipment ends it; later ones are reported and retried. */
-async function follow(
-  connected: Connected,
-  location: string,
-  keys: Parameters<typeof withRepository>[1],
-  options: ContinuousOptions & { readonly signal: AbortSignal },
-  io: Context["io"],
-): Promise<void> {
-  const { ContinuousBackup } = await import("@etcd-ts/backup");
-  const client = await oneMember(connected);
-  await withRepository(location, keys, async (repository) => {
-    const backup = new ContinuousBackup(client, repository, {
-      ...options,
-      listener: {
-        started: (history, revision) => io.out(`Following history ${history} from revision ${revision}\n`),
-        failed: (error) => io.error(`Error: ${messageOf(error)}; trying again\n`),
-      },
-    });
-    const interrupted = new Promise((resolve) => options.signal.addEventListener("abort", resolve));
-    try {
-      if (!options.signal.aborted) await Promise.race([backup.ship(), interrupted]);
-      if (options.signal.aborted) return;
-      backup.start();
-      await interrupted;
-    } finally {
-      await backup.close();
-    }
-  });
 }
 
 function reportText(backup: TakenBackup): string {
@@ -170,23 +141,4 @@ function sourceText({ source: { clusterId, memberId, isLearner, isCurrent }, his
   const of = `Of cluster ${clusterId.toString(16)}, history ${history}, from member ${memberId.toString(16)}`;
   if (isCurrent) return of;
   return `${of}, ${isLearner ? "a learner" : "which has no quorum"}: the cluster may have later revisions`;
-}
-
-/**
- * The first of the endpoints that is a voter with a leader, or else the first that responds. Keeping to one member from
- * backup to backup saves fetching a snapshot. Rejects when none responds in time.
- */
-async function oneMember({ client, clientOf, endpoints, timed }: Connected): Promise<EtcdClient> {
-  const probes = endpoints.map(async (endpoint) => {
-    const one = clientOf(endpoint);
-    return { one, status: await one.maintenance.status(timed).catch(() => undefined) };
-  });
-  let responding: EtcdClient | undefined;
-  for (const probe of probes) {
-    const { one, status } = await probe;
-    if (status !== undefined && status.leader !== 0n && !status.isLearner) return one;
-    if (status !== undefined) responding ??= one;
-  }
-  if (responding === undefined) await client.maintenance.status(timed);
-  return responding ?? client;
 }

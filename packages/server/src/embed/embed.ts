@@ -105,11 +105,11 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       scrubber.stop();
       keeper.stop();
       await backups?.stop();
-      await continuousBackup?.stop();
       assembled.versions.stop();
       assembled.corruption.stop();
       await assembled.repairer.stop();
       await clients.close(requestTimeoutMs(config));
+      await continuousBackup?.stop(); // After the last write of a client.
       await member.stop();
       if (!config.memory) await saveJournal(env, config.dataDir, member);
       await Promise.all([autoMembership?.close(), closeProbes?.()]);

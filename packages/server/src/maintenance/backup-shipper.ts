@@ -7,7 +7,7 @@ import type { Member } from "../member/member.js";
 export interface ShipperPorts {
   readonly member: Pick<Member, "clock" | "logger" | "metrics" | "isLeader" | "onLeaderChange">;
   /** Called for each period of leadership, after the backup of the last one has been closed. */
-  create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "close">;
+  create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "finish">;
   /** Called last. */
   close(): Promise<void>;
 }
@@ -15,8 +15,10 @@ export interface ShipperPorts {
 const lagIntervalMs = 1000;
 /** A store that is absent fails once a second. */
 const failureLogIntervalMs = 60_000;
+/** No other member may be left to ship the changes of the last second, so a member that stops leading ships once more. */
+const finalShipmentMs = 5000;
 /** A directory on a file system that hangs cannot be cancelled, and must not keep the member from stopping. */
-const stopMsMax = 5000;
+const stopMsMax = finalShipmentMs + 2000;
 
 export class BackupShipper {
   readonly #ports: ShipperPorts;
@@ -72,7 +74,7 @@ export class BackupShipper {
       return;
     }
     this.#switching = this.#backup
-      .close()
+      .finish(finalShipmentMs)
       .catch((error: unknown) => this.#fail(error))
       .then(() => {
         this.#backup = undefined;
