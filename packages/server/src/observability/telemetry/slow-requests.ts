@@ -15,6 +15,7 @@ import type { Outcome } from "@etcd-ts/store";
 import { decodeTxnStart } from "@etcd-ts/store/internal";
 import type { Stages } from "../../consensus/timeline.js";
 import type { Clock, Logger } from "../../env.js";
+import { TokenBucket } from "../../quotas/token-bucket.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { CallListener, CallRecord } from "./call-listeners.js";
 import { shownSummary, shownText } from "./shown-request.js";
@@ -51,6 +52,9 @@ export interface SlowRead {
 /** One step on a request's way, up to a moment; undefined when that is not known. */
 export type Step = readonly [name: string, untilMs: number | undefined];
 
+/** Of each kind. Under overload every request is slow, and a line costs many times as much as a put. */
+const linesPerSecond = 10;
+
 export class SlowRequests {
   /** What takes no longer is of no interest here. */
   readonly msMax: number;
@@ -58,20 +62,21 @@ export class SlowRequests {
   /** The entry that was applied last, and how long that took. */
   #entry: Entry | undefined;
   #applyMs = 0;
-  /** Its request, once a line has told of it. */
-  #request: ShownRequest | undefined;
+  readonly #lines: Readonly<Record<"apply" | "steps" | "call", TokenBucket>>;
 
   constructor(ports: SlowRequestPorts) {
     this.#ports = ports;
     this.msMax = Math.min(ports.applyMsMax, ports.unaryMsMax);
+    const bucket = (): TokenBucket => new TokenBucket(linesPerSecond, 0);
+    this.#lines = { apply: bucket(), steps: bucket(), call: bucket() };
   }
 
   /** To be told of every entry. */
   applied(entry: Entry, outcome: Outcome, ms: number): void {
     this.#entry = entry;
     this.#applyMs = ms;
-    this.#request = ms > this.#ports.applyMsMax ? requestOf(entry) : undefined;
-    if (this.#request !== undefined) this.#logApply(ms, "", this.#request.text, refusalOf(outcome));
+    if (ms > this.#ports.applyMsMax && this.#countSlowApply())
+      this.#logApply(ms, "", requestOf(entry).text, refusalOf(outcome));
   }
 
   /** The request of the entry applied last came in by `call`, `ms` ago. */
@@ -79,10 +84,12 @@ export class SlowRequests {
     const entry = this.#entry;
     if (entry === undefined) return;
     const { clock, applyMsMax } = this.#ports;
-    const { operation, text } = this.#request ?? requestOf(entry);
-    const now = clock.now();
-    if (ms > applyMsMax) this.#logSteps(operation, text, now - ms, this.writeSteps(now));
-    if (call !== undefined && isOfKeys(call.path)) this.call(call, ms, text);
+    if (ms > applyMsMax && this.#mayLog("steps")) {
+      const { operation, text } = requestOf(entry);
+      const now = clock.now();
+      this.#logSteps(operation, text, now - ms, this.writeSteps(now));
+    }
+    if (call !== undefined && isOfKeys(call.path)) this.call(call, ms, () => requestOf(entry).text);
   }
 
   /** On the way of the entry applied last, which has its result at `endedMs`. */
@@ -100,28 +107,41 @@ export class SlowRequests {
 
   read(call: SlowCall | undefined, { operation, request, arrivedMs, beganMs, ms }: SlowRead): void {
     if (ms > this.#ports.applyMsMax) {
-      this.#logApply(ms, operation === "range" ? "read-only range " : "read-only txn ", request, undefined);
-      this.#logSteps(operation, request, arrivedMs, readSteps(beganMs, arrivedMs + ms));
+      if (this.#countSlowApply())
+        this.#logApply(ms, operation === "range" ? "read-only range " : "read-only txn ", request, undefined);
+      if (this.#mayLog("steps")) this.#logSteps(operation, request, arrivedMs, readSteps(beganMs, arrivedMs + ms));
     }
     this.call(call, ms, request);
   }
 
   /** A unary call was answered after `ms`. */
-  call(call: SlowCall | undefined, ms: number, request: string): void {
+  call(call: SlowCall | undefined, ms: number, request: string | (() => string)): void {
     const { clock, logger, unaryMsMax } = this.#ports;
-    if (call === undefined || ms <= unaryMsMax) return;
+    if (call === undefined || ms <= unaryMsMax || !this.#mayLog("call")) return;
     logger.log("warn", "request stats", {
       "start time": new Date(clock.wallTime() - ms).toISOString(),
       "time spent": formatDuration(ms),
       remote: call.peer.address,
       "response type": call.path,
-      "request content": request,
+      "request content": typeof request === "string" ? request : request(),
     });
   }
 
+  /** Returns whether it is to be logged. */
+  #countSlowApply(): boolean {
+    this.#ports.counts.slowApplies++;
+    return this.#mayLog("apply");
+  }
+
+  #mayLog(kind: "apply" | "steps" | "call"): boolean {
+    const bucket = this.#lines[kind];
+    if (bucket.waitMs(this.#ports.clock.now()) > 0) return false;
+    bucket.take(1);
+    return true;
+  }
+
   #logApply(ms: number, prefix: string, request: string, error: string | undefined): void {
-    const { logger, counts, applyMsMax } = this.#ports;
-    counts.slowApplies++;
+    const { logger, applyMsMax } = this.#ports;
     logger.log("warn", "apply request took too long", {
       took: formatDuration(ms),
       "expected-duration": formatDuration(applyMsMax),
