@@ -15,6 +15,7 @@ import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
 import type { AuditLog } from "../observability/telemetry/audit-log.js";
 import type { Quotas } from "../quotas/quotas.js";
+import { runSlices } from "../scheduler/slices.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers } from "./method.js";
 import { userOf } from "./quota-checks.js";
@@ -38,6 +39,8 @@ const jitter = 0.1;
  * 64 KiB (Go's bufio.Scanner, asyncio). Responses that merge several revisions stay below that as JSON.
  */
 const gatewayResponseLimits = { eventsMax: 100, bytesMax: 30 * 1024 };
+
+const cancellationsPerSlice = 500;
 
 /** What the watch service needs of the member. */
 export interface WatchedMember {
@@ -91,10 +94,12 @@ function openWatch(
   const reconsider = permissionCheck(member, context, session);
   let blocked = false;
   let paused = false;
+  let isClosing = false;
   const close = (): void => {
+    if (isClosing) return;
+    isClosing = true;
     stopListening();
-    hub.closeStream(stream);
-    recount();
+    closeInSlices(member, stream, recount);
   };
   const pump = (): void => {
     if (member.quarantine.isActive && !call.ended) context.refuse("corrupt");
@@ -143,6 +148,27 @@ function openWatch(
     // A client that will ask no more still gets its events, until it goes away.
     onHalfClose() {},
   };
+}
+
+/** A stream may have a hundred thousand watchers. One with few is closed at once. */
+function closeInSlices(
+  { clock, watchHub }: Pick<WatchedMember, "clock" | "watchHub">,
+  stream: ReturnType<WatchHub["openStream"]>,
+  done: () => void,
+): void {
+  const watchers = stream.watchers()[Symbol.iterator]();
+  const slice = (): true | undefined => {
+    for (let count = 0; count < cancellationsPerSlice; count++) {
+      const next = watchers.next();
+      if (next.done === true) {
+        watchHub.closeStream(stream);
+        return true;
+      }
+      watchHub.cancel(next.value);
+    }
+    return undefined;
+  };
+  runSlices(clock, slice, done);
 }
 
 function openSession(
