@@ -13,6 +13,9 @@ import { waitLimits } from "../scheduler/limits.js";
 import type { PeerStatus } from "./peer-status.js";
 import type { StreamEncoder } from "./stream-codec.js";
 
+/** Copying a larger frame costs more than a write of its own. */
+const joinedBytesMax = 64 * 1024;
+
 export interface StreamWriterPorts {
   readonly clock: Clock;
   readonly status: PeerStatus;
@@ -71,16 +74,16 @@ export class StreamWriter {
     this.#detach();
   }
 
-  /** Writes in one piece what has been queued, unless the peer is slow: then it leaves once there is room. */
+  /** Writes what has been queued, unless the peer is slow: then it leaves once there is room. */
   flush(): void {
     const attached = this.#attached;
     if (attached === undefined || attached.blocked || this.#queue.length === 0) return;
     const { encoder } = attached;
     const queue = this.#queue;
     this.#queue = [];
-    const bytes =
-      queue.length === 1 ? encoder.encode(queue[0] as Message) : concatBytes(queue.map((each) => encoder.encode(each)));
-    this.#write(attached, bytes);
+    const frames = queue.map((each) => encoder.encode(each));
+    const isJoined = frames.length > 1 && frames.every(({ length }) => length <= joinedBytesMax);
+    for (const bytes of isJoined ? [concatBytes(frames)] : frames) this.#write(attached, bytes);
   }
 
   #write(attached: Attached, bytes: Uint8Array): void {

@@ -26,6 +26,9 @@ export const answerBytesMax: number = 2 ** 31 - 1;
 /** From this size on a range's records are not copied into the transaction's answer, which may have thousands of them. */
 const ownPieceBytesMin = 16 * 1024;
 
+/** What a put costs beyond another operation: its record, and its place in the index. */
+const putUnits = 3;
+
 export interface TxnPorts {
   /** The store before the transaction. */
   readonly before: ReadView;
@@ -251,6 +254,7 @@ function* executeTask(chosen: Chosen, txn: WriteTxn | undefined, ports: Executio
         break;
       case "requestPut":
         assert(txn !== undefined, "a transaction that puts is no read");
+        ports.budget.left -= putUnits;
         responses.push(
           executePut(txn, latin1FromBytes(request.value.key), request.value.value, request.value, ports.budget),
         );
