@@ -42,6 +42,9 @@ export interface FairnessRow {
 export const fairnessLoads: readonly string[] = Object.keys(greedyLoads());
 
 const greedyShareMin = 0.7;
+const warmUpSeconds = 3;
+/** Our members regard an earlier writer as present for so long. */
+const writerGapMs = 3000;
 /** For a call, and for what the greedy client has in flight at its end. */
 const timeoutMs = 60_000;
 
@@ -110,6 +113,10 @@ async function measure(
   try {
     const firstTerm = await term();
     await greedy({ ...address, load, scale, seconds: 0 });
+    // Otherwise the first phase would include compiling the server's code, and the last one would not.
+    await greedy({ ...address, load, scale, seconds: warmUpSeconds });
+    await settle(trio, wire);
+    await sleep(writerGapMs);
     const alone = await greedy({ ...address, load, scale, seconds });
     await settle(trio, wire);
     const [idle] = await carefully(address, () => sleep(seconds * 1000));
