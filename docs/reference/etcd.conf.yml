@@ -268,6 +268,12 @@ restore-identity-file:
 # How many of the prefixes that take most space are in the metrics, up to 100. They are parts of keys, which whoever may read the metrics then sees. 0 measures none.
 metrics-largest-prefixes: 0
 
+# Compact (keeping an hour unless --auto-compaction-retention is set, and less near a quota), defragment one member at a time, and disarm NOSPACE once there is room.
+auto-maintenance: false
+
+# File with a password. If authentication is off at the start, the user root gets this password and authentication is turned on before clients are served.
+initial-root-password-file:
+
 # Time between two background checks of all rows of the database against their checksums. 0 never checks.
 scrub-interval: 21600000000000
 

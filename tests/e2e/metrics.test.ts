@@ -33,6 +33,8 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_network_snapshot_send_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
   etcd_ts_auto_membership_cluster_size: [autoMembership, "etcd_ts_auto_membership_cluster_size 3"],
   etcd_ts_auto_membership_steps_total: [autoMembership, "etcd_ts_auto_membership_steps_total"],
+  etcd_ts_auto_compaction_enabled: ["../../../tests/e2e/auto-maintenance.test.ts", "autoCompactionEnabled"],
+  etcd_ts_auto_maintenance_total: ["../../../tests/e2e/auto-maintenance.test.ts", "metrics.autoMaintenance"],
   etcd_ts_repairs_total: [repair, "etcd_ts_repairs_total"],
   etcd_ts_repair_failures_total: [repair, "etcd_ts_repair_failures_total"],
   etcd_ts_repair_blocked: [repair, "etcd_ts_repair_blocked"],

@@ -25,3 +25,8 @@ export function parseAutoCompaction(mode: string, text: string): Parsed<AutoComp
   if (count === undefined) return refused(`--auto-compaction-retention ${JSON.stringify(text)} must be a number`);
   return accepted({ kind: "revision", retention: count });
 }
+
+/** What `--auto-maintenance` keeps when no retention is set. */
+export function orHourly(compaction: AutoCompaction): AutoCompaction {
+  return compaction.kind === "off" ? { kind: "periodic", periodMs: hourMs } : compaction;
+}

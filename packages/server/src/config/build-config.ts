@@ -7,7 +7,7 @@
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { MemberUrl } from "@etcd-ts/store";
 import { cipherSuiteFault } from "../tls/cipher-suites.js";
-import { parseAutoCompaction } from "./auto-compaction.js";
+import { orHourly, parseAutoCompaction } from "./auto-compaction.js";
 import { backupSettingsFault } from "./backup-settings.js";
 import type { Note } from "./environment.js";
 import { type FlagValues, parseFlagText } from "./flag-values.js";
@@ -81,7 +81,7 @@ function build(values: FlagValues, options: BuildOptions, notes: Note[]): Member
     initialCluster,
     discovery,
     join,
-    autoCompaction: autoCompaction.value,
+    autoCompaction: values.get("auto-maintenance") ? orHourly(autoCompaction.value) : autoCompaction.value,
     clientTls,
     peerTls,
     ...tls,

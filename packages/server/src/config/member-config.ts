@@ -84,6 +84,10 @@ export interface MemberConfig {
 
   readonly featureGates: FeatureGates;
   readonly autoCompaction: AutoCompaction;
+  /** Compacts near a quota, defragments, and disarms NOSPACE. */
+  readonly autoMaintenance?: boolean;
+  /** Empty or absent = authentication is left as it is. */
+  readonly initialRootPasswordFile?: string;
   /** 0 = never. */
   readonly corruptCheckMs: number;
   /** Milliseconds between two background checks of all rows; 0 or absent = never. */

@@ -81,6 +81,8 @@ export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSett
     raftReadTimeoutMs: Math.max(values.get("raft-read-timeout"), raftTimeoutMsMin),
     raftWriteTimeoutMs: Math.max(values.get("raft-write-timeout"), raftTimeoutMsMin),
     featureGates: values.get("feature-gates"),
+    autoMaintenance: values.get("auto-maintenance"),
+    initialRootPasswordFile: values.get("initial-root-password-file"),
     scrubIntervalMs: values.get("scrub-interval"),
     corruptCheckMs: values.get("corrupt-check-time"),
     compactHashCheckMs: values.get("compact-hash-check-time"),

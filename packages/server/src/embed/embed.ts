@@ -1,6 +1,5 @@
 /** A member with its listeners, in this process: what `etcd` runs and what a program embeds (`embedded.ts`). */
 
-import type { BackupReport } from "@etcd-ts/backup";
 import { flushResponses, type TlsSource } from "@etcd-ts/grpc";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
@@ -11,11 +10,7 @@ import { type FeatureGate, featureGateTable } from "../config/feature-gates.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { startFields } from "../config/start-fields.js";
 import type { Env } from "../env.js";
-import { BackupSchedule } from "../maintenance/backup-schedule.js";
-import { DatabaseKeeper } from "../maintenance/database-keeper.js";
 import { migrateFormat } from "../maintenance/format-migration.js";
-import { Scrubber } from "../maintenance/scrubber.js";
-import { SpaceSurvey } from "../maintenance/space-survey.js";
 import type { Member } from "../member/member.js";
 import { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { discoveryService } from "../platform/discovery-client.js";
@@ -28,20 +23,18 @@ import { processFacts } from "../platform/process-facts.js";
 import { withSelfSigned } from "../platform/self-signed.js";
 import { peerTls, serverTls } from "../platform/tls.js";
 import { plainStatusOf } from "../refusal.js";
-import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 import { memoryConfig, memoryEnv } from "../storage/memory/memory-env.js";
 import { loadJournal, saveJournal } from "../storage/saved-journal.js";
 import { supervisedClock } from "../supervised-clock.js";
 import { type AssembledMember, requestTimeoutMs } from "./assembly.js";
+import { backgroundTasks, fullIntervalMs } from "./background-tasks.js";
 import { type ClientAccess, ClientPorts } from "./client-ports.js";
 import { openContinuousBackup } from "./continuous-backup.js";
 import { completeConfig, completeEnv, type GivenConfig, type GivenEnv } from "./deprecated.js";
-import { enterCluster } from "./enter-cluster.js";
+import { type EntryOptions, enterCluster } from "./enter-cluster.js";
+import { enableAuthentication, readRootPassword } from "./initial-root.js";
 import { MemberEnd } from "./member-end.js";
 import { serveWaitingProbes } from "./waiting-probes.js";
-
-/** Time after which a full backup is followed by another. */
-const fullIntervalMs = 24 * 3_600_000;
 
 /** A member that runs in this process. */
 export interface Etcd {
@@ -64,7 +57,7 @@ export interface StartOptions {
 
 /** Starts a member and answers when it is ready. Rejects with the fault that kept it from starting. */
 export async function startMember(given: GivenConfig, options: StartOptions = {}): Promise<Etcd> {
-  const { world, config, access } = await worldOf(completeConfig(given), options);
+  const { world, config, access, rootPassword } = await worldOf(completeConfig(given), options);
   let close = (): Promise<void> => access.ports.close();
   const end = new MemberEnd(world, { onFailure: options.onFailure, close: () => close() });
   const failed = (error: Error): void => end.failed(error);
@@ -75,12 +68,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   try {
     const continuousBackup = await openContinuousBackup(env, config, fullIntervalMs);
     const assembled = await enterCluster(env, config, {
-      listenUrls: config.listenPeerUrls.map((url) => url.text),
-      restore: (founder) => restoreFromBackup(env, founder),
-      metrics: createMetrics(config),
-      connectDiscovery: discoveryService,
-      ...(config.memory ? {} : { checkDatabase: (directory) => crashes.starting(directory) }),
-      flushResponses,
+      ...entryOptions(env, config, crashes),
       failed,
       removed: () => end.removed({ rejoins: config.join !== undefined }),
     });
@@ -91,20 +79,14 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     };
     options.onOpened?.(assembled);
     const clients = new ClientPorts(env, config, member, access);
-    const backups = scheduledBackups(member, config);
-    const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
-    const scrubber = scrubberOf(member, config);
-    const keeper = new DatabaseKeeper(member);
+    const tasks = backgroundTasks(env, config, member);
     close = async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));
       autoMembership?.stop();
       // Before clients are drained, which takes the whole grace period when they have watches.
       await member.resign();
-      survey.stop();
-      scrubber.stop();
-      keeper.stop();
-      await backups?.stop();
+      await tasks.stop();
       assembled.versions.stop();
       assembled.corruption.stop();
       await assembled.repairer.stop();
@@ -130,13 +112,11 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     const clientUrls = clients.advertisedUrls;
     await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
     await migrateFormat(member);
+    if (rootPassword !== undefined) await enableAuthentication(member, config, rootPassword, () => end.hasEnded);
     clients.serve();
     crashes.serving();
-    backups?.start();
+    tasks.start();
     await continuousBackup?.start(member);
-    if (!config.memory) scrubber.start();
-    if (!config.memory) keeper.start();
-    if (config.metricsLargestPrefixes > 0) survey.start();
     env.logger.log("info", "ready to serve client requests");
     if (!config.memory) await markAsOurs(env.disk, config.dataDir);
     return { clientUrls, member, close };
@@ -147,21 +127,24 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   }
 }
 
+/** What a member needs from this process to open its data and enter its cluster. */
+function entryOptions(env: Env, config: MemberConfig, crashes: CrashCounter): Omit<EntryOptions, "failed" | "removed"> {
+  return {
+    listenUrls: config.listenPeerUrls.map((url) => url.text),
+    restore: (founder) => restoreFromBackup(env, founder),
+    metrics: createMetrics(config),
+    connectDiscovery: discoveryService,
+    ...(config.memory ? {} : { checkDatabase: (directory) => crashes.starting(directory) }),
+    flushResponses,
+  };
+}
+
 async function restoreFromBackup(env: Env, config: MemberConfig): Promise<void> {
   if (config.restoreFrom) await (await import("../bootstrap/restore-from.js")).restoreFounder(env, config);
 }
 
 function nameFields({ name, dataDir }: MemberConfig): Record<string, string> {
   return { name, "data-dir": dataDir };
-}
-
-function scrubberOf(member: Member, config: MemberConfig): Scrubber {
-  return new Scrubber({
-    clock: member.clock,
-    counts: member.metrics.scrub,
-    intervalMs: config.scrubIntervalMs ?? 0,
-    database: () => member.database,
-  });
 }
 
 /** Throws when a certificate cannot be read. */
@@ -184,6 +167,7 @@ interface Surroundings {
   readonly world: Env;
   readonly config: MemberConfig;
   readonly access: ClientAccess;
+  readonly rootPassword: string | undefined;
 }
 
 /**
@@ -193,6 +177,7 @@ interface Surroundings {
  */
 async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surroundings> {
   const platform = completeEnv(options.env ?? createNodeEnv({ logLevel: given.log.level, log: given.log }));
+  const rootPassword = await readRootPassword(platform, given);
   const certified = await withSelfSigned(given, platform.logger);
   const givenNetwork = options.env?.network;
   const ports = await bindPorts(givenNetwork === undefined ? certified : { ...certified, listenPeerUrls: [] });
@@ -202,8 +187,8 @@ async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surr
     const world: Env = { ...platform, network };
     const auditLines = given.auditLog === "" ? undefined : new LineWriter(given.auditLog);
     const access = { ports, tls: readClientTls(config, ports), auditLines };
-    if (!given.memory) return { world, config, access };
-    return { world: memoryEnv(world), config: memoryConfig(world, config), access };
+    if (!given.memory) return { world, config, access, rootPassword };
+    return { world: memoryEnv(world), config: memoryConfig(world, config), access, rootPassword };
   } catch (error) {
     await ports.close();
     throw error;
@@ -229,23 +214,6 @@ async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes
   if (refusal !== undefined) throw new BootstrapError(plainStatusOf(refusal).message);
 }
 
-/** Undefined when the member takes none. */
-function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule | undefined {
-  const { backupDir, backupIntervalMs: intervalMs, backupRetentionMs: keptMs, backupCopyCommand: copyCommand } = config;
-  if (backupDir === "") return undefined;
-  const { clock, logger, metrics } = member;
-  const client = trustedOwnClient(member, config);
-  // A member in memory is another cluster at each start.
-  const newHistory = config.memory ? "allow" : "same-cluster";
-  const copyTimeoutMs = config.backupCopyTimeoutMs || undefined;
-  const options = { fullIntervalMs, keptMs, copyCommand, copyTimeoutMs, newHistory } as const;
-  const take = async (signal: AbortSignal): Promise<BackupReport> => {
-    const { takeBackup } = await import("@etcd-ts/backup");
-    return takeBackup(client, backupDir, { ...options, signal });
-  };
-  return new BackupSchedule({ clock, logger, metrics, intervalMs, take });
-}
-
 /** Compares the data with the others' and joins them; from then on the member votes, applies and watches over itself. */
 async function takePart(assembled: AssembledMember, config: MemberConfig): Promise<void> {
   const { member, corruption, repairer } = assembled;
@@ -261,6 +229,7 @@ async function takePart(assembled: AssembledMember, config: MemberConfig): Promi
 
 function createMetrics(config: MemberConfig): MemberMetrics {
   const metrics = new MemberMetrics({ extensive: config.extensiveMetrics });
+  metrics.autoCompactionEnabled = config.autoCompaction.kind === "off" ? 0 : 1;
   metrics.runtimeVersion = processFacts.runtimeVersion;
   for (const [name, { stage }] of Object.entries(featureGateTable)) {
     metrics.featureEnabled.with(name, stage).value = config.featureGates[name as FeatureGate] ? 1 : 0;

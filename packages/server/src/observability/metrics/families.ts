@@ -313,6 +313,13 @@ export const families: readonly Family[] = [
     "Steps of automatic membership that this member took.",
     (m) => m.autoMembership.steps,
   ),
+  gauge("etcd_ts_auto_compaction_enabled", "1 if this member compacts when it leads.", (m) => m.autoCompactionEnabled),
+  counters(
+    "etcd_ts_auto_maintenance_total",
+    ["action"],
+    "Compactions ahead of the retention, defragmentations and disarmed alarms of --auto-maintenance.",
+    (m) => m.autoMaintenance,
+  ),
   counter("etcd_ts_scrubbed_bytes_total", "Bytes of rows checked in the background.", (m) => m.scrub.bytes),
   gauge(
     "etcd_ts_scrub_last_completed_timestamp_seconds",

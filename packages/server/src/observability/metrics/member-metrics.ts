@@ -146,6 +146,9 @@ export class MemberMetrics {
   readonly healthChecks: LabelledNumbers = new LabelledNumbers();
   /** 1 while this member's data is known to be wrong. */
   quarantined = 0;
+  autoCompactionEnabled = 0;
+  /** By action. */
+  readonly autoMaintenance: LabelledNumbers = new LabelledNumbers();
   checksumFailures = 0;
   /** `blocked` is 1 while no peer is able to send a copy. */
   readonly repair = { completed: 0, failures: 0, blocked: 0, receivedBytes: 0, sentBytes: 0 };

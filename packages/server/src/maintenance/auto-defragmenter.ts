@@ -1,0 +1,105 @@
+/**
+ * Defragments this member when most of its database has been free for a while. It is part of `--auto-maintenance`.
+ *
+ * Members take turns through a lease with a fixed id: granting it fails while it exists, it makes no revision, it works
+ * under a Go leader, and it expires when its holder dies. Taking turns only spreads the load on disks, since a member
+ * serves while it defragments; so a holder that loses the lease goes on.
+ */
+
+import type { Clock, Logger, Timer } from "../env.js";
+
+/** "defrag" in ASCII. */
+export const defragmentationLeaseId = 0x646566726167n;
+
+export interface DefragmenterPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** `diskFree` is undefined where it is not known. */
+  sizes(): {
+    readonly total: number;
+    readonly inUse: number;
+    readonly quota: number;
+    readonly diskFree: number | undefined;
+  };
+  /** This member is intact and connected to all others. */
+  isHealthy(): boolean;
+  /** False when the lease exists. */
+  grant(id: bigint, ttlSeconds: number): Promise<boolean>;
+  renew(id: bigint): Promise<void>;
+  revoke(id: bigint): Promise<void>;
+  defragment(): Promise<void>;
+}
+
+const intervalMs = 10_000;
+/** Space that a compaction has freed is usually written to again within this time. */
+const freeForMs = 600_000;
+const pauseMs = 3_600_000;
+const freeBytesMin = 100 << 20;
+const leaseTtlSeconds = 60;
+/** Room for WAL segments beside the copy. */
+const diskReserveBytes = 256 << 20;
+
+export class AutoDefragmenter {
+  readonly #ports: DefragmenterPorts;
+  #timer: Timer | undefined;
+  #state: "idle" | "waiting" | "holding" | "stopped" = "idle";
+  /** Since when enough of the database has been free. */
+  #freeSince: number | undefined;
+  #pausedUntil = 0;
+
+  constructor(ports: DefragmenterPorts) {
+    this.#ports = ports;
+  }
+
+  start(): void {
+    this.#timer = this.#ports.clock.setTimer(intervalMs, () => this.start());
+    if (this.#state === "holding") void this.#ports.renew(defragmentationLeaseId).catch((error) => this.#failed(error));
+    if (this.#state === "idle" && this.#isDue()) void this.#run().catch((error) => this.#failed(error));
+  }
+
+  /** The member's own stop ends a defragmentation; the lease then expires. */
+  stop(): void {
+    this.#state = "stopped";
+    this.#timer?.cancel();
+  }
+
+  #isDue(): boolean {
+    const { clock, logger, sizes, isHealthy } = this.#ports;
+    const { total, inUse, quota, diskFree } = sizes();
+    const now = clock.now();
+    const isMostlyFree = total - inUse > Math.max(inUse, Math.min(freeBytesMin, quota / 8));
+    this.#freeSince = isMostlyFree ? (this.#freeSince ?? now) : undefined;
+    if (now - (this.#freeSince ?? now) < freeForMs || now < this.#pausedUntil || !isHealthy()) return false;
+    if (diskFree === undefined || diskFree > inUse + diskReserveBytes) return true;
+    this.#pausedUntil = now + pauseMs;
+    const fields = { "free-disk-bytes": diskFree, "needed-bytes": inUse + diskReserveBytes };
+    logger.log("warn", "the disk has no room for an automatic defragmentation", fields);
+    return false;
+  }
+
+  async #run(): Promise<void> {
+    const { clock, logger, grant, revoke, defragment } = this.#ports;
+    this.#enter("waiting");
+    try {
+      if (!(await grant(defragmentationLeaseId, leaseTtlSeconds)) || !this.#enter("holding")) return;
+      logger.log("info", "starting an automatic defragmentation");
+      this.#pausedUntil = clock.now() + pauseMs;
+      await defragment().catch((error) => this.#failed(error));
+      if (this.#enter("waiting")) await revoke(defragmentationLeaseId);
+    } finally {
+      this.#enter("idle");
+    }
+  }
+
+  /** False once it is stopped. */
+  #enter(state: "idle" | "waiting" | "holding"): boolean {
+    if (this.#state === "stopped") return false;
+    this.#state = state;
+    return true;
+  }
+
+  #failed(error: unknown): void {
+    if (this.#state === "stopped") return;
+    this.#ports.logger.log("warn", "a step of the automatic defragmentation failed", { error: String(error) });
+  }
+}
