@@ -1,72 +1,188 @@
-# Three members, each with a volume of its own; clients ask http://etcd:2379. The image is made by deploy/Dockerfile.
+# Three members, each with a volume of its own; clients connect to http://etcd:2379. deploy/Dockerfile builds the image.
+#   kubectl create secret generic etcd-join --from-literal=token="$(openssl rand -hex 16)"
 #   kubectl apply --filename deploy/kubernetes.yaml
-#   kubectl exec etcd-0 -- etcdctl endpoint health --cluster
-apiVersion: v1
-kind: Service
-metadata: { name: etcd }
-spec:
-  selector: { app: etcd }
-  ports: [{ name: client, port: 2379 }]
----
-# Names of single members. They find each other before they are ready: none is, until there is a majority.
-apiVersion: v1
-kind: Service
-metadata: { name: etcd-members }
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: { app: etcd }
-  ports: [{ name: client, port: 2379 }, { name: peer, port: 2380 }]
+#   kubectl exec etcd-0 -- etcdctl doctor
+# To scale, change replicas and cluster-size together; see docs/operations/kubernetes.md.
+# This file is rendered from deploy/helm by `npm run soak -- chart --update`.
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: { name: etcd }
+metadata:
+  name: "etcd"
+  labels:
+    app: "etcd"
+    app.kubernetes.io/name: etcd-ts
+    app.kubernetes.io/instance: "etcd"
 spec:
   maxUnavailable: 1
-  selector: { matchLabels: { app: etcd } }
+  selector:
+    matchLabels:
+      app: "etcd"
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: "etcd"
+  labels:
+    app: "etcd"
+    app.kubernetes.io/name: etcd-ts
+    app.kubernetes.io/instance: "etcd"
+---
+# Members read the size while they run, so scaling restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "etcd"
+  labels:
+    app: "etcd"
+    app.kubernetes.io/name: etcd-ts
+    app.kubernetes.io/instance: "etcd"
+data:
+  cluster-size: "3"
+  peer-url: "http://$(ETCD_NAME).etcd-members:2380"
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: "etcd"
+  labels:
+    app: "etcd"
+    app.kubernetes.io/name: etcd-ts
+    app.kubernetes.io/instance: "etcd"
+spec:
+  type: ClusterIP
+  selector:
+    app: "etcd"
+  ports:
+    - { name: client, port: 2379 }
+---
+# The names of the members. They must find each other before they are ready, since none is until there is a quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: "etcd-members"
+  labels:
+    app: "etcd"
+    app.kubernetes.io/name: etcd-ts
+    app.kubernetes.io/instance: "etcd"
+    app.kubernetes.io/component: members
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app: "etcd"
+  ports:
+    - { name: client, port: 2379 }
+    - { name: peer, port: 2380 }
+    - { name: metrics, port: 2381 }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: { name: etcd }
+metadata:
+  name: "etcd"
+  labels:
+    app: "etcd"
+    app.kubernetes.io/name: etcd-ts
+    app.kubernetes.io/instance: "etcd"
 spec:
-  serviceName: etcd-members
+  serviceName: "etcd-members"
   replicas: 3
+  # No pod is ready before a quorum of them runs.
   podManagementPolicy: Parallel
-  selector: { matchLabels: { app: etcd } }
+  minReadySeconds: 5
+  selector:
+    matchLabels:
+      app: "etcd"
   template:
-    metadata: { labels: { app: etcd } }
+    metadata:
+      labels:
+        app: etcd
+        app.kubernetes.io/instance: etcd
+        app.kubernetes.io/name: etcd-ts
     spec:
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: etcd } } }
-      # Variables that Kubernetes makes of a service named etcd look like etcd's own.
+      serviceAccountName: "etcd"
+      automountServiceAccountToken: false
+      # The variables that Kubernetes derives from a Service named etcd would look like flags.
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: "etcd"
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: "etcd"
       containers:
         - name: etcd
-          image: etcd-ts
+          image: "etcd-ts:0.1.0"
+          imagePullPolicy: IfNotPresent
+          command: [etcd]
           env:
             - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            # A directory below the volume's, which may be open to its group.
-            - { name: ETCD_DATA_DIR, value: /var/lib/etcd/data }
-            - { name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379" }
-            - { name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380" }
-            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).etcd-members:2379" }
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).etcd-members.$(POD_NAMESPACE).svc:2379" }
+            - { name: ETCD_AUTO_MAINTENANCE, value: "true" }
+            - { name: ETCD_CLUSTER_SIZE_FILE, value: "/etc/etcd/size/cluster-size" }
+            - { name: ETCD_DATA_DIR, value: "/var/lib/etcd/data" }
             - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(ETCD_NAME).etcd-members:2380" }
-            - name: ETCD_INITIAL_CLUSTER
-              value: "etcd-0=http://etcd-0.etcd-members:2380,etcd-1=http://etcd-1.etcd-members:2380,etcd-2=http://etcd-2.etcd-members:2380"
-          ports: [{ name: client, containerPort: 2379 }, { name: peer, containerPort: 2380 }]
-          # Restarted when it hangs, and asked for nothing while it has no leader.
-          livenessProbe: { httpGet: { path: /livez, port: client }, timeoutSeconds: 15, failureThreshold: 8 }
-          readinessProbe: { httpGet: { path: /readyz, port: client } }
-          startupProbe: { httpGet: { path: /livez, port: client }, failureThreshold: 60 }
-          # What it is sure of on a busy node: a member that has to wait for a processor holds up the cluster.
-          resources: { requests: { cpu: 500m, memory: 512Mi } }
-          volumeMounts: [{ name: data, mountPath: /var/lib/etcd }]
+            - { name: ETCD_JOIN, value: "etcd-members" }
+            - { name: ETCD_JOIN_TOKEN_FILE, value: "/etc/etcd/join/token" }
+            - { name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379" }
+            - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
+            - { name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380" }
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            failureThreshold: 8
+            periodSeconds: 10
+            timeoutSeconds: 15
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            failureThreshold: 3
+            periodSeconds: 5
+            timeoutSeconds: 5
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            failureThreshold: 360
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests:
+              cpu: 500m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/etcd }
+            - { name: tmp, mountPath: /tmp }
+            - { name: size, mountPath: /etc/etcd/size, readOnly: true }
+            - { name: join, mountPath: /etc/etcd/join, readOnly: true }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        - { name: size, configMap: { name: "etcd" } }
+        - { name: join, secret: { secretName: "etcd-join" } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
-        resources: { requests: { storage: 10Gi } }
+        resources: { requests: { storage: "10Gi" } }

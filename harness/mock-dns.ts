@@ -1,4 +1,4 @@
-/** A name server on the loopback address, over UDP and TCP, whose responses can be slow, dropped or failures. */
+/** A name server on a local address, over UDP and TCP, whose responses can be slow, dropped or failures. */
 
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
@@ -43,10 +43,10 @@ export class MockDns {
   }
 
   /** On a free port unless one is given. */
-  static async start(port?: number): Promise<MockDns> {
+  static async start(port?: number, host = "127.0.0.1"): Promise<MockDns> {
     const dns = new MockDns(port ?? (await freePort()));
-    await once(dns.#udp.bind(dns.port, "127.0.0.1"), "listening");
-    await once(dns.#tcp.listen(dns.port, "127.0.0.1"), "listening");
+    await once(dns.#udp.bind(dns.port, host), "listening");
+    await once(dns.#tcp.listen(dns.port, host), "listening");
     return dns;
   }
 

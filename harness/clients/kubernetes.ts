@@ -43,42 +43,67 @@ export const kubeApiserver: ClientProgram = {
       `kubernetes-server=${version}`,
     ]);
   },
-  async use(member) {
-    const port = await freePort();
-    const child = spawn(program, flagsFor(member, port), { stdio: ["ignore", "ignore", "pipe"] });
-    const closed = once(child, "close");
-    let log = "";
-    child.stderr.on("data", (piece: Buffer) => {
-      log = (log + piece.toString()).slice(-2000);
-    });
-    const call: Call = async (method, path, body) => {
-      const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
-      const sent = request({
-        host: "127.0.0.1",
-        port,
-        method,
-        path,
-        headers,
-        ca: readFileSync(member.ca),
-        agent: false,
-      });
-      const [response] = (await once(sent.end(body && JSON.stringify(body)), "response")) as [IncomingMessage];
-      return { status: response.statusCode ?? 0, body: await text(response) };
-    };
-    try {
-      const deadlineMs = performance.now() + readyTimeoutMs;
-      while ((await call("GET", "/readyz").catch(() => undefined))?.status !== 200) {
-        assert(child.exitCode === null && performance.now() < deadlineMs, `kube-apiserver is not ready:\n${log}`);
-        await delay(250);
-      }
+  use: (member) =>
+    withApiServer(member, async ({ call }) => {
       await useConfigMaps(call);
       return ["readiness", "create", "paginated list", "update with a conflict", "delete", "watch"];
-    } finally {
-      child.kill("SIGKILL");
-      await closed;
-    }
-  },
+    }),
 };
+
+export interface ApiServer {
+  /** A PATCH is a server-side apply. */
+  readonly call: Call;
+  /** The path of a client's configuration. */
+  readonly kubeconfig: string;
+}
+
+export async function withApiServer<T>(member: Secured, use: (server: ApiServer) => Promise<T>): Promise<T> {
+  const port = await freePort();
+  const child = spawn(program, flagsFor(member, port), { stdio: ["ignore", "ignore", "pipe"] });
+  const closed = once(child, "close");
+  let log = "";
+  child.stderr.on("data", (piece: Buffer) => {
+    log = (log + piece.toString()).slice(-2000);
+  });
+  const call: Call = async (method, path, body) => {
+    const type = method === "PATCH" ? "application/apply-patch+yaml" : "application/json";
+    const headers = { authorization: `Bearer ${token}`, "content-type": type };
+    const sent = request({
+      host: "127.0.0.1",
+      port,
+      method,
+      path,
+      headers,
+      ca: readFileSync(member.ca),
+      agent: false,
+    });
+    const [response] = (await once(sent.end(body && JSON.stringify(body)), "response")) as [IncomingMessage];
+    return { status: response.statusCode ?? 0, body: await text(response) };
+  };
+  try {
+    const deadlineMs = performance.now() + readyTimeoutMs;
+    while ((await call("GET", "/readyz").catch(() => undefined))?.status !== 200) {
+      assert(child.exitCode === null && performance.now() < deadlineMs, `kube-apiserver is not ready:\n${log}`);
+      await delay(250);
+    }
+    return await use({ call, kubeconfig: writeKubeconfig(member, port) });
+  } finally {
+    child.kill("SIGKILL");
+    await closed;
+  }
+}
+
+function writeKubeconfig({ ca, directory }: Secured, port: number): string {
+  const path = join(directory, "kubeconfig");
+  const config = {
+    clusters: [{ name: "own", cluster: { server: `https://127.0.0.1:${port}`, "certificate-authority": ca } }],
+    users: [{ name: "own", user: { token } }],
+    contexts: [{ name: "own", context: { cluster: "own", user: "own" } }],
+    "current-context": "own",
+  };
+  writeFileSync(path, JSON.stringify(config), { mode: 0o600 });
+  return path;
+}
 
 function flagsFor({ url, ca, certificate, key, directory }: Secured, port: number): string[] {
   const tokens = join(directory, "tokens.csv");

@@ -42,6 +42,11 @@ export class Network {
     return network;
   }
 
+  /** Where the hosts reach this process. */
+  get ownAddress(): string {
+    return `${this.#prefix}.254`;
+  }
+
   addHost(): Host {
     const number = this.#hosts.length + 1;
     if (number > hostsMax) throw new Error(`a network has at most ${hostsMax} hosts`);
@@ -92,7 +97,7 @@ export class Network {
   #open(): void {
     ip("link", "add", this.#bridge, "type", "bridge");
     process.once("exit", this.#close);
-    ip("address", "add", `${this.#prefix}.254/24`, "dev", this.#bridge);
+    ip("address", "add", `${this.ownAddress}/24`, "dev", this.#bridge);
     ip("link", "set", this.#bridge, "up");
   }
 }

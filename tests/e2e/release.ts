@@ -12,26 +12,12 @@ import { once } from "node:events";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { parse, parseAllDocuments } from "yaml";
+import { parse } from "yaml";
+import { environmentOf, filesOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { repository } from "../../harness/repository.js";
 
 interface Composition {
   readonly services: Readonly<Record<string, { readonly environment: Readonly<Record<string, string>> }>>;
-}
-
-interface StatefulSet {
-  readonly kind: string;
-  readonly metadata: { readonly name: string };
-  readonly spec: {
-    readonly replicas: number;
-    readonly serviceName: string;
-    readonly template: { readonly spec: { readonly containers: readonly [{ readonly env: readonly Variable[] }] } };
-  };
-}
-
-interface Variable {
-  readonly name: string;
-  readonly value?: string;
 }
 
 /** Host name to the variables of its container. */
@@ -51,20 +37,18 @@ function composition(): Containers {
   return new Map(Object.entries(services).map(([name, { environment }]) => [name, environment]));
 }
 
-/** As the kubelet expands it. */
+/** Also writes the files that the pods mount. */
 function statefulSet(): Containers {
-  const documents = parseAllDocuments(manifest("kubernetes.yaml")).map((document) => document.toJS() as StatefulSet);
-  const set = documents.find(({ kind }) => kind === "StatefulSet");
-  if (set === undefined) throw new Error("no stateful set");
-  const { replicas, serviceName, template } = set.spec;
+  const objects = [...objectsIn(manifest("kubernetes.yaml")), secret("etcd-join", { token: "0123456789abcdef" })];
+  const { metadata, spec } = statefulSetIn(objects);
+  for (const [path, content] of filesOf(spec.template.spec, objects)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), content);
+  }
   const containers = new Map<string, Record<string, string>>();
-  for (let i = 0; i < replicas; i++) {
-    const pod = `${set.metadata.name}-${i}`;
-    const environment: Record<string, string> = {};
-    for (const { name, value = pod } of template.spec.containers[0].env) {
-      environment[name] = value.replace(/\$\((\w+)\)/g, (all, other) => environment[other] ?? all);
-    }
-    containers.set(`${pod}.${serviceName}`, environment);
+  for (let i = 0; i < spec.replicas; i++) {
+    const pod = { name: `${metadata.name}-${i}`, namespace: "default" };
+    containers.set(`${pod.name}.${spec.serviceName}`, environmentOf(spec.template.spec.containers[0], pod, objects));
   }
   return containers;
 }
@@ -99,7 +83,10 @@ function call(program: string, ...args: string[]): string {
 
 async function runCluster(containers: Containers): Promise<void> {
   const hosts = [...containers.keys()].map((name, i) => ({ name, address: `${network}.${i + 1}` }));
-  writeFileSync(join(root, "etc/hosts"), hosts.map(({ name, address }) => `${address} ${name}\n`).join(""));
+  writeFileSync(
+    join(root, "etc/hosts"),
+    hosts.map(({ name, address }) => `${address} ${name} ${name}.default.svc\n`).join(""),
+  );
   const members: ChildProcess[] = [];
   try {
     for (const { name, address } of hosts) {

@@ -1,0 +1,116 @@
+{{/* The flags that the chart sets, by name. $(NAME) is a variable that the kubelet expands. */}}
+{{- define "etcd.flags" -}}
+{{- $tls := .Values.tls -}}
+{{- $client := ternary "https" "http" $tls.client.enabled -}}
+{{- $peer := ternary "https" "http" $tls.peer.enabled -}}
+data-dir: /var/lib/etcd/data
+listen-client-urls: {{ $client }}://0.0.0.0:2379
+listen-peer-urls: {{ $peer }}://0.0.0.0:2380
+listen-metrics-urls: http://0.0.0.0:2381
+advertise-client-urls: {{ include "etcd.clientUrl" . }}
+initial-advertise-peer-urls: {{ $peer }}://$(ETCD_NAME).{{ include "etcd.peerDomain" . }}:2380
+join: {{ include "etcd.peerDomain" . | quote }}
+cluster-size-file: /etc/etcd/size/cluster-size
+auto-maintenance: {{ .Values.autoMaintenance }}
+{{- if $tls.client.enabled }}
+cert-file: /etc/etcd/server/tls.crt
+key-file: /etc/etcd/server/tls.key
+{{- if $tls.client.requireCertificate }}
+trusted-ca-file: /etc/etcd/server/ca.crt
+client-cert-auth: true
+{{- end }}
+{{- end }}
+{{- if $tls.peer.enabled }}
+peer-cert-file: /etc/etcd/peer/tls.crt
+peer-key-file: /etc/etcd/peer/tls.key
+peer-trusted-ca-file: /etc/etcd/peer/ca.crt
+peer-client-cert-auth: true
+{{- with include "etcd.peerCommonName" . }}
+peer-cert-allowed-cn: {{ quote . }}
+peer-skip-client-san-verification: true
+{{- end }}
+{{- else }}
+join-token-file: /etc/etcd/join/{{ .Values.joinToken.key }}
+{{- end }}
+{{- if .Values.auth.enabled }}
+initial-root-password-file: /etc/etcd/root/{{ .Values.auth.key }}
+{{- end }}
+{{- with .Values.backup }}
+{{- if .url }}
+backup-url: {{ quote .url }}
+backup-retention: {{ quote .retention }}
+{{- with .recipients }}
+backup-recipient: {{ join "," . | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if .Values.restore.enabled }}
+restore-from: {{ default .Values.backup.url .Values.restore.url | required "restore.enabled needs restore.url or backup.url" | quote }}
+{{- with .Values.restore.history }}
+restore-history: {{ quote . }}
+{{- end }}
+{{- if .Values.restore.identitySecret }}
+restore-identity-file: /etc/etcd/identity/identity
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "etcd.clientUrl" -}}
+{{ ternary "https" "http" .Values.tls.client.enabled }}://$(ETCD_NAME).{{ include "etcd.headless" . }}.$(POD_NAMESPACE).svc:2379
+{{- end -}}
+
+{{/* The Secrets that are mounted, by their directory in /etc/etcd. */}}
+{{- define "etcd.secrets" -}}
+{{- if .Values.tls.client.enabled }}
+server: {{ include "etcd.serverSecret" . | quote }}
+{{- end }}
+{{- if .Values.tls.peer.enabled }}
+peer: {{ include "etcd.peerSecret" . | quote }}
+{{- else }}
+join: {{ include "etcd.joinSecret" . | quote }}
+{{- end }}
+{{- if .Values.auth.enabled }}
+root: {{ include "etcd.rootSecret" . | quote }}
+{{- end }}
+{{- if and .Values.restore.enabled .Values.restore.identitySecret }}
+identity: {{ .Values.restore.identitySecret | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* Refuses values that cannot work, and upgrades that would cost the quorum. */}}
+{{- define "etcd.validate" -}}
+{{- $replicas := int .Values.replicas -}}
+{{- if and (gt $replicas 0) (gt (int (include "etcd.size" .)) $replicas) -}}
+{{- fail "clusterSize must not be greater than replicas" -}}
+{{- end -}}
+{{- if and (eq $replicas 0) (not .Values.clusterSize) -}}
+{{- fail "to stop the cluster with replicas=0, set clusterSize to its present size" -}}
+{{- end -}}
+{{- range $kind := list "client" "peer" -}}
+{{- $tls := index $.Values.tls $kind -}}
+{{- if and $tls.enabled (not $tls.secretName) (not $.Values.tls.certManager.enabled) -}}
+{{- fail (printf "tls.%s.enabled needs tls.%s.secretName or tls.certManager.enabled" $kind $kind) -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Values.tls.certManager.enabled (not .Values.tls.client.enabled) (not .Values.tls.peer.enabled) -}}
+{{- fail "tls.certManager.enabled needs tls.client.enabled or tls.peer.enabled" -}}
+{{- end -}}
+{{- if and .Values.metrics.prometheusRule.enabled (not .Values.metrics.serviceMonitor.enabled) -}}
+{{- fail "metrics.prometheusRule.enabled needs metrics.serviceMonitor.enabled" -}}
+{{- end -}}
+{{- $flags := include "etcd.flags" . | fromYaml -}}
+{{- range $flag, $_ := .Values.config -}}
+{{- if or (hasKey $flags $flag) (has $flag (list "name" "config-file" "cluster-size" "initial-cluster" "initial-cluster-state" "force-new-cluster")) -}}
+{{- fail (printf "config.%s cannot be set: the chart manages it" $flag) -}}
+{{- end -}}
+{{- end -}}
+{{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "etcd.name" .) | dig "data" dict -}}
+{{- $size := dig "cluster-size" "0" $before | int -}}
+{{- if and (gt $replicas 0) (le $replicas (div $size 2)) -}}
+{{- fail (printf "%d of %d members are no quorum: first set clusterSize=%d, wait until the cluster has shrunk, and then lower replicas" $replicas $size $replicas) -}}
+{{- end -}}
+{{- $url := get $flags "initial-advertise-peer-urls" -}}
+{{- if ne (dig "peer-url" $url $before) $url -}}
+{{- fail (printf "the members' peer URLs cannot change from %s to %s: back up, and restore into a new release" (get $before "peer-url") $url) -}}
+{{- end -}}
+{{- end -}}

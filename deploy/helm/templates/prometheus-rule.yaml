@@ -1,0 +1,56 @@
+{{- if .Values.metrics.prometheusRule.enabled -}}
+{{- $of := printf "{namespace=%q,job=%q}" .Release.Namespace (include "etcd.name" .) -}}
+{{- $size := include "etcd.size" . -}}
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ include "etcd.name" . | quote }}
+  labels:
+    {{- merge (dict) .Values.metrics.prometheusRule.labels (include "etcd.labels" . | fromYaml) | toYaml | nindent 4 }}
+spec:
+  groups:
+    - name: {{ include "etcd.name" . | quote }}
+      rules:
+        - alert: etcdNoQuorum
+          expr: absent(etcd_server_is_leader{{ $of }} == 1)
+          for: 1m
+          labels: { severity: critical, namespace: {{ quote .Release.Namespace }}, job: {{ include "etcd.name" . | quote }} }
+          annotations: { summary: The etcd cluster has no leader. Run etcdctl doctor. }
+        - alert: etcdMembersMissing
+          expr: count by (namespace, job) (etcd_server_has_leader{{ $of }} == 1 unless etcd_server_is_learner{{ $of }} == 1) < {{ $size }}
+          for: 10m
+          labels: { severity: warning }
+          annotations: { summary: Fewer than {{ $size }} etcd members vote and follow a leader. }
+        - alert: etcdFrequentLeaderChanges
+          expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total{{ $of }}[15m])) > 5
+          for: 5m
+          labels: { severity: warning }
+          annotations: { summary: The etcd leader changes often. Check the disks and CPUs of the members. }
+        - alert: etcdAlarm
+          expr: max by (namespace, job, alarm_type) (etcd_debugging_server_alarms{{ $of }}) > 0
+          for: 1m
+          labels: { severity: critical }
+          annotations: { summary: An etcd alarm is on and writes are refused. }
+        - alert: etcdMemberQuarantined
+          expr: etcd_ts_quarantined{{ $of }} == 1
+          for: 15m
+          labels: { severity: critical }
+          annotations: { summary: An etcd member has damaged data and has not repaired itself. }
+        - alert: etcdNearQuota
+          expr: etcd_mvcc_db_total_size_in_use_in_bytes{{ $of }} / etcd_server_quota_backend_bytes{{ $of }} > 0.8
+          for: 10m
+          labels: { severity: warning }
+          annotations: { summary: An etcd database uses over 80% of its quota. }
+        - alert: etcdSlowDisk
+          expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{{ $of }}[5m])) > 0.1
+          for: 10m
+          labels: { severity: warning }
+          annotations: { summary: More than 1% of the WAL fsyncs of an etcd member take over 100 ms. }
+        {{- if .Values.backup.url }}
+        - alert: etcdBackupLagging
+          expr: max by (namespace, job) (etcd_ts_backup_lag_seconds{{ $of }}) > 60
+          for: 5m
+          labels: { severity: critical }
+          annotations: { summary: The continuous backup of etcd is more than a minute behind. }
+        {{- end }}
+{{- end }}

@@ -1,0 +1,149 @@
+# docs/operations/kubernetes.md explains these values, and values.schema.json checks them.
+
+# The number of pods.
+replicas: 3
+# The number of members, if it differs from replicas. Before pods are removed that the old size needs for its quorum
+# (3 to 1, 2 to 1, 4 to 2), lower this first.
+clusterSize: null
+
+# Built by deploy/Dockerfile. An empty tag means the chart's appVersion.
+image:
+  repository: etcd-ts
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The name of the StatefulSet and of the clients' Service. Empty: the release's name, with "-etcd" unless it has "etcd".
+fullnameOverride: ""
+# The headless Service. Empty: NAME-members.
+headlessServiceName: ""
+# What follows a pod's name in its peer URL. Empty: the name of the headless Service. It cannot change later.
+peerDomain: ""
+clusterDomain: cluster.local
+
+# The secret that a member needs to join, unless peer TLS is on. Empty: the chart generates one.
+joinToken:
+  existingSecret: ""
+  key: token
+
+# Compaction and defragmentation.
+autoMaintenance: true
+
+tls:
+  # Each Secret has tls.crt, tls.key and ca.crt. With cert-manager the names may be empty.
+  client:
+    enabled: false
+    secretName: ""
+    # Clients need a certificate of the authority in ca.crt.
+    requireCertificate: true
+  peer:
+    enabled: false
+    secretName: ""
+    # The common name that peers' certificates must have. With cert-manager it is NAME-peer. Without one, a peer's address
+    # must resolve to a name in its certificate.
+    commonName: ""
+  certManager:
+    enabled: false
+    # It must put ca.crt into the Secrets. Without a name the chart creates an authority of its own.
+    issuerRef:
+      name: ""
+      kind: Issuer
+      group: cert-manager.io
+    duration: 2160h
+    # Further names in the server certificate.
+    dnsNames: []
+
+# Creates the user root and turns authentication on, whenever it is off. Empty existingSecret: the chart generates one.
+auth:
+  enabled: false
+  existingSecret: ""
+  key: password
+
+backup:
+  # s3://bucket/prefix, with the options endpoint, region and path-style. Empty: no backups.
+  url: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, which a restore uses too. Empty: the service account's role.
+  credentialsSecret: ""
+  # Public age keys that the backups are encrypted to.
+  recipients: []
+  retention: 168h
+
+# When all volumes are empty, the cluster starts from the latest backup, or not at all.
+restore:
+  enabled: false
+  # Empty: backup.url.
+  url: ""
+  history: ""
+  # A Secret whose key "identity" has the private age key.
+  identitySecret: ""
+
+# Kubernetes does not let these change later.
+persistence:
+  size: 10Gi
+  storageClassName: ""
+
+service:
+  type: ClusterIP
+  annotations: {}
+  # For both Services, for example PreferDualStack and [IPv6, IPv4]. Members listen on both families.
+  ipFamilyPolicy: ""
+  ipFamilies: []
+
+serviceAccount:
+  create: true
+  # Empty: NAME if it is created, or else the namespace's default.
+  name: ""
+  annotations: {}
+
+probes:
+  # A start may take half an hour, for a restore or for importing Go etcd's data.
+  startup: { periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 360 }
+  liveness: { periodSeconds: 10, timeoutSeconds: 15, failureThreshold: 8 }
+  readiness: { periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 3 }
+
+podDisruptionBudget:
+  enabled: true
+
+# Spreads the pods over nodes and zones: ScheduleAnyway, DoNotSchedule, or "" for no constraint.
+topologySpread:
+  nodes: ScheduleAnyway
+  zones: ScheduleAnyway
+
+# Both need the Prometheus operator. The rules select the series that the ServiceMonitor produces.
+metrics:
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    labels: {}
+  prometheusRule:
+    enabled: false
+    labels: {}
+
+# A member that waits for a processor delays the cluster. A memory limit also sets the quota on keys and leases.
+resources:
+  requests: { cpu: 500m, memory: 512Mi }
+
+# Further flags by name, such as quota-backend-bytes: 4294967296.
+config: {}
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+
+podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+affinity: {}

@@ -1,0 +1,228 @@
+/** The rendered chart, run as processes under load. Nothing but Kubernetes' own steps is done to the members. */
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import { Authority } from "../authority.js";
+import { MockS3, s3Environment } from "../backups/mock-s3.js";
+import { delay, until } from "../cluster/cluster.js";
+import type { Host } from "../cluster/network.js";
+import type { CertificateFiles } from "../member.js";
+import { manifestPath, render } from "./helm.js";
+import { type KubernetesObject, objectsIn, secret } from "./objects.js";
+import type { Pod } from "./pod.js";
+import { MockStatefulSet, type Surroundings } from "./stateful-set.js";
+import { Writers } from "./writers.js";
+
+export interface ScenarioOptions extends Surroundings {
+  /** deploy/kubernetes.yaml of the last release. */
+  readonly earlierManifest: string;
+  passed(step: string): void;
+}
+
+/** Does something, and waits until the cluster has settled at `size` members and has lost nothing. */
+type Step = (name: string, size: number, action: () => unknown) => Promise<void>;
+
+const rendered = async (values: object): Promise<readonly KubernetesObject[]> => objectsIn(await render(values));
+
+async function withCluster(
+  options: ScenarioOptions,
+  client: ConstructorParameters<typeof Writers>[1],
+  use: (set: MockStatefulSet, step: Step, writers: Writers) => Promise<void>,
+): Promise<void> {
+  const set = new MockStatefulSet(options);
+  const writers = new Writers(set, client);
+  const step: Step = async (name, size, action) => {
+    const startedMs = performance.now();
+    try {
+      await action();
+      await set.settled(size);
+      const outcome = await writers.verify(size);
+      for (const pod of set.pods.slice(0, size)) assert.deepEqual(pod.exits, [], `${pod.name} has crashed`);
+      options.passed(`${name} (${Math.round((performance.now() - startedMs) / 1000)} s; ${outcome})`);
+    } catch (error) {
+      throw new Error(`${name}: ${error}`);
+    }
+  };
+  try {
+    await use(set, step, writers);
+  } finally {
+    await writers.close();
+    await set.uninstall("SIGKILL");
+  }
+}
+
+async function leaderOf(set: MockStatefulSet, writers: Writers): Promise<Pod> {
+  return until("leader", 60_000, async () => {
+    for (const pod of set.pods) {
+      const status = await writers
+        .clientOf(pod)
+        .maintenance.status()
+        .catch(() => undefined);
+      if (status !== undefined && status.leader === status.header.memberId) return pod;
+    }
+    return undefined;
+  });
+}
+
+/** The command of the chart's notes. A test machine's disk may really be slow. */
+async function expectHealthy(set: MockStatefulSet, ...flags: readonly string[]): Promise<void> {
+  const { output } = await (set.pods[0] as Pod).exec("etcdctl", "doctor", ...flags);
+  assert.match(output, /^\[ok\] +size: Membership is automatic/m);
+  assert.doesNotMatch(output, /^\[(warning|critical)\] +(?!disk| )/m);
+}
+
+function lifecycle(options: ScenarioOptions): Promise<void> {
+  return withCluster(options, {}, async (set, step, writers) => {
+    const all = (signal: "SIGTERM" | "SIGKILL") => Promise.all(set.pods.map((pod) => set.delete(pod, signal)));
+    const scale = async (values: object): Promise<void> => set.apply(await rendered(values));
+    await step("install", 3, () => scale({}));
+    await expectHealthy(set);
+    const [first] = set.pods;
+    await step("scale to 5", 5, () => scale({ replicas: 5 }));
+    await step("scale to 3", 3, () => scale({ replicas: 3 }));
+    assert.equal(set.pods[0], first, "scaling must restart no pod");
+    await step("wipe the leader's volume", 3, async () =>
+      set.delete(await leaderOf(set, writers), "SIGKILL", { withVolume: true }),
+    );
+    await step("lose all pods, and so change all addresses", 3, () => all("SIGKILL"));
+    await step("restart everything", 3, () => all("SIGTERM"));
+    await step("roll out a setting", 3, () => scale({ config: { "quota-backend-bytes": 4294967296 } }));
+    await expectHealthy(set);
+  });
+}
+
+function shrinkToOne(options: ScenarioOptions): Promise<void> {
+  return withCluster(options, {}, async (set, step) => {
+    const scale = async (values: object): Promise<void> => set.apply(await rendered(values));
+    await step("install", 3, () => scale({}));
+    await step("lower the size to 1", 1, () => scale({ clusterSize: 1 }));
+    await step("lower the replicas to 1", 1, () => scale({ replicas: 1 }));
+    await step("scale to 3 on the volumes of the removed members", 3, () => scale({}));
+  });
+}
+
+function upgrade(options: ScenarioOptions): Promise<void> {
+  return withCluster(options, {}, async (set, step) => {
+    await step("apply the last release's manifest", 3, () => set.apply(objectsIn(options.earlierManifest)));
+    const token = secret("etcd-join", { token: "0123456789abcdef0123456789abcdef" });
+    await step("apply today's manifest", 3, () => set.apply([token, ...objectsIn(readFileSync(manifestPath, "utf8"))]));
+    await step("wipe a volume", 3, () => set.delete(set.pods[0] as Pod, "SIGKILL", { withVolume: true }));
+    await expectHealthy(set);
+  });
+}
+
+/** Go etcd under the names that Bitnami's chart gives its pods and volumes; that chart itself is not run. */
+function fromGoEtcd(options: ScenarioOptions): Promise<void> {
+  return withCluster(options, {}, async (set, step) => {
+    const peerDomain = "etcd-headless.default.svc.cluster.local";
+    const manifest = options.earlierManifest
+      .replace("image: etcd-ts", "image: go-etcd")
+      .replaceAll(".etcd-members:", `.${peerDomain}:`)
+      .replaceAll("etcd-members", "etcd-headless");
+    await step("start Go etcd", 3, () => set.apply(objectsIn(manifest)));
+    await step("install the chart on its volumes", 3, async () => {
+      await set.uninstall("SIGTERM");
+      set.apply(await rendered({ headlessServiceName: "etcd-headless", peerDomain }));
+    });
+    await step("wipe a volume", 3, () => set.delete(set.pods[1] as Pod, "SIGKILL", { withVolume: true }));
+  });
+}
+
+/** The S3 server appears at a loopback port of each pod, through a socket file. */
+async function withS3(
+  directory: string,
+  use: (url: string, beside: (host: Host) => () => void) => Promise<void>,
+): Promise<void> {
+  const s3 = await MockS3.start();
+  const url = s3.url("chart");
+  const port = Number(/\d+$/.exec(url)?.[0]);
+  const path = join(directory, "s3.socket");
+  const server = createServer((socket) => {
+    const other = connect(port, "127.0.0.1").on("error", () => socket.destroy());
+    socket
+      .on("error", () => other.destroy())
+      .pipe(other)
+      .pipe(socket);
+  });
+  await once(server.listen(path), "listening");
+  const relay = `net.createServer((a) => stream.pipeline(a, net.connect(process.argv[1]), a, () => {})).listen(${port}, "127.0.0.1")`;
+  try {
+    await use(url, ({ command: [program = "", ...words] }) => {
+      const child = spawn(program, [...words, process.execPath, "-e", relay, path], { stdio: "ignore" });
+      return () => void child.kill();
+    });
+  } finally {
+    server.close();
+    s3.close();
+  }
+}
+
+function secured(options: ScenarioOptions): Promise<void> {
+  const authority = new Authority(options.directory, "authority");
+  const text = (path: string): string => readFileSync(path, "utf8");
+  const tlsSecret = (name: string, { certificate, key }: CertificateFiles): KubernetesObject =>
+    secret(name, { "tls.crt": text(certificate), "tls.key": text(key), "ca.crt": text(authority.certificate) });
+  const own = authority.sign("client");
+  const tls = {
+    caFile: authority.certificate,
+    certFile: own.certificate,
+    keyFile: own.key,
+    serverName: "etcd.default.svc",
+  };
+  const client = { tls, credentials: { username: "root", password: "secret" } };
+  return withS3(options.directory, (url, beside) =>
+    withCluster({ ...options, isIpv6: true, beside }, client, async (set, step, writers) => {
+      const values = {
+        tls: { client: { enabled: true }, peer: { enabled: true }, certManager: { enabled: true } },
+        auth: { enabled: true, existingSecret: "root" },
+        backup: { url, credentialsSecret: "s3" },
+      };
+      const objects = await rendered(values);
+      // In cert-manager's place.
+      const issued = objects.flatMap(({ kind, spec }) => {
+        const { secretName, commonName, dnsNames } = (spec ?? {}) as {
+          secretName: string;
+          commonName: string;
+          dnsNames?: string[];
+        };
+        return kind === "Certificate" && dnsNames ? tlsSecret(secretName, authority.sign(commonName, dnsNames)) : [];
+      });
+      const secrets = [...issued, secret("root", { password: "secret" }), secret("s3", s3Environment)];
+      await step("install with TLS, authentication and backups on IPv6", 3, () => set.apply([...objects, ...secrets]));
+      const pod = set.pods[0] as Pod;
+      assert.match((await pod.exec("etcdctl", "get", "a")).output, /permission denied/);
+      await expectHealthy(set, "--user=root:secret");
+      await step("wipe a volume", 3, () => set.delete(pod, "SIGKILL", { withVolume: true }));
+      await step("lose all volumes, and restore", 3, async () => {
+        await writers.pause();
+        await backedUp(await leaderOf(set, writers), writers);
+        await set.uninstall("SIGKILL", { withVolume: true });
+        set.apply(await rendered({ ...values, restore: { enabled: true } }));
+      });
+      await step("wipe a volume while restoring is on", 3, () =>
+        set.delete(set.pods[2] as Pod, "SIGKILL", { withVolume: true }),
+      );
+    }),
+  );
+}
+
+async function backedUp(leader: Pod, writers: Writers): Promise<void> {
+  const { revision } = (await writers.clientOf(leader).kv.get("a")).header;
+  await until("backup of the last write", 120_000, async () => {
+    await delay(500);
+    const metrics = await (await fetch(`http://${leader.host.address}:2381/metrics`)).text();
+    return Number(/^etcd_ts_backup_revision (\S+)$/m.exec(metrics)?.[1]) >= revision || undefined;
+  });
+}
+
+export const scenarios: Readonly<Record<string, (options: ScenarioOptions) => Promise<void>>> = {
+  lifecycle,
+  upgrade,
+  secured,
+  "shrink-to-one": shrinkToOne,
+  "from-go-etcd": fromGoEtcd,
+};

@@ -1,0 +1,60 @@
+/** Values that together take every branch of the chart, and values that it must refuse. */
+
+export const variants: Readonly<Record<string, object>> = {
+  plain: {},
+  managed: {
+    replicas: 5,
+    tls: {
+      client: { enabled: true },
+      peer: { enabled: true },
+      certManager: { enabled: true, dnsNames: ["etcd.example"] },
+    },
+    auth: { enabled: true },
+    backup: {
+      url: "s3://bucket/prefix?region=a&path-style=true",
+      credentialsSecret: "s3",
+      recipients: ["age1a", "age1b"],
+    },
+    restore: { enabled: true, history: "35b8f4e8", identitySecret: "identity" },
+    metrics: { serviceMonitor: { enabled: true, labels: { release: "a" } }, prometheusRule: { enabled: true } },
+    service: { ipFamilyPolicy: "PreferDualStack", annotations: { note: "a: b" } },
+    topologySpread: { nodes: "DoNotSchedule", zones: "" },
+    config: { "quota-backend-bytes": 4294967296, "enable-console": false, "log-level": "warn" },
+  },
+  own: {
+    fullnameOverride: "store",
+    image: { repository: "registry.example/etcd-ts", tag: "1", pullSecrets: ["registry"] },
+    tls: {
+      client: { enabled: true, secretName: "server", requireCertificate: false },
+      peer: { enabled: true, secretName: "peer" },
+    },
+    auth: { enabled: true, existingSecret: "root", key: "etcd-root-password" },
+    persistence: { size: "1Gi", storageClassName: "fast" },
+    service: { ipFamilies: ["IPv4"] },
+    serviceAccount: { name: "backups", annotations: { role: "a" } },
+    podDisruptionBudget: { enabled: false },
+    topologySpread: { nodes: "", zones: "" },
+    extraEnv: [{ name: "TZ", value: "UTC" }],
+    extraVolumes: [{ name: "more", emptyDir: {} }],
+    extraVolumeMounts: [{ name: "more", mountPath: "/more" }],
+    ...{ podLabels: { team: "a" }, podAnnotations: { note: "b" }, nodeSelector: { disk: "ssd" } },
+    tolerations: [{ key: "dedicated", operator: "Exists" }],
+  },
+  issued: {
+    tls: {
+      peer: { enabled: true },
+      certManager: { enabled: true, issuerRef: { name: "company", kind: "ClusterIssuer" } },
+    },
+  },
+};
+
+export const refusedValues: readonly (readonly [values: object, error: RegExp])[] = [
+  [{ replica: 3 }, /replica/],
+  [{ replicas: 10 }, /replicas/],
+  [{ replicas: 0 }, /set clusterSize/],
+  [{ clusterSize: 5 }, /greater than replicas/],
+  [{ tls: { client: { enabled: true } } }, /needs tls.client.secretName/],
+  [{ restore: { enabled: true } }, /needs restore.url or backup.url/],
+  [{ backup: { url: "bucket" } }, /backup\/url/],
+  [{ config: { "data-dir": "/tmp" } }, /the chart manages it/],
+];

@@ -1,0 +1,121 @@
+/**
+ * `npm run soak -- chart [--sample] [--update] [--earlier DIRECTORY] [PART...]`: the Helm chart, without a container engine.
+ *
+ * The part `render` lints and renders it, and compares deploy/kubernetes.yaml with it; `--update` rewrites that file, and
+ * `--sample` does no more. `api-server` installs it in a kube-apiserver. The other parts run its pods as processes in
+ * network namespaces with a mock name server, so they need Linux, `unshare`, `ip` and `tc`. All need micromamba.
+ */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { families } from "@etcd-ts/server/internal";
+import { Network } from "../../harness/cluster/network.js";
+import { checkWithApiServer } from "../../harness/kubernetes/api-server-checks.js";
+import { chart, helm, manifestPath, plainManifest, prepareHelm, render } from "../../harness/kubernetes/helm.js";
+import { environmentOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
+import { scenarios } from "../../harness/kubernetes/scenarios.js";
+import { refusedValues, variants } from "../../harness/kubernetes/variants.js";
+import { MockDns } from "../../harness/mock-dns.js";
+import { buildEarlier, earlierBuild } from "../../harness/operate/earlier-build.js";
+import { foreignPrograms, repository } from "../../harness/repository.js";
+import type { SoakResult } from "../soak.js";
+
+const insideVariable = "ETCD_TS_SOAK_CHART_INSIDE";
+const parts = ["render", "api-server", ...Object.keys(scenarios)];
+
+export async function run(args: string[]): Promise<SoakResult> {
+  const options = { sample: { type: "boolean" }, update: { type: "boolean" }, earlier: { type: "string" } } as const;
+  const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
+  const chosen = values.sample || values.update ? ["render"] : positionals.length > 0 ? positionals : parts;
+  if (!chosen.every((part) => parts.includes(part))) throw new Error(`the parts are ${parts.join(", ")}`);
+  const earlier = values.earlier ?? earlierBuild;
+  if (process.env[insideVariable] !== undefined) return runScenario(chosen[0] ?? "", earlier);
+  await prepareHelm();
+  if (values.update) writeFileSync(manifestPath, await plainManifest());
+  if (values.earlier === undefined && chosen.some((part) => part !== "render")) buildEarlier();
+  const totals = { passed: 0, failed: 0 };
+  for (const part of chosen) {
+    const check = async (): Promise<void> => {
+      if (part === "render") await checkRendering();
+      else if (part === "api-server") await checkWithApiServer(manifestOf(earlier));
+      else runInNamespaces(part, earlier);
+    };
+    const error = await check().catch(String);
+    console.log(error === undefined ? `ok ${part}` : `FAILED ${part}: ${error}`);
+    totals[error === undefined ? "passed" : "failed"]++;
+  }
+  return totals;
+}
+
+const manifestOf = (build: string): string => readFileSync(join(build, "deploy/kubernetes.yaml"), "utf8");
+
+async function checkRendering(): Promise<void> {
+  const stale = "deploy/kubernetes.yaml is stale: run `npm run soak -- chart --update`";
+  assert(manifestOf(repository) === (await plainManifest()), stale);
+  const { version } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { version: string };
+  assert(manifestOf(repository).includes(`image: "etcd-ts:${version}"`), "the chart's appVersion is not the package's");
+  const reference = readFileSync(join(repository, "docs/reference/configuration.md"), "utf8");
+  for (const values of Object.values(variants)) {
+    await helm(["lint", "--strict", chart], values);
+    const manifest = await render(values);
+    const [container] = statefulSetIn(objectsIn(manifest)).spec.template.spec.containers;
+    const variables = environmentOf(container, { name: "etcd-0", namespace: "default" }, [secret("s3", {})]);
+    for (const [name, value] of Object.entries(variables).filter(([each]) => each.startsWith("ETCD_"))) {
+      assert(reference.includes(`\`--${name.slice(5).toLowerCase().replaceAll("_", "-")}\``), `${name} is no flag`);
+      assert.doesNotMatch(value, /\$\(|\de\+\d/);
+    }
+    for (const [, metric] of manifest.matchAll(/\b(etcd_\w+?)(?:_bucket)?\{/g)) {
+      assert(
+        families.some(({ name }) => name === metric),
+        `${metric} is no metric`,
+      );
+    }
+  }
+  for (const [values, error] of refusedValues) await assert.rejects(render(values), error);
+}
+
+/** With its own process ids, so that no pod outlives the run. */
+function runInNamespaces(scenario: string, earlier: string): void {
+  const script = `ip link set lo up && mount -t tmpfs tmpfs /run && exec "$@"`;
+  const namespaces = ["--map-root-user", "--mount", "--net", "--pid", "--mount-proc", "--kill-child"];
+  const soak = [...process.argv.slice(0, 2), "chart", `--earlier=${earlier}`, scenario];
+  const { status } = spawnSync("unshare", [...namespaces, "sh", "-c", script, "sh", ...soak], {
+    stdio: "inherit",
+    env: { ...process.env, [insideVariable]: readlinkSync("/proc/self/ns/net") },
+  });
+  assert.equal(status, 0, "see above");
+}
+
+async function runScenario(name: string, earlier: string): Promise<SoakResult> {
+  // What follows changes the network's settings, which must not be the machine's.
+  assert.notEqual(readlinkSync("/proc/self/ns/net"), process.env[insideVariable]);
+  const directory = mkdtempSync(join(tmpdir(), "etcd-chart-"));
+  mkdirSync(join(directory, "volumes"));
+  const network = Network.create();
+  const nameServer = network.ownAddress;
+  const dns = await MockDns.start(53, nameServer);
+  const image = statefulSetIn(objectsIn(manifestOf(repository))).spec.template.spec.containers[0].image;
+  const images = { [image]: join(repository, "bin"), "etcd-ts": join(earlier, "bin"), "go-etcd": foreignPrograms };
+  let steps = 0;
+  const passed = (step: string): void => console.log(`  ${++steps}. ${step}`);
+  try {
+    await scenarios[name]?.({
+      network,
+      dns,
+      nameServer,
+      directory,
+      images,
+      earlierManifest: manifestOf(earlier),
+      passed,
+    });
+    rmSync(directory, { recursive: true });
+    return { passed: steps, failed: 0 };
+  } catch (error) {
+    console.log(`  ${error}\n  The pods' logs are in ${directory}`);
+    return { passed: steps, failed: 1 };
+  }
+}
