@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { parseUrlList } from "../config/member-url.js";
 import { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import {
@@ -137,6 +137,14 @@ describe("livez and readyz", () => {
     ],
   ])("%s", async (target, body) => {
     expect(await get(target)).toMatchObject({ status: 200, body, answerHeaders: plain });
+  });
+
+  test("a member that finds itself a learner while it catches up is not ready", async () => {
+    vi.spyOn(probe, "linearizableRead").mockImplementationOnce(async () => {
+      await Promise.resolve();
+      state.isLearner = true;
+    });
+    expect((await get("/readyz")).status).toBe(503);
   });
 
   test("failures list every check that ran", async () => {

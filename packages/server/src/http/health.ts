@@ -134,7 +134,9 @@ async function runChecks(
   question: HttpRequest,
   { counts, logger }: HealthParts,
 ): Promise<HttpResponse> {
-  const errors = await Promise.all(checks.map((check) => check.run()));
+  // In order: a member that has just joined knows that it is a learner only once its linearizable read has caught it up.
+  const errors: (string | undefined)[] = [];
+  for (const check of checks) errors.push(await check.run());
   let lines = "";
   let failed = false;
   for (const [index, { name }] of checks.entries()) {
