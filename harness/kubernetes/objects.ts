@@ -84,12 +84,14 @@ export function dataOf(
 /** A container's variables, as the kubelet expands them. */
 export function environmentOf(
   { env, envFrom = [] }: Container,
-  pod: { readonly name: string; readonly namespace: string },
+  pod: { readonly name: string; readonly namespace: string; readonly annotations?: ReadonlyMap<string, string> },
   objects: readonly KubernetesObject[],
 ): Record<string, string> {
   const variables = Object.fromEntries(envFrom.flatMap(({ secretRef }) => dataOf(objects, "Secret", secretRef.name)));
+  const fields = new Map([["metadata.name", pod.name], ["metadata.namespace", pod.namespace]]);
+  for (const [key, value] of pod.annotations ?? []) fields.set(`metadata.annotations['${key}']`, value);
   for (const { name, value = "", valueFrom } of env) {
-    const field = valueFrom && (valueFrom.fieldRef.fieldPath === "metadata.name" ? pod.name : pod.namespace);
+    const field = valueFrom && (fields.get(valueFrom.fieldRef.fieldPath) ?? "");
     variables[name] = field ?? value.replace(/\$\((\w+)\)/g, (all, other) => variables[other] ?? all);
   }
   return variables;

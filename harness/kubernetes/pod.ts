@@ -39,6 +39,8 @@ export class Pod {
   readySince: number | undefined;
   /** How each process ended that was not asked to. */
   readonly exits: string[] = [];
+  /** A process gets those that are there when it starts. */
+  readonly annotations: Map<string, string> = new Map();
   isDeleted = false;
   readonly #options: PodOptions;
   readonly #root: string;
@@ -86,6 +88,15 @@ export class Pod {
     });
   }
 
+  /** Ends the process, which is then started again in this pod. */
+  async restart(): Promise<void> {
+    const child = this.#child;
+    assert(child !== undefined);
+    child.kill();
+    await once(child, "exit");
+    this.exits.pop();
+  }
+
   /** SIGKILL stands for the loss of its node. */
   async delete(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.isDeleted = true;
@@ -103,7 +114,7 @@ export class Pod {
       PATH: `${image}:${dirname(process.execPath)}:/usr/bin:/bin`,
       // This repository may lie in /tmp, so the pod's is not mounted there.
       TMPDIR: join(this.#root, "tmp"),
-      ...environmentOf(this.spec.containers[0], this.#options, objects),
+      ...environmentOf(this.spec.containers[0], { ...this.#options, annotations: this.annotations }, objects),
     };
     return [
       ...[...this.host.command, "unshare", "--mount", "--uts", "sh", "-c", enter],
@@ -114,8 +125,8 @@ export class Pod {
   }
 
   async #run(): Promise<void> {
-    const [program = "", ...words] = this.#inside(this.spec.containers[0].command ?? ["etcd"]);
     while (!this.isDeleted) {
+      const [program = "", ...words] = this.#inside(this.spec.containers[0].command ?? ["etcd"]);
       const log = openSync(join(this.#options.directory, `${this.name}.log`), "a");
       const child = spawn(program, words, { stdio: ["ignore", log, log] });
       closeSync(log);

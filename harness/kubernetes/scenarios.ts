@@ -105,6 +105,30 @@ function shrinkToOne(options: ScenarioOptions): Promise<void> {
   });
 }
 
+function lostQuorum(options: ScenarioOptions): Promise<void> {
+  return withCluster(options, {}, async (set, step, writers) => {
+    await step("install", 3, async () => set.apply(await rendered({})));
+    // The survivor then has every acknowledged write, which a forced cluster does not promise otherwise.
+    await writers.pause();
+    const [first, survivor, last] = set.pods as [Pod, Pod, Pod];
+    await writers.clientOf(survivor).kv.get("a");
+    await Promise.all([first, last].map((pod) => set.delete(pod, "SIGKILL", { withVolume: true })));
+    // Long enough for the empty pods to start, and to found a cluster if they would.
+    await delay(30_000);
+    const { code, output } = await survivor.exec("etcdctl", "doctor");
+    assert.equal(code, 2, output);
+    assert.match(output, /quorum: 1 of 3 voting members is reachable.*start a new cluster from etcd-1/s);
+    assert(set.pods.every(({ readySince }) => readySince === undefined));
+    await step("lose two volumes, and force a new cluster from the third", 3, async () => {
+      survivor.annotations.set("etcd-ts/force-new-cluster", "true");
+      await survivor.restart();
+      await until("ready survivor", 120_000, async () => survivor.readySince);
+      survivor.annotations.clear();
+    });
+    await expectHealthy(set);
+  });
+}
+
 function upgrade(options: ScenarioOptions): Promise<void> {
   return withCluster(options, {}, async (set, step) => {
     await step("apply the last release's manifest", 3, () => set.apply(objectsIn(options.earlierManifest)));
@@ -223,6 +247,7 @@ export const scenarios: Readonly<Record<string, (options: ScenarioOptions) => Pr
   lifecycle,
   upgrade,
   secured,
+  "lost-quorum": lostQuorum,
   "shrink-to-one": shrinkToOne,
   "from-go-etcd": fromGoEtcd,
 };

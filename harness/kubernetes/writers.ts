@@ -18,7 +18,8 @@ export class Writers {
   #running: readonly Promise<void>[] = [];
   #isPaused = true;
   #sent = 0;
-  #failed = 0;
+  /** The errors since the last `verify`. */
+  #failures: string[] = [];
 
   constructor(set: MockStatefulSet, options: Pick<EtcdClientOptions, "tls" | "credentials"> = {}) {
     this.#set = set;
@@ -81,7 +82,9 @@ export class Writers {
       clusters.add(header.clusterId);
     }
     assert.equal(clusters.size, 1);
-    return `${expected.length} writes acknowledged and ${this.#failed} failed so far`;
+    const failures = this.#failures.splice(0);
+    const causes = failures.length === 0 ? "" : `: ${[...new Set(failures)].slice(0, 3).join("; ")}`;
+    return `${expected.length} writes acknowledged so far, ${failures.length} failed in this step${causes}`;
   }
 
   async #write(): Promise<void> {
@@ -91,7 +94,7 @@ export class Writers {
       const key = `load/${this.#sent++}`;
       await (pod && this.clientOf(pod).kv.put(key, key))?.then(
         () => this.#acknowledged.push(key),
-        () => this.#failed++,
+        (error: Error) => this.#failures.push(error.message.replace(/: (connect|read|write) .*/, "")),
       );
       await delay(pauseMs);
     }

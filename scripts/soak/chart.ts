@@ -20,11 +20,12 @@ import { environmentOf, objectsIn, secret, statefulSetIn } from "../../harness/k
 import { scenarios } from "../../harness/kubernetes/scenarios.js";
 import { refusedValues, variants } from "../../harness/kubernetes/variants.js";
 import { MockDns } from "../../harness/mock-dns.js";
-import { buildEarlier, earlierBuild } from "../../harness/operate/earlier-build.js";
+import { buildRelease, releaseDirectory } from "../../harness/operate/earlier-build.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
 const insideVariable = "ETCD_TS_SOAK_CHART_INSIDE";
+const lastRelease = "b0a6836";
 const parts = ["render", "api-server", ...Object.keys(scenarios)];
 
 export async function run(args: string[]): Promise<SoakResult> {
@@ -32,11 +33,11 @@ export async function run(args: string[]): Promise<SoakResult> {
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
   const chosen = values.sample || values.update ? ["render"] : positionals.length > 0 ? positionals : parts;
   if (!chosen.every((part) => parts.includes(part))) throw new Error(`the parts are ${parts.join(", ")}`);
-  const earlier = values.earlier ?? earlierBuild;
+  const earlier = values.earlier ?? releaseDirectory(lastRelease);
   if (process.env[insideVariable] !== undefined) return runScenario(chosen[0] ?? "", earlier);
   await prepareHelm();
   if (values.update) writeFileSync(manifestPath, await plainManifest());
-  if (values.earlier === undefined && chosen.some((part) => part !== "render")) buildEarlier();
+  if (values.earlier === undefined && chosen.some((part) => part !== "render")) buildRelease(lastRelease);
   const totals = { passed: 0, failed: 0 };
   for (const part of chosen) {
     const check = async (): Promise<void> => {

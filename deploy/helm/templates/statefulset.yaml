@@ -61,6 +61,8 @@ spec:
           env:
             - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            # Empty, unless an operator annotates this pod to recover from a lost quorum.
+            - { name: ETCD_FORCE_NEW_CLUSTER, valueFrom: { fieldRef: { fieldPath: "metadata.annotations['etcd-ts/force-new-cluster']" } } }
             {{- range $flags := list (include "etcd.flags" . | fromYaml) .Values.config }}
             {{- range $flag, $value := $flags }}
             {{- /* Helm holds numbers as floats, which would be printed with an exponent. */}}

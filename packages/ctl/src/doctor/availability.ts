@@ -26,6 +26,9 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   noLeader: "quorum",
   corrupt: "alarms",
   noSpace: "alarms",
+  backupLagging: "backup",
+  backupFailing: "backup",
+  backupMissing: "backup",
 };
 
 export function checkAvailability(survey: Survey, shared: RemedyContext): readonly CheckResult[] {
@@ -69,7 +72,7 @@ function forceNewCluster(name: string, { state, probes }: Survey, { commandLineO
   const settings =
     survivor && commandLineOf?.(survivor)
       ? "in its usual directory and environment"
-      : "with DATA_DIR set and its usual URL and TLS settings added";
+      : "with DATA_DIR set and its usual flags added; if its settings are variables, add ETCD_FORCE_NEW_CLUSTER=true to them instead";
   const others = hasAutoMembership(state)
     ? "start the others with empty data directories"
     : "add the others with empty data directories";

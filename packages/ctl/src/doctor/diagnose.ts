@@ -29,11 +29,12 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   };
   const certificates = await readCertificates(survey, connected);
   const nowMs = Date.now();
+  const availability = checkAvailability(survey, context);
+  const condition = viewsIn(state).length === 0 ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
   const results = [
-    ...checkAvailability(survey, context),
-    ...(viewsIn(state).length === 0
-      ? []
-      : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)]),
+    ...availability,
+    // The cluster report says more about a failing backup than the metrics do.
+    ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),
     ...checkCertificates(certificates, nowMs),
   ];
   const status = (["critical", "warning"] as const).find((level) => results.some(({ severity }) => severity === level));
