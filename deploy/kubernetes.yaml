@@ -133,6 +133,8 @@ spec:
           env:
             - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            # Empty, unless an operator annotates this pod to recover from a lost quorum.
+            - { name: ETCD_FORCE_NEW_CLUSTER, valueFrom: { fieldRef: { fieldPath: "metadata.annotations['etcd-ts/force-new-cluster']" } } }
             - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).etcd-members.$(POD_NAMESPACE).svc:2379" }
             - { name: ETCD_AUTO_MAINTENANCE, value: "true" }
             - { name: ETCD_CLUSTER_SIZE_FILE, value: "/etc/etcd/size/cluster-size" }

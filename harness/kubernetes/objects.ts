@@ -88,7 +88,10 @@ export function environmentOf(
   objects: readonly KubernetesObject[],
 ): Record<string, string> {
   const variables = Object.fromEntries(envFrom.flatMap(({ secretRef }) => dataOf(objects, "Secret", secretRef.name)));
-  const fields = new Map([["metadata.name", pod.name], ["metadata.namespace", pod.namespace]]);
+  const fields = new Map([
+    ["metadata.name", pod.name],
+    ["metadata.namespace", pod.namespace],
+  ]);
   for (const [key, value] of pod.annotations ?? []) fields.set(`metadata.annotations['${key}']`, value);
   for (const { name, value = "", valueFrom } of env) {
     const field = valueFrom && (fields.get(valueFrom.fieldRef.fieldPath) ?? "");

@@ -30,7 +30,8 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   const certificates = await readCertificates(survey, connected);
   const nowMs = Date.now();
   const availability = checkAvailability(survey, context);
-  const condition = viewsIn(state).length === 0 ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
+  const condition =
+    viewsIn(state).length === 0 ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
   const results = [
     ...availability,
     // The cluster report says more about a failing backup than the metrics do.
