@@ -101,7 +101,9 @@ async function drive(args: readonly string[], records: Iterable<Pod>): Promise<D
   const input = pipeline(Readable.from(framed(records), { highWaterMark: 1 }), child.stdin);
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "close"), input]);
   if (code !== 0) throw new Error(`largeload ${args.join(" ")} exited with ${code}`);
-  return JSON.parse(output) as Driven;
+  const driven = JSON.parse(output) as Driven;
+  console.error(`  largeload ${args.slice(1).join(" ")} took ${(driven.ms / 1000).toFixed(1)} s`);
+  return driven;
 }
 
 function* framed(records: Iterable<Pod>): Generator<Buffer> {

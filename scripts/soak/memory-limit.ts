@@ -100,7 +100,12 @@ async function exercise(workload: Workload, member: Member, client: EtcdClient, 
   });
   await step("restart", () => member.stop({ force: true }).then(() => member.boot()));
   assert.equal(await count(), keys);
-  await step("delete", () => (lease === 0n ? client.kv.delete(prefix, { prefix: true }) : client.lease.revoke(lease)));
+  await step("delete", async () => {
+    await (lease === 0n ? client.kv.delete(prefix, { prefix: true }) : client.lease.revoke(lease)).catch(unlessTimeout);
+    while ((await count().catch(unlessTimeout)) !== 0) await delay(200);
+    // It ends with the commit of the tombstones.
+    await client.maintenance.hash();
+  });
   await step("restart", () => member.stop({ force: true }).then(() => member.boot()));
   assert.equal(await count(), 0);
   await step("compact and write", () => recover(client));
@@ -118,6 +123,11 @@ async function fill(workload: Workload, client: EtcdClient, lease: bigint): Prom
       await delay(1000);
     }
   }
+}
+
+/** A large deletion may take longer than a request may, and goes on all the same. */
+function unlessTimeout(error: unknown): undefined {
+  if (!isEtcdError(error) || error.reason !== "timeout") throw error;
 }
 
 async function recover(client: EtcdClient): Promise<void> {

@@ -175,7 +175,7 @@ async function openUnderLock(
     login,
     live,
     makeLive,
-    settings: settingsOf(config, options.limits),
+    settings: { ...settingsOf(config, options.limits), logMemoryBytesMax: plan.raftLogBytes },
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
     received: new ReceivedSnapshots(ownedEnv, memberDirectory),

@@ -365,7 +365,7 @@ export const flags = {
   "scrub-interval": { kind: "duration", default: "6h", file: "scrub-interval", support: "full", group: "etcd-ts",
     help: "Time between two background checks of all rows of the database against their checksums. 0 never checks." },
   "memory-limit-bytes": { kind: "int", default: "0", file: "memory-limit-bytes", support: "full", group: "etcd-ts",
-    help: "Memory that the member may use. It sizes the record cache and the quota on keys and leases. 0 takes the limit of the container, or the machine's memory." },
+    help: "Memory that the member may use. It sizes caches, buffers, queues and the quota on keys and leases. 0 takes the limit of the container, or the machine's memory." },
   "follower-pacing": { kind: "bool", default: "true", file: "follower-pacing", support: "full", group: "etcd-ts",
     help: "During a run of quick writes, send entries every 10 ms to a follower that has no clients and that the quorum does not need." },
   "enable-console": { kind: "bool", default: "true", file: "enable-console", support: "full", group: "etcd-ts",

@@ -81,3 +81,17 @@ test("the default limit is 1 GB, and takes nothing from a --max-wals that keeps 
   expect(walBytesLimit({ maxWals: 50 })).toBeGreaterThan(52 * 64e6);
   expect(walBytesLimit({ maxWals: 0, maxWalBytes: 5e8 })).toBe(5e8);
 });
+
+test("a new segment gets a snapshot record early, once", async () => {
+  const { calls, apply, wal } = setUp();
+  await apply(10, 1e6);
+  Object.assign(wal, { newestSegmentIndex: 12 });
+  await apply(20, 1e6);
+  expect(calls).toEqual(["record 12", "release 12", "purge"]);
+});
+
+test("a member without peers keeps few entries in memory", async () => {
+  const { apply, log } = setUp({ hasPeers: () => false });
+  await apply(100, 1e6);
+  expect(log.lastIndex() - log.firstIndex()).toBeLessThan(5);
+});

@@ -17,6 +17,7 @@ import { defaultSegmentSizeBytes } from "../storage/wal/wal.js";
 import { writeBytesMax } from "./append-work.js";
 
 export interface KeptLog {
+  readonly newestSegmentIndex?: number;
   saveSnapshot(mark: SnapshotMetadata): Promise<void>;
   releaseTo(index: number): Promise<void>;
   checkInPlace(): void;
@@ -60,6 +61,8 @@ const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
 /** Half a segment, so that a restart reads two segments at most. */
 const snapshotBytesMax = 32_000_000;
+/** After the WAL has begun a segment, these are enough, so that a restart mostly reads only that one. */
+const newSegmentSnapshotBytes = 2_000_000;
 /** About what the WAL adds to an entry's data. */
 const entryOverheadBytes = 48;
 
@@ -187,8 +190,11 @@ export class LogKeeper {
   }
 
   #isMarkDue(index: number): boolean {
-    const { snapshotCount, walBytesMax } = this.#options;
-    const isLarge = this.#bytesSinceMark > Math.min(snapshotBytesMax, walBytesMax / 8);
+    const { snapshotCount, wal, walBytesMax } = this.#options;
+    const segmentIndex = wal.newestSegmentIndex ?? 0;
+    const isNewSegment = this.#markedIndex < segmentIndex && segmentIndex <= index;
+    const bytesMax = isNewSegment ? newSegmentSnapshotBytes : snapshotBytesMax;
+    const isLarge = this.#bytesSinceMark > Math.min(bytesMax, walBytesMax / 8);
     return index - this.#markedIndex > (this.#forced || isLarge ? 0 : snapshotCount);
   }
 

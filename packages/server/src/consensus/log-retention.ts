@@ -1,12 +1,10 @@
 /** How much of the log is kept for followers: in memory, and in the WAL, from which those further behind are served. */
 
+import { memoryPlan } from "../maintenance/memory-plan.js";
 import { LogKeeper, walBytesLimit } from "./log-keeper.js";
 import type { ConsensusParts, ConsensusPorts } from "./ports.js";
 import type { RaftLoop } from "./raft-loop.js";
 import { catchUpBytesMax, WalCatchUp } from "./wal-catch-up.js";
-
-/** Entries kept in memory for slow followers at most. */
-const logMemoryBytesMax = 256 * 1024 * 1024;
 
 export class LogRetention {
   readonly keeper: LogKeeper;
@@ -36,7 +34,8 @@ export class LogRetention {
         followerIndexes: () =>
           raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
         catchUpBytesMax: bytesMax,
-        memoryBytesMax: logMemoryBytesMax,
+        memoryBytesMax: settings.logMemoryBytesMax ?? memoryPlan().raftLogBytes,
+        hasPeers: () => parts.membership.members().length > 1,
         beforeCut: () => loop.sendHeld(),
         commitBackend: () => ports.commitBackend(),
         failed: (error) => ports.failed(error),

@@ -19,6 +19,8 @@ export interface ConsensusSettings {
   readonly maxWalBytes?: number;
   /** Bytes of entries that a follower gets from the WAL; 0 = none. Default: see `catchUpBytesMax`. */
   readonly walCatchUpBytesMax?: number | undefined;
+  /** See `MemoryPlan.raftLogBytes`. */
+  readonly logMemoryBytesMax?: number;
   /** See `applyUnitsPerTurn`. */
   readonly applyUnitsPerTurn: number;
   /** @deprecated Ignored: a member with peers never syncs its WAL on the event loop. */

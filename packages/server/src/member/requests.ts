@@ -131,7 +131,7 @@ export class Requests {
     const { scheduler, clock, metrics } = ports;
     this.#longReads = new LongReads(
       scheduler.queues.bulk,
-      new FairQueue("long-reads", clock, metrics),
+      new FairQueue("long-reads", clock, metrics, ports.queueBytesMax),
       ports.readBytesMax,
     );
   }

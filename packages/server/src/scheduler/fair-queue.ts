@@ -41,8 +41,11 @@ export class FairQueue<Item> {
   #depth = 0;
   #bytes = 0;
 
-  constructor(name: QueueName, clock?: Pick<Clock, "now">, metrics?: QueueMetrics) {
-    this.#limits = { depthMax: Infinity, bytesMax: Infinity, flowDepthMax: Infinity, ...queueLimits[name] };
+  /** `bytesMax` lowers the queue's limit in bytes, if it has one. */
+  constructor(name: QueueName, clock?: Pick<Clock, "now">, metrics?: QueueMetrics, bytesMax: number = Infinity) {
+    const limits = queueLimits[name];
+    const lowered = limits.bytesMax === undefined ? Infinity : Math.min(limits.bytesMax, bytesMax);
+    this.#limits = { depthMax: Infinity, flowDepthMax: Infinity, ...limits, bytesMax: lowered };
     this.#clock = clock;
     this.#series = metrics && {
       depth: metrics.depth.with(name),

@@ -48,10 +48,13 @@ export class Scheduler {
   #isWorking = false;
   #isDue = false;
 
-  constructor(clock: SchedulerClock, metrics?: QueueMetrics) {
+  constructor(clock: SchedulerClock, metrics?: QueueMetrics, queueBytesMax?: number) {
     this.#clock = clock;
     const names = Object.keys(workQueues) as WorkQueueName[];
-    const queues = names.map((name) => [name, this.#addQueue(name, new FairQueue(name, clock, metrics))]);
+    const queues = names.map((name) => [
+      name,
+      this.#addQueue(name, new FairQueue(name, clock, metrics, queueBytesMax)),
+    ]);
     this.queues = Object.fromEntries(queues);
     schedulers.set(clock, this);
   }

@@ -46,10 +46,15 @@ export class WriteQueue {
   #appliedAtMs = Number.NEGATIVE_INFINITY;
   #isDraining = false;
 
-  constructor(clock: Pick<Clock, "now">, isApplyBehind: () => boolean = () => false, metrics?: QueueMetrics) {
+  constructor(
+    clock: Pick<Clock, "now">,
+    isApplyBehind: () => boolean = () => false,
+    metrics?: QueueMetrics,
+    bytesMax?: number,
+  ) {
     this.#clock = clock;
     this.#isApplyBehind = isApplyBehind;
-    this.#waiting = new FairQueue("writes", clock, metrics);
+    this.#waiting = new FairQueue("writes", clock, metrics, bytesMax);
   }
 
   /** Whether the window may be limiting. */
