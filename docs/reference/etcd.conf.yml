@@ -277,7 +277,7 @@ initial-root-password-file:
 # Time between two background checks of all rows of the database against their checksums. 0 never checks.
 scrub-interval: 21600000000000
 
-# Memory that the member may use. It sizes the record cache and the quota on keys and leases. 0 takes the limit of the container, or the machine's memory.
+# Memory that the member may use. It sizes caches, buffers, queues and the quota on keys and leases. 0 takes the limit of the container, or the machine's memory.
 memory-limit-bytes: 0
 
 # During a run of quick writes, send entries every 10 ms to a follower that has no clients and that the quorum does not need.

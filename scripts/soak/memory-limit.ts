@@ -134,7 +134,8 @@ async function recover(client: EtcdClient): Promise<void> {
   const { header } = await client.kv.get(prefix);
   await client.kv.compact(header.revision, { physical: true });
   for (const deadlineMs = performance.now() + recoveryMs; performance.now() < deadlineMs; await delay(200)) {
-    await client.maintenance.alarmDisarm(0n, "NOSPACE");
+    const { alarms } = await client.maintenance.alarmList();
+    for (const { memberId } of alarms) await client.maintenance.alarmDisarm(memberId, "NOSPACE");
     const isWritten = await client.kv.put("again", "v").then(Boolean, () => false);
     if (isWritten) return;
   }

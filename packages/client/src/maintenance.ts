@@ -45,7 +45,7 @@ export class MaintenanceClient {
     return this.#alarm("GET", 0n, "NONE", options);
   }
 
-  /** Ends an alarm of a member, or of all members with 0; answers with what was ended. */
+  /** Ends one alarm, as `alarmList` names it; responds with what was ended. */
   alarmDisarm(
     memberId: bigint,
     alarm: keyof typeof AlarmType,

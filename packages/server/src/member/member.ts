@@ -34,6 +34,7 @@ import { type AutoCompactor, createAutoCompactor } from "../maintenance/auto-com
 import { BackgroundWork } from "../maintenance/background-work.js";
 import { defragment } from "../maintenance/defragment.js";
 import { LeaseLoop } from "../maintenance/lease-loop.js";
+import { memoryPlan } from "../maintenance/memory-plan.js";
 import { MemoryQuota } from "../maintenance/memory-quota.js";
 import type { AutoMembershipView } from "../observability/cluster-report/report.js";
 import { LastHour } from "../observability/metrics/last-hour.js";
@@ -128,10 +129,11 @@ export class Member {
     this.clusterId = parts.clusterId;
     this.memberId = parts.memberId;
     this.clock = parts.clock;
-    this.scheduler = new Scheduler(parts.clock, parts.metrics.queues);
+    const { queueBytes } = memoryPlan(parts.memoryLimits?.totalBytes);
+    this.scheduler = new Scheduler(parts.clock, parts.metrics.queues, queueBytes);
     this.share = new TurnShare(this.scheduler);
     const isApplyBehind = (): boolean => this.committedIndex - this.appliedIndex > writes.applyLagMax;
-    this.#writes = new WriteQueue(parts.clock, isApplyBehind, parts.metrics.queues);
+    this.#writes = new WriteQueue(parts.clock, isApplyBehind, parts.metrics.queues, queueBytes);
     this.random = parts.random;
     this.logger = parts.logger;
     this.digest = parts.digest;
@@ -579,6 +581,8 @@ export class Member {
       scheduler: this.scheduler,
       metrics: metrics.queues,
       writes: this.#writes,
+      queueBytesMax: memoryPlan(this.#parts.memoryLimits?.totalBytes).queueBytes,
+      readBytesMax: () => this.#memoryQuota?.readBytesMax ?? Number.POSITIVE_INFINITY,
       applyMs: () => this.#applyMs,
       appliedAtMs: () => this.#consensus.applier.appliedAtMs,
       auth,

@@ -2,7 +2,6 @@
 
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { memoryPlan } from "../maintenance/memory-plan.js";
 import { BatchWriter } from "../storage/backend/batch.js";
 import type { Database, DatabaseOptions, ScrubPosition } from "../storage/backend/database.js";
 import { type BlockDatabase, openBlocks } from "../storage/blocks/block-database.js";
@@ -10,7 +9,6 @@ import type { ScrubFinding } from "../storage/blocks/scrub.js";
 import { CheckedDatabase, type CheckedDatabaseOptions, openChecked } from "../storage/checksums/checked-database.js";
 import { type Finding, keyTable, type VerifiedTables, verifyTables } from "../storage/checksums/verify-tables.js";
 import { nodeDigest } from "./digest.js";
-import { memoryBytes } from "./host.js";
 import { openLmdbDatabase, type RawLmdb } from "./lmdb-database.js";
 import { dataFile } from "./lmdb-files.js";
 import { nodeCodec } from "./lz4.js";
@@ -26,8 +24,7 @@ export async function openCheckedLmdb(directory: string, options?: DatabaseOptio
 }
 
 function openFormat2(raw: RawLmdb, directory: string, options?: DatabaseOptions): Promise<BlockDatabase> {
-  const cacheBytes = options?.cacheBytes ?? memoryPlan(memoryBytes()).blockCacheBytes;
-  return openBlocks(raw, { ...nodeCodec, path: join(directory, dataFile), cacheBytes });
+  return openBlocks(raw, { ...nodeCodec, path: join(directory, dataFile), cacheBytes: options?.cacheBytes });
 }
 
 export interface VerifyReport {

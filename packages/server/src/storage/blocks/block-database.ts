@@ -60,7 +60,7 @@ export interface BlockDatabaseOptions {
   /** Default: the portable one. */
   readonly lz4?: Codec["lz4"];
   /** Most bytes of decoded blocks that are kept. */
-  readonly cacheBytes?: number;
+  readonly cacheBytes?: number | undefined;
   /** For tests, which want deep trees of few rows. */
   readonly limits?: BlockLimits;
 }

@@ -254,6 +254,11 @@ export class Wal {
     return this.#endAtClose;
   }
 
+  /** The index in the newest segment's name. After a snapshot record at or above it, a start reads no other segment. */
+  get newestSegmentIndex(): number {
+    return this.#segment.name.index;
+  }
+
   /** Index of the last entry or snapshot mark saved. */
   get lastIndex(): number {
     return this.#lastIndex;
