@@ -16,8 +16,9 @@ const defaultPort = 2379;
  * these.
  */
 export function parseEndpoint(text: string): Endpoint {
-  const [, scheme, rest] = /^(?:([a-z]+):(?:\/\/)?(?!\d+$))?(.*)$/i.exec(text) ?? [];
+  const [, written, rest] = /^(?:([a-z]+):(?:\/\/)?(?!\d+$))?(.*)$/i.exec(text) ?? [];
   const address = rest ?? "";
+  const scheme = written?.toLowerCase();
   switch (scheme) {
     case "unix":
     case "unixs":
@@ -27,13 +28,18 @@ export function parseEndpoint(text: string): Endpoint {
       return { text, target: hostAndPort(text, address), secure: undefined };
     case "http":
     case "https":
-      return { text, target: hostAndPort(text, address.replace(/\/.*$/, "")), secure: scheme === "https" };
+      return { text, target: hostAndPort(text, authorityOf(address)), secure: scheme === "https" };
   }
   throw new TypeError(`endpoint ${JSON.stringify(text)} is not host:port, nor an http, https, unix or unixs URL`);
 }
 
+/** In a URL, the `%` before the zone of an IPv6 address is escaped. Source: RFC 6874. */
+function authorityOf(address: string): string {
+  return address.replace(/\/.*$/, "").replace(/%25(?=[^\]]+\])/, "%");
+}
+
 function hostAndPort(text: string, address: string): { host: string; port: number } {
-  const match = /^(?:\[([0-9a-f:.%]+)\]|([^:/[\]\s]+))(?::(\d{1,5}))?$/i.exec(address);
+  const match = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([^:/[\]\s]+))(?::(\d{1,5}))?$/i.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3] ?? defaultPort);
   if (host === undefined || port > 65_535) throw new TypeError(`endpoint ${JSON.stringify(text)} is not host:port`);

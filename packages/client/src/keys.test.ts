@@ -36,6 +36,9 @@ describe("parseEndpoint", () => {
     ["http://h:1", { host: "h", port: 1 }, false],
     ["https://h:1/", { host: "h", port: 1 }, true],
     ["https://[::1]:5", { host: "::1", port: 5 }, true],
+    ["HTTPS://h:1", { host: "h", port: 1 }, true],
+    ["[fe80::1%eth0]:5", { host: "fe80::1%eth0", port: 5 }, undefined],
+    ["http://[fe80::1%25eth0]:5", { host: "fe80::1%eth0", port: 5 }, false],
     ["unix:///tmp/s", { path: "/tmp/s" }, false],
     ["unixs://s", { path: "s" }, true],
   ])("%s", (text, target, secure) => {

@@ -80,6 +80,7 @@ test("flags, variables and keys of etcd 3.4 to 3.6 set today's, with a warning",
     "experimental-enable-lease-checkpoint": "true",
     "experimental-watch-progress-notify-interval": "5s",
     "enable-v2": "false",
+    "discovery-proxy": "http://proxy.example",
   };
   const entries = Object.entries({ name: "m", ...old });
   const variables = entries.map(([name, text]) => [`ETCD_${name.toUpperCase().replaceAll("-", "_")}`, text]);
@@ -93,6 +94,7 @@ test("flags, variables and keys of etcd 3.4 to 3.6 set today's, with a warning",
       "--experimental-watch-progress-notify-interval was removed from etcd; use --watch-progress-notify-interval",
       "--experimental-enable-lease-checkpoint was removed from etcd; use --feature-gates=LeaseCheckpoint=true",
       "--enable-v2 was removed from etcd; it has no effect",
+      "--discovery-proxy was removed from etcd; it has no effect",
     ]);
   }
 });

@@ -50,6 +50,7 @@ export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, Lega
   ["experimental-txn-mode-write-with-shared-buffer", { gate: "TxnModeWriteWithSharedBuffer" }],
   ["experimental-enable-v2v3", { kind: "string" }],
   ["enable-v2", { kind: "bool" }],
+  ["discovery-proxy", { kind: "string" }],
   ["debug", { kind: "bool" }],
   ["log-package-levels", { kind: "string" }],
   // Started as a member, what was a v2 proxy would form a cluster of its own.
