@@ -32,9 +32,10 @@ interface Request {
   readonly validity?: readonly [number, number];
   /** Without any it has version 1. */
   readonly extensions: readonly Uint8Array[];
-  readonly hash?: "sha1" | "sha256";
+  readonly hash?: keyof typeof ecdsaIds;
 }
 
+const ecdsaIds = { sha1: "1.2.840.10045.4.1", sha224: "1.2.840.10045.4.3.1", sha256: "1.2.840.10045.4.3.2" } as const;
 const sequence = (...parts: readonly Uint8Array[]): Uint8Array => der(derTag.sequence, ...parts);
 const yes = der(derTag.boolean, Uint8Array.of(0xff));
 const extension = (id: string, value: Uint8Array, ...critical: Uint8Array[]): Uint8Array =>
@@ -76,11 +77,10 @@ function issue({
   const keys = rest.keys ?? generateKeyPairSync("ec", { namedCurve: "P-256" });
   const signer = issuer?.keys.privateKey ?? keys.privateKey;
   const isEdwards = signer.asymmetricKeyType === "ed25519";
-  const ecdsa = hash === "sha1" ? "1.2.840.10045.4.1" : "1.2.840.10045.4.3.2";
   const algorithm =
     signer.asymmetricKeyType === "rsa"
       ? sequence(derObjectId("1.2.840.113549.1.1.11"), der(derTag.null))
-      : sequence(derObjectId(isEdwards ? "1.3.101.112" : ecdsa));
+      : sequence(derObjectId(isEdwards ? "1.3.101.112" : ecdsaIds[hash]));
   const body = sequence(
     ...(extensions.length > 0 ? [der(0xa0, derInteger(Uint8Array.of(2)))] : []),
     derInteger(randomBytes(8)),
@@ -111,7 +111,14 @@ type Verdict = string | { readonly asClient?: string; readonly asServer?: string
 
 /** New keys and certificates at each call. */
 export function certificateLayouts(): readonly Layout[] {
-  return [...chainLayouts(), ...rotationLayouts(), ...fieldLayouts(), ...craftedLayouts()];
+  return [
+    ...chainLayouts(),
+    ...rotationLayouts(),
+    ...fieldLayouts(),
+    ...craftedLayouts(),
+    ...strictLayouts(),
+    ...policyLayouts(),
+  ];
 }
 
 function layout(name: string, trusted: Issued[], chain: [Issued, ...Issued[]], verdict: Verdict = {}): Layout {
@@ -147,6 +154,7 @@ function* chainLayouts(): Iterable<Layout> {
   yield three("the root is trusted, the intermediates are presented", "r", "ba");
   yield three("the root is presented too", "r", "bar");
   yield three("the intermediates are presented in the wrong order", "r", "ab");
+  yield three("the whole chain is presented from the root down", "r", "rab");
   yield three("an intermediate is missing", "r", "b", unknown);
   yield three("the whole chain is in the CA file", "rab", "");
   yield three("only the issuing intermediate is trusted", "b", "");
@@ -206,6 +214,8 @@ function* rotationLayouts(): Iterable<Layout> {
     const top = authority();
     const lapsed = authority({ issuer: top, validity: past });
     yield layout("an expired intermediate", [top], [leaf(lapsed), lapsed], expired);
+    const renewed = authority({ issuer: top, name: lapsed.name, keys: lapsed.keys });
+    yield layout("an expired intermediate before its renewal", [top], [leaf(lapsed), lapsed, renewed]);
     const ancient = authority({ issuer: top, extensions: [] });
     yield layout(
       "a version 1 intermediate",
@@ -284,6 +294,47 @@ function* craftedLayouts(): Iterable<Layout> {
   yield anchored("subject permitted", { extensions: [isCa(), directory("permitted")] }, { name: "permitted" });
 }
 
+/** OpenSSL accepts these. */
+function* strictLayouts(): Iterable<Layout> {
+  yield direct("a root without basic constraints", { extensions: [signingCertificates] }, {}, unknown);
+  const netscapeType = extension("2.16.840.1.113730.1.1", der(derTag.bitString, Uint8Array.of(6, 0xc0)), yes);
+  yield direct("a critical Netscape type", {}, { extensions: [netscapeType, local] }, "unhandled critical extension");
+  const excluding = (name: string, excluded: Uint8Array, own: Uint8Array): Layout =>
+    direct(
+      name,
+      { extensions: [isCa(), excludes(excluded)] },
+      { extensions: [names(dns("localhost"), own)] },
+      constrained,
+    );
+  yield excluding("a wildcard for an excluded name", dns("db.a.example"), dns("*.a.example"));
+  yield excluding("an excluded name with a final dot", dns("a.example"), dns("a.example."));
+  yield excluding("a URI below an excluded domain", uri("a.example"), uri("spiffe://b.a.example/etcd"));
+  yield excluding("a URI without a host, under constraints", dns("a.example"), uri("urn:a:b"));
+}
+
+function* policyLayouts(): Iterable<Layout> {
+  const [first, second, any] = ["1.2.3.1", "1.2.3.2", "2.5.29.32.0"];
+  const policy = (id: string): Uint8Array => extension("2.5.29.32", sequence(sequence(derObjectId(id))));
+  const required = (after: number): Uint8Array =>
+    extension("2.5.29.36", sequence(der(0x80, Uint8Array.of(after))), yes);
+  const mapping = extension("2.5.29.33", sequence(sequence(derObjectId(first), derObjectId(second))));
+  const noAny = extension("2.5.29.54", derInteger(Uint8Array.of(0)));
+  const invalid = "no valid chains built";
+  const chain = (name: string, middle: Uint8Array[], own: Uint8Array[], verdict?: Verdict): Layout => {
+    const root = authority();
+    const issuer = authority({ issuer: root, extensions: [isCa(), ...middle] });
+    return layout(`policies: ${name}`, [root], [leaf(issuer, { extensions: [local, ...own] }), issuer], verdict);
+  };
+  yield chain("the required one", [required(0), policy(first)], [policy(first)]);
+  yield chain("another than the required one", [required(0), policy(first)], [policy(second)], invalid);
+  yield chain("none, required from the leaf on", [required(1), policy(first)], [], invalid);
+  yield chain("none, required below the leaf", [required(2), policy(first)], []);
+  yield chain("mapped", [required(0), policy(first), mapping], [policy(second)]);
+  yield chain("mapped away", [required(0), policy(first), mapping], [policy(first)], invalid);
+  yield chain("any", [required(0), policy(first)], [policy(any)]);
+  yield chain("any, inhibited", [required(0), policy(first), noAny], [policy(any)], invalid);
+}
+
 /** Layouts that our programs refuse as a server's, with another reason than Go or where Go is more lenient. */
 export function refusedLayouts(): readonly Layout[] {
   const mail = roles("mail");
@@ -294,6 +345,10 @@ export function refusedLayouts(): readonly Layout[] {
   return [
     anchored("a repeated extension", {}, { extensions: [mail, mail, local] }),
     anchored("malformed extended key usages", {}, { extensions: [extension("2.5.29.37", der(derTag.null)), local] }),
+    direct("an address of three bytes", {}, { extensions: [names(dns("localhost"), ip(1, 2, 3))] }),
+    direct("a SHA-224 signature", {}, { hash: "sha224" }),
+    direct("a name with a final dot", {}, { extensions: [names(dns("localhost."))] }),
+    direct("a root on a weak curve", issuer(generateKeyPairSync("ec", { namedCurve: "prime192v1" })), {}),
     anchored("a negative path length", { extensions: [negativeLength] }, {}),
     anchored("a weak curve", issuer(generateKeyPairSync("ec", { namedCurve: "prime192v1" })), {}),
     anchored(

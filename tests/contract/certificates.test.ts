@@ -1,5 +1,6 @@
 /** Each certificate layout gets Go's verdict, reason and alert. Runs on our programs, and on Go's among the foreign tests. */
 
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -70,6 +71,23 @@ test("servers' certificates", async () => {
     const reason = await (isGo ? goClientVerdict(etcdctl, layout, directory) : ourClientVerdict(layout));
     expect.soft([layout.name, beginning(reason, layout.asServer)]).toEqual([layout.name, layout.asServer]);
   }
+});
+
+test.skipIf(isGo)("a refused server gets an alert at the next attempt, and is served once it is trusted", async () => {
+  const [good, other] = layouts as [Layout, Layout];
+  const { server, port } = await presentingServer(good);
+  const attempt = ({ ca }: Layout) => dial({ host: "localhost", port }, clientTlsSource({ ca })());
+  const refusal = async () => {
+    const [[error]] = await Promise.all([once(server, "tlsClientError"), once(attempt(other), "error")]);
+    return error.message;
+  };
+  await refusal();
+  expect(await refusal()).toMatch(/alert bad certificate/);
+  server.on("secureConnection", (accepted) => accepted.pipe(accepted));
+  expect(String(await attempt(good).end("echo").toArray())).toBe("echo");
+  await refusal();
+  await new Promise((resolve) => server.close(resolve));
+  await expect(attempt(good).toArray()).rejects.toMatchObject({ code: "ECONNREFUSED" });
 });
 
 test.skipIf(isGo)("malformed and weak chains are refused", async () => {

@@ -25,10 +25,6 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   TestBreakConsistentIndexNewerThanSnapshot: { reason: database, instead: "packages/server/src/start" },
   TestForceNewCluster_MemberCount: { reason: `${database}, at its end`, instead: "TestForceNewCluster" },
   TestEtctlutlMigrate: { reason: `${database}, by Go's etcdutl`, instead: "tests/e2e/etcdutl.test.ts" },
-  TestEtcdPeerCNAuth: {
-    reason: "waits for the TLS alert of a member that refuses the certificate of a server it has dialled",
-    instead: "TestEtcdPeerMultiCNAuth, tests/interop/tls-rules.test.ts",
-  },
   TestNoMetricsMissing: {
     reason: "wants the metrics of Go's runtime, go_*; it misses no others",
     instead: "tests/interop/metrics.test.ts",

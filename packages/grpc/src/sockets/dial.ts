@@ -2,6 +2,7 @@
 import { connect as connectNet, isIP, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
 import { systemResolver } from "./dns/resolver.js";
+import { alertRecord, alertSecret } from "./tls-alert.js";
 import { type Certificate, parseCertificate } from "./x509/certificate.js";
 import { hostnameError } from "./x509/names.js";
 import { TrustStore } from "./x509/trust.js";
@@ -21,6 +22,14 @@ export interface DialTls extends ConnectionOptions {
 const addressAttemptMs = 2000;
 
 /**
+ * Servers whose certificate was refused at the last attempt. An alert can only be written to a TCP socket that is opened
+ * apart from its TLS socket, and such a pair cannot fall back to a host's other addresses. So only the attempt that
+ * follows a refusal is made that way.
+ */
+const refusedServers = new Set<string>();
+const refusedServersMax = 1000;
+
+/**
  * Connects to `{ host, port }` or `{ path }`. A server that is not trusted fails the socket with an error before any
  * application data is sent. While the host is being looked up, the socket does not keep the process alive.
  */
@@ -28,20 +37,35 @@ export function dial(target: NetConnectOpts, tls?: DialTls): Socket {
   const options = { lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: addressAttemptMs, ...target };
   if (tls === undefined) return connectNet(options);
   const host = tls.expectedHost ?? (tls.servername || ("host" in target && target.host) || "localhost");
+  const server = "port" in target ? `${target.host} ${target.port}` : target.path;
+  const { onread: _, ...tcpOptions } = options;
+  const tcp = refusedServers.delete(server) ? connectNet({ ...tcpOptions, autoSelectFamily: false }) : undefined;
   const socket = connectTls({
     ...(options as ConnectionOptions),
     ...tls,
+    ...(tcp && { socket: tcp }),
     // The handshake carries neither an address nor a final dot. Source: RFC 6066 §3.
     servername: isIP(host) === 0 ? host.replace(/\.$/, "") : "",
     rejectUnauthorized: false,
     checkServerIdentity: () => undefined,
   });
   if (!(tls.rejectUnauthorized ?? process.env["NODE_TLS_REJECT_UNAUTHORIZED"] !== "0")) return socket;
+  let secret: Buffer | undefined;
+  if (tcp !== undefined) {
+    socket.on("keylog", (line) => {
+      secret ??= alertSecret(line, "client");
+    });
+  }
   // Node emits the event at the point where it would refuse the server itself.
   const verify = (): void => {
     const error = serverError(socket, host, tls);
     socket.authorized = error === undefined;
-    if (error !== undefined) socket.destroy(error);
+    if (error === undefined) return;
+    const record = secret && alertRecord(socket, "badCertificate", secret);
+    if (record !== undefined) tcp?.write(record);
+    if (refusedServers.size >= refusedServersMax) refusedServers.clear();
+    refusedServers.add(server);
+    socket.destroy(error);
   };
   return socket.prependOnceListener("secureConnect", verify);
 }
@@ -72,11 +96,12 @@ export const lookup: LookupFunction = (host, { all, family }, callback) => {
 };
 
 function serverError(socket: TLSSocket, host: string, tls: DialTls): Error | undefined {
+  // Verification may take the certificates off the socket.
+  const presented = socket.getPeerCertificate(tls.checkServerIdentity !== undefined);
   const untrusted = (tls.trust ?? new TrustStore(tls.ca)).verify(socket, "server");
   if (untrusted !== undefined) return untrusted;
   try {
-    const presented = socket.getPeerCertificate();
-    if (tls.checkServerIdentity !== undefined) return tls.checkServerIdentity(host, socket.getPeerCertificate(true));
+    if (tls.checkServerIdentity !== undefined) return tls.checkServerIdentity(host, presented);
     const certificate = parseCertificate(presented.raw);
     // Only OpenSSL applies name constraints to a common name, and `authorized` is still its verdict.
     const byCommonName =

@@ -5,7 +5,7 @@
  */
 import type { Socket } from "node:net";
 import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer } from "node:tls";
-import { alertRecord, serverTrafficSecret, type TlsAlert } from "./tls-alert.js";
+import { alertRecord, alertSecret, type TlsAlert } from "./tls-alert.js";
 
 /** Has its say about TLS connections when their handshake has ended. */
 export interface TlsGuard {
@@ -82,7 +82,7 @@ export class TlsAcceptor {
     });
     this.#server.on("secureConnection", (socket: TLSSocket) => void this.#letIn(socket));
     this.#server.on("keylog", (line, socket) => {
-      const secret = serverTrafficSecret(line);
+      const secret = alertSecret(line, "server");
       if (secret !== undefined) this.#secrets.set(socket, secret);
     });
     this.#server.on("tlsClientError", (error: Error, socket: TLSSocket) => {

@@ -1,7 +1,7 @@
 /**
- * The fatal alert that tells a client why its certificate is refused. Node lets every handshake finish and cannot send
- * an alert afterwards, so the record is built here and written to the TCP socket in place of the server's next record.
- * That is only possible while the `secureConnection` event is being emitted. Source: RFC 8446 §5.2, §6 and §7.
+ * The fatal alert that tells the other end why its certificate is refused. Node lets every handshake finish and cannot
+ * send an alert afterwards, so the record is built here and written to the TCP socket in place of our next record. That
+ * is only possible while `secureConnection` or `secureConnect` is being emitted. Source: RFC 8446 §5.2, §6 and §7.
  */
 import { type CipherGCMTypes, createCipheriv, createHmac } from "node:crypto";
 import type { TLSSocket } from "node:tls";
@@ -26,13 +26,16 @@ const suites: Readonly<Record<string, { cipher: string; hash: string; keyBytes: 
   TLS_CHACHA20_POLY1305_SHA256: { cipher: "chacha20-poly1305", hash: "sha256", keyBytes: 32 },
 };
 
-/** The secret of the server's application records, if this line of the `keylog` event has it. */
-export function serverTrafficSecret(line: Buffer): Buffer | undefined {
+/** A server's next record is its first application record, and a client's is its first encrypted handshake record. */
+const secretLabels = { server: "SERVER_TRAFFIC_SECRET_0", client: "CLIENT_HANDSHAKE_TRAFFIC_SECRET" } as const;
+
+/** The secret that the alert of `sender` is encrypted with, if this line of the `keylog` event has it. */
+export function alertSecret(line: Buffer, sender: "client" | "server"): Buffer | undefined {
   const [label, , secret = ""] = line.toString("latin1").trim().split(" ");
-  return label === "SERVER_TRAFFIC_SECRET_0" ? Buffer.from(secret, "hex") : undefined;
+  return label === secretLabels[sender] ? Buffer.from(secret, "hex") : undefined;
 }
 
-/** Undefined when the connection's cipher is not known here. */
+/** Undefined when the connection's cipher is not known here. Before TLS 1.3, only a server can send the record. */
 export function alertRecord(socket: TLSSocket, alert: TlsAlert, secret: Buffer | undefined): Buffer | undefined {
   if (socket.getProtocol() !== "TLSv1.3") {
     // The server's ChangeCipherSpec has not been sent yet, so the record is plain.

@@ -1,12 +1,14 @@
 /**
- * Certificate chains by Go's rules, which accept layouts that OpenSSL refuses: every trusted certificate is an anchor,
+ * Certificate chains by Go's rules. They accept layouts that OpenSSL refuses: every trusted certificate is an anchor,
  * self-signed or not; all issuers with a matching name are tried; and of a leaf's key usages only the extended ones count.
+ * They are stricter about who may sign, algorithms, name constraints and policies.
  * Signatures are checked by `node:crypto`. Source: Go crypto/x509 Certificate.Verify.
  */
 import type { KeyObject } from "node:crypto";
 import type { Certificate } from "./certificate.js";
 import { CertificateError } from "./errors.js";
-import { commonNameOf, constraintError } from "./names.js";
+import { commonNameOf, constraintError, subjectError } from "./names.js";
+import { hasValidPolicies } from "./policies.js";
 
 export interface ChainOptions {
   readonly anchors: readonly Certificate[];
@@ -16,6 +18,8 @@ export interface ChainOptions {
   readonly role: "client" | "server";
   /** Milliseconds since the Unix epoch. */
   readonly nowMs: number;
+  /** OpenSSL has accepted the chain, and with it the name constraints on subjects, which it compares more exactly. */
+  readonly areSubjectsVerified: boolean;
 }
 
 /** Encoded object ids of extended key usages, in hex. */
@@ -30,6 +34,9 @@ const curves: ReadonlySet<string> = new Set(["secp224r1", "prime256v1", "secp384
 export function chainError(leaf: Certificate, options: ChainOptions): CertificateError | undefined {
   const invalid = validityError(leaf, options.nowMs);
   if (invalid !== undefined) return invalid;
+  if (!isSupportedKey(leaf.x509.publicKey, rsa.bitsMax)) {
+    return new CertificateError("CERT_REJECTED", "unsupported or insecure public key");
+  }
   if (options.anchors.some(({ x509 }) => x509.raw.equals(leaf.x509.raw))) return usageError([leaf], options);
   return new ChainSearch(options).extend(leaf, [leaf]);
 }
@@ -54,7 +61,7 @@ class ChainSearch {
         return new CertificateError("CERT_REJECTED", reason);
       }
       const isAnchor = i < anchors.length;
-      const unfit = signatureError(child, issuer);
+      const unfit = signatureError(child, issuer, isAnchor);
       if (unfit !== undefined) {
         const name = JSON.stringify(commonNameOf(issuer) ?? issuer.x509.subject);
         hint ||= ` (possibly because of ${JSON.stringify(unfit.message)} while trying to verify candidate authority certificate ${name})`;
@@ -76,8 +83,8 @@ class ChainSearch {
 }
 
 function validityError(certificate: Certificate, nowMs: number): CertificateError | undefined {
-  const { x509, hasMalformedExtension, hasUnhandledExtension } = certificate;
-  if (hasMalformedExtension) return new CertificateError("CERT_REJECTED", "malformed or duplicate extension");
+  const { x509, malformation, hasUnhandledExtension } = certificate;
+  if (malformation !== undefined) return new CertificateError("CERT_REJECTED", malformation);
   if (hasUnhandledExtension) return new CertificateError("CERT_REJECTED", "unhandled critical extension");
   const [fromMs, toMs] = [Date.parse(x509.validFrom), Date.parse(x509.validTo)];
   if (nowMs >= fromMs && nowMs <= toMs) return undefined;
@@ -88,23 +95,31 @@ function validityError(certificate: Certificate, nowMs: number): CertificateErro
     : new CertificateError("CERT_HAS_EXPIRED", `${reason} is after ${time(toMs)}`);
 }
 
-function signatureError(child: Certificate, issuer: Certificate): CertificateError | undefined {
+/** The issuer whose signature on a certificate was verified last, so that a client that returns costs no verification. */
+const verifiedIssuers = new WeakMap<Certificate, Certificate>();
+
+function signatureError(child: Certificate, issuer: Certificate, isAnchor: boolean): CertificateError | undefined {
   // Only certificates older than version 3 may sign without saying that they are an authority.
   if (!(issuer.isAuthority ?? !issuer.isVersion3) || !issuer.maySignCertificates) {
     const reason = "invalid signature: parent certificate cannot sign this kind of certificate";
     return new CertificateError("INVALID_CA", reason);
   }
   const key = issuer.x509.publicKey;
-  if (child.hasWeakSignature || !isSupportedKey(key)) {
+  if (child.hasWeakSignature || !isSupportedKey(key, isAnchor ? Number.POSITIVE_INFINITY : rsa.bitsMax)) {
     return new CertificateError("CERT_REJECTED", "cannot verify signature: insecure algorithm");
   }
-  return child.x509.verify(key) ? undefined : new CertificateError("CERT_REJECTED", "verification failure");
+  if (verifiedIssuers.get(child) !== issuer && !child.x509.verify(key)) {
+    return new CertificateError("CERT_REJECTED", "verification failure");
+  }
+  verifiedIssuers.set(child, issuer);
+  return undefined;
 }
 
 /** The keys that Go verifies with. Others are weak, or so slow that a crafted chain would block the event loop. */
-function isSupportedKey({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): boolean {
+function isSupportedKey(key: KeyObject, rsaBitsMax: number): boolean {
+  const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   const { namedCurve = "", modulusLength: bits = 0, publicExponent = 0n } = details ?? {};
-  if (type === "rsa") return bits >= rsa.bitsMin && bits <= rsa.bitsMax && publicExponent <= rsa.exponentMax;
+  if (type === "rsa") return bits >= rsa.bitsMin && bits <= rsaBitsMax && publicExponent <= rsa.exponentMax;
   return type === "ed25519" || (type === "ec" && curves.has(namedCurve));
 }
 
@@ -120,17 +135,20 @@ function placeError(
   return new CertificateError("PATH_LENGTH_EXCEEDED", "too many intermediates for path length constraint");
 }
 
-/** Extended key usages and name constraints bind everything below them in a complete chain. */
-function usageError(chain: readonly Certificate[], { role }: ChainOptions): CertificateError | undefined {
+/** Extended key usages, name constraints and policies bind everything below them in a complete chain. */
+function usageError(chain: readonly Certificate[], options: ChainOptions): CertificateError | undefined {
+  const { role, areSubjectsVerified } = options;
   for (const [i, certificate] of chain.entries()) {
     const usages = certificate.roleIds;
     if (usages.length > 0 && !usages.includes(roleIds[role]) && !usages.includes(anyRoleId)) {
       return new CertificateError("INVALID_PURPOSE", "certificate specifies an incompatible key usage");
     }
     for (const below of chain.slice(0, i)) {
-      const error = constraintError(certificate, below);
+      const error =
+        constraintError(certificate, below) ?? (areSubjectsVerified ? undefined : subjectError(certificate, below));
       if (error !== undefined) return error;
     }
   }
-  return undefined;
+  if (hasValidPolicies(chain)) return undefined;
+  return new CertificateError("CERT_REJECTED", "no valid chains built: candidate chains have invalid policies");
 }

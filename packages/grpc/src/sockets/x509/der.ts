@@ -27,6 +27,22 @@ export function derElements(bytes: Uint8Array): DerElement[] {
   return elements;
 }
 
+/** The elements within a constructed one; none when it is absent. Throws `RangeError`. */
+export function children(element: DerElement | undefined): DerElement[] {
+  return element === undefined ? [] : derElements(element.content);
+}
+
+/** The content in hex; empty when the element is absent. */
+export function hex(element: DerElement | undefined): string {
+  return Buffer.from(element?.content ?? []).toString("hex");
+}
+
+/** The value of an INTEGER that limits something: infinite when it is absent, and −1 when it is negative. */
+export function limitOf(element: DerElement | undefined): number {
+  if (element === undefined) return Number.POSITIVE_INFINITY;
+  return (element.content[0] ?? 0x80) >= 0x80 ? -1 : Number.parseInt(hex(element), 16);
+}
+
 /** The content of the first element, which must have this tag. Throws `RangeError`. */
 export function derValue(bytes: Uint8Array, tag: number): Uint8Array {
   const [first] = derElements(bytes);

@@ -35,6 +35,8 @@ export function commonNameOf({ x509 }: Pick<Certificate, "x509">): string | unde
 }
 
 function matchesHost(pattern: string, host: string): boolean {
+  // A final dot is dropped from the host only. A name in a certificate that has one matches the same text alone.
+  if (pattern.endsWith(".")) return pattern !== "." && pattern.toLowerCase() === host.toLowerCase();
   const [wanted, labels] = [labelsOf(pattern), labelsOf(host)];
   if (labels.includes("") || wanted.length !== labels.length) return false;
   return wanted.every((label, i) => label === labels[i] || (label === "*" && i === 0 && labels.length > 1));
@@ -54,17 +56,28 @@ const kinds: Readonly<Record<number, string>> = {
 /** Why the name constraints of `authority` forbid a name of `certificate`. Source: RFC 5280 §4.2.1.10. */
 export function constraintError(authority: Certificate, certificate: Certificate): CertificateError | undefined {
   const { permittedNames, excludedNames } = authority;
-  if (!permitsSubject(authority, certificate)) return unauthorized("its subject is not permitted by the constraints");
-  for (const name of certificate.names.filter(({ tag }) => kinds[tag] !== undefined)) {
+  const isKnown = ({ tag }: DerElement): boolean => kinds[tag] !== undefined;
+  if (!permittedNames.some(isKnown) && !excludedNames.some(isKnown)) return undefined;
+  for (const name of certificate.names.filter(isKnown)) {
+    const label = `${kinds[name.tag]} ${JSON.stringify(nameText(name))}`;
+    // As in Go, also when only names of other kinds are constrained.
+    if (name.tag !== nameTag.ip && domainOf(name) === undefined) {
+      return unauthorized(`${label} cannot be matched against constraints`);
+    }
     const permitted = permittedNames.filter(({ tag }) => tag === name.tag);
     const excluded = excludedNames.filter(({ tag }) => tag === name.tag);
-    // A name that cannot be interpreted is within every excluded subtree and within no permitted one.
-    const isExcluded = excluded.some((subtree) => (isWithin(name, subtree) ?? true) || isWildcardFor(name, subtree));
+    const isExcluded = excluded.some((subtree) => isWithin(name, subtree) || isWildcardFor(name, subtree));
     if (!isExcluded && (permitted.length === 0 || permitted.some((subtree) => isWithin(name, subtree)))) continue;
     const verdict = isExcluded ? "is excluded by a constraint" : "is not permitted by any constraint";
-    return unauthorized(`${kinds[name.tag]} ${JSON.stringify(nameText(name))} ${verdict}`);
+    return unauthorized(`${label} ${verdict}`);
   }
   return undefined;
+}
+
+/** Why the name constraints of `authority` forbid the subject of `certificate`. */
+export function subjectError(authority: Certificate, certificate: Certificate): CertificateError | undefined {
+  if (permitsSubject(authority, certificate)) return undefined;
+  return unauthorized("its subject is not permitted by the constraints");
 }
 
 function unauthorized(detail: string): CertificateError {
@@ -85,8 +98,7 @@ function permitsSubject({ permittedNames, excludedNames }: Certificate, { subjec
   return prefixes.length === 0 || prefixes.some((prefix) => subject.startsWith(prefix));
 }
 
-/** Undefined when the name is malformed. */
-function isWithin(name: DerElement, subtree: DerElement): boolean | undefined {
+function isWithin(name: DerElement, subtree: DerElement): boolean {
   if (name.tag === nameTag.ip) {
     // As `hostnameError` reads it.
     const address = unmapped(name.content);
@@ -94,12 +106,21 @@ function isWithin(name: DerElement, subtree: DerElement): boolean | undefined {
     const [network, mask] = [subtree.content, subtree.content.subarray(length)];
     return mask.length === length && address.every((byte, i) => ((byte ^ (network[i] ?? 0)) & (mask[i] ?? 0)) === 0);
   }
-  const text = nameText(name).toLowerCase();
+  const host = domainOf(name) ?? "";
   const domain = nameText(subtree).toLowerCase();
-  if (name.tag === nameTag.email && domain.includes("@")) return text === domain;
-  const host = name.tag === nameTag.dns ? text : hostIn(name.tag, text);
-  if (host === undefined || host.split(".").includes("")) return undefined;
+  if (name.tag === nameTag.email && domain.includes("@")) {
+    // The local part is case-sensitive.
+    const localPart = (address: DerElement): string => nameText(address).replace(/@[^@]*$/, "");
+    return host === domainOf(subtree) && localPart(name) === localPart(subtree);
+  }
   return domain === "" || host === domain || host.endsWith(domain.startsWith(".") ? domain : `.${domain}`);
+}
+
+/** The domain of a DNS name, an email address or a URI, in lower case; undefined when it has none, or a malformed one. */
+function domainOf(name: DerElement): string | undefined {
+  const text = nameText(name).toLowerCase();
+  const host = name.tag === nameTag.dns ? text : hostIn(name.tag, text);
+  return host?.split(".").every((label) => /^[!-~]+$/.test(label)) ? host : undefined;
 }
 
 function hostIn(tag: number, text: string): string | undefined {

@@ -17,7 +17,20 @@ export function presentedChain(socket: TLSSocket): readonly Certificate[] {
   for (; next?.raw !== undefined && !chain.has(next) && chain.size < chainLengthMax; next = next.issuerCertificate) {
     chain.add(next);
   }
-  return Array.from(chain, ({ raw }) => parseCertificate(raw));
+  return Array.from(chain, ({ raw }) => parseCached(raw));
+}
+
+/** Most connections present a certificate that an earlier one has, and parsing it costs as much as the handshake. */
+const parsed = new Map<string, Certificate>();
+const cacheLimits = { certificates: 256, certificateBytes: 8192 } as const;
+
+function parseCached(der: Buffer): Certificate {
+  if (der.length > cacheLimits.certificateBytes) return parseCertificate(der);
+  const key = der.toString("latin1");
+  const certificate = parsed.get(key) ?? parseCertificate(der);
+  if (parsed.size >= cacheLimits.certificates && !parsed.has(key)) parsed.clear();
+  parsed.set(key, certificate);
+  return certificate;
 }
 
 /** The certificates of a CA file, or those of the system. They are parsed when first needed. */
@@ -31,21 +44,46 @@ export class TrustStore {
   }
 
   /**
-   * Why the certificate of the other end, which acts as `role`, is not trusted; undefined when it is. What OpenSSL has
-   * verified stands. What it has refused is verified again by Go's rules, which accept more and give the reason.
+   * Why the certificate of the other end, which acts as `role`, is not trusted; undefined when it is. Go's rules decide,
+   * whatever OpenSSL has found: each of them accepts chains that the other refuses.
    */
   verify(socket: TLSSocket, role: ChainOptions["role"]): CertificateError | undefined {
-    // Without a CA file OpenSSL trusts Node's built-in authorities, which must not admit clients that the system does not.
-    if (socket.authorized && (this.#pem !== undefined || role === "server")) return undefined;
+    // Node's built-in authorities, which only OpenSSL has loaded, count for servers and must not admit clients.
+    if (socket.authorized && this.#pem === undefined && role === "server") return undefined;
     try {
       const [leaf, ...intermediates] = presentedChain(socket);
       if (leaf === undefined) return new CertificateError("CERT_REJECTED", "no certificate was presented");
       this.#anchors ??= this.#pem === undefined ? systemAnchors() : parseCertificates(this.#pem);
-      return chainError(leaf, { anchors: this.#anchors, intermediates, role, nowMs: Date.now() });
+      const options = { anchors: this.#anchors, role, nowMs: Date.now(), areSubjectsVerified: socket.authorized };
+      const error = chainError(leaf, { ...options, intermediates });
+      if (error === undefined || !socket.authorized) return error;
+      // OpenSSL has seen more: `presentedChain` lists one issuer of each certificate, and may miss those out of order.
+      const earlier = allIntermediates.get(leaf);
+      if (earlier !== undefined && chainError(leaf, { ...options, intermediates: earlier }) === undefined)
+        return undefined;
+      const all = takeAllIntermediates(socket);
+      allIntermediates.set(leaf, all);
+      return chainError(leaf, { ...options, intermediates: all });
     } catch (error) {
       return new CertificateError("CERT_REJECTED", `malformed certificate: ${(error as Error).message}`);
     }
   }
+}
+
+/** By leaf, so that a peer that returns does not need `takeAllIntermediates` again. */
+const allIntermediates = new WeakMap<Certificate, readonly Certificate[]>();
+
+/**
+ * All that came with the leaf. Some versions of Node remove the certificates from the socket and never free them, so
+ * this is the last look at them, and is not for peers that OpenSSL has refused.
+ */
+function takeAllIntermediates(socket: TLSSocket): readonly Certificate[] {
+  const found: Certificate[] = [];
+  let next = socket.getPeerX509Certificate()?.issuerCertificate;
+  for (; next !== undefined && found.length < chainLengthMax; next = next.issuerCertificate) {
+    found.push(parseCertificate(next.raw));
+  }
+  return found;
 }
 
 /** Where Linux distributions and the BSDs keep their bundle; the first that exists counts. */
