@@ -4,14 +4,14 @@
  * role's business. Source: RFC 9113.
  */
 import { assert } from "./assert.js";
+import { ConnectionFrames } from "./connection-frames.js";
 import { ConnectionTimeouts } from "./connection-timeouts.js";
 import { ControlFrames, pingPurpose } from "./control-frames.js";
+import { FloodGuard } from "./flood-guard.js";
 import { FrameReader } from "./frame-reader.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import type { ConnectionLimits, LimitName } from "./limits.js";
 import type { ChunkPool, OutputChunk } from "./output.js";
-import { applySettings } from "./peer-settings.js";
-import { PingPolicy } from "./ping-policy.js";
 import {
   clientPreface,
   ErrorCode,
@@ -19,20 +19,16 @@ import {
   Flag,
   FrameType,
   initialWindowBytes,
-  readUint32,
   SettingId,
   streamIdMax,
-  windowBytesMax,
 } from "./protocol.js";
 import { ReceiveWindows } from "./receive-windows.js";
 import { type FramePlace, type OutputLoad, SendScheduler } from "./send-scheduler.js";
 import { Http2Stream, idleSink, type StreamClosure, type StreamSink } from "./stream.js";
-import { StreamFrames, wrongLength } from "./stream-frames.js";
+import { StreamFrames } from "./stream-frames.js";
 import { StreamTable } from "./stream-table.js";
 import { smallMessageBytes } from "./streaming-backlog.js";
-import { latin1String } from "./text.js";
 import type { TimerWheel } from "./timer-wheel.js";
-import { TokenBucket } from "./token-bucket.js";
 
 /** What a connection needs of the server or client it belongs to. */
 export interface ConnectionRole {
@@ -66,16 +62,6 @@ export interface ConnectionConfig {
   readonly seed?: number | undefined;
 }
 
-/** Looking at this many streams because of one frame costs the peer as much as a frame that does nothing, */
-const streamsSeenPerToken = 1000;
-/** and so does letting this many write: each may send a frame of one byte. */
-const streamsWokenPerToken = 50;
-/**
- * grpc-go raises its window by a third or more at a time, up to 16 MiB, however many streams are open. Such steps are few,
- * and free. Source: grpc-go internal/transport/bdp_estimator.go.
- */
-const freeWindowGrowth = 1.3;
-const freeWindowBytesMax = 16 * 1024 * 1024;
 /** The connection's cap leaves room for this many messages of any size: several huge responses may complete at once. */
 const largeMessagesMin = 8;
 /** Places of the table of streams that are looked at at a time for messages that are owed. */
@@ -100,22 +86,17 @@ export class Http2Connection {
   readonly #windows: ReceiveWindows;
   readonly #table: StreamTable;
   readonly #streamFrames: StreamFrames;
+  readonly #connectionFrames: ConnectionFrames;
+  readonly #guard: FloodGuard;
   readonly #timeouts: ConnectionTimeouts;
-  readonly #resets: TokenBucket;
-  readonly #abandoned: TokenBucket;
-  readonly #idleFrames: TokenBucket;
-  readonly #pingPolicy: PingPolicy;
 
   #prefaceBytesRead: number;
-  #largestPeerWindowBytes: number = initialWindowBytes;
-  #settingsSeen = false;
   #over = false;
   #overWhy = "";
   #flushWanted = false;
   #draining = false;
   /** When the last stream was closed, or the connection made. */
   #lastStreamMs: number;
-  #peerGoingAway = false;
   /** Streams we have ended while the peer has not; they are reset at the next flush if it has not by then. */
   #lingering: Http2Stream[] = [];
 
@@ -140,6 +121,23 @@ export class Http2Connection {
     this.#control = new ControlFrames(scheduler);
     this.#windows = new ReceiveWindows(limits, this.#control);
     this.#table = new StreamTable(isServer ? 0 : -1, config.seed);
+    this.#guard = new FloodGuard(this, limits);
+    this.#connectionFrames = new ConnectionFrames(
+      {
+        now: () => this.nowMs,
+        setPeerStreamsMax: (count) => {
+          this.peerStreamsMax = count;
+        },
+        onSettings: () => role.onSettings(),
+        onDrainPing: () => this.#onDrainPing(),
+        onGoAway: (lastStreamId, code, debug) => this.#onGoAway(lastStreamId, code, debug),
+        streamError: (streamId, code, why) => this.#streamError(streamId, code, why),
+        fail: (code, why) => this.fail(code, why),
+        reportLimit: (limit) => this.reportLimit(limit),
+        wantFlush: () => this.#wantFlush(),
+      },
+      { isServer, limits, table: this.#table, scheduler, control: this.#control, guard: this.#guard },
+    );
     this.#streamFrames = new StreamFrames(
       {
         onStream: (stream, block, endStream) => role.onStream(stream, block, endStream),
@@ -149,21 +147,16 @@ export class Http2Connection {
         fail: (code, why) => this.fail(code, why),
         refuseStream: (streamId, code) => {
           this.#writeReset(streamId, code);
-          this.#countAbandoned();
+          this.#guard.countAbandoned();
         },
-        countAbandoned: () => this.#countAbandoned(),
+        countAbandoned: () => this.#guard.countAbandoned(),
         reportLimit: (limit) => this.reportLimit(limit),
-        countIdleFrame: () => this.#countIdleFrame(),
+        countIdleFrame: () => this.#guard.countIdleFrame(),
       },
       { isServer, limits, table: this.#table, windows: this.#windows },
     );
     this.#timeouts = new ConnectionTimeouts(this, { limits, timers, isServer });
-    this.#resets = new TokenBucket(limits.resetBurst, limits.resetsPerSecond, this.nowMs);
-    const { abandonedBurst = Number.POSITIVE_INFINITY, abandonedPerSecond = 0 } = limits;
-    this.#abandoned = new TokenBucket(abandonedBurst, abandonedPerSecond, this.nowMs);
-    this.#idleFrames = new TokenBucket(limits.idleFrameBurst, limits.idleFramesPerSecond, this.nowMs);
     this.#prefaceBytesRead = isServer && config.expectPreface !== false ? 0 : clientPreface.length;
-    this.#pingPolicy = new PingPolicy(limits.keepalive);
   }
 
   /** Sends our side of the preface and starts the clock. */
@@ -246,7 +239,7 @@ export class Http2Connection {
 
   /** No new streams: we drain, the peer goes away, or it is over. */
   get closing(): boolean {
-    return this.#over || this.#draining || this.#peerGoingAway;
+    return this.#over || this.#draining || this.#connectionFrames.peerGoingAway;
   }
 
   /** Client: opens a stream. The caller keeps to `peerStreamsMax`. */
@@ -399,7 +392,7 @@ export class Http2Connection {
   // --- frames ---
 
   #onFrame(type: number, flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
-    if (!this.#settingsSeen && (type !== FrameType.settings || (flags & Flag.ack) !== 0)) {
+    if (!this.#connectionFrames.settingsSeen && (type !== FrameType.settings || (flags & Flag.ack) !== 0)) {
       this.fail(ErrorCode.protocolError, "the first frame is not SETTINGS");
       return false;
     }
@@ -421,26 +414,26 @@ export class Http2Connection {
         this.#streamFrames.onReset(streamId, bytes, start, end);
         break;
       case FrameType.settings:
-        this.#onSettings(flags, streamId, bytes, start, end);
+        this.#connectionFrames.onSettings(flags, streamId, bytes, start, end);
         break;
       case FrameType.pushPromise:
         this.fail(ErrorCode.protocolError, "PUSH_PROMISE is not allowed");
         break;
       case FrameType.ping:
-        this.#onPing(flags, streamId, bytes, start, end);
+        this.#connectionFrames.onPing(flags, streamId, bytes, start, end);
         break;
       case FrameType.goAway:
-        this.#onGoAway(streamId, bytes, start, end);
+        this.#connectionFrames.onGoAway(streamId, bytes, start, end);
         break;
       case FrameType.windowUpdate:
-        this.#onWindowUpdate(streamId, bytes, start, end);
+        this.#connectionFrames.onWindowUpdate(streamId, bytes, start, end);
         break;
       case FrameType.continuation:
         this.#streamFrames.onContinuation(flags, streamId, bytes, start, end);
         break;
       default:
         // Unknown types are ignored. Source: RFC 9113 §4.1.
-        this.#countIdleFrame();
+        this.#guard.countIdleFrame();
     }
     return !this.#over;
   }
@@ -448,110 +441,6 @@ export class Http2Connection {
   #onFrameTooLarge(type: number, streamId: number): void {
     // Whatever the stream, the frame cannot be skipped safely: its size is the peer's claim. Source: RFC 9113 §4.2.
     this.fail(ErrorCode.frameSizeError, `frame of type ${type} on stream ${streamId} is too large`);
-  }
-
-  #onSettings(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): void {
-    if (streamId !== 0) return this.fail(ErrorCode.protocolError, "SETTINGS on a stream");
-    if ((flags & Flag.ack) !== 0) {
-      if (end !== start) this.fail(ErrorCode.frameSizeError, wrongLength);
-      return;
-    }
-    if ((end - start) % 6 !== 0) return this.fail(ErrorCode.frameSizeError, wrongLength);
-    if (this.#settingsSeen && !this.#countIdleFrame()) return;
-    const target = {
-      announceTableOff: () => this.#scheduler.announceTableOff(),
-      setPeerStreamsMax: (count: number) => {
-        this.peerStreamsMax = count;
-      },
-      setInitialWindow: (size: number) => this.#setInitialWindow(size),
-      fail: (code: ErrorCode, why: string) => this.fail(code, why),
-    };
-    if (!applySettings(target, { bytes, start, end, isServer: this.#isServer })) return;
-    this.#settingsSeen = true;
-    this.#control.settingsAck();
-    this.#role.onSettings();
-  }
-
-  #setInitialWindow(bytes: number): boolean {
-    if (!this.#scheduler.setStreamWindow(bytes)) return true;
-    const streams = this.#table.list((stream) => stream.unsentBytes > 0 || stream.sendCredit > 0);
-    const isFree = bytes >= this.#largestPeerWindowBytes * freeWindowGrowth && bytes <= freeWindowBytesMax;
-    this.#largestPeerWindowBytes = Math.max(this.#largestPeerWindowBytes, bytes);
-    const cost = this.#table.size / streamsSeenPerToken + streams.length / streamsWokenPerToken;
-    if (!isFree && !this.#idleFrames.take(this.nowMs, cost)) {
-      this.reportLimit("ineffective-frames");
-      this.fail(ErrorCode.enhanceYourCalm, "the windows of too many streams changed too often");
-      return false;
-    }
-    if (!this.#scheduler.lookAtWindows(streams)) {
-      this.fail(ErrorCode.flowControlError, "SETTINGS_INITIAL_WINDOW_SIZE overflows a window");
-      return false;
-    }
-    this.#wantFlush();
-    return true;
-  }
-
-  #onPing(flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): void {
-    if (streamId !== 0) return this.fail(ErrorCode.protocolError, "PING on a stream");
-    if (end - start !== 8) return this.fail(ErrorCode.frameSizeError, wrongLength);
-    if ((flags & Flag.ack) !== 0) {
-      if (readUint32(bytes, start) === 0 && readUint32(bytes, start + 4) === pingPurpose.drain) this.#onDrainPing();
-      else this.#countIdleFrame();
-      return;
-    }
-    this.#control.pingAck(bytes, start, end);
-    if (!this.#isServer) {
-      this.#countIdleFrame();
-      return;
-    }
-    const { wrote } = this.#scheduler;
-    this.#scheduler.wrote = false;
-    if (!this.#pingPolicy.allows(this.nowMs, { wrote, streams: this.#table.size })) {
-      this.reportLimit("pings");
-      this.fail(ErrorCode.enhanceYourCalm, "too_many_pings");
-    }
-  }
-
-  #onGoAway(streamId: number, bytes: Uint8Array, start: number, end: number): void {
-    if (streamId !== 0) return this.fail(ErrorCode.protocolError, "GOAWAY on a stream");
-    if (end - start < 8) return this.fail(ErrorCode.frameSizeError, wrongLength);
-    if (this.#peerGoingAway && !this.#countIdleFrame()) return;
-    this.#peerGoingAway = true;
-    const code = readUint32(bytes, start + 4);
-    const debug = latin1String(bytes, start + 8, Math.min(end, start + 8 + 1024));
-    if (!this.#isServer) {
-      const last = readUint32(bytes, start) & streamIdMax;
-      for (const stream of this.#table.list()) {
-        if (stream.id <= last) continue;
-        this.#close(stream);
-        stream.sink.onClosed({ kind: "unprocessed" });
-      }
-    }
-    this.#role.onGoAway(code, debug);
-    this.#finishWhenDrained();
-  }
-
-  #onWindowUpdate(streamId: number, bytes: Uint8Array, start: number, end: number): void {
-    if (end - start !== 4) return this.fail(ErrorCode.frameSizeError, wrongLength);
-    const increment = readUint32(bytes, start) & windowBytesMax;
-    if (streamId === 0) {
-      if (increment === 0) return this.fail(ErrorCode.protocolError, "WINDOW_UPDATE of 0");
-      if (!this.#scheduler.addConnectionWindow(increment)) {
-        this.fail(ErrorCode.flowControlError, "connection window too large");
-        return;
-      }
-    } else {
-      const stream = this.#table.get(streamId);
-      if (stream === undefined) {
-        if (this.#table.isIdle(streamId)) this.fail(ErrorCode.protocolError, "WINDOW_UPDATE on an idle stream");
-        return;
-      }
-      if (increment === 0) return this.#streamError(streamId, ErrorCode.protocolError, "WINDOW_UPDATE of 0");
-      if (!this.#scheduler.addStreamWindow(stream, increment)) {
-        return this.#streamError(streamId, ErrorCode.flowControlError, "stream window too large");
-      }
-    }
-    if (this.#scheduler.waiting) this.#wantFlush();
   }
 
   // --- streams ---
@@ -606,28 +495,22 @@ export class Http2Connection {
       this.#close(stream);
       stream.sink.onClosed({ kind: "failed", code, why });
     }
-    this.#countReset();
-  }
-
-  #countReset(): void {
-    if (this.#over || this.#resets.take(this.nowMs)) return;
-    this.reportLimit("stream-errors");
-    this.fail(ErrorCode.enhanceYourCalm, "too many stream resets");
-  }
-
-  /** A client with short deadlines looks like a rapid-reset flood (CVE-2023-44487), so it is slowed down, not closed. */
-  #countAbandoned(): void {
-    this.readDelayMs = this.#abandoned.borrow(this.nowMs);
-  }
-
-  #countIdleFrame(): boolean {
-    if (this.#idleFrames.take(this.nowMs)) return true;
-    this.reportLimit("ineffective-frames");
-    this.fail(ErrorCode.enhanceYourCalm, "too many frames without effect");
-    return false;
+    this.#guard.countStreamError();
   }
 
   // --- ends ---
+
+  #onGoAway(lastStreamId: number, code: ErrorCode, debug: string): void {
+    if (!this.#isServer) {
+      for (const stream of this.#table.list()) {
+        if (stream.id <= lastStreamId) continue;
+        this.#close(stream);
+        stream.sink.onClosed({ kind: "unprocessed" });
+      }
+    }
+    this.#role.onGoAway(code, debug);
+    this.#finishWhenDrained();
+  }
 
   #onDrainPing(): void {
     if (!this.#draining || this.#table.acceptsUpTo !== streamIdMax) return;
@@ -638,8 +521,14 @@ export class Http2Connection {
 
   #finishWhenDrained(): void {
     if (!this.closing || this.#over || this.#table.size > 0) return;
-    if (this.#isServer && this.#draining && this.#table.acceptsUpTo === streamIdMax && !this.#peerGoingAway) return;
-    this.#finish(this.#peerGoingAway ? "the peer went away" : "drained");
+    if (
+      this.#isServer &&
+      this.#draining &&
+      this.#table.acceptsUpTo === streamIdMax &&
+      !this.#connectionFrames.peerGoingAway
+    )
+      return;
+    this.#finish(this.#connectionFrames.peerGoingAway ? "the peer went away" : "drained");
   }
 
   #finish(why: string): void {
@@ -666,7 +555,7 @@ export class Http2Connection {
 
   /** The peer's first SETTINGS have come. */
   get greeted(): boolean {
-    return this.#settingsSeen;
+    return this.#connectionFrames.settingsSeen;
   }
 
   /**
