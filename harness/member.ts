@@ -148,11 +148,13 @@ export class Member {
     const { tls } = this.#options;
     const client = `${tls === undefined ? "http" : "https"}://${this.endpoint}`;
     const peer = `http://${this.host}:${this.peerPort}`;
+    const joins = this.#options.flags?.some((flag) => flag.startsWith("--join="));
     const flags = [
       ...["--name", this.name, "--data-dir", this.dataDirectory],
       ...["--listen-client-urls", client, "--advertise-client-urls", client],
       ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ...["--initial-cluster", `${this.name}=${peer}`, "--log-level", "warn"],
+      ...(joins ? [] : ["--initial-cluster", `${this.name}=${peer}`]),
+      ...["--log-level", "warn"],
       ...(tls === undefined ? [] : ["--cert-file", tls.certificate, "--key-file", tls.key]),
       ...(this.#options.flags ?? []),
     ];

@@ -1,25 +1,32 @@
-/** The Load page, and backups on the Cluster page. Needs Chromium: see `desk.ts`. */
+/** The Load page, and backups and automatic membership on the Cluster page. Needs Chromium: see `desk.ts`. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { freePort } from "../../harness/ports.js";
 import { Desk } from "./desk.js";
 
-const backups = mkdtempSync(join(tmpdir(), "console-backups-"));
+const directory = mkdtempSync(join(tmpdir(), "console-load-"));
 let desk: Desk;
 let page: Page;
 
 beforeAll(async () => {
-  desk = await Desk.start([`--backup-url=${backups}`]);
+  const peer = `http://127.0.0.1:${await freePort()}`;
+  writeFileSync(join(directory, "token"), "a token for this test only");
+  desk = await Desk.start([
+    ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`, "--memory=false"],
+    ...[`--join=${peer}`, "--cluster-size=1", `--join-token-file=${join(directory, "token")}`],
+    `--backup-url=${join(directory, "backups")}`,
+  ]);
   page = await desk.open("#/load");
 });
 
 afterEach(() => expect(desk.complaints).toEqual([]));
 afterAll(async () => {
   await desk.close();
-  rmSync(backups, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
@@ -73,17 +80,7 @@ test("a quota is added, enforced, changed unless another client was faster, and 
 });
 
 test("the Cluster page shows the continuous backup, and automatic membership changes", async () => {
-  await page.route("**/cluster.json", async (route) => {
-    const report = await (await route.fetch()).json();
-    const [{ id, probe }] = report.members;
-    probe.view.autoMembership = {
-      clusterSize: 3,
-      steps: [{ time: 0, step: "remove-dead", memberId: id, name: "gone" }],
-    };
-    await route.fulfill({ json: report });
-  });
   await page.getByRole("link", { name: "Cluster", exact: true }).click();
   await page.getByRole("row", { name: /Continuous \d+ s ago \d+ s [1-9]/ }).waitFor();
-  await page.getByRole("row", { name: "gone Removed, because it stopped responding" }).waitFor();
-  await page.unrouteAll({ behavior: "wait" });
+  await page.getByRole("row", { name: "console Founded the cluster" }).waitFor();
 });
