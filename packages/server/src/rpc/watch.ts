@@ -94,12 +94,10 @@ function openWatch(
   const reconsider = permissionCheck(member, context, session);
   let blocked = false;
   let paused = false;
-  let isClosing = false;
+  const closeStream = slicedClose(member, stream, recount);
   const close = (): void => {
-    if (isClosing) return;
-    isClosing = true;
     stopListening();
-    closeInSlices(member, stream, recount);
+    closeStream();
   };
   const pump = (): void => {
     if (member.quarantine.isActive && !call.ended) context.refuse("corrupt");
@@ -150,14 +148,15 @@ function openWatch(
   };
 }
 
-/** A stream may have a hundred thousand watchers. One with few is closed at once. */
-function closeInSlices(
+/** Returns a function that closes the stream, once. It may have a hundred thousand watchers; one with few is closed at once. */
+function slicedClose(
   { clock, watchHub }: Pick<WatchedMember, "clock" | "watchHub">,
   stream: ReturnType<WatchHub["openStream"]>,
   done: () => void,
-): void {
-  const watchers = stream.watchers()[Symbol.iterator]();
+): () => void {
+  let watchers: Iterator<Parameters<WatchHub["cancel"]>[0]> | undefined;
   const slice = (): true | undefined => {
+    watchers ??= stream.watchers()[Symbol.iterator]();
     for (let count = 0; count < cancellationsPerSlice; count++) {
       const next = watchers.next();
       if (next.done === true) {
@@ -168,7 +167,9 @@ function closeInSlices(
     }
     return undefined;
   };
-  runSlices(clock, slice, done);
+  return () => {
+    if (watchers === undefined) runSlices(clock, slice, done);
+  };
 }
 
 function openSession(
