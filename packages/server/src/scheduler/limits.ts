@@ -91,6 +91,9 @@ export const writes = {
   /** A shared window aims at this multiple of the unloaded latency, and at least at `targetMsMin`. */
   latencyFactor: 4,
   targetMsMin: 8,
+  /** The least target rises to this for writes of `largeBytes`, of which the usual window holds too few to keep all members busy. */
+  largeTargetMsMin: 32,
+  largeBytes: 100_000,
   /** The window counts as shared for this long after writes of two flows were seen. */
   sharedForMs: 3000,
   /** Room beside the window for flows that have nothing waiting. */

@@ -10,15 +10,15 @@ class Log {
   readonly bytesOf: Record<string, number> = {};
   readonly refusals: Refusal[] = [];
   readonly entries: { readonly atMs: number; readonly ticket: WriteTicket; readonly done: () => void }[] = [];
-  readonly #roundTripMs: number;
+  roundTripMs: number;
 
   constructor(roundTripMs = 2) {
-    this.#roundTripMs = roundTripMs;
+    this.roundTripMs = roundTripMs;
   }
 
   write(flow: string, bytes: number, done = () => {}, isAbandoned = () => false): void {
     const propose = (ticket: WriteTicket): void => {
-      const atMs = Math.max(this.nowMs + this.#roundTripMs, this.entries.at(-1)?.atMs ?? 0) + bytes / 1e5;
+      const atMs = Math.max(this.nowMs + this.roundTripMs, this.entries.at(-1)?.atMs ?? 0) + bytes / 1e5;
       this.entries.push({ atMs, ticket, done });
     };
     const refuse = (refusal: Refusal): void => void this.refusals.push(refusal);
@@ -59,9 +59,9 @@ class Log {
 }
 
 test.each([
-  [256, 100_000, 2, 12],
+  [256, 100_000, 2, 36],
   [2000, 5000, 2, 12],
-  [8, 1_400_000, 2, 32],
+  [8, 1_400_000, 2, 48],
   [256, 100_000, 30, 150],
 ])(
   "beside %d callers of %d bytes, with a round trip of %d ms, a write takes under %d ms",
@@ -77,13 +77,22 @@ test.each([
   },
 );
 
+test("large writes keep their throughput although they take much longer than the small ones before them", () => {
+  const log = new Log();
+  log.careful(3);
+  log.roundTripMs = 10;
+  log.callers("greedy", 256, 100_000);
+  log.careful(3);
+  expect(log.bytesOf["greedy"]).toBeGreaterThan(0.7 * 3000 * 1e5);
+});
+
 test("a flow that writes alone fills the largest window, unless another member's clients write", () => {
   const log = new Log();
   log.callers("greedy", 256, 100_000);
   expect(log.entries).toHaveLength(168);
   log.queue.sawOtherMember(0);
   log.advance(1000);
-  expect(log.entries.length).toBeLessThan(15);
+  expect(log.entries.length).toBeLessThan(40);
   log.advance(2100);
   expect(log.entries).toHaveLength(168);
 });

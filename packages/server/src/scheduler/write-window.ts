@@ -6,7 +6,15 @@
 
 import { writes } from "./limits.js";
 
-const { windowBytesMin, windowBytesMax, latencyFactor, targetMsMin, sharedForMs } = writes;
+const { windowBytesMin, windowBytesMax, latencyFactor, targetMsMin, largeTargetMsMin, largeBytes, sharedForMs } =
+  writes;
+
+interface AppliedWrite {
+  readonly bytes: number;
+  /** When it was proposed, its own included. */
+  readonly inFlightBytes: number;
+  readonly proposedMs: number;
+}
 
 export class WriteWindow {
   #sharedBytes: number = windowBytesMin;
@@ -24,15 +32,16 @@ export class WriteWindow {
     this.#sharedUntilMs = Math.max(this.#sharedUntilMs, atMs + sharedForMs);
   }
 
-  /** A write was applied; `inFlightBytes` were in flight when it was proposed, its own included. */
-  applied(inFlightBytes: number, proposedMs: number, nowMs: number): void {
+  applied(write: AppliedWrite, nowMs: number): void {
+    const { inFlightBytes, proposedMs } = write;
     // One sample per round trip: earlier writes do not show the effect of the last adjustment.
     if (proposedMs < this.#adjustedAtMs) return;
     const latencyMs = Math.max(nowMs - proposedMs, 0.01);
     const isUnloaded = inFlightBytes <= windowBytesMin;
     // An election or a stalled disk must not count as typical.
     if (isUnloaded) this.#unloadedMs += (Math.min(latencyMs, 2 * this.#unloadedMs) - this.#unloadedMs) / 8;
-    const targetMs = Math.max(targetMsMin, latencyFactor * this.#unloadedMs);
+    const leastMs = targetMsMin + (largeTargetMsMin - targetMsMin) * Math.min(1, write.bytes / largeBytes);
+    const targetMs = Math.max(leastMs, latencyFactor * this.#unloadedMs);
     const bytes = this.#sharedBytes;
     // A write that met a mostly empty window says nothing about a full one.
     if (inFlightBytes < bytes / 2 && latencyMs <= targetMs) {
