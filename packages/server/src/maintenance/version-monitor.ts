@@ -112,7 +112,7 @@ export class VersionMonitor {
     const { membership } = this.#member;
     const version = membership.clusterVersion();
     if (this.#stopped || version === undefined || version === minClusterVersion) return;
-    if (this.#member.storageVersion === version) return;
+    if (this.#member.storageVersion === version || this.#member.quarantine.finding !== undefined) return;
     this.#member.putMeta(storageVersionKey, encodeUtf8(version));
     this.#member.logger.log("info", "updated storage version", { "new-storage-version": version });
   }

@@ -329,10 +329,16 @@ export class Member {
     return configured > 0 ? configured : limits.defaultQuotaBytes;
   }
 
-  /** As stored in the database; empty until the cluster version is known. */
+  /** As stored in the database; empty until the cluster version is known, and when the row is damaged. */
   get storageVersion(): string {
-    const stored = this.backend.get("meta", storageVersionKey);
-    return stored === undefined ? "" : (decodeUtf8(stored, 0, stored.length) ?? "");
+    try {
+      const stored = this.backend.get("meta", storageVersionKey);
+      return stored === undefined ? "" : (decodeUtf8(stored, 0, stored.length) ?? "");
+    } catch (error) {
+      // The read has quarantined the member, which must go on reporting its status.
+      if (isDamage(error)) return "";
+      throw error;
+    }
   }
 
   /** Fields of a ResponseHeader; revision 0 is left out. */
