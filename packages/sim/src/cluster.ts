@@ -20,13 +20,11 @@ import {
   memberServices,
   publishAttributes,
 } from "@etcd-ts/server/internal";
-import { isDamaged } from "./damage.js";
 import { Incarnation } from "./incarnation.js";
 import { founderNames, hostOf, joinFlags, mountJoinFiles } from "./join-setup.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
 import { restoreMember } from "./restore.js";
-import { DatabaseContent } from "./sim-database.js";
 import { DiskContent, type DiskFaults, quietDisk } from "./sim-disk.js";
 import { createSimEnv, type Machine } from "./sim-env.js";
 import { SimNetworkFabric } from "./sim-network.js";
@@ -63,8 +61,8 @@ export class Node {
   clusterSize = 0;
   /** Its database was damaged or lost at some time. No other member may ever be quarantined. */
   wasDamaged = false;
-  /** What the databases held before they were lost: the operator brings it back if the member refuses to start. */
-  lostDatabases: Machine["databases"] | undefined;
+  /** Brings back the files that were lost, as the operator does if the member refuses to start. */
+  putBack: (() => void) | undefined;
 
   constructor(name: string, machine: Machine, joins: boolean, initialCluster: string) {
     this.name = name;
@@ -167,15 +165,6 @@ export class Cluster {
     this.world.schedule(options.downMs, () => this.boot(node));
   }
 
-  /** Kills a serving member, whose databases are empty at its next start. */
-  loseDatabase(node: Node, downMs: number): void {
-    if (!node.serving || this.nodes.some((other) => other !== node && isDamaged(other))) return;
-    node.wasDamaged = true;
-    this.crash(node, { losesPower: false, downMs });
-    node.lostDatabases = new Map(node.machine.databases);
-    for (const path of node.lostDatabases.keys()) node.machine.databases.set(path, DatabaseContent.lost());
-  }
-
   /** The member was removed: its machine is switched off before long, if it has not noticed by then. */
   retire(node: Node): void {
     node.removed = true;
@@ -201,10 +190,9 @@ export class Cluster {
       if (!incarnation.alive) return;
       const cause = error instanceof Error ? error : new Error(String(error));
       this.#events.log(node, "warn", "does not start", { error: cause.message });
-      const { lostDatabases } = node;
-      node.lostDatabases = undefined;
-      for (const [path, content] of lostDatabases ?? []) node.machine.databases.set(path, content);
-      const mayRefuse = node.joins || lostDatabases !== undefined;
+      const mayRefuse = node.joins || node.putBack !== undefined;
+      node.putBack?.();
+      node.putBack = undefined;
       const isExpected = isDiskError(cause) || (mayRefuse && cause instanceof BootstrapError);
       // Others may have been added or removed since: the operator corrects the flag.
       if (node.joins) node.initialCluster = this.describeMembers(node.peerUrl) ?? node.initialCluster;
@@ -272,7 +260,7 @@ export class Cluster {
     const { member, versions, corruption, repairer } = opened;
     running.log = opened.log;
     node.memberId = member.memberId;
-    node.lostDatabases = undefined;
+    node.putBack = undefined;
     const health = new HealthService();
     const services = memberServices(member, health, {
       maxTxnOps: config.maxTxnOps,

@@ -37,6 +37,27 @@ export function injectDamage(cluster: Cluster, drawn: Node, downMs: number, rand
   return `damage ${node.name}: ${kind}${node.serving ? "" : `, down for ${downMs.toFixed(0)} ms`}`;
 }
 
+/** Kills a serving member. At its next start its databases are empty, or the file that names the live one is missing. */
+export function loseFile(cluster: Cluster, node: Node, kind: "lose-database" | "lose-current", downMs: number): void {
+  if (!node.serving || cluster.nodes.some((other) => other !== node && isDamaged(other))) return;
+  node.wasDamaged = true;
+  cluster.crash(node, { losesPower: false, downMs });
+  const { databases, disk } = node.machine;
+  if (kind === "lose-database") {
+    const lost = new Map(databases);
+    for (const path of lost.keys()) databases.set(path, DatabaseContent.lost());
+    node.putBack = () => {
+      for (const [path, content] of lost) databases.set(path, content);
+    };
+    return;
+  }
+  const path = `/${node.name}/member/CURRENT`;
+  const current = disk.files.get(path);
+  if (current === undefined) return;
+  disk.files.delete(path);
+  node.putBack = () => disk.files.set(path, current);
+}
+
 /** Whether it may hold damage that it has not repaired. */
 export function isDamaged(node: Node): boolean {
   return node.member?.quarantine.finding !== undefined || databasesOf(node).some(([, content]) => content.isDamaged);

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { drawOptions } from "./options.js";
-import { lagging, regressionOverrides } from "./regression/recorded-runs.js";
+import { lagging, regressionOverrides, small } from "./regression/recorded-runs.js";
 import { simulate } from "./simulation.js";
 
 test.each([
@@ -23,4 +23,11 @@ test.each([
   const { violation, steps } = await simulate(drawOptions(1, overrides));
   expect(violation).toBeUndefined();
   expect(steps.filter(({ text }) => text.startsWith("lose-database")).length).toBeGreaterThan(2);
+});
+
+test.each([1, 3])("a member of %i keeps its database when CURRENT is lost", async (members) => {
+  const overrides = { ...regressionOverrides, ...small, members, restored: true, faults: ["lose-current"] as const };
+  const { violation, steps } = await simulate(drawOptions(1, overrides));
+  expect(violation).toBeUndefined();
+  expect(steps.length).toBeGreaterThan(2);
 });

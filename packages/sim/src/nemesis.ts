@@ -7,7 +7,7 @@ import { RaftState } from "@etcd-ts/raft";
 import { type AutoOperator, autoOperationIntervalMs } from "./auto-operator.js";
 import { Caller } from "./client.js";
 import { type Cluster, type Node, peerUrlOf } from "./cluster.js";
-import { injectDamage } from "./damage.js";
+import { injectDamage, loseFile } from "./damage.js";
 import { drawDiskDisturbance, drawNetworkDisturbance } from "./disturbances.js";
 import type { Answer, Request } from "./history.js";
 import type { FaultKind, OperationKind, SimOptions } from "./options.js";
@@ -262,7 +262,8 @@ export class Nemesis {
       case "damage":
         return injectDamage(this.#cluster, node, durationMs, random);
       case "lose-database":
-        this.#cluster.loseDatabase(node, durationMs);
+      case "lose-current":
+        loseFile(this.#cluster, node, kind, durationMs);
         break;
       case "pause":
         node.running?.incarnation.pause(durationMs);

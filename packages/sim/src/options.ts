@@ -25,8 +25,8 @@ export const faultKinds = [
   "reject",
   "damage",
 ] as const;
-/** Only `overrides` choose `lose-database`, which also strikes a member that has no peer to be repaired from. */
-export type FaultKind = (typeof faultKinds)[number] | "lose-database";
+/** Only `overrides` choose `lose-database` and `lose-current`, which also strike a member that has no peer to be repaired from. */
+export type FaultKind = (typeof faultKinds)[number] | "lose-database" | "lose-current";
 
 /** Those under which a leader that still takes itself for one has not been replaced. */
 const sureFaults: ReadonlySet<FaultKind> = new Set([

@@ -2,7 +2,7 @@
 
 import type { Overrides } from "../../options.js";
 import type { Bug } from "../bug.js";
-import { small } from "../recorded-runs.js";
+import { alone, lagging, small } from "../recorded-runs.js";
 
 const damaged: Overrides = { ...small, faults: ["damage"], faultIntervalMs: 300 };
 
@@ -14,6 +14,31 @@ export const repairBugs: readonly Bug[] = [
     find: "if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);",
     replace: "",
     replay: { seed: 1, overrides: { ...damaged, snapshotCount: 10 } },
+  },
+  {
+    name: "database-deleted-as-stray",
+    history: "our own: a start that finds no CURRENT deletes the only, intact database as a stray",
+    file: "server/src/bootstrap/find-database.ts",
+    find: "const names = await listDatabases(disk, member);",
+    replace: `if (current === undefined) for (const name of await listDatabases(disk, member)) await disk.remove(member + "/" + name);
+      const names = await listDatabases(disk, member);`,
+    replay: { seed: 1, overrides: { ...alone, restored: true, faults: ["lose-current"] } },
+  },
+  {
+    name: "damaged-row-served",
+    history: "our own: a value whose bytes have changed on disk is served",
+    file: "server/src/storage/blocks/tree-reader.ts",
+    find: "? undefined : this.#checkedValue(table, leaf, position);",
+    replace: "? undefined : leaf.value(position);",
+    replay: { seed: 2, overrides: { ...damaged, faultIntervalMs: 100 } },
+  },
+  {
+    name: "damaged-row-copied",
+    history: "our own: a follower that needs a snapshot receives the damaged value of the leader's database",
+    file: "server/src/storage/blocks/tree-reader.ts",
+    find: "visit(leaf.key(position), this.#checkedValue(table, leaf, position))",
+    replace: "visit(leaf.key(position), leaf.value(position))",
+    replay: { seed: 8, overrides: { ...lagging, faults: ["damage", "isolate"], faultIntervalMs: 300 } },
   },
   {
     name: "repair-keeps-configuration",
