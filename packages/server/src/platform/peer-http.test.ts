@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
 import { createServer as createTlsServer } from "node:tls";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Network, PeerStream, ServedRequest } from "../env.js";
 import { issueCertificate } from "./issue-certificate.js";
 import { createNetwork, type PeerTls } from "./peer-http.js";
@@ -37,6 +38,28 @@ function post(network: Network, url: string): Promise<{ status: number }> {
   const body = new Uint8Array(10);
   return network.post({ url, method: "POST", headers: {}, body, timeoutMs: 2000, responseBytesMax: 10 });
 }
+
+test("a post ends when the peer refuses it and closes the connection between two pieces of the body", async () => {
+  const refusal = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno";
+  await withPeer(refusal, async (url, sockets) => {
+    let isBodyEnded = false;
+    async function* body() {
+      try {
+        yield new Uint8Array(8);
+        await vi.waitUntil(() => sockets[0]?.bytesWritten, { timeout: 20_000 });
+        sockets[0]?.end();
+        await vi.waitUntil(() => sockets[0]?.destroyed, { timeout: 20_000 });
+        await delay(20);
+        for (;;) yield new Uint8Array(1 << 20);
+      } finally {
+        isBodyEnded = true;
+      }
+    }
+    const request = { url, method: "POST", headers: {}, body: body(), timeoutMs: 0, responseBytesMax: 10 } as const;
+    expect(await createNetwork().post(request)).toMatchObject({ status: 500 });
+    expect(isBodyEnded).toBe(true);
+  });
+});
 
 test("a stream that is reset ends with an error, and harms nothing else", async () => {
   await withPeer(streamHead, async (url, sockets) => {

@@ -169,7 +169,8 @@ async function sendBody(outgoing: http.ClientRequest, { body, trailers }: PostRe
     return;
   }
   for await (const chunk of body) {
-    if (!outgoing.write(chunk)) await drained(outgoing);
+    // A request that was closed while this piece was being made emits neither "drain" nor another "close".
+    if (!outgoing.write(chunk) && !outgoing.destroyed) await drained(outgoing);
     if (outgoing.destroyed) return;
   }
   if (trailers !== undefined) outgoing.addTrailers(trailers());
