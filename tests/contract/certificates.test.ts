@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { clientTlsSource, dial } from "@etcd-ts/grpc/internal";
+import type { TLSSocket } from "node:tls";
+import { clientTlsSource, dial, presentedChain } from "@etcd-ts/grpc/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import {
   certificateLayouts,
@@ -88,6 +89,16 @@ test.skipIf(isGo)("a refused server gets an alert at the next attempt, and is se
   await refusal();
   await new Promise((resolve) => server.close(resolve));
   await expect(attempt(good).toArray()).rejects.toMatchObject({ code: "ECONNREFUSED" });
+});
+
+test.skipIf(isGo)("a verified chain lists every intermediate for the revocation check, in any order", async () => {
+  const layout = layouts.find(({ name }) => name.endsWith("from the root down")) as Layout;
+  const { server, port } = await presentingServer(layout);
+  const socket = dial({ host: "localhost", port }, clientTlsSource({ ca: layout.ca })());
+  await once(socket, "secureConnect");
+  expect(presentedChain(socket as TLSSocket)).toHaveLength(4);
+  socket.destroy();
+  server.close();
 });
 
 test.skipIf(isGo)("malformed and weak chains are refused", async () => {

@@ -178,6 +178,8 @@ async function laterRefusal(
   env: TlsEnv,
   options: GuardOptions,
 ): Promise<string | undefined> {
+  // Verification may have found further intermediates, which may be revoked.
+  if (files.crlFile !== "") shown.delete(socket);
   const certificate = shownBy(socket);
   if (certificate === undefined || !socket.authorized) return "tls: the client's certificate was not verified";
   if (options.checksAddress) {

@@ -9,8 +9,13 @@ import { CertificateError } from "./errors.js";
 /** Far more than a real chain has. */
 const chainLengthMax = 16;
 
+/** Chains for which verification needed more than Node lists. A revocation check must see those issuers too. */
+const completedChains = new WeakMap<TLSSocket, readonly Certificate[]>();
+
 /** The leaf, then its issuers as far as they are known; empty without a certificate. Throws when one is malformed. */
 export function presentedChain(socket: TLSSocket): readonly Certificate[] {
+  const completed = completedChains.get(socket);
+  if (completed !== undefined) return completed;
   const chain = new Set<DetailedPeerCertificate>();
   // Without a certificate the object is empty, or null once the socket is destroyed.
   let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
@@ -58,11 +63,11 @@ export class TrustStore {
       const error = chainError(leaf, { ...options, intermediates });
       if (error === undefined || !socket.authorized) return error;
       // OpenSSL has seen more: `presentedChain` lists one issuer of each certificate, and may miss those out of order.
-      const earlier = allIntermediates.get(leaf);
-      if (earlier !== undefined && chainError(leaf, { ...options, intermediates: earlier }) === undefined)
-        return undefined;
-      const all = takeAllIntermediates(socket);
+      const earlier = allIntermediates.get(leaf) ?? [];
+      const isEnough = chainError(leaf, { ...options, intermediates: earlier }) === undefined;
+      const all = isEnough ? earlier : takeAllIntermediates(socket);
       allIntermediates.set(leaf, all);
+      completedChains.set(socket, [leaf, ...all]);
       return chainError(leaf, { ...options, intermediates: all });
     } catch (error) {
       return new CertificateError("CERT_REJECTED", `malformed certificate: ${(error as Error).message}`);
