@@ -39,7 +39,8 @@ export interface OpenPorts<Opened> {
 
 type Decision = FoundedRecord | AdmittedRecord;
 
-const timeoutMsMin = 2000;
+/** Enough for a name lookup and a TLS handshake on a busy machine. */
+const timeoutMsMin = 5000;
 const intervalMsMax = 1000;
 const intervalMsMin = 50;
 

@@ -26,6 +26,8 @@ export class Observer {
   /** Ids by URL. */
   readonly #applications = new Map<string, string>();
   #applicants: readonly WaitingStatus[] = [];
+  /** The URLs of the applicants that did not respond in the last round. */
+  #unreachableUrls: readonly string[] = [];
   #histories = new Map<bigint, History>();
   /** The commit index at the end of the previous round: a member that has reached it keeps up. */
   #expectedIndex: number;
@@ -44,6 +46,10 @@ export class Observer {
     if (this.#applications.has(url) || this.#applications.size < applicantsMax) this.#applications.set(url, id);
   }
 
+  get hasUnreachableApplicant(): boolean {
+    return this.#unreachableUrls.length > 0;
+  }
+
   /** One round of requests. */
   async poll(): Promise<void> {
     const member = this.#member;
@@ -54,7 +60,8 @@ export class Observer {
     ]);
     this.#histories = new Map(responses.map(([id, contact]) => [id, this.#nextHistory(id, contact)]));
     this.#expectedIndex = member.committedIndex;
-    this.#applicants = applicants.filter((applicant) => applicant !== undefined);
+    this.#applicants = applicants.filter((contact) => contact?.kind === "waiting");
+    this.#noteUnreachable(applicants.filter((contact) => contact?.kind === "silent"));
     // The largest size holds, so a rolling change grows the cluster at once and shrinks it when all have the new size.
     const reports = [...this.#applicants, ...[...this.#histories.values()].map(({ status }) => status)];
     const value = Math.max(this.#parts.size.value, ...reports.map((status) => status?.clusterSize ?? 0));
@@ -101,11 +108,19 @@ export class Observer {
   }
 
   /** A request may be old, or come from a process that others cannot reach. */
-  async #verify(url: string, id: string): Promise<WaitingStatus | undefined> {
+  async #verify(url: string, id: string): Promise<Contact | undefined> {
     const contact = await this.#parts.exchange.request(url);
     if (contact.kind === "waiting" && contact.id === id && contact.peerUrls.includes(url)) return contact;
     if (this.#applications.get(url) === id) this.#applications.delete(url);
-    return undefined;
+    return contact.kind === "silent" ? contact : undefined;
+  }
+
+  #noteUnreachable(contacts: readonly { readonly url: string; readonly error: string }[]): void {
+    for (const { url, error } of contacts) {
+      if (this.#unreachableUrls.includes(url)) continue;
+      this.#member.logger.log("warn", "automatic membership: failed to reach a new member", { url, error });
+    }
+    this.#unreachableUrls = contacts.map(({ url }) => url);
   }
 
   #nextHistory(id: bigint, contact: Contact | undefined): History {

@@ -74,10 +74,14 @@ export class Reconciler {
     const polledAt = member.clock.now();
     await observer.poll();
     const draft = planStep(observer.situation());
-    if (draft === undefined || draft.kind === "wait") return this.#wait(draft?.reason);
-    if (!(await this.#confirmTable())) return;
+    const unreachable = observer.hasUnreachableApplicant ? "A new member does not respond at its peer URL." : undefined;
+    if (draft === undefined || draft.kind === "wait") return this.#wait(draft?.reason ?? unreachable);
+    if (!(await this.#confirmTable()) || this.#leadingTerm() !== term) {
+      return this.#wait("The leader could not confirm that its member table is current.");
+    }
     // The process may have been paused, so that its observations are old.
-    if (this.#leadingTerm() !== term || member.clock.now() - polledAt > 2 * exchange.timeoutMs) return;
+    if (member.clock.now() - polledAt > 2 * exchange.timeoutMs)
+      return this.#wait("The leader's observations are too old.");
     const plan = planStep(observer.situation());
     if (plan === undefined || plan.kind === "wait") return this.#wait(plan?.reason);
     this.#wait(undefined);

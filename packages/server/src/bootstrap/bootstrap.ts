@@ -28,6 +28,7 @@ import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import { WalError } from "../storage/wal/errors.js";
+import type { MemberDirectories } from "./find-database.js";
 import { recordLogEnd, recordLoss } from "./lost-records.js";
 import { claimDirectory, liveDatabase } from "./open-database.js";
 import type { Admission, ConnectDiscovery, Identity, OpenedLog } from "./open-log.js";
@@ -151,22 +152,14 @@ async function openUnderLock(
     .catch((cause: unknown) => openWithPlaceholder(env, config, directories, storage, cause));
   const { live, state, log, placeholder } = opened;
   const ownedEnv = withOwner(env, log.wal.metadata);
-  let truncationRecorded: Promise<void> | undefined;
-  const failed = (error: Error): void => {
-    // The next start would take what is left for a complete log.
-    if (error instanceof WalError && error.code === "truncated") {
-      const end = { ...log.wal.syncedEnd, metadata: log.wal.metadata };
-      truncationRecorded ??= recordLogEnd(env, memberDirectory, end);
-      return void truncationRecorded.then(() => options.failed(error));
-    }
-    const isLearner = state.membership.member(log.memberId)?.isLearner;
-    const isVoter = isLearner === false || member?.quarantine.isWithoutDatabase === true;
+  const failed = recordingLoss(env, directories, log.wal, {
     // With --join the record makes a learner, too, come back under a new id.
-    if (!(error instanceof LogLostError && (isVoter || config.join !== undefined))) return options.failed(error);
-    void recordLoss(env, memberDirectory, error.message).then(() =>
-      options.failed(new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, replaceOrForce))),
-    );
-  };
+    needsNewId: () =>
+      config.join !== undefined ||
+      state.membership.member(log.memberId)?.isLearner === false ||
+      member?.quarantine.isWithoutDatabase === true,
+    failed: options.failed,
+  });
   const checkpoints = { env, memberDirectory, owner: log.wal.metadata, loaded: opened.checkpoint };
   member = new Member({
     ...env,
@@ -192,6 +185,27 @@ async function openUnderLock(
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
   return { member, peers, log: log.log, wal: log.wal, placeholder };
+}
+
+/** Passes a failure on, after it has recorded any loss of log records that the next start has to know of. */
+function recordingLoss(
+  env: Env,
+  { memberDirectory, walDirectory }: MemberDirectories,
+  wal: OpenedLog["wal"],
+  ports: { needsNewId(): boolean; failed(error: Error): void },
+): (error: Error) => void {
+  let truncationRecorded: Promise<void> | undefined;
+  return (error) => {
+    // The next start would take what is left for a complete log.
+    if (error instanceof WalError && error.code === "truncated") {
+      truncationRecorded ??= recordLogEnd(env, memberDirectory, { ...wal.syncedEnd, metadata: wal.metadata });
+      return void truncationRecorded.then(() => ports.failed(error));
+    }
+    if (!(error instanceof LogLostError && ports.needsNewId())) return ports.failed(error);
+    void recordLoss(env, memberDirectory, error.message).then(() =>
+      ports.failed(new LogLostError(withAdvice(`${error.message} Its directory is ${walDirectory}`, replaceOrForce))),
+    );
+  };
 }
 
 function storageSettings(plan: MemoryPlan, options: BootstrapOptions): Pick<StorageOptions, "log" | "recordRing"> {
