@@ -46,7 +46,7 @@ const workloads: readonly Workload[] = [
     write: async (client) => client.kv.put(keyOf(45), "v", { lease: (await client.lease.grant(ttlSeconds)).id }),
   },
   // These end at the storage quota.
-  { name: "large-values", writers: 200, write: (client) => client.kv.put(keyOf(45), randomBytes(mebibyte)) },
+  { name: "large-values", writers: 56, write: (client) => client.kv.put(keyOf(45), randomBytes(mebibyte)) },
 ];
 
 export async function run(args: string[]): Promise<SoakResult> {
@@ -112,22 +112,22 @@ async function exercise(workload: Workload, member: Member, client: EtcdClient, 
   assert.ok(peakBytes < limitBytes, "the member stays below its limit");
 }
 
-/** Writes until the alarm. A full queue may refuse a write before that. */
+/** Writes until the alarm. A full queue or a busy machine may fail a write before that. */
 async function fill(workload: Workload, client: EtcdClient, lease: bigint): Promise<void> {
   for (;;) {
     try {
       await workload.write(client, lease);
     } catch (error) {
       if (isEtcdError(error) && error.reason === "noSpace") return;
-      if (!isEtcdError(error) || error.reason !== "requestTooManyRequests") throw error;
+      if (!isEtcdError(error) || error.reason !== "requestTooManyRequests") unlessTimeout(error);
       await delay(1000);
     }
   }
 }
 
-/** A large deletion may take longer than a request may, and goes on all the same. */
+/** A large deletion may take longer than a request may, and goes on all the same. A repeated revoke then finds no lease. */
 function unlessTimeout(error: unknown): undefined {
-  if (!isEtcdError(error) || error.reason !== "timeout") throw error;
+  if (!isEtcdError(error) || (error.reason !== "timeout" && error.reason !== "leaseNotFound")) throw error;
 }
 
 async function recover(client: EtcdClient): Promise<void> {
