@@ -1,10 +1,11 @@
 /** How much of the log is kept for followers: in memory, and in the WAL, from which those further behind are served. */
 
-import { memoryPlan } from "../maintenance/memory-plan.js";
 import { LogKeeper, walBytesLimit } from "./log-keeper.js";
 import type { ConsensusParts, ConsensusPorts } from "./ports.js";
 import type { RaftLoop } from "./raft-loop.js";
 import { catchUpBytesMax, WalCatchUp } from "./wal-catch-up.js";
+
+const defaultMemoryBytesMax = 64 << 20;
 
 export class LogRetention {
   readonly keeper: LogKeeper;
@@ -34,7 +35,7 @@ export class LogRetention {
         followerIndexes: () =>
           raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
         catchUpBytesMax: bytesMax,
-        memoryBytesMax: settings.logMemoryBytesMax ?? memoryPlan().raftLogBytes,
+        memoryBytesMax: settings.logMemoryBytesMax ?? defaultMemoryBytesMax,
         hasPeers: () => parts.membership.members().length > 1,
         beforeCut: () => loop.sendHeld(),
         commitBackend: () => ports.commitBackend(),
