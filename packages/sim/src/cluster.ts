@@ -10,6 +10,7 @@ import {
   BootstrapError,
   configFromFlags,
   type DiskError,
+  type Env,
   enterCluster,
   HealthService,
   type Logger,
@@ -220,24 +221,7 @@ export class Cluster {
   async #open(node: Node, running: Running): Promise<void> {
     const { incarnation } = running;
     const config = this.#configOf(node);
-    const logger: Logger = {
-      log: (level, message, fields) => {
-        if (incarnation.alive) this.#events.log(node, level, message, fields);
-      },
-    };
-    const random = this.#random.split(`${node.name}.${node.restarts}`);
-    const env = createSimEnv({
-      incarnation,
-      machine: node.machine,
-      random,
-      fabric: this.fabric,
-      diskFaults: () => node.diskFaults,
-      holdsUpLoop: this.#options.holdsUpLoop,
-      rowStreams: this.#options.rowStreams,
-      readsFromDisk: this.#options.faults.includes("damage"),
-      logger,
-      exited: () => {},
-    });
+    const env = this.#envOf(node, incarnation);
     const failed = (error: Error): void => this.#memberFailed(node, running, error);
     if (this.#options.restored === true && !node.joins && !node.isRestored) {
       await restoreMember(env, config);
@@ -286,6 +270,27 @@ export class Cluster {
     running.connection = connectInProcess(services, env.clock, {
       unsentHighWaterBytes: clientBufferBytes,
       unsentLowWaterBytes: clientBufferBytes / 2,
+    });
+  }
+
+  #envOf(node: Node, incarnation: Incarnation): Env {
+    const logger: Logger = {
+      log: (level, message, fields) => {
+        if (incarnation.alive) this.#events.log(node, level, message, fields);
+      },
+    };
+    const random = this.#random.split(`${node.name}.${node.restarts}`);
+    return createSimEnv({
+      incarnation,
+      machine: node.machine,
+      random,
+      fabric: this.fabric,
+      diskFaults: () => node.diskFaults,
+      holdsUpLoop: this.#options.holdsUpLoop,
+      rowStreams: this.#options.rowStreams,
+      readsFromDisk: this.#options.faults.includes("damage"),
+      logger,
+      exited: () => {},
     });
   }
 
