@@ -298,8 +298,8 @@ function render(stdout: Buffer, step: Omit<Step, "args">): string {
   }
 }
 
-/** Flags of `make-mirror` that Go's lacks. */
-const addedFlags = /^ +--(checkpoint-key|prune|leases) .*\n/gm;
+/** Flags of `make-mirror` and `snapshot restore` that Go's lack. */
+const addedFlags = /^(?: +--(?:checkpoint-key|prune|leases) | *--for-go\s| *--.*a directory or URL of backups).*\n/gm;
 
 function usageOf(help: string): string {
   return help

@@ -67,13 +67,12 @@ const restoreFlags: readonly FlagSpec[] = [
     name: "revision",
     type: "uint",
     default: "0",
-    help: "Which revision of a directory of backups",
-    hidden: true,
+    help: "Revision to restore from a directory or URL of backups; the last by default",
   },
-  stringFlag("history", "Which history of a directory of backups", "", { hidden: true }),
-  stringFlag("identity-file", "The private age key of encrypted backups", "", { hidden: true }),
-  stringFlag("time", "Which time of a directory of backups", "", { hidden: true }),
-  { ...flag("for-go", "The data directory is for Go etcd"), hidden: true },
+  stringFlag("history", "History to restore from a directory or URL of backups, if there are several"),
+  stringFlag("identity-file", "File with the private age key for a directory or URL of backups"),
+  stringFlag("time", "Time to restore from a directory or URL of backups, such as 2026-12-24T09:30:00Z or -15m"),
+  flag("for-go", "Write a data directory for Go etcd"),
 ];
 
 export function snapshotCommand(env: OfflineEnv): Command<Invocation> {
