@@ -59,7 +59,7 @@ test("history is compacted before the quota, and NOSPACE ends when keys are dele
   await expect(fill()).rejects.toThrow("database space exceeded");
   await kv.delete("many/", { prefix: true });
   await expect.poll(() => count(etcd, "disarm"), patience).toBeGreaterThan(0);
-  await kv.put("one", value);
+  await expect.poll(() => kv.put("one", value), patience).toBeDefined();
 });
 
 test("members that start together turn authentication on, and defragment one at a time under it", async () => {

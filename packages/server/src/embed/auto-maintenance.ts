@@ -108,6 +108,6 @@ function memoryReader({ mvcc, lessor }: Member, clock: Clock, limit: number): ()
     }
     written += (mvcc.counts.puts - puts) * revisionBytes;
     puts = mvcc.counts.puts;
-    return { used: mvcc.revisionCount * revisionBytes + lessor.sizeBytes, limit, written };
+    return { used: Math.round(mvcc.revisionCount * revisionBytes) + lessor.sizeBytes, limit, written };
   };
 }

@@ -79,4 +79,8 @@ test("the alarm stays while live data fill the quota, and goes once they are del
   Object.assign(state, { live: 990, history: [9000] });
   await write(2, 0);
   expect(state).toMatchObject({ alarm: "none", history: [] });
+  // One that comes back at once is left on for a while.
+  state.alarm = "own";
+  await write(3, 0);
+  expect(state.alarm).toBe("own");
 });

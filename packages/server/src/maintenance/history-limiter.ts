@@ -51,6 +51,8 @@ export class HistoryLimiter {
   #timer: Timer | undefined;
   #isBusy = false;
   #retryAt = 0;
+  /** An alarm whose cause is not measured here comes back with the next write. */
+  #disarmAt = 0;
 
   constructor(ports: HistoryLimiterPorts) {
     this.#ports = ports;
@@ -71,7 +73,9 @@ export class HistoryLimiter {
     const { current, compacted } = revisions();
     for (const [name, reading] of readings) this.#sample(name, reading, current);
     if (this.#isBusy || clock.now() < this.#retryAt) return;
-    if (alarm() === "own" && readings.every(([, { used, limit }]) => used < limit * disarmShare)) {
+    const hasRoom = readings.every(([, { used, limit }]) => used < limit * disarmShare);
+    if (alarm() === "own" && hasRoom && clock.now() >= this.#disarmAt) {
+      this.#disarmAt = clock.now() + retryMs;
       logger.log("warn", "disarming the NOSPACE alarm, because there is room again");
       return this.#run("disarm the NOSPACE alarm", disarm());
     }
