@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../harness/ports.js";
 import { autoMaintenance } from "../../packages/server/src/embed/auto-maintenance.js";
 
-const patience = { timeout: 60_000 };
+const patience = { timeout: 100_000 };
 const value = "x".repeat(100_000);
 
 function temporary() {

@@ -116,7 +116,7 @@ function checkCompaction(all: readonly Measured[], context: RemedyContext, nowMs
   const revision = highest("etcd_debugging_mvcc_current_revision");
   if (revision === 0) return [];
   const compacted = highest("etcd_debugging_mvcc_compact_revision");
-  const history = `The history has ${revision - compacted} revisions`;
+  const history = `The history has ${revision - compacted} revision${revision - compacted === 1 ? "" : "s"}`;
   const isAutomatic = (each: Measured): boolean =>
     gauge(each.metrics, "etcd_ts_auto_compaction_enabled") === 1 ||
     each.arguments.some((word) => /^--?auto-compaction-retention($|=(?!0s?$))/.test(word));
