@@ -19,15 +19,14 @@ const codeNames: Readonly<Record<number, string>> = {
 
 const introduction = `# Errors
 
-Every error a member answers with, as \`packages/api/src/errors.ts\` has it; \`npm run generate\` writes this page from there.
-Codes and texts are those of etcd 3.7, so that every etcd client understands them. *Reason* is the name in this project:
-\`EtcdError.reason\` in the SDK. *Retry* says that the cause is expected to pass: a request that does no harm when done
-twice may be sent again.
+This page lists every error that a member returns. \`npm run generate\` generates it from \`packages/api/src/errors.ts\`.
+Codes and messages are those of etcd 3.7, so every etcd client recognizes them. *Reason* is the value of
+\`EtcdError.reason\` in the SDK. *Retry* marks transient errors, after which an idempotent request can be sent again.
 
-\`memberNotEnoughStarted\` and \`requestTooManyRequests\` leave an etcd server with code Unknown, whatever its own table
-says, and leave ours so, too.
+Go etcd returns \`memberNotEnoughStarted\` and \`requestTooManyRequests\` with code Unknown, although its own error table
+lists other codes. etcd-ts does the same.
 
-| reason | code | text | retry | in etcd's Go client |
+| Reason | Code | Message | Retry | Name in etcd's Go client |
 |---|---|---|---|---|
 `;
 
