@@ -13,7 +13,7 @@ export const directoryFlags: readonly FlagSpec[] = [
 export function convertCommand(env: OfflineEnv): Command<Invocation> {
   return {
     name: "convert",
-    short: "Makes the data directory of a stopped member of etcd-ts one that Go etcd starts from",
+    short: "Converts a stopped member's data directory to one that Go etcd starts from",
     flags: directoryFlags,
     run: async ({ args, flags, io }) => {
       if (args.length > 0) throw badArguments("convert takes no arguments");

@@ -37,9 +37,9 @@ function log(env: OfflineEnv): Command<Invocation> {
   return {
     name: "log",
     usage: "<data dir>",
-    short: "Prints the entries of a write-ahead log; the member may run",
+    short: "Prints the entries of a write-ahead log; the member may be running",
     flags: [
-      stringFlag("wal-dir", "Where the log is, if not in the data directory"),
+      stringFlag("wal-dir", "Path to the WAL directory, if it is not in the data directory"),
       intFlag("start-index", "The first index to print"),
       intFlag("end-index", "The index to stop before; 0 = the end"),
     ],
@@ -124,7 +124,7 @@ function db(env: OfflineEnv): Command<Invocation> {
     short: "Prints how many rows each bucket of a database has, or the rows of one",
     flags: [
       stringFlag("bucket", "The bucket whose rows are printed, e.g. key"),
-      intFlag("limit", "The most rows to print; 0 = all"),
+      intFlag("limit", "Maximum number of rows to print; 0 = all"),
     ],
     refuse: (args) => (args.length === 1 ? undefined : `accepts 1 arg(s), received ${args.length}`),
     run: async ({ args: [path = ""], flags, io }) => {

@@ -19,28 +19,28 @@ export const backupCommand: Command = {
   short: "Backs up what has changed since the last backup in a directory",
   long: `Backs up what has changed since the last backup in a directory.
 
-The first backup is a full one, a snapshot; those after it have only the changes since. Each is read back and checked
-before it counts. "etcdutl snapshot restore <directory> --revision=N" brings any of their revisions back, with the leases,
-users, roles and alarms of that revision. A member without a quorum and a learner can be backed up, too.
+The first backup is a full snapshot; later ones are incremental. Each is read back and verified before it is
+accepted. "etcdutl snapshot restore <directory> --revision=N" restores any revision that they cover, with the leases,
+users, roles and alarms of that revision. You can also back up a learner, or a member without a quorum.
 
 All backup commands take s3://bucket/prefix or file:///path in place of the directory; files are compressed there.`,
   examples: `  # Every hour, from a timer
   etcdctl backup /var/backups/etcd
 
-  # A full one now; revisions of the last month are kept
+  # Take a full backup now, and keep the revisions of the last month
   etcdctl backup /var/backups/etcd --full --retention=720h
 
-  # Elsewhere, too
+  # Also copy the files to another location
   etcdctl backup /var/backups/etcd --copy-command='aws s3 cp - "s3://backups/$ETCD_BACKUP_NAME"'
 
-  # What can be restored
+  # List what can be restored
   etcdctl backup list /var/backups/etcd`,
   group: groups.maintenance,
   commands: [backupListCommand, backupRestoreCommand, backupVerifyCommand],
   flags: [
     stringFlag(
       "copy-command",
-      "shell command that gets each file it has not had yet on its standard input, the name in ETCD_BACKUP_NAME; if it fails, so does this command",
+      "shell command that receives each file not yet copied on its standard input, with the name in ETCD_BACKUP_NAME; if it fails, so does this command",
     ),
     {
       name: "copy-timeout",
@@ -49,12 +49,12 @@ All backup commands take s3://bucket/prefix or file:///path in place of the dire
       help: "time after which the copy of one file is killed. 0 is a minute, or --command-timeout, plus a second for each MiB",
     },
     flag("follow", "keep running, and ship the changes every second"),
-    flag("full", "take a full backup in any case"),
+    flag("full", "always take a full backup"),
     {
       name: "full-interval",
       type: "duration",
       default: "24h0m0s",
-      help: "time after which a full backup is followed by another",
+      help: "interval between full backups",
     },
     identityFlag,
     flag(

@@ -45,7 +45,7 @@ export const makeMirrorCommand: Command = {
       "dest-password",
       "Destination password for authentication (if this option is used, --user option shouldn't include password)",
     ),
-    stringFlag("checkpoint-key", "Key at the destination that records how far the mirror is, so that it resumes there"),
+    stringFlag("checkpoint-key", "Key at the destination that records the mirror's progress, so that it can resume"),
     flag(
       "prune",
       "Delete keys under the destination prefix that the source does not have, whenever all keys are copied",

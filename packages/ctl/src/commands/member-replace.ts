@@ -26,13 +26,13 @@ export const replaceCommand: Command = {
   short: "Replaces a member by a new one, in the order that keeps the quorum",
   long: `Replaces a member by a new one, in the order that keeps the quorum.
 
-A member that does not respond is removed; then the new one is added as a learner. One that responds stays until the new
-one votes. The settings to start the new member with are printed, and the command waits until it has caught up and votes.
-Ended before that, the same command goes on where it was.`,
-  examples: `  # A dead member, by one with its name and address, on an empty disk
+A member that does not respond is removed first, and the new one is then added as a learner. A member that responds stays
+until the new one is a voter. The command prints the new member's settings, and waits until it has caught up and is promoted.
+If the command is interrupted, run it again to resume.`,
+  examples: `  # Replace a dead member with an empty one of the same name and address
   etcdctl member replace 8e9e05c52164694d
 
-  # A member that moves to another machine
+  # Move a member to another machine
   etcdctl member replace 8e9e05c52164694d m4 --peer-urls=http://10.0.0.4:2380`,
   flags: [stringFlag("peer-urls", "comma separated peer URLs for the new member; by default those of the dead one.")],
   run: async (context) => {

@@ -8,13 +8,13 @@ import { explainUnreachable } from "../unreachable.js";
 import { groups } from "./groups.js";
 import { offlineSnapshotCommands } from "./snapshot-offline.js";
 
-const examples = `  # The member on this machine, into a file
+const examples = `  # Save a snapshot of the local member to a file
   etcdctl snapshot save backup.db
 
-  # Another member; a snapshot is taken of one only
+  # Save a snapshot of another member (give exactly one endpoint)
   etcdctl --endpoints=https://10.0.0.1:2379 --cacert=ca.crt snapshot save backup.db
 
-  # Given up after a minute
+  # Time out after a minute
   etcdctl --command-timeout=1m snapshot save backup.db`;
 
 export const snapshotCommand: Command = {

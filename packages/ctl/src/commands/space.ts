@@ -14,17 +14,18 @@ import { groups } from "./groups.js";
 export const spaceCommand: Command = {
   name: "space",
   usage: "[options]",
-  short: "Shows which prefixes take the space, live keys and history apart",
-  long: `Shows which prefixes take the space, live keys and history apart.
+  short: "Shows the space used by each prefix, split into live keys and history",
+  long: `Shows the space used by each prefix, split into live keys and history.
 
-The largest come first: prefix, live keys, their size, old revisions, their size. Compaction frees the old revisions. The
-member measures them between other work; of Go etcd all values are read, in small pages, so that nobody else waits.`,
+Prefixes are listed largest first, with the number and size of their live keys and of their old revisions. Compaction
+frees the old revisions. The member computes the sizes in the background. With Go etcd, the command reads all values
+in small pages, so that it does not block other clients.`,
   examples: `  # One level deeper, as a table
   etcdctl space --depth=3 -w table`,
   group: groups.maintenance,
   flags: [
-    intFlag("depth", 'how many parts between "/" make a prefix', "2"),
-    intFlag("limit", "how many prefixes are shown, 0 = all", "20"),
+    intFlag("depth", 'number of "/"-separated segments in a prefix', "2"),
+    intFlag("limit", "number of prefixes to show, 0 = all", "20"),
   ],
   run: async ({ args, flags, connect }) => {
     if (args.length > 0) throw badArguments("space command accepts no arguments");

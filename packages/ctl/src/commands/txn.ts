@@ -27,13 +27,13 @@ export const txnCommand: Command = {
   name: "txn",
   usage: "[options]",
   short: "Txn processes all the requests in one transaction",
-  long: `Reads a transaction from standard input and does it in one step. It has three parts, each ended by an empty line:
+  long: `Reads a transaction from standard input and applies it atomically. It has three parts, each ended by an empty line:
 
   conditions, such as       version("a") = "0"   value("b") = "x"   mod("c") > "5"   create("d") = "3"   lease("e") = "0"
-  what is done if all hold  put a new   get b --prefix   del c
-  and what is done if not   get a
+  operations if all hold    put a new   get b --prefix   del c
+  operations otherwise      get a
 
-Words with blanks in them stand in quotes.`,
+Quote arguments that contain spaces.`,
   group: groups.keyValue,
   flags: [flag("interactive", "Input transaction in interactive mode", { short: "i" })],
   run: async ({ args, flags, io, connect }) => {

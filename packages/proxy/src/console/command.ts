@@ -27,7 +27,7 @@ export function consoleCommand(logger: Logger): Command<Invocation> {
     short: "serve the console for members that have none",
     flags: [
       { name: "endpoints", type: "strings", default: "http://127.0.0.1:2379", help: "client URLs of the members" },
-      stringFlag("listen-addr", "where the console is to be found", "127.0.0.1:2378"),
+      stringFlag("listen-addr", "address to serve the console on", "127.0.0.1:2378"),
       stringFlag("cacert", "verify certificates of members using this CA bundle"),
       stringFlag("cert", "identify to members using this certificate file"),
       stringFlag("key", "identify to members using this key file"),

@@ -28,11 +28,11 @@ A member is configured by flags, by variables or by a file, with etcd's names, d
   \`--log-package-levels\` are accepted and have no effect.
 - A flag that cannot be read ends the program with code 2, a value that is refused with code 1.
 
-**no effect** marks flags that are accepted because leaving them out endangers nothing; **not yet** those that are refused
+**no effect** marks flags that are accepted because ignoring them is safe; **not yet** those that are refused
 when they are set to anything but their default. The corruption checks (feature gates \`InitialCorruptCheck\` and
 \`CompactHashCheck\`) are on by default, unlike etcd's.
 
-This page is made from the flag table: \`npx vitest run packages/server/src/config -u\` rewrites it.
+This page is generated from the flag table: \`npx vitest run packages/server/src/config -u\` rewrites it.
 
 ${sections.join("\n")}
 ## Feature gates
