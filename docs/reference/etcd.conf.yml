@@ -1,7 +1,7 @@
 # Configuration of a member: start it with `etcd --config-file etcd.conf.yml`. All values are the defaults.
 # Other flags and ETCD_* variables are ignored then. Durations take a unit, as in 30s.
 
-# Name of this member, for people and for --initial-cluster.
+# Human-readable name of this member, also used in --initial-cluster.
 name: "default"
 
 # Directory of the member's data. Empty means NAME.etcd in the working directory.
@@ -19,7 +19,7 @@ heartbeat-interval: 100
 # Time without a leader before a member starts an election, in milliseconds (also in the file). At least 5 heartbeats, at most 50000.
 election-timeout: 1000
 
-# Skip most of the first election timeout at boot, so that the first leader is there sooner.
+# Skip most of the first election timeout at boot, so that the first leader is elected sooner.
 initial-election-tick-advance: true
 
 # URLs to listen on for other members. Hosts are IP addresses or localhost.
@@ -40,7 +40,7 @@ quota-backend-bytes: 0
 # Longest time before the database commits what is buffered. 0 means 1s.
 backend-batch-interval: 0
 
-# Most operations buffered before the database commits. 0 means 10000.
+# Maximum number of operations buffered before the database commits. 0 means 10000.
 backend-batch-limit: 0
 
 # Operations allowed in a transaction.
@@ -67,19 +67,19 @@ enable-grpc-gateway: true
 # Features switched on or off by name, as Name=true,Other=false.
 feature-gates:
 
-# This member's peer URLs, as the other members are to reach it.
+# This member's peer URLs, advertised to the other members.
 initial-advertise-peer-urls: "http://localhost:2380"
 
-# The first members, as name=peerURL,name=peerURL. Without it: this member alone.
+# Initial members, as name=peerURL,name=peerURL. The default is this member alone.
 initial-cluster: "default=http://localhost:2380"
 
-# new starts a cluster, existing joins one. Of no effect once the member has data.
+# new starts a cluster, existing joins one. Ignored once the member has data.
 initial-cluster-state: "new"
 
-# Goes into the ids of the cluster and its members, so that clusters with the same URLs do not mix.
+# Used to derive the IDs of the cluster and its members, so that clusters with the same URLs do not mix.
 initial-cluster-token: "etcd-cluster"
 
-# This member's client URLs, as clients are to reach it.
+# This member's client URLs, advertised to clients.
 advertise-client-urls: "http://localhost:2379"
 
 # DNS domain whose SRV records name the first members.
@@ -100,7 +100,7 @@ auto-compaction-retention: "0"
 # Unit of the retention: periodic or revision.
 auto-compaction-mode: "periodic"
 
-# Validity of the certificates made at start, in years. 0 means 1.
+# Validity of generated self-signed certificates, in years. 0 means 1.
 self-signed-cert-validity: 1
 
 # TLS 1.2 cipher suites, by their Go names. Empty leaves the choice to the TLS library.
@@ -166,7 +166,7 @@ distributed-tracing-service-name: "etcd"
 # Instance id in traces, different on every member.
 distributed-tracing-instance-id:
 
-# Calls sampled of every million that come without a trace context, 0 to 1000000.
+# Calls to sample per million calls without a trace context, 0 to 1000000.
 distributed-tracing-sampling-rate: 0
 
 # Time between two comparisons of all members' data. 0 never compares.
@@ -184,10 +184,10 @@ compaction-sleep-interval: 0
 # Time without events after which a watcher that requested it gets a progress notification. 0 means 10m.
 watch-progress-notify-interval: 0
 
-# An entry whose apply takes longer, or a read, is logged with where the time went.
+# An apply or a read that takes longer than this is logged with the duration of each step.
 warning-apply-duration: 100000000
 
-# Defragment at start if that frees at least so many megabytes. 0 never does.
+# Defragment at start if that frees at least this many megabytes. 0 never does.
 bootstrap-defrag-threshold-megabytes: 0
 
 # Learners allowed in the cluster.
@@ -196,16 +196,16 @@ max-learners: 1
 # Entries kept in the raft log after a snapshot, for slow followers. 0 means the default.
 snapshot-catchup-entries: 5000
 
-# Start as the only member of a new cluster with the data that is there.
+# Start as the only member of a new cluster with the existing data.
 force-new-cluster: false
 
 # Let a voter that has lost its data join as --initial-cluster-state=existing. It has forgotten its votes, so committed data can be lost: remove the member and add it again instead.
 unsafe-rejoin: false
 
-# Keep all data in memory; nothing is written to disk and all is gone at the end. For a cluster of one member.
+# Keep all data in memory; nothing is written to disk and the data is lost on exit. For a cluster of one member.
 memory: false
 
-# Most client connections; at the limit idle ones are closed for new ones. 0 allows one per 64 KiB of memory. Never more than the open file limit less 150.
+# Maximum number of client connections; at the limit idle ones are closed for new ones. 0 allows one per 64 KiB of memory. Never more than the open file limit less 150.
 max-client-connections: 0
 
 # Client connections from one IP address; more are closed at once. 0 sets no limit: thousands of clients may share an address.
@@ -214,7 +214,7 @@ max-connections-per-address: 0
 # Largest size of the write-ahead log, including what a leader keeps for lagging followers; at least 320 MB. 0 means 1 GB, or more if --max-wals keeps more.
 max-wal-bytes: 0
 
-# File that a line of JSON is appended to for each call: who did what to which keys, from where, with which result. stderr writes them there. Empty: none.
+# Audit log file, with one JSON line per call: user, operation, keys, client address and result. stderr writes to standard error. Empty disables it.
 audit-log:
 
 # Directory that the member backs up the cluster's data into, as etcdctl backup does. Empty: none.
@@ -265,7 +265,7 @@ restore-history:
 # File with the private age key of the backups in --restore-from.
 restore-identity-file:
 
-# How many of the prefixes that take most space are in the metrics, up to 100. They are parts of keys, which whoever may read the metrics then sees. 0 measures none.
+# Number of largest prefixes to report in the metrics, up to 100. This exposes key prefixes to anyone who can read the metrics. 0 disables it.
 metrics-largest-prefixes: 0
 
 # Compact (keeping an hour unless --auto-compaction-retention is set, and less near a quota), defragment one member at a time, and disarm NOSPACE once there is room.
@@ -287,10 +287,10 @@ follower-pacing: true
 enable-console: true
 
 client-transport-security:
-  # Host names of which a client certificate must carry one.
+  # Allowed host names; a client certificate must have one of them.
   allowed-hostname: []
 
-  # Serve clients over TLS with a certificate made at start.
+  # Serve clients over TLS with a generated self-signed certificate.
   auto-tls: false
 
   # Certificate file of the client listeners.
@@ -349,13 +349,13 @@ discovery-config:
   token:
 
 peer-transport-security:
-  # Common names of which a member's certificate must carry one. Excludes --peer-cert-allowed-hostname.
+  # Allowed common names; a peer certificate must have one of them. Excludes --peer-cert-allowed-hostname.
   allowed-cn: []
 
-  # Host names of which a member's certificate must carry one.
+  # Allowed host names; a peer certificate must have one of them.
   allowed-hostname: []
 
-  # Talk to other members over TLS with a certificate made at start.
+  # Talk to other members over TLS with a generated self-signed certificate.
   auto-tls: false
 
   # Certificate file of the peer listeners.
@@ -380,7 +380,7 @@ peer-transport-security:
   trusted-ca-file:
 
 socket-options:
-  # Set SO_REUSEADDR on listeners, which is done in any case.
+  # Set SO_REUSEADDR on listeners, which is always done.
   reuse-address: false
 
   # Set SO_REUSEPORT on listeners: other processes that set it too may listen at the same ports.

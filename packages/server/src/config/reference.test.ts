@@ -46,7 +46,7 @@ test("the version is printed as etcd prints it", () => {
 test("help names every flag of its groups once", () => {
   const text = helpText();
   expect(text.startsWith(usageText())).toBe(true);
-  expect(text).toContain("\nMember:\n  --name 'default'\n    Name of this member");
+  expect(text).toContain("\nMember:\n  --name 'default'\n    Human-readable name of this member");
   expect(text.match(/^ {2}--max-wals /gm)).toHaveLength(1);
   expect(text).toContain("      LeaseCheckpoint=true|false (ALPHA - default=false)");
 });
