@@ -16,6 +16,8 @@ export interface BackgroundParts {
   readonly metrics: MemberMetrics;
   readonly lessor: Lessor;
   readonly quarantine: { readonly hasFailedChecksum: boolean };
+  /** Whether the next batch of a compaction has to wait for a commit. */
+  throttleDeletions(): boolean;
   /** Rows of one batch of a compaction, and the pause after each, so that requests come in between. */
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
@@ -60,6 +62,7 @@ export class BackgroundWork {
       // A step that met damage has left rows behind, so the compaction must not be finished. Nothing more is deleted from
       // a damaged database.
       const { quarantine, mvcc } = this.#parts;
+      if (!quarantine.hasFailedChecksum && this.#parts.throttleDeletions()) return this.compact();
       const isMoreLeft = quarantine.hasFailedChecksum ? undefined : untilDamage(() => this.#compactionStep());
       if (isMoreLeft === true) this.compact();
       else if (isMoreLeft === undefined) {

@@ -161,6 +161,7 @@ export class Member {
       ...parts.settings,
       watchHub: this.watchHub,
       quarantine: this.quarantine,
+      throttleDeletions: () => this.backend.throttleDeletions(),
     });
     this.slow = this.#makeSlowRequests();
     this.#consensus = new Consensus(parts, this.#consensusPorts());

@@ -342,7 +342,7 @@ export const families: readonly Family[] = [
   gauges(
     "etcd_ts_prefix_size_bytes",
     ["prefix", "rows"],
-    "What the largest prefixes take of the database, live keys and history apart.",
+    "Database size of the largest prefixes, separately for live keys and history.",
     (m) => m.prefixes.bytes,
   ),
   gauges("etcd_ts_quota_used", ["quota", "resource"], "Use of what a quota rule limits.", (m) => m.quotas.used),

@@ -92,6 +92,25 @@ test("memory that a commit has left is used again, and nothing that is read or w
   }
 });
 
+test("deletions beyond what a commit takes wait for the database, and other writes do not", async () => {
+  const { database, backend } = start(new FakeDatabase(), { commitBytes: 10 * 2048 });
+  let main = 1;
+  const deleteUntilThrottled = (): number => {
+    const first = main;
+    while (!backend.throttleDeletions() && main < 1000) {
+      backend.deleteRecord(main++, 0, false);
+      backend.sealEntry(1, 1);
+    }
+    return main - first;
+  };
+  // Ten are being committed, and ten wait for the next commit.
+  expect(deleteUntilThrottled()).toBe(20);
+  expect(backend.isCongested).toBe(false);
+  database.settle();
+  await turn();
+  expect(deleteUntilThrottled()).toBe(10);
+});
+
 describe("commits", () => {
   test("begin when the interval has passed", async () => {
     const { clock, database, backend } = start();

@@ -58,6 +58,9 @@ const metaTable = tableOf("meta");
 const consistentIndexKey = bytesFromLatin1("consistent_index");
 const termKey = bytesFromLatin1("term");
 
+/** What a deleted record counts towards the bytes of a commit: 1/32 of the largest block that it can cause to be rewritten. */
+const deletionBytes = 2048;
+
 export class BufferedBackend implements Backend {
   observer: BackendObserver | undefined;
   readonly #clock: Clock;
@@ -146,6 +149,16 @@ export class BufferedBackend implements Backend {
     if (this.#current.size < this.#bytesMax || this.#database.stage === undefined) return false;
     this.#startCommit();
     return this.isCongested;
+  }
+
+  /**
+   * To be called before more records are deleted; true when that should wait. A commit may rewrite a whole block for each
+   * deleted record, so it takes a limited number of them. Other writes are not held back.
+   */
+  throttleDeletions(): boolean {
+    const isAtLimit = (): boolean => this.#current.deletedRecords * deletionBytes >= this.#bytesMax;
+    if (isAtLimit()) this.#startCommit();
+    return isAtLimit();
   }
 
   /** Resolves when `isCongested` is false, or a commit failed. */

@@ -45,6 +45,7 @@ export class Generation {
   readonly #scratch = new Uint8Array(18);
   #rowOperations = 0;
   #rowBytes = 0;
+  #deletedRecords = 0;
   #sealedOperations = 0;
   #sealedPlace: BatchPlace = batchStart;
   #continuesEntry = false;
@@ -59,6 +60,10 @@ export class Generation {
   /** Operations buffered; a measure of work. */
   get operations(): number {
     return this.#batch.operations + this.#rowOperations;
+  }
+
+  get deletedRecords(): number {
+    return this.#deletedRecords;
   }
 
   /** Operations of sealed entries. */
@@ -97,6 +102,7 @@ export class Generation {
     const order = tombstone ? sub * 2 + 1 : sub * 2;
     const keySize = writeRevisionKey(this.#scratch, main, sub, tombstone);
     const offset = this.#batch.add(this.#keyTable, this.#scratch, value, keySize);
+    if (value === undefined) this.#deletedRecords++;
     const lane = this.#laneFor(main, order);
     const position = lane.isBehindAll(main, order) ? lane.count : lane.lowerBound(main, order);
     if (position === lane.count || lane.main(position) !== main || lane.order(position) !== order) {
