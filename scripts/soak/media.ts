@@ -199,6 +199,7 @@ async function recover(subject: Subject, path: string, first: number, deadlineMs
       for (const other of cluster.others(victim)) {
         if ((await withClient(other.process, readMsMax, readKeys)) !== expected[0]) return "served wrong data";
       }
+      if (performance.now() > deadlineMs) break;
       return attempts === 0 && fileOf(victim) === path ? "unaffected" : "recovered by itself";
     } catch {
       await setTimeout(50);

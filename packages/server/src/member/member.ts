@@ -1,11 +1,11 @@
 /**
- * A running member: what its services and its peers may ask of it. It owns the node loop, the applier, the reads, the
- * leases' loop and the log keeper, and wires them together; each of them is explained in its own file.
+ * A running member, as its services and its peers use it. It owns the live database, consensus and the background work.
+ * `wiring.ts` builds the modules that need none of its changing state.
  *
  * Source: etcd server/etcdserver/server.go, v3_server.go.
  */
 
-import { bytesFromLatin1, decodeUtf8, InternalField, limits, type Reason } from "@etcd-ts/api";
+import { bytesFromLatin1, decodeUtf8, type InternalField, limits, type Reason } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { ConfChange, Message, Status } from "@etcd-ts/raft";
@@ -22,7 +22,7 @@ import {
   type SlicedRead,
   WatchHub,
 } from "@etcd-ts/store";
-import { Authentication } from "../auth/authentication.js";
+import type { Authentication } from "../auth/authentication.js";
 import type { ConfChangeOutcome } from "../consensus/applier.js";
 import { Consensus } from "../consensus/consensus.js";
 import type { ConsensusPorts } from "../consensus/ports.js";
@@ -30,10 +30,10 @@ import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { RequestIds } from "../consensus/request-ids.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
-import { type AutoCompactor, createAutoCompactor } from "../maintenance/auto-compactor.js";
+import type { AutoCompactor } from "../maintenance/auto-compactor.js";
 import { BackgroundWork } from "../maintenance/background-work.js";
 import { defragment } from "../maintenance/defragment.js";
-import { LeaseLoop } from "../maintenance/lease-loop.js";
+import type { LeaseLoop } from "../maintenance/lease-loop.js";
 import { memoryPlan } from "../maintenance/memory-plan.js";
 import { MemoryQuota } from "../maintenance/memory-quota.js";
 import type { AutoMembershipView } from "../observability/cluster-report/report.js";
@@ -42,7 +42,7 @@ import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { mirrorState } from "../observability/metrics/mirror-state.js";
 import { ReadTimes } from "../observability/metrics/read-times.js";
 import { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
-import { SlowRequests } from "../observability/telemetry/slow-requests.js";
+import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Refusal } from "../refusal.js";
 import { TurnShare } from "../scheduler/iteration-budget.js";
 import { sliceUnits, writes } from "../scheduler/limits.js";
@@ -54,10 +54,10 @@ import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
 import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
-import { StateJournal } from "../storage/state-journal.js";
+import type { StateJournal } from "../storage/state-journal.js";
 import { ExpiryClock } from "./expiry-clock.js";
 import { FlushQueue } from "./flush-queue.js";
-import { Leases } from "./leases.js";
+import type { Leases } from "./leases.js";
 import { MemberHeaders } from "./member-headers.js";
 import type { Live, MemberParts, MemberSettings, Promoted, Promotion } from "./member-parts.js";
 import { logMembership } from "./membership-log.js";
@@ -65,6 +65,14 @@ import { OwnRequests } from "./own-requests.js";
 import { Quarantine } from "./quarantine.js";
 import { Requests } from "./requests.js";
 import { SnapshotInstaller } from "./snapshot-installer.js";
+import {
+  makeAuthentication,
+  makeAutoCompactor,
+  makeJournal,
+  makeLeaseLoop,
+  makeLeases,
+  makeSlowRequests,
+} from "./wiring.js";
 
 const snapshotComes: Refusal = { code: 14, message: "etcdserver: a snapshot of the leader replaces the database" };
 /** Source: etcd server.go HealthInterval. */
@@ -163,20 +171,28 @@ export class Member {
       quarantine: this.quarantine,
       throttleDeletions: () => this.backend.throttleDeletions(),
     });
-    this.slow = this.#makeSlowRequests();
+    this.slow = makeSlowRequests(parts, (index) => this.#consensus.stagesOf(index));
     this.#consensus = new Consensus(parts, this.#consensusPorts());
     this.ids = this.#consensus.ids;
-    this.#ownRequests = new OwnRequests(parts.memberId, (field, request, done) => this.propose(field, request, done));
-    this.authentication = this.#makeAuthentication();
-    this.requests = this.#makeRequests();
+    const propose: Member["propose"] = (field, request, done) => this.propose(field, request, done);
+    this.#ownRequests = new OwnRequests(parts.memberId, propose);
     this.#expiryClock = new ExpiryClock(parts.clock, parts.settings.heartbeatMs);
-    this.leases = this.#makeLeases();
+    const wiring = {
+      parts,
+      scheduler: this.scheduler,
+      consensus: this.#consensus,
+      ownRequests: this.#ownRequests,
+      expiryClock: this.#expiryClock,
+    };
+    this.authentication = makeAuthentication(wiring, propose);
+    this.requests = this.#makeRequests();
+    this.leases = makeLeases(wiring);
     this.images = this.#makeImages();
-    this.journal = this.#makeJournal();
+    this.journal = makeJournal(parts);
     parts.live.backend.observer = this.journal;
-    this.#leaseLoop = this.#makeLeaseLoop();
+    this.#leaseLoop = makeLeaseLoop(wiring, (id, revision) => this.onLeaseExpired?.(id, revision));
     this.#installer = this.#makeInstaller();
-    this.#autoCompactor = this.#makeAutoCompactor();
+    this.#autoCompactor = makeAutoCompactor(wiring);
     this.#checkpointer = this.#makeCheckpointer();
     this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
     this.#consensus.applier.onFailure = (error) => isDamage(error) && this.halt(error);
@@ -568,18 +584,6 @@ export class Member {
     };
   }
 
-  #makeSlowRequests(): SlowRequests {
-    const { clock, logger, metrics, settings } = this.#parts;
-    return new SlowRequests({
-      clock,
-      logger,
-      counts: metrics,
-      applyMsMax: settings.warningApplyMs,
-      unaryMsMax: settings.warningUnaryRequestMs,
-      stagesOf: (index) => this.#consensus.stagesOf(index),
-    });
-  }
-
   #makeRequests(): Requests {
     const { auth, quota, clock, lessor, metrics } = this.#parts;
     return new Requests({
@@ -624,36 +628,6 @@ export class Member {
     return quarantine;
   }
 
-  #makeAuthentication(): Authentication {
-    const { auth, logger, login } = this.#parts;
-    const { requestTimeoutMs } = this;
-    return new Authentication({
-      ...login,
-      logger,
-      table: auth,
-      waitForIndex: (index, done) => this.#consensus.waitForIndex(index, requestTimeoutMs, done),
-      linearizableRead: () => new Promise((resolve) => this.linearizableRead(resolve)),
-      propose: (request) => new Promise((resolve) => this.propose(InternalField.authenticate, request, resolve)),
-    });
-  }
-
-  #makeLeases(): Leases {
-    const { clock, lessor, transport, metrics } = this.#parts;
-    return new Leases({
-      clock,
-      scheduler: this.scheduler,
-      counts: metrics,
-      lessor,
-      isLeader: () => this.isLeader,
-      confirmLeadership: (done) => this.#consensus.leadership.confirm(done),
-      isBeingRevoked: (id) => this.#consensus.revocations.has(id),
-      expiryClock: this.#expiryClock,
-      waitApplied: (timeoutMs, done) => this.waitApplied(timeoutMs, done),
-      clearRemainingTtl: (id, done) => this.#ownRequests.checkpoint([{ id, remainingTtl: 0 }], done),
-      forward: transport?.leases,
-    });
-  }
-
   #makeImages(): ImageMaker {
     const { clock, digest, machine, metrics } = this.#parts;
     return new ImageMaker({
@@ -663,33 +637,6 @@ export class Member {
       backend: () => this.backend,
       appliedIndex: () => machine.applied.index,
       quarantine: this.quarantine,
-    });
-  }
-
-  #makeJournal(): StateJournal {
-    const { machine, mvcc, random } = this.#parts;
-    const position = { ...machine.applied, revision: mvcc.currentRevision() };
-    return new StateJournal({ random, position, currentRevision: () => mvcc.currentRevision() });
-  }
-
-  #makeLeaseLoop(): LeaseLoop {
-    const { clock, lessor, metrics } = this.#parts;
-    return new LeaseLoop({
-      clock,
-      lessor,
-      judgedAtMs: () => this.#expiryClock.now(),
-      confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),
-      isTransferring: () => this.#consensus.leadership.isTransferring,
-      revoke: (id, done) => {
-        this.#ownRequests.revoke(id, (outcome) => {
-          if (outcome.kind === "leaseRevoke") {
-            metrics.leasesExpired++;
-            this.onLeaseExpired?.(id, outcome.revision);
-          }
-          done();
-        });
-      },
-      checkpoint: (checkpoints) => this.#ownRequests.checkpoint(checkpoints, () => {}),
     });
   }
 
@@ -718,18 +665,6 @@ export class Member {
     const { checkpoints, mvcc, machine } = this.#parts;
     const isUsable = (): boolean => !this.#installer.isReplacing && this.quarantine.finding === undefined;
     return checkpoints && new Checkpointer(checkpoints, { mvcc, machine, backend: () => this.backend, isUsable });
-  }
-
-  #makeAutoCompactor(): AutoCompactor | undefined {
-    const { clock, logger, settings } = this.#parts;
-    const ports = {
-      clock,
-      logger,
-      isLeader: () => this.isLeader,
-      currentRevision: () => this.mvcc.currentRevision(),
-      compact: (revision: number, done: (isCompacted: boolean) => void) => this.#ownRequests.compact(revision, done),
-    };
-    return createAutoCompactor(ports, settings.autoCompaction);
   }
 
   // Inside.

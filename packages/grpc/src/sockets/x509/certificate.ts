@@ -84,16 +84,7 @@ export function parseCertificate(encoded: Uint8Array | string): Certificate {
   const pathLengthMax = limitOf(children(basic).find(({ tag }) => tag === derTag.integer));
   const keyUsage = extension(extensionId.keyUsage, derTag.bitString)?.content.subarray(1) ?? new Uint8Array(0);
   const roleIds = children(extension(extensionId.extendedKeyUsage)).map(hex);
-  const policyConstraints = children(extension(extensionId.policyConstraints));
-  const policies: Policies = {
-    ids: children(extension(extensionId.policies)).map((policy) => hex(children(policy)[0])),
-    mappings: children(extension(extensionId.policyMappings))
-      .map(children)
-      .map(([from, to]) => ({ issuerId: hex(from), subjectId: hex(to) })),
-    requireExplicitAfter: limitOf(policyConstraints.find(({ tag }) => tag === 0x80)),
-    inhibitMappingAfter: limitOf(policyConstraints.find(({ tag }) => tag === 0x81)),
-    inhibitAnyAfter: limitOf(extension(extensionId.inhibitAnyPolicy, derTag.integer)),
-  };
+  const policies = readPolicies(extension);
   const names = children(extension(extensionId.alternativeNames));
   const nameConstraints = extension(extensionId.nameConstraints);
   const subtrees = (tag: number): DerElement[] =>
@@ -134,6 +125,19 @@ export function parseCertificate(encoded: Uint8Array | string): Certificate {
     policies,
     malformation: Object.entries(malformations).find(([, applies]) => applies)?.[0],
     hasUnhandledExtension: extensions.some(({ id, isCritical }) => isCritical && !isHandled(id)),
+  };
+}
+
+function readPolicies(extension: (id: string, tag?: number) => DerElement | undefined): Policies {
+  const policyConstraints = children(extension(extensionId.policyConstraints));
+  return {
+    ids: children(extension(extensionId.policies)).map((policy) => hex(children(policy)[0])),
+    mappings: children(extension(extensionId.policyMappings))
+      .map(children)
+      .map(([from, to]) => ({ issuerId: hex(from), subjectId: hex(to) })),
+    requireExplicitAfter: limitOf(policyConstraints.find(({ tag }) => tag === 0x80)),
+    inhibitMappingAfter: limitOf(policyConstraints.find(({ tag }) => tag === 0x81)),
+    inhibitAnyAfter: limitOf(extension(extensionId.inhibitAnyPolicy, derTag.integer)),
   };
 }
 

@@ -26,9 +26,9 @@ export const leasesBugs: readonly Bug[] = [
   {
     name: "stale-leader-revokes",
     history: "etcd 15247: a stalled leader that was replaced revokes leases that the new one has renewed",
-    file: "server/src/member/member.ts",
-    find: "judgedAtMs: () => this.#expiryClock.now(), confirmLeadership: (done) => this.#consensus.leadership.confirmByQuorum(done),",
-    replace: "judgedAtMs: () => clock.now(), confirmLeadership: (done) => done(this.isLeader),",
+    file: "server/src/member/wiring.ts",
+    find: "judgedAtMs: () => expiryClock.now(), confirmLeadership: (done) => leadership.confirmByQuorum(done),",
+    replace: "judgedAtMs: () => clock.now(), confirmLeadership: (done) => done(leadership.isLeader),",
     replay: {
       seed: 53,
       overrides: {
@@ -45,9 +45,9 @@ export const leasesBugs: readonly Bug[] = [
   {
     name: "stale-leader-renews",
     history: "etcd 15247: a stalled leader that was replaced answers keepalives of leases that are gone",
-    file: "server/src/member/member.ts",
-    find: "confirmLeadership: (done) => this.#consensus.leadership.confirm(done),",
-    replace: "confirmLeadership: (done) => done(this.isLeader),",
+    file: "server/src/member/wiring.ts",
+    find: "confirmLeadership: (done) => leadership.confirm(done),",
+    replace: "confirmLeadership: (done) => done(leadership.isLeader),",
     replay: {
       seed: 3,
       overrides: {
