@@ -58,6 +58,8 @@ test("is the cluster healthy? a dead leader is replaced, and a quarantined membe
     .getByText("Quarantined")
     .waitFor();
   await page.locator(".health").getByText("CORRUPT").waitFor();
+  await page.getByRole("link", { name: "Keys", exact: true }).click();
+  await page.getByText("This member is quarantined").waitFor();
 });
 
 test("a member of Go etcd is looked after as well, through `etcd console`", async () => {

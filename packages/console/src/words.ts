@@ -5,6 +5,7 @@
 
 import { both } from "./words/both.js";
 import { editingWords } from "./words/editing.js";
+import { failureWords } from "./words/failures.js";
 import { healthWords } from "./words/health.js";
 import { loadWords } from "./words/load.js";
 import { transferWords } from "./words/transfer.js";
@@ -13,6 +14,7 @@ export type Language = "en" | "zh";
 
 const table = {
   ...editingWords,
+  ...failureWords,
   ...healthWords,
   ...loadWords,
   ...transferWords,
@@ -28,14 +30,6 @@ const table = {
   themes: both({ system: "System", light: "Light", dark: "Dark" }, { system: "跟随系统", light: "浅色", dark: "深色" }),
   language: both("Language", "语言"),
   goOnElsewhere: both("Continue on another member:", "可以转到其他成员继续："),
-  unreachableAdvice: both(
-    "The member is unavailable or has no leader. The Cluster page shows what to do.",
-    "请检查该成员是否在运行、集群是否有 leader：etcdctl endpoint health --cluster",
-  ),
-  notPermitted: both(
-    "Your roles do not permit this. A user with the root role can grant the permission.",
-    "你的角色没有这项权限，可请拥有 root 角色的人授予。",
-  ),
   failed: both("Request failed:", "操作失败："),
   tryAgain: both("Try again", "重试"),
   loading: both("Loading…", "加载中…"),

@@ -113,6 +113,19 @@ test("a new cluster is started from the voter with the highest commit index", ()
   expect(commands([...survivors, down("3"), down("4"), down("5")]).at(-1)).toContain("--force-new-cluster --name=m2 ");
 });
 
+test("the commit index of a running voter without a view is compared before a new cluster is forced", () => {
+  const go: ReportedMember = { ...listed("2"), probe: { kind: "responded" } };
+  const comparisons = (second: ReportedMember, connected = "") =>
+    commands([up("1", connected, leaderless), second, down("3"), down("4"), down("5")])
+      .slice(0, -2)
+      .flatMap((command) => /--url (\S+) \| grep '\^etcd_server_proposals_committed_total'$/.exec(command)?.[1] ?? []);
+  expect(comparisons(go)).toEqual(["http://c1/metrics", "http://c2/metrics"]);
+  expect(comparisons(down("2"), "2")).toEqual(["http://c1/metrics", "http://c2/metrics"]);
+  expect(comparisons(down("2"))).toEqual([]);
+  expect(comparisons({ ...go, isLearner: true })).toEqual([]);
+  expect(comparisons(up("2", "", leaderless))).toEqual([]);
+});
+
 test("a member's name stays one word in a command", () => {
   expect(commands([up("1", "2"), up("2", "1"), { ...down("255"), name: "it's $(x)" }]).slice(1)).toEqual([
     "etcdctl --endpoints=http://c1,http://c2 member remove ff",

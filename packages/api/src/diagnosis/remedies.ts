@@ -28,6 +28,9 @@ export interface CommandLine {
   readonly dataDir: string;
 }
 
+/** Its value is the member's commit index. Unlike the status, it can be read without signing in. */
+const commitIndexMetric = "etcd_server_proposals_committed_total";
+
 /** Members cannot be replaced without a quorum, so only the steps that restore it are offered then. */
 export function hasRemedy(findings: readonly Finding[], index: number): boolean {
   if (findings.some(({ kind }) => kind === "noQuorum" || kind === "noLeader")) return index === 0;
@@ -94,7 +97,21 @@ function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
     known === undefined ? `"\${DATA_DIR%/}.backup"` : shellWord(`${known.dataDir.replace(/\/+$/, "")}.backup`);
   const flags = known?.flags.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${directory}`;
   const commands = [`cp -a ${directory} ${copy}`, `etcd --force-new-cluster ${flags}`];
-  return [restart, { text: words.forceNewCluster(nameOf(survivor)), commands }];
+  return [restart, ...comparisonSteps(context, survivor), { text: words.forceNewCluster(nameOf(survivor)), commands }];
+}
+
+/** A running voter that gave no view, such as a Go member, may have committed more than the survivor. */
+function comparisonSteps({ state, words, tools }: RemedyContext, survivor: ReportedMember): readonly Step[] {
+  const unknown = state.members.filter(
+    (member) => !member.isLearner && member.probe.view === undefined && isUp(state, member),
+  );
+  if (unknown.length === 0) return [];
+  const commands = [survivor, ...unknown].map(({ clientUrls: [url] }) => {
+    const metrics = url === undefined ? `"\${MEMBER_URL:?}/metrics"` : shellWord(`${url}/metrics`);
+    return `${tools?.curl ?? "curl"} --silent --show-error --max-time 5 --url ${metrics} | grep '^${commitIndexMetric}'`;
+  });
+  const text = words.compareCommits(unknown.map(nameOf).join(", "), nameOf(survivor));
+  return [{ text, commands: [...new Set(commands)] }];
 }
 
 function reclaimSteps(context: RemedyContext): readonly Step[] {

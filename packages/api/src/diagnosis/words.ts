@@ -38,8 +38,10 @@ export const diagnosisWords = {
     `This member stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
   restoreQuorum: (needed: number, members: string): string =>
     `Restart or reconnect at least ${needed} of: ${members}. Keep their data directories; the cluster then recovers by itself and loses nothing. To check them:`,
+  compareCommits: (members: string, survivor: string): string =>
+    `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and take that step on the member with the highest.`,
   forceNewCluster: (member: string): string =>
-    `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest commit index of those reachable. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
+    `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
   checkLink: (member: string): string =>
     `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
   steps: {

@@ -50,6 +50,9 @@ export function MembersTable({ state }: { readonly state: ClusterState }): JSX.E
           </tr>
         ))}
       </Table>
+      {members.some(({ probe }) => probe.kind === "responded" && probe.view === undefined) && (
+        <p class="hint">{words.membersWithoutView}</p>
+      )}
       {mayChange && (
         <div class="actions">
           <button type="button" class="button" onClick={() => setTask({ kind: "add" })}>

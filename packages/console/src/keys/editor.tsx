@@ -13,11 +13,13 @@ import { UploadButton } from "../editing/upload-button.js";
 import { type SyntaxCheck, useSyntaxCheck } from "../editing/use-syntax-check.js";
 import { problemText, ValueField } from "../editing/value-field.js";
 import type { KeyValue } from "../gateway/api.js";
+import { causeOf } from "../gateway/failure-cause.js";
 import { isOutcomeUnknown } from "../gateway/write-error.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
 import { editableText } from "../values/text-edit.js";
-import { type Draft, type Lifetime, useDraft } from "./draft.js";
+import { type Draft, useDraft } from "./draft.js";
+import { afterConflict, afterRename, lifetimeOf, offeredLease } from "./draft-changes.js";
 import { LifetimeChoice } from "./lifetime.js";
 import { useWrite } from "./use-write.js";
 
@@ -36,7 +38,6 @@ export interface EditorProps {
 
 export function Editor(props: EditorProps): JSX.Element {
   const { current, name, address, onDone, onCancel } = props;
-  const words = useWords();
   const separator = useConsole().preferences.separator.value;
   const { draft, change, forget } = useDraft(address, () => firstDraft(props));
   const { text, lifetime, origin, base } = draft;
@@ -61,8 +62,7 @@ export function Editor(props: EditorProps): JSX.Element {
     forget();
     onCancel();
   };
-  // What another client did to one key says nothing about a key of another name.
-  const rename = (typed: string): void => change({ name: typed, origin: undefined, base: undefined });
+  const rename = (typed: string): void => change(afterRename(draft, typed));
   const merge = (merged: ByteText): void => change({ ...contentOf(merged), origin: base });
   const hasConflict = base?.modRevision !== origin?.modRevision;
   const isNameFixed = isPending || (isReviewed && text !== undefined);
@@ -70,8 +70,7 @@ export function Editor(props: EditorProps): JSX.Element {
     <form class="editor" onSubmit={submit} onKeyDown={submitOnControlEnter}>
       {isNew && <NameField value={draft.name} isFixed={isNameFixed} onChange={rename} />}
       {hasConflict && <Conflict origin={origin} theirs={base} mine={isReviewed ? value : undefined} onMerge={merge} />}
-      {error !== undefined && <Failure error={error} />}
-      {isOutcomeUnknown(error) && <p>{words.safeToRetry}</p>}
+      {error !== undefined && <WriteFailure error={error} draft={draft} />}
       {text !== undefined && (
         <ValueField
           {...{ text, syntax, check }}
@@ -82,7 +81,7 @@ export function Editor(props: EditorProps): JSX.Element {
         />
       )}
       {isReviewed && <Review draft={draft} value={value} syntax={syntax} check={check} />}
-      <LifetimeChoice lifetime={lifetime} lease={base?.lease ?? "0"} onChange={(each) => change({ lifetime: each })} />
+      <LifetimeChoice lifetime={lifetime} lease={offeredLease(draft)} onChange={(each) => change({ lifetime: each })} />
       <Actions
         {...{ isReviewed, isPending }}
         isNamed={key !== ""}
@@ -92,6 +91,20 @@ export function Editor(props: EditorProps): JSX.Element {
         onCancel={isPending ? stop : cancel}
       />
     </form>
+  );
+}
+
+/** A refusal is shown until the draft is changed. An unknown outcome is shown until the next attempt. */
+function WriteFailure({ error, draft }: { readonly error: unknown; readonly draft: Draft }): JSX.Element | null {
+  const words = useWords();
+  const refused = useMemo(() => draft, [error]);
+  if (draft !== refused && !isOutcomeUnknown(error)) return null;
+  return (
+    <>
+      <Failure error={error} />
+      {isOutcomeUnknown(error) && <p>{words.safeToRetry}</p>}
+      {causeOf(error) === "leaseEnded" && <p>{words.chooseAnotherExpiry}</p>}
+    </>
   );
 }
 
@@ -182,16 +195,6 @@ function firstDraft({ current, name, draft }: EditorProps): Draft {
   const guess = guessSyntax(name, content.text ?? "");
   const syntax = current === undefined || guess === "text" ? undefined : guess;
   return { ...content, name: showKey(name), syntax, lifetime: lifetimeOf(current), origin: current, base: current };
-}
-
-function lifetimeOf(entry: KeyValue | undefined): Lifetime {
-  return entry === undefined || entry.lease === "0" ? { kind: "forever" } : { kind: "lease", id: entry.lease };
-}
-
-/** Unless the user chose another expiry, the key keeps the lease that the other client gave it. */
-function afterConflict({ lifetime, base }: Draft, now: KeyValue | undefined): Partial<Draft> {
-  const isChosen = lifetime.kind !== lifetimeOf(base).kind;
-  return { base: now, lifetime: isChosen || now === undefined ? lifetime : lifetimeOf(now) };
 }
 
 interface NameFieldProps {

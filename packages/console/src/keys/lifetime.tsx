@@ -8,7 +8,7 @@ import type { Lifetime } from "./draft.js";
 
 export interface LifetimeChoiceProps {
   readonly lifetime: Lifetime;
-  /** The lease that the key has now; "0" = none. */
+  /** The lease that the key may keep; "0" = none. */
   readonly lease: string;
   readonly onChange: (lifetime: Lifetime) => void;
 }

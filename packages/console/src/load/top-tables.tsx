@@ -48,6 +48,7 @@ export function TopTables({ top }: { readonly top: Top }): JSX.Element {
           </Section>
         ))}
         <Section
+          isWide
           title={words.loadTables.titles.lagging}
           columns={[...callerColumns, columns.behind, columns.queued]}
           rows={top.laggingWatchers.map((watcher) => [
@@ -74,15 +75,17 @@ export function TopTables({ top }: { readonly top: Top }): JSX.Element {
 
 interface SectionProps {
   readonly title: string;
+  /** It takes a row of the grid for itself. */
+  readonly isWide?: boolean;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
   /** Shown when there are no rows. */
   readonly children: ComponentChildren;
 }
 
-function Section({ title, columns, rows, children }: SectionProps): JSX.Element {
+function Section({ title, isWide, columns, rows, children }: SectionProps): JSX.Element {
   return (
-    <section aria-label={title}>
+    <section aria-label={title} class={isWide ? "wide-table" : undefined}>
       <h2>{title}</h2>
       {rows.length === 0 ? (
         <p class="quiet-text">{children}</p>

@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useWords } from "../context.js";
-import { Code, isCode, messageOf } from "../gateway/gateway.js";
+import { causeOf } from "../gateway/failure-cause.js";
+import { messageOf } from "../gateway/gateway.js";
 import { isOutcomeUnknown, WriteError } from "../gateway/write-error.js";
 
 export interface NoticeProps {
@@ -38,19 +39,17 @@ export function failureKind(error: unknown): NoticeProps["kind"] {
 
 export function FailureText({ error }: { readonly error: unknown }): JSX.Element {
   const words = useWords();
-  const advice = isOutcomeUnknown(error)
-    ? words.mayBeApplied
-    : isCode(error, Code.permissionDenied)
-      ? words.notPermitted
-      : isCode(error, Code.unavailable)
-        ? words.unreachableAdvice
-        : undefined;
+  const cause = causeOf(error);
+  const isUnknown = isOutcomeUnknown(error);
+  // A write that the user stopped waiting for is also reported as unavailable, although the member may be well.
+  const hasAdvice = cause !== undefined && !(isUnknown && cause === "unavailable");
   return (
     <>
       <p>
         <b>{error instanceof WriteError ? words.outcomes[error.outcome] : words.failed}</b> {messageOf(error)}
       </p>
-      {advice !== undefined && <p>{advice}</p>}
+      {hasAdvice && <p>{words.advice[cause]}</p>}
+      {isUnknown && <p>{words.mayBeApplied}</p>}
     </>
   );
 }

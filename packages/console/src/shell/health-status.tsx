@@ -1,6 +1,6 @@
 /** The cluster's name, health and alarms in the header, and the warning that the data on the page may be stale. */
 
-import { clusterName } from "@etcd-ts/api/internal";
+import { type ClusterState, clusterName } from "@etcd-ts/api/internal";
 import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { formatId } from "../basics/format.js";
@@ -38,42 +38,53 @@ export function StaleNotice({ place }: { readonly place: Place }): JSX.Element |
   const { api, session } = useConsole();
   const { cluster, error, updatedAt } = useCell(session.health.state);
   const { kind: access } = useCell(session.access);
-  if (error === undefined) {
-    if (!api.isLeaderless || place.page === "cluster" || access === "signed-out") return null;
+  if (error !== undefined) {
     return (
       <Notice kind="bad">
         <p>
-          {words.leaderlessData} <a href={clusterPage}>{words.whatToDo}</a>
+          {words.unreachable(messageOf(error))}{" "}
+          {updatedAt !== undefined && words.staleSince(updatedAt.toLocaleTimeString("en-GB"))}
         </p>
+        <OtherConsoles cluster={cluster} place={place} />
       </Notice>
     );
   }
-  // A member that gave no view is a Go member, which has no console.
-  const others = cluster?.isProxied
-    ? []
-    : (cluster?.members ?? []).filter(({ id, probe }) => id !== cluster?.servedBy && probe.view !== undefined);
-  const links = others.flatMap((member) => {
-    const url = consoleOf(member);
-    return url === undefined
-      ? []
-      : [
-          <a key={url} href={`${url}${addressOf(place)}`}>
-            {nameOf(member)}
-          </a>,
-        ];
-  });
+  const isQuarantined = cluster?.members.some(({ id, probe }) => id === cluster.servedBy && probe.view?.isQuarantined);
+  if (!(isQuarantined || api.isLeaderless) || place.page === "cluster" || access === "signed-out") return null;
   return (
     <Notice kind="bad">
       <p>
-        {words.unreachable(messageOf(error))}{" "}
-        {updatedAt !== undefined && words.staleSince(updatedAt.toLocaleTimeString("en-GB"))}
+        {isQuarantined ? words.quarantinedData : words.leaderlessData} <a href={clusterPage}>{words.whatToDo}</a>
       </p>
-      {links.length > 0 && (
-        <p class="elsewhere">
-          {words.goOnElsewhere}
-          {links}
-        </p>
-      )}
+      {isQuarantined && <OtherConsoles cluster={cluster} place={place} />}
     </Notice>
+  );
+}
+
+interface OtherConsolesProps {
+  readonly cluster: ClusterState | undefined;
+  readonly place: Place;
+}
+
+function OtherConsoles({ cluster, place }: OtherConsolesProps): JSX.Element | null {
+  const words = useWords();
+  if (cluster === undefined || cluster.isProxied) return null;
+  const links = cluster.members.flatMap((member) => {
+    const { view } = member.probe;
+    const url = consoleOf(member);
+    // A member that gave no view is a Go member, which has no console.
+    if (member.id === cluster.servedBy || view === undefined || view.isQuarantined || url === undefined) return [];
+    return [
+      <a key={url} href={`${url}${addressOf(place)}`}>
+        {nameOf(member)}
+      </a>,
+    ];
+  });
+  if (links.length === 0) return null;
+  return (
+    <p class="elsewhere">
+      {words.goOnElsewhere}
+      {links}
+    </p>
   );
 }

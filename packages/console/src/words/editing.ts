@@ -43,9 +43,10 @@ export const editingWords = {
   ),
   upload: both("Upload file…", "上传文件…"),
   replaceValue: both("Replace…", "替换…"),
+  chooseAnotherExpiry: both("Choose another expiry below, and write again.", "请在下方另选有效期，然后再次写入。"),
   binaryNotEditable: both(
-    "This value is not UTF-8 text. It cannot be edited here, and is written byte for byte.",
-    "该值不是 UTF-8 文本，无法在此编辑，将按原样逐字节写入。",
+    "This value is not UTF-8 text, or contains control characters. It cannot be edited here, and is written byte for byte.",
+    "该值不是 UTF-8 文本或含有控制字符，无法在此编辑，将按原样逐字节写入。",
   ),
   uploadTooLarge: both(
     (name: string, size: string) =>

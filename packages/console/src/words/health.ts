@@ -70,6 +70,14 @@ export const healthWords = {
     "This member has no leader. Keys are read from its local copy and may be stale, and writes are refused.",
     "本成员没有 leader。键读取自本地副本，可能已过时；写入会被拒绝。",
   ),
+  quarantinedData: both(
+    "This member is quarantined because its data is damaged. Reads and writes on it can fail.",
+    "本成员的数据已损坏，已被隔离，在其上的读写可能失败。",
+  ),
+  membersWithoutView: both(
+    "Members of Go etcd or an older release give this member no details. Run etcd console to see those of Go etcd.",
+    "Go etcd 或较早版本的成员不向本成员提供详情。运行 etcd console 可查看 Go etcd 成员的详情。",
+  ),
   whatToDo: both("See what to do", "查看处理方法"),
   signInNeedsQuorum: both(
     "Signing in needs a quorum. Until then, members are shown by their IDs.",
@@ -143,10 +151,15 @@ export const healthWords = {
     (needed, members) =>
       `重启或重新连通以下成员中的至少 ${needed} 个：${members}。保留其数据目录，集群即可自行恢复且不丢数据。检查命令：`,
   ),
+  compareCommits: both(
+    english.compareCommits,
+    (members, survivor) =>
+      `此处无法得知 ${members} 的提交索引。执行下一步之前，请将其与 ${survivor} 的比较，并在索引最高的成员上执行下一步。`,
+  ),
   forceNewCluster: both(
     english.forceNewCluster,
     (member) =>
-      `仅当它们已永久丢失（而不只是与这里断开）时：停止所有成员，以可达成员中提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录添加其他成员。`,
+      `仅当它们已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录添加其他成员。`,
   ),
   checkLink: both(english.checkLink, (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`),
   steps: both(english.steps, {

@@ -1,0 +1,27 @@
+/** The failures for which the console knows a next step. */
+
+import { Code, isCode, messageOf } from "./gateway.js";
+
+export type FailureCause =
+  | "notPermitted"
+  | "unavailable"
+  | "damaged"
+  | "noSpace"
+  | "tooLarge"
+  | "leaseEnded"
+  | "compacted";
+
+/** These share their status codes with other errors. */
+const messages: readonly (readonly [RegExp, FailureCause])[] = [
+  [/^mvcc: database space exceeded$/, "noSpace"],
+  [/^request is too large$|^grpc: received message larger than max/, "tooLarge"],
+  [/^requested lease not found$/, "leaseEnded"],
+  [/^mvcc: required revision has been compacted$/, "compacted"],
+];
+
+export function causeOf(error: unknown): FailureCause | undefined {
+  if (isCode(error, Code.permissionDenied)) return "notPermitted";
+  if (isCode(error, Code.unavailable)) return "unavailable";
+  if (isCode(error, Code.dataLoss)) return "damaged";
+  return messages.find(([pattern]) => pattern.test(messageOf(error)))?.[1];
+}
