@@ -65,6 +65,22 @@ test.each([
     [up("1", "4", leaderless), down("2"), { ...up("4", "1", leaderless), isLearner: true }],
     "noQuorum unreachable",
   ],
+  [
+    "a learner that still names the dead leader",
+    [{ ...up("1", "3"), isLearner: true }, down("2"), up("3", "1", leaderless)],
+    "noQuorum unreachable",
+  ],
+  [
+    "a learner that still names the leader that stepped down",
+    [{ ...up("1", "2"), isLearner: true }, up("2", "1", leaderless), down("3")],
+    "noQuorum unreachable",
+  ],
+  [
+    "a quarantined member that is left alone",
+    [up("1", "", { isQuarantined: true }), down("2"), down("3")],
+    "noQuorum quarantined unreachable unreachable",
+  ],
+  ["a leader that was asked before the election", [up("1", "2"), up("2", "1", { leader: "0", term: 1 })], ""],
   ["a broken link", [up("1", "2"), up("2", "13"), up("3", "2")], "disconnected"],
   ["a partition", [up("1", "", leaderless), up("2", "3"), up("3", "2")], "isolated disconnected disconnected"],
   ["a lagging member", [up("1", "2", { appliedIndex: 3 }), up("2", "1")], "behind"],

@@ -13,10 +13,22 @@ export function isUp(report: ClusterReport, member: ReportedMember): boolean {
   return member.probe.kind === "responded" || witnessesOf(report, member).length > 0;
 }
 
-/** The leader of the highest term that has one. A deposed leader may not know yet that it was deposed. */
+/**
+ * The leader of the highest term that has one. A deposed leader may not know yet that it was deposed. A learner or a
+ * quarantined member does not campaign, so it goes on naming a leader that has died or stepped down.
+ */
 export function leaderOf(report: ClusterReport): string | undefined {
-  const views = viewsIn(report).filter(({ leader }) => leader !== "0");
+  const views = viewsIn(report).filter(
+    ({ leader, term }) => leader !== "0" && !hasStoppedLeading(report, leader, term),
+  );
   return views.sort((a, b) => b.term - a.term)[0]?.leader;
+}
+
+function hasStoppedLeading(report: ClusterReport, id: string, term: number): boolean {
+  const member = report.members.find((each) => each.id === id);
+  if (member === undefined || member.probe.kind === "skipped") return false;
+  const { view } = member.probe;
+  return view === undefined ? !isUp(report, member) : view.term >= term && view.leader !== id;
 }
 
 export interface LastLeader {

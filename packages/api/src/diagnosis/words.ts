@@ -41,7 +41,7 @@ export const diagnosisWords = {
   compareCommits: (members: string, survivor: string): string =>
     `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and take that step on the member with the highest.`,
   forceNewCluster: (member: string): string =>
-    `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
+    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
   checkLink: (member: string): string =>
     `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
   steps: {

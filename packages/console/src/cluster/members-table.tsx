@@ -86,7 +86,7 @@ function roleOf({ member, state }: RowProps): keyof Words["roles"] {
   if (!isUp(state, member)) return "unreachable";
   if (kind === "failed") return "unresponsive";
   if (view?.isQuarantined) return "quarantined";
-  if (view?.leader === "0") return "leaderless";
+  if (view?.leader === "0" || leaderOf(state) === undefined) return "leaderless";
   return member.id === leaderOf(state) ? "leader" : member.isLearner ? "learner" : "follower";
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { causeOf } from "./failure-cause.js";
+import { causeOf, isTemporary } from "./failure-cause.js";
 import { GatewayError } from "./gateway.js";
 import { WriteError } from "./write-error.js";
 
@@ -17,4 +17,8 @@ test.each([
 ])("code %i, %s: %s", (code, message, cause) => {
   const error = new GatewayError(code, message);
   expect([causeOf(error), causeOf(new WriteError(error))]).toEqual([cause, cause]);
+});
+
+test("a read is repeated while the member is unavailable or under repair, and not after a refusal", () => {
+  expect([3, 7, 11, 14, 15].filter((code) => isTemporary(new GatewayError(code, "")))).toEqual([14, 15]);
 });

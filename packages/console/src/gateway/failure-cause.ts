@@ -25,3 +25,8 @@ export function causeOf(error: unknown): FailureCause | undefined {
   if (isCode(error, Code.dataLoss)) return "damaged";
   return messages.find(([pattern]) => pattern.test(messageOf(error)))?.[1];
 }
+
+/** Whether a read is worth repeating. A damaged member repairs itself. */
+export function isTemporary(error: unknown): boolean {
+  return isCode(error, Code.unavailable) || isCode(error, Code.dataLoss);
+}

@@ -5,7 +5,7 @@ import { prefixEnd, showKey } from "../basics/bytes.js";
 import { Cell } from "../basics/cell.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { KeyValue } from "../gateway/api.js";
-import { Code, isCode } from "../gateway/gateway.js";
+import { isTemporary } from "../gateway/failure-cause.js";
 import { type Ask, type Child, type FolderPlace, folderOf, scanFolder } from "./folder-scan.js";
 
 export interface Folder {
@@ -160,7 +160,7 @@ export class KeyTree {
       this.revision = Math.max(this.revision, scanned.revision);
     } catch (error) {
       folder.error = error;
-      if (isCode(error, Code.unavailable)) this.isIncomplete = true;
+      if (isTemporary(error)) this.isIncomplete = true;
     }
   }
 

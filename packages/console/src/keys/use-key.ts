@@ -5,7 +5,7 @@ import type { ByteText } from "../basics/bytes.js";
 import { pause } from "../basics/pause.js";
 import { useConsole } from "../context.js";
 import { type KeyValue, keyRange } from "../gateway/api.js";
-import { Code, isCode } from "../gateway/gateway.js";
+import { isTemporary } from "../gateway/failure-cause.js";
 import { follow, retryMs } from "../gateway/watch.js";
 import type { Moment } from "./history.js";
 
@@ -53,7 +53,7 @@ export function useKey(key: ByteText, at: number | undefined): SeenKey {
     run().catch((error: unknown) => {
       if (signal.aborted) return;
       setSeen({ ...unknown, isKnown: true, error, key });
-      if (isCode(error, Code.unavailable)) void pause(retryMs, signal).then(again);
+      if (isTemporary(error)) void pause(retryMs, signal).then(again);
     });
     return () => controller.abort();
   }, [api, key, at, round]);

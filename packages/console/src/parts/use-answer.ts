@@ -5,7 +5,7 @@
 
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { pause } from "../basics/pause.js";
-import { Code, isCode } from "../gateway/gateway.js";
+import { isTemporary } from "../gateway/failure-cause.js";
 import { retryMs } from "../gateway/watch.js";
 
 export interface Answer<Value> {
@@ -41,7 +41,7 @@ export function useAnswer<Value>(
       (error: unknown) => {
         if (controller.signal.aborted) return;
         setState({ value: undefined, error, isWaiting: false });
-        if (isCode(error, Code.unavailable)) void pause(retryMs, controller.signal).then(retry);
+        if (isTemporary(error)) void pause(retryMs, controller.signal).then(retry);
       },
     );
     return () => controller.abort();

@@ -77,8 +77,8 @@ function forceNewCluster(name: string, { state, probes }: Survey, { commandLineO
     ? "start the others with empty data directories"
     : "add the others with empty data directories";
   return (
-    `Only if they are lost for good, and not just cut off from here: stop all members and start a new cluster from ${name}, ` +
-    `which has the highest commit index of those reachable. This loses every write after ${position}, even if it was acknowledged, ` +
+    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${name}, ` +
+    `which has the highest known commit index. This loses every write after ${position}, even if it was acknowledged, ` +
     `and later writes reuse those revisions, so restart clients that watch. Run the commands on its host, ${settings}. ` +
     `Afterwards restart it without --force-new-cluster, and ${others}.`
   );
