@@ -91,6 +91,26 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- if and $tls.enabled (not $tls.secretName) (not $.Values.tls.certManager.enabled) -}}
 {{- fail (printf "tls.%s.enabled needs tls.%s.secretName or tls.certManager.enabled" $kind $kind) -}}
 {{- end -}}
+{{- if and $tls.secretName (not $tls.enabled) -}}
+{{- fail (printf "tls.%s.secretName has no effect without tls.%s.enabled: set that, or clear the name" $kind $kind) -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Values.auth.existingSecret (not .Values.auth.enabled) -}}
+{{- fail "auth.existingSecret has no effect without auth.enabled: set that, or clear the name" -}}
+{{- end -}}
+{{- if and .Values.backup.recipients (not .Values.backup.url) -}}
+{{- fail "backup.recipients has no effect without backup.url: set that, or clear the list" -}}
+{{- end -}}
+{{- if and .Values.backup.credentialsSecret (not .Values.backup.url) (not .Values.restore.url) -}}
+{{- fail "backup.credentialsSecret has no effect without backup.url or restore.url: set one, or clear the name" -}}
+{{- end -}}
+{{- range $service := list (include "etcd.name" .) (include "etcd.headless" .) -}}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,61}[a-z0-9])?$" $service) -}}
+{{- fail (printf "%q is no valid name for a Service, which must begin with a letter: set fullnameOverride or headlessServiceName" $service) -}}
+{{- end -}}
+{{- end -}}
+{{- if eq (include "etcd.name" .) (include "etcd.headless" .) -}}
+{{- fail "headlessServiceName must differ from the name of the clients' Service" -}}
 {{- end -}}
 {{- if and .Values.tls.certManager.enabled (not .Values.tls.client.enabled) (not .Values.tls.peer.enabled) -}}
 {{- fail "tls.certManager.enabled needs tls.client.enabled or tls.peer.enabled" -}}
