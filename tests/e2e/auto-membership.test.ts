@@ -95,6 +95,7 @@ test("members found a cluster from a backup, replace wiped and barred members, g
   c.start(founders, "other-token");
   await a.logs("it has another join token");
   expect([await a.probe("/livez"), await a.probe("/readyz")]).toEqual([200, 503]);
+  expect(await (await a.get(`${a.peer}/members`)).text()).toMatch(/waits to found .*another join token/);
   await c.kill();
   c.start(founders);
   const first = await settled(a, b, c);

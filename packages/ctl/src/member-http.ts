@@ -10,15 +10,26 @@ export interface HttpOptions {
   readonly timeoutMs: number;
 }
 
+export interface HttpResponse {
+  readonly status: number | undefined;
+  readonly text: string;
+}
+
 /** The metrics of a Go member with `--metrics=extensive` take about a megabyte. */
 const responseLengthMax = 16 << 20;
 
 /** The body of the response; undefined if its status is not 200. Rejects if no whole response arrives in time. */
-export function getText(url: URL, options: HttpOptions): Promise<string | undefined> {
+export async function getText(url: URL, options: HttpOptions): Promise<string | undefined> {
+  const { status, text } = await getResponse(url, options);
+  return status === 200 ? text : undefined;
+}
+
+/** Rejects if no whole response arrives in time. */
+export function getResponse(url: URL, options: HttpOptions): Promise<HttpResponse> {
   return inForeground(request(url, options));
 }
 
-async function request(url: URL, { tls, timeoutMs }: HttpOptions): Promise<string | undefined> {
+async function request(url: URL, { tls, timeoutMs }: HttpOptions): Promise<HttpResponse> {
   const signal = AbortSignal.timeout(timeoutMs);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const sent =
@@ -32,5 +43,5 @@ async function request(url: URL, { tls, timeoutMs }: HttpOptions): Promise<strin
     text += part;
     if (text.length > responseLengthMax) throw new Error("the response is too large");
   }
-  return response.statusCode === 200 ? text : undefined;
+  return { status: response.statusCode, text };
 }

@@ -12,12 +12,13 @@ import {
   type CommandLine,
   type MemberView,
   viewIn,
+  waitingToJoin,
 } from "@etcd-ts/api/internal";
 import { formatDuration, textOf } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
 import type { Connected } from "../context.js";
 import { messageOf } from "../error-text.js";
-import { getText } from "../member-http.js";
+import { getResponse, getText } from "../member-http.js";
 
 /** Every part is absent when the address did not give it. */
 export interface EndpointProbe {
@@ -43,6 +44,8 @@ type Parts = Omit<EndpointProbe, "endpoint">;
 
 /** After these, gRPC would only wait for its own time limit. */
 const unreachableCodes = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_AGAIN", "ABORT_ERR"];
+
+const reasonLengthMax = 1000;
 
 /** Never rejects. */
 export async function probeEndpoint(endpoint: string, connected: Connected): Promise<EndpointProbe> {
@@ -72,16 +75,19 @@ export function httpUrlOf(endpoint: string, { tls }: Pick<Connected, "tls">): UR
 async function probeHttp(endpoint: string, connected: Connected): Promise<Parts> {
   const base = httpUrlOf(endpoint, connected);
   if (base === undefined) return {};
-  const get = (path: string): Promise<string | undefined> =>
-    getText(new URL(path, base), { tls: connected.tls, ...connected.timed });
+  const options = { tls: connected.tls, ...connected.timed };
+  const get = (path: string): Promise<string | undefined> => getText(new URL(path, base), options);
   const getJson = <T>(path: string): Promise<T | undefined> =>
     get(path)
       .then((text) => JSON.parse(text ?? "") as T)
       .catch(() => undefined);
   const variables = await get("/debug/vars");
   if (variables === undefined) {
-    const members = await get("/members");
-    if (members === undefined) return {};
+    const { status, text: members } = await getResponse(new URL("/members", base), options);
+    if (status === 503 && members.startsWith(waitingToJoin)) {
+      return { isPeerPort: true, error: members.slice(0, reasonLengthMax).trim() };
+    }
+    if (status !== 200) return {};
     return { isPeerPort: true, members: peerListIn(members), view: await getJson<MemberView>("/members/view") };
   }
   const [metrics, report] = await Promise.all([get("/metrics"), getJson<ClusterReport>("/console/cluster.json")]);

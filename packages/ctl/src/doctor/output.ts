@@ -11,6 +11,7 @@ import {
 } from "@etcd-ts/api/internal";
 import { table } from "@etcd-ts/cli";
 import type { CheckResult } from "./result.js";
+import { isWaiting } from "./waiting.js";
 
 export interface Diagnosis {
   readonly status: "healthy" | "warning" | "critical";
@@ -60,6 +61,7 @@ export function diagnosisJson({ status, state, results }: Diagnosis): string {
 function roleOf(state: ClusterState, member: ReportedMember): string {
   const { kind, view } = member.probe;
   if (kind === "unstarted") return "unstarted";
+  if (isWaiting(member)) return "waiting";
   if (!isUp(state, member)) return "unreachable";
   if (view === undefined) return kind === "failed" ? "unresponsive" : "running";
   if (view.isQuarantined) return "quarantined";

@@ -11,6 +11,7 @@ import {
   type ReportedMember,
   samples,
   viewsIn,
+  waitingToJoin,
 } from "@etcd-ts/api/internal";
 import type { Connected } from "../context.js";
 import { type EndpointProbe, probeEndpoint } from "./endpoint-probe.js";
@@ -111,6 +112,8 @@ function resultFor(
   if (relayedView !== undefined) return { kind: "responded", view: relayedView };
   const urls = [...member.clientUrls, ...member.peerUrls];
   const tried = all.filter(({ endpoint }) => urls.includes(endpoint));
+  const waiting = [...tried, ...relayed].find(({ error }) => error?.startsWith(waitingToJoin))?.error;
+  if (waiting !== undefined) return { kind: "failed", error: waiting };
   // A Go member gives no view at its peer port.
   if (tried.some(({ isPeerPort, view }) => isPeerPort && !view)) return { kind: "responded" };
   const isUnstarted = member.name === "" && member.peerUrls.length > 0;

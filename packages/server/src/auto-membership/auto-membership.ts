@@ -14,6 +14,7 @@ import { hexId } from "../peers/identity.js";
 import { WalError } from "../storage/wal/errors.js";
 import { ClusterSize } from "./cluster-size.js";
 import { readToken, StatusExchange } from "./exchange.js";
+import { withoutNeedlessForce } from "./forced-start.js";
 import { type AdmittedRecord, type FoundedRecord, readRecord, removeRecord, writeRecord } from "./join-record.js";
 import { memberFiles, setAside } from "./member-files.js";
 import { type Founding, idOf, type Status, type StatusRequest } from "./messages.js";
@@ -54,8 +55,10 @@ export class AutoMembership {
 
   private constructor(parts: JoinParts) {
     this.#parts = parts;
-    this.#port = new SharedPeerPort(parts.env.network, (request) =>
-      parts.exchange.serve(request, (parsed) => this.#status(parsed)),
+    this.#port = new SharedPeerPort(
+      parts.env.network,
+      (request) => parts.exchange.serve(request, (parsed) => this.#status(parsed)),
+      () => this.#newcomer?.description ?? "not a member yet",
     );
   }
 
@@ -69,12 +72,13 @@ export class AutoMembership {
     const token = await readToken(env.disk, join.tokenFile);
     const size = await ClusterSize.open(env, join.size);
     metrics.autoMembership.clusterSize = size.value;
-    return new AutoMembership({
+    const parts: JoinParts = {
       ...{ env, config, join, size },
       exchange: new StatusExchange(env, token, Math.max(timeoutMsMin, 2 * config.electionMs)),
       steps: new StepLog(env, metrics.autoMembership.steps),
       intervalMs: Math.min(intervalMsMax, Math.max(intervalMsMin, join.stableMs / 4)),
-    });
+    };
+    return new AutoMembership({ ...parts, config: await withoutNeedlessForce(parts) });
   }
 
   /** Waits as long as the process has no place in a cluster. Rejects as `assemble` does. */

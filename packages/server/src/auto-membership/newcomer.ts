@@ -1,6 +1,7 @@
 /** A process without a usable identity: it waits until it founds a cluster or is admitted to one, however long that takes. */
 
 import { encodeUtf8 } from "@etcd-ts/api";
+import { waitingToJoin } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Random } from "../env.js";
 import { hexId } from "../peers/identity.js";
@@ -62,6 +63,11 @@ export class Newcomer {
       agreed: this.#agreed,
       memberUrl: this.#memberUrls[0],
     };
+  }
+
+  /** For an operator: what this process waits for. */
+  get description(): string {
+    return this.#logged.reason === "" ? waitingToJoin : `${waitingToJoin} (${this.#logged.reason})`;
   }
 
   noteLeader(url: string): void {

@@ -13,10 +13,13 @@ export class SharedPeerPort {
   readonly network: Network;
   readonly #underlying: Network;
   readonly #serveJoin: Handler;
+  readonly #describe: () => string;
   readonly #listeners = new Map<string, Listener>();
   #serveMember: Handler | undefined;
 
-  constructor(underlying: Network, serveJoin: Handler) {
+  /** `describe` gives the body of the responses that are sent while there is no member. */
+  constructor(underlying: Network, serveJoin: Handler, describe: () => string) {
+    this.#describe = describe;
     this.#underlying = underlying;
     this.#serveJoin = serveJoin;
     this.network = {
@@ -50,6 +53,10 @@ export class SharedPeerPort {
     if (request.target === joinPath) this.#serveJoin(request);
     else if (this.#serveMember !== undefined) this.#serveMember(request);
     else
-      request.respond(503, { "content-type": "text/plain; charset=utf-8", connection: "close" }, "not a member yet\n");
+      request.respond(
+        503,
+        { "content-type": "text/plain; charset=utf-8", connection: "close" },
+        `${this.#describe()}\n`,
+      );
   }
 }

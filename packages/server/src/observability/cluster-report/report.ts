@@ -6,7 +6,7 @@
  * `/debug/vars` show to everyone; names and URLs are included only where the member list is open to the caller.
  */
 
-import type { BackupView } from "@etcd-ts/api/internal";
+import { type BackupView, waitingToJoin } from "@etcd-ts/api/internal";
 
 export interface ClusterReport {
   readonly clusterId: string;
@@ -114,7 +114,7 @@ export function redacted(report: ClusterReport): ClusterReport {
 }
 
 function redactedProbe(probe: Probe): Probe {
-  if (probe.kind === "failed") return { ...probe, error: "" };
+  if (probe.kind === "failed") return probe.error === waitingToJoin ? probe : { ...probe, error: "" };
   if (probe.kind !== "responded" || probe.view?.autoMembership === undefined) return probe;
   const { autoMembership } = probe.view;
   const steps = autoMembership.steps.map((step) => ({ ...step, name: "" }));

@@ -1,3 +1,4 @@
+import { waitingToJoin } from "@etcd-ts/api/internal";
 import { expect, test } from "vitest";
 import { redacted, shared } from "./report.js";
 import { probePeer } from "./survey.js";
@@ -25,6 +26,13 @@ test("a redacted report has no names or addresses", () => {
   const members = [{ ...peer, id: "7", name: "secret", probe: { kind: "failed", error: "secret" } as const }];
   const report = redacted({ clusterId: "1", servedBy: "7", isProxied: false, isRedacted: false, members });
   expect(JSON.stringify(report)).not.toMatch(/secret|"down"|"client"/);
+});
+
+test("a peer that waits to join is reported as such, even when redacted, but without its reason", async () => {
+  const probe = await probePeer(network(503, `${waitingToJoin} (secret)`), { ...peer, peerUrls: ["up"] });
+  const members = [{ ...peer, id: "7", probe }];
+  const report = redacted({ clusterId: "1", servedBy: "7", isProxied: false, isRedacted: false, members });
+  expect(report.members[0]?.probe).toEqual({ kind: "failed", error: waitingToJoin });
 });
 
 test("callers share a pending result, and a recent one", async () => {

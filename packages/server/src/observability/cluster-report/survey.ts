@@ -1,5 +1,6 @@
 /** Makes the cluster report on a member, by asking every other member at its peer port. */
 
+import { waitingToJoin } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Network } from "../../env.js";
 import type { Member } from "../../member/member.js";
@@ -41,8 +42,10 @@ export async function probePeer(network: Pick<Network, "post">, { id, name, peer
     const { status, body } = await network.post({ ...request, url: `${url}${memberViewPath}` });
     // Go etcd and earlier releases do not have the path.
     if (status === 404) return { kind: "responded" };
+    const text = new TextDecoder().decode(body);
+    if (status === 503 && text.startsWith(waitingToJoin)) throw new Error(waitingToJoin);
     if (status !== 200) throw new Error(`HTTP status ${status}`);
-    const view = JSON.parse(new TextDecoder().decode(body)) as MemberView;
+    const view = JSON.parse(text) as MemberView;
     if (view.id !== String(id)) throw new Error("another member responds at this address");
     return { kind: "responded", view };
   };
