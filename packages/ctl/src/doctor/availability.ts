@@ -16,10 +16,12 @@ import {
   remedyFor,
   sentence,
   viewsIn,
+  waitingToJoin,
 } from "@etcd-ts/api/internal";
 import { gauge } from "./metric-values.js";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
+import { isWaiting, restoreQuorum } from "./waiting.js";
 
 const checkNames: Partial<Record<Finding["kind"], string>> = {
   noQuorum: "quorum",
@@ -34,11 +36,19 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
 export function checkAvailability(survey: Survey, shared: RemedyContext): readonly CheckResult[] {
   const { state } = survey;
   if (viewsIn(state).length === 0) return [noMember(survey)];
-  const words = { ...diagnosisWords, forceNewCluster: (name: string) => forceNewCluster(name, survey, shared) };
+  const words = {
+    ...diagnosisWords,
+    restoreQuorum: (needed: number) => restoreQuorum(state, needed),
+    forceNewCluster: (name: string) => forceNewCluster(name, survey, shared),
+  };
   const context = { ...shared, words };
   const findings = findingsIn(state, undefined);
   const results = findings.map((finding, index) => {
-    const error = "member" in finding ? finding.member.probe.error : undefined;
+    const member = "member" in finding ? finding.member : undefined;
+    const error = member?.probe.error;
+    if (member !== undefined && isWaiting(member)) {
+      return result("members", "warning", `${nameOf(member)} does not take part: ${error}.`);
+    }
     return result(
       checkNames[finding.kind] ?? "members",
       // Clients can use the other members while one is isolated.
@@ -59,6 +69,11 @@ function noMember({ given, state }: Survey): CheckResult {
     return result("quorum", "critical", message, { text: "Start the others, or give client URLs.", commands: [] });
   }
   const errors = given.map(({ endpoint, error = "it is not a member" }) => `${endpoint}: ${error}`);
+  if (given.some(({ error }) => error?.startsWith(waitingToJoin))) {
+    const text =
+      "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.";
+    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
+  }
   const text =
     "Check that the members are running, and check --endpoints and the certificates. A member that has had no quorum " +
     "since its start accepts connections but does not respond: give its peer URL as --endpoints, with a peer certificate if it needs one.";
@@ -107,11 +122,18 @@ function checkSize({ state }: Survey): readonly CheckResult[] {
   const size = Math.max(...automatic.map(({ clusterSize }) => clusterSize));
   const voters = state.members.filter(({ isLearner }) => !isLearner).length;
   const waiting = automatic.find(({ waitingFor }) => waitingFor)?.waitingFor;
-  const message = `Membership is automatic: ${voters} voting members of the configured ${size}.`;
+  const sizes = state.members.flatMap((member) => {
+    const own = member.probe.view?.autoMembership?.clusterSize;
+    return own === undefined ? [] : [`${nameOf(member)} has ${own}`];
+  });
+  const isAgreed = automatic.every(({ clusterSize }) => clusterSize === size);
+  const message =
+    `Membership is automatic: ${voters} voting ${voters === 1 ? "member" : "members"} of the configured ${size}.` +
+    (isAgreed ? "" : ` The members' sizes differ, and the largest counts: ${sizes.join(", ")}.`);
   return [
     result(
       "size",
-      voters === size ? "ok" : "warning",
+      voters === size && isAgreed ? "ok" : "warning",
       waiting ? `${message} The next step waits: ${waiting}` : message,
     ),
   ];
