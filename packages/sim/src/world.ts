@@ -112,7 +112,8 @@ export class World {
         void settled.then(again);
       };
       const again = (): void => process.nextTick(step);
-      process.nextTick(step);
+      // Pending promise jobs run before the first event too, whether the caller is in a task or in a promise job.
+      void settled.then(again);
     });
   }
 
