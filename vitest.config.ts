@@ -20,6 +20,8 @@ const contracts = [
 ];
 /** The same tests for the npm package `etcd3` and for our client in its place. */
 const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];
+/** Unit tests that replace a module, and so need a process of their own. */
+const mocking = ["packages/client/src/socket-transport.test.ts"];
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
 const resolve = { conditions };
 const ssr = { resolve: { conditions, externalConditions: conditions } };
@@ -35,14 +37,16 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/src/**/*.test.ts"],
-          exclude: ["**/*.slow.test.ts"],
+          exclude: ["**/*.slow.test.ts", ...mocking],
+          // Loading the sources again for each file would take longer than the tests.
+          isolate: false,
           testTimeout: 30_000,
         },
       },
       {
         resolve,
         ssr,
-        test: { name: "slow", include: ["packages/*/src/**/*.slow.test.ts"], testTimeout: 300_000 },
+        test: { name: "slow", include: ["packages/*/src/**/*.slow.test.ts", ...mocking], testTimeout: 300_000 },
       },
       {
         resolve,

@@ -124,9 +124,12 @@ test.each([
 ])("finds %s when it reads and when it scans", (_name, damage) =>
   withLog(async (wal, paths) => {
     await wal.history.scan(2, last, anyBytes);
+    const intact = readFileSync(paths[1]);
     damage(paths[1]);
     await expect(wal.history.read(5)).rejects.toMatchObject({ code: "corrupt", path: paths[1] });
     wal.history.forget();
     await expect(wal.history.scan(2, last, anyBytes)).rejects.toMatchObject({ code: "corrupt" });
+    // Closing the log would report a truncation too.
+    writeFileSync(paths[1], intact);
   }),
 );
