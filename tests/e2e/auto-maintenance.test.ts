@@ -69,6 +69,11 @@ test("members that start together turn authentication on, and defragment one at 
   for (const etcd of members) await expect(connect(etcd).kv.get("a")).rejects.toThrow("user name is empty");
   const { kv, lease } = connect(members[0], { username: "root", password: "secret" });
   for (let i = 0; i < 20; i++) await kv.put("one", value);
+  // Values that are compacted before a member has committed them would leave no free pages there.
+  for (const etcd of members) {
+    await connect(etcd, { username: "root", password: "secret" }).kv.get("other");
+    await etcd.member.commitBackend();
+  }
   await kv.compact(21, { physical: true });
 
   let [running, most] = [0, 0];

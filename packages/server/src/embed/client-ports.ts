@@ -60,6 +60,7 @@ export class ClientPorts {
   readonly #config: MemberConfig;
   readonly #health = new HealthService();
   readonly #server: GrpcServer;
+  #isServing = false;
   readonly #metricsServer: GrpcServer;
   readonly #ports: MemberPorts;
   readonly #tls: TlsSource | undefined;
@@ -99,7 +100,7 @@ export class ClientPorts {
       registerProcess: registerProcessMetrics,
     });
     const parts = {
-      probe: memberProbe(member),
+      probe: memberProbe(member, () => this.#isServing),
       counts: member.metrics,
       metrics: registry,
       gzip: nodeGzip,
@@ -138,6 +139,7 @@ export class ClientPorts {
   }
 
   serve(): void {
+    this.#isServing = true;
     this.#quotas.start();
     for (const port of this.#ports.clients) {
       this.#server.serve(port.port, this.#serviceOf(port));

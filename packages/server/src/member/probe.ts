@@ -19,7 +19,10 @@ function textOf(refusal: Refusal): string {
   return typeof refusal === "string" ? errorSpecs[refusal].message : refusal.message;
 }
 
-export function memberProbe(member: Member): MemberProbe {
+const notServing = "the member does not serve clients yet";
+
+/** The metrics ports open before the client ports, which may wait long, for example for a migration. */
+export function memberProbe(member: Member, isServingClients: () => boolean = () => true): MemberProbe {
   return {
     alarms: () => member.alarms.get(0).map((alarm) => alarmNames[alarm.alarm] ?? "UNKNOWN"),
     isCorrupt: () => member.quarantine.finding !== undefined,
@@ -28,7 +31,10 @@ export function memberProbe(member: Member): MemberProbe {
     serializableRead: () => Promise.resolve(undefined),
     linearizableRead: () =>
       new Promise((resolve) => {
-        member.linearizableRead((refusal) => resolve(refusal === undefined ? undefined : textOf(refusal)));
+        member.linearizableRead((refusal) => {
+          if (refusal !== undefined) return resolve(textOf(refusal));
+          resolve(isServingClients() ? undefined : notServing);
+        });
       }),
     clusterVersion: () => member.membership.clusterVersion(),
     storageVersion: () => readableStorageVersion(member),
