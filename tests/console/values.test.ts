@@ -96,6 +96,16 @@ test("for random text, saving changes nothing, and typing one character changes 
   }
 });
 
+test("a Kubernetes object is shown as YAML, and so is its difference", async () => {
+  await openKey("pod", object);
+  await page.locator(".value-text", { hasText: "kind: Pod" }).waitFor();
+  await desk.other.client.kv.delete("pod");
+  await click("Restore…");
+  await page.locator(".diff", { hasText: "kind: Pod" }).waitFor();
+  await write();
+  expect((await stored("pod"))?.value).toEqual(object);
+});
+
 test("for random bytes, a deleted key and an old revision are restored exactly", async () => {
   for (const [index, value] of [
     Buffer.from([0, 0xff, 1]),

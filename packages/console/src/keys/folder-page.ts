@@ -3,7 +3,7 @@
 import { after, type ByteText } from "../basics/bytes.js";
 import { allKeys, intersect, type KeyRange } from "../basics/ranges.js";
 import type { KeyValue } from "../gateway/api.js";
-import { isKubernetes } from "../values/kubernetes.js";
+import { isKubernetes } from "../values/kubernetes-envelope.js";
 import { previewOf } from "../values/preview.js";
 import { type Ask, type Child, scanFolder } from "./folder-scan.js";
 

@@ -9,7 +9,9 @@ import { useConsole, useWords } from "../context.js";
 import { useMedia } from "../parts/use-media.js";
 import { diffRows } from "./diff-rows.js";
 import { DiffText } from "./diff-text.js";
+import type { KubernetesDecoder } from "./kubernetes-envelope.js";
 import type { DiffLine } from "./text-diff.js";
+import { useKubernetesDecoder } from "./use-kubernetes-decoder.js";
 import { commonEnds, type DiffFormat, diffFormats, diffValues } from "./value-diff.js";
 
 export interface DiffViewProps {
@@ -26,7 +28,8 @@ const pageRows = 500;
 export function DiffView({ before, after, isSplit = false }: DiffViewProps): JSX.Element {
   const words = useWords();
   const [old, now] = [before ?? "", after ?? ""];
-  const formats = useMemo(() => diffFormats(old, now), [old, now]);
+  const decode = useKubernetesDecoder(old, now);
+  const formats = useMemo(() => diffFormats(old, now, decode), [old, now, decode]);
   const [chosen, choose] = useState<DiffFormat>();
   const format = chosen !== undefined && formats.includes(chosen) ? chosen : (formats[0] ?? "bytes");
   if (before === after) return <p class="value-empty">{words.sameText}</p>;
@@ -42,7 +45,7 @@ export function DiffView({ before, after, isSplit = false }: DiffViewProps): JSX
         </fieldset>
         <Summary before={before} after={after} />
       </div>
-      {old !== now && <DiffTable before={old} after={now} format={format} isSplit={isSplit} />}
+      {old !== now && <DiffTable before={old} after={now} format={format} decode={decode} isSplit={isSplit} />}
     </div>
   );
 }
@@ -66,17 +69,18 @@ interface DiffTableProps {
   readonly before: ByteText;
   readonly after: ByteText;
   readonly format: DiffFormat;
+  readonly decode: KubernetesDecoder;
   readonly isSplit: boolean;
 }
 
-function DiffTable({ before, after, format, isSplit }: DiffTableProps): JSX.Element {
+function DiffTable({ before, after, format, decode, isSplit }: DiffTableProps): JSX.Element {
   const words = useWords();
-  const isRoomy = useMedia("(min-width: 1200px)");
+  const isWide = useMedia("(min-width: 1200px)");
   const [isFolded, setFolded] = useState(true);
   const [limit, setLimit] = useState(pageRows);
-  const lines = useMemo(() => diffValues(before, after, format), [before, after, format]);
+  const lines = useMemo(() => diffValues(before, after, format, decode), [before, after, format, decode]);
   const rows = useMemo(() => diffRows(lines, { isFolded }), [lines, isFolded]);
-  const Pair = isSplit && isRoomy && format !== "bytes" ? SplitPair : UnifiedPair;
+  const Pair = isSplit && isWide && format !== "bytes" ? SplitPair : UnifiedPair;
   return (
     <table class="diff">
       <caption class="unseen">{words.difference}</caption>

@@ -5,15 +5,10 @@
  */
 
 import { type ByteText, decodeText } from "../basics/bytes.js";
+import { kubernetesMagic } from "./kubernetes-envelope.js";
 import { messageOfKind, type Schema, type SchemaField, schemaOf } from "./kubernetes-schema.js";
 import { bytesIn, type Field, numberIn, readFields } from "./protobuf.js";
 import { type Tree, yamlOf } from "./yaml-text.js";
-
-const magic = "k8s\0";
-
-export function isKubernetes(value: ByteText): boolean {
-  return value.startsWith(magic);
-}
 
 /** Of kinds that are not in the table: all objects begin with them. */
 const usual: Schema = new Map(
@@ -30,7 +25,7 @@ export function kubernetesText(value: ByteText): string | undefined {
 }
 
 export function kubernetesObject(value: ByteText): ReadonlyMap<string, Tree> | undefined {
-  const envelope = readFields(value.slice(magic.length));
+  const envelope = readFields(value.slice(kubernetesMagic.length));
   const typeMeta = readFields(bytesIn(envelope ?? [], 1));
   const object = readFields(bytesIn(envelope ?? [], 2));
   if (envelope === undefined || typeMeta === undefined || object === undefined) return undefined;

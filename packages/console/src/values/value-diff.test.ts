@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { diffRows } from "./diff-rows.js";
+import { kubernetesText } from "./kubernetes.js";
 import { diffFormats, diffValues } from "./value-diff.js";
 
 const [{ stored }] = JSON.parse(readFileSync(new URL("testdata/kubernetes.json", import.meta.url), "utf8"));
@@ -19,10 +20,13 @@ test.each([
   ["a field that the Kubernetes view hides", object, `${object}\x1a\x01x`, "bytes"],
   ["a newline that is all of the value", "", "\n", "text"],
 ])("every format shows %s", (_, before, after, first) => {
-  const formats = diffFormats(before, after);
+  const formats = diffFormats(before, after, kubernetesText);
   expect(formats[0]).toBe(first);
   for (const format of formats) {
-    for (const lines of [diffValues(before, after, format), diffValues(after, before, format)]) {
+    for (const lines of [
+      diffValues(before, after, format, kubernetesText),
+      diffValues(after, before, format, kubernetesText),
+    ]) {
       const rows = diffRows(lines, { isFolded: true }).slice(0, 6);
       expect(rows.some((row) => row.kind === "pair" && row.old?.text !== row.now?.text)).toBe(true);
     }

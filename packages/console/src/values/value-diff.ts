@@ -3,17 +3,18 @@
 import { type ByteText, decodeText } from "../basics/bytes.js";
 import { hexLine, hexLineBytes } from "./hex.js";
 import { compactJson, formatJson } from "./json-text.js";
-import { kubernetesText } from "./kubernetes.js";
+import type { KubernetesDecoder } from "./kubernetes-envelope.js";
 import { type DiffLine, diffLines } from "./text-diff.js";
 import { kindOf, type ValueKind } from "./value-kind.js";
 
 export type DiffFormat = Exclude<ValueKind, "yaml">;
 
 /** The formats in which two values can be compared, the most readable first. An empty value suits every format. */
-export function diffFormats(before: ByteText, after: ByteText): readonly DiffFormat[] {
+export function diffFormats(before: ByteText, after: ByteText, decode: KubernetesDecoder): readonly DiffFormat[] {
   const values = [before, after].filter((value) => value !== "");
   const kinds = values.map(kindOf);
-  if (kinds.every((kind) => kind === "kubernetes") && kubernetesDiffers(before, after)) return ["kubernetes", "bytes"];
+  if (kinds.every((kind) => kind === "kubernetes") && kubernetesDiffers(before, after, decode))
+    return ["kubernetes", "bytes"];
   if (kinds.some((kind) => kind === "bytes" || kind === "kubernetes")) return ["bytes"];
   // Formatting would hide changes of whitespace, so only JSON that has none is formatted.
   const isCompactJson = kinds.every((kind) => kind === "json") && values.map(textOf).every((t) => compactJson(t) === t);
@@ -21,8 +22,14 @@ export function diffFormats(before: ByteText, after: ByteText): readonly DiffFor
 }
 
 /** `format` is one of `diffFormats(before, after)`. */
-export function diffValues(before: ByteText, after: ByteText, format: DiffFormat): readonly DiffLine[] {
+export function diffValues(
+  before: ByteText,
+  after: ByteText,
+  format: DiffFormat,
+  decode: KubernetesDecoder,
+): readonly DiffLine[] {
   if (format === "bytes") return diffBytes(before, after);
+  const objectText = (value: ByteText): string => (value === "" ? "" : (decode(value) ?? ""));
   const show = { kubernetes: objectText, json: (value: ByteText) => formatJson(textOf(value)), text: textOf }[format];
   const lines = diffLines(show(before), show(after));
   // An empty value has no lines, not one empty line.
@@ -44,13 +51,9 @@ function textOf(value: ByteText): string {
   return decodeText(value) ?? "";
 }
 
-function objectText(value: ByteText): string {
-  return value === "" ? "" : (kubernetesText(value) ?? "");
-}
-
 /** The decoded form leaves out some fields, and a damaged object has none. */
-function kubernetesDiffers(before: ByteText, after: ByteText): boolean {
-  const texts = [before, after].map((value) => (value === "" ? "" : kubernetesText(value)));
+function kubernetesDiffers(before: ByteText, after: ByteText, decode: KubernetesDecoder): boolean {
+  const texts = [before, after].map((value) => (value === "" ? "" : decode(value)));
   return !texts.includes(undefined) && texts[0] !== texts[1];
 }
 

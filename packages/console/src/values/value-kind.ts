@@ -2,7 +2,7 @@
 
 import { type ByteText, decodeText } from "../basics/bytes.js";
 import { isJson } from "./json-text.js";
-import { isKubernetes } from "./kubernetes.js";
+import { isKubernetes } from "./kubernetes-envelope.js";
 
 export type ValueKind = "json" | "yaml" | "text" | "kubernetes" | "bytes";
 

@@ -7,7 +7,8 @@ import { useWords } from "../context.js";
 import { hexDump } from "./hex.js";
 import { jsonText, type Piece, yamlText } from "./highlight.js";
 import { formatJson } from "./json-text.js";
-import { kubernetesText } from "./kubernetes.js";
+import type { KubernetesDecoder } from "./kubernetes-envelope.js";
+import { useKubernetesDecoder } from "./use-kubernetes-decoder.js";
 import { kindOf, type ValueKind } from "./value-kind.js";
 
 /** How a value may be looked at. `text` is as it is stored. */
@@ -27,7 +28,8 @@ export function ValueView({ value }: { readonly value: ByteText }): JSX.Element 
   const [whole, setWhole] = useState<ByteText>();
   const looks = looksOf(kind);
   const look = chosen !== undefined && looks.includes(chosen) ? chosen : kind;
-  const text = useMemo(() => textOf(value, look), [value, look]);
+  const decode = useKubernetesDecoder(value);
+  const text = useMemo(() => textOf(value, look, decode), [value, look, decode]);
   const isCut = text.length > shownMax && whole !== value;
   const pieces = useMemo(() => piecesOf(isCut ? text.slice(0, shownMax) : text, look), [text, look, isCut]);
   return (
@@ -87,9 +89,9 @@ function piecesOf(text: string, look: Look): readonly Piece[] {
   return [{ kind: "plain", text }];
 }
 
-function textOf(value: ByteText, look: Look): string {
+function textOf(value: ByteText, look: Look, decode: KubernetesDecoder): string {
   if (look === "bytes") return hexDump(value.slice(0, dumpedMax));
-  if (look === "kubernetes") return kubernetesText(value) ?? hexDump(value.slice(0, dumpedMax));
+  if (look === "kubernetes") return decode(value) ?? hexDump(value.slice(0, dumpedMax));
   const text = decodeText(value) ?? "";
   return look === "json" ? formatJson(text) : text;
 }

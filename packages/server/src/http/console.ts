@@ -29,6 +29,7 @@ const contentTypes: ReadonlyMap<string, string> = new Map([
   ["index.html", "text/html; charset=utf-8"],
   ["console.js", "text/javascript; charset=utf-8"],
   ["code-editor.js", "text/javascript; charset=utf-8"],
+  ["kubernetes.js", "text/javascript; charset=utf-8"],
   ["readers.js", "text/javascript; charset=utf-8"],
   ["yaml.js", "text/javascript; charset=utf-8"],
   ["console.css", "text/css; charset=utf-8"],

@@ -1,0 +1,3 @@
+/** The decoder of Kubernetes objects, with its table of their fields. */
+
+export { kubernetesText } from "../values/kubernetes.js";
