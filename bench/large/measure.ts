@@ -55,7 +55,8 @@ export async function measureLarge(options: LargeOptions): Promise<readonly Line
         process.exitCode = 1;
       });
     }
-    lines.push(...figures.ours.map((figure, i) => lineOf(figure, figures.peer[i]?.value ?? Number.NaN)));
+    const peerValues = new Map(figures.peer.map(({ name, value }) => [name, value]));
+    lines.push(...figures.ours.map((figure) => lineOf(figure, peerValues.get(figure.name) ?? Number.NaN)));
   }
   return lines;
 }

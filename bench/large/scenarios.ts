@@ -1,10 +1,12 @@
 /** What is done to one server. Ours and the peer go through the same steps with the same flags, one after the other. */
 
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Member, type MemberOptions } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
+import { describeLongest, probeModule, readLoopLog, stallMs, wallMs } from "../../harness/stall/probed-loop.js";
 import { Trio } from "../../harness/trio.js";
 import type { Line } from "../table.js";
 import {
@@ -50,65 +52,86 @@ export async function oneMember(data: Dataset, run: Run): Promise<void> {
   const report = (name: string, figure: Omit<Figure, "name">): void =>
     run.report({ name: `${data.name}: ${name}`, ...figure });
   const member = await Member.start(run.server);
+  const wal = join(member.dataDirectory, "member", "wal");
+  const peak = { walBytes: 0, memoryBytes: 0 };
+  const sampler = setInterval(() => {
+    peak.walBytes = Math.max(peak.walBytes, diskBytes(wal));
+    peak.memoryBytes = Math.max(peak.memoryBytes, anonymousBytes(member));
+  }, 200);
   try {
-    const wal = join(member.dataDirectory, "member", "wal");
-    let walBytes = 0;
-    const sampler = setInterval(() => {
-      walBytes = Math.max(walBytes, diskBytes(wal));
-    }, 200);
-    const filled = await fill(member.endpoint, data, count, run)
-      .then((driven) => delay(settleMs, driven))
-      .finally(() => clearInterval(sampler));
+    const filled = await fill(member.endpoint, data, count, run);
+    await delay(settleMs);
     report("time to fill", { unit: "s", value: filled.ms / 1000 });
     report("failed transactions while filling", { unit: "", value: failures(filled), valueMax: 0 });
     if (run.wants("size")) {
       const value = (diskBytes(member.dataDirectory) - diskBytes(wal)) / 1e6;
       report("data directory without the WAL", { unit: "MB", value, ratioMax: data === pods ? 0.35 : 0.6 });
-      report("largest WAL while filling", { unit: "MB", value: walBytes / 1e6, valueMax: 1000 });
+      report("largest WAL while filling", { unit: "MB", value: peak.walBytes / 1e6, valueMax: 1000 });
     }
     if (run.wants("load")) {
       const loaded = await load(member.endpoint, data, count, (updates) => updates < run.loadSeconds * 1000);
       report("update p99 under load", { unit: "ms", value: loaded.p99Ms });
       report("failed calls under load", { unit: "", value: failures(loaded), valueMax: 0 });
     }
+    clearInterval(sampler);
     if (run.wants("memory")) {
-      report("memory without mapped files", { unit: "MB", value: anonymousBytes(member) / 1e6, valueMax: 2000 });
+      report("most memory without mapped files", { unit: "MB", value: peak.memoryBytes / 1e6, valueMax: 2000 });
     }
     if (run.wants("restart")) {
       await member.stop({ force: true });
       report("restart after kill -9", { unit: "ms", value: await member.boot(), ratioMax: 0.1 });
     }
     if (run.wants("compaction")) {
-      // The history of the steps before must not count.
-      await compact(member.endpoint);
+      report("physical compaction of all history", { unit: "ms", value: await compact(member.endpoint) });
       await load(member.endpoint, data, count, (updates) => updates < 3000);
-      report("physical compaction of 3,000 revisions", {
-        unit: "ms",
-        value: await compact(member.endpoint),
-        ratioMax: 0.1,
-      });
+      const value = await compact(member.endpoint);
+      report("physical compaction of 3,000 revisions", { unit: "ms", value, ratioMax: 0.1 });
     }
   } finally {
+    clearInterval(sampler);
     await member.close();
   }
 }
 
-/** One key for each 200 bytes of the size: 50 million at 10 GB. */
+/** One key for each 200 bytes of the size: 50 million at 10 GB. Only a server that runs on Node reports its stalls. */
 export async function manyKeys(run: Run): Promise<void> {
   const count = Math.ceil(run.bytes / 200);
-  const member = await Member.start(run.server);
+  const report = (name: string, figure: Omit<Figure, "name">): void =>
+    run.report({ name: `${count.toLocaleString("en-US")} keys of 45 bytes: ${name}`, ...figure });
+  const loopFile = join(run.server.directory ?? tmpdir(), `loop-${process.pid}.json`);
+  const reportStall = async (name: string, work: () => Promise<unknown>): Promise<void> => {
+    const from = wallMs();
+    await work();
+    const log = await readLoopLog(loopFile, { from, to: wallMs() });
+    const longest = log.ticks.at(-1);
+    if (longest === undefined) return;
+    console.error(`  longest stalls: ${describeLongest(log)}`);
+    report(`longest event-loop stall ${name}`, { unit: "ms", value: stallMs(longest), valueMax: 50 });
+  };
+  const environment = { NODE_OPTIONS: `--import=${probeModule(loopFile)}` };
+  const member = await Member.start({ ...run.server, environment });
   try {
     const emptyBytes = anonymousBytes(member);
-    failures(await fill(member.endpoint, smallKeys, count));
-    const name = `${count.toLocaleString("en-US")} keys of 45 bytes`;
     const perKey = (): number => (anonymousBytes(member) - emptyBytes) / count;
-    run.report({ name: `${name}: memory per key after writing`, unit: "B", value: perKey() });
+    await reportStall("while filling", async () => {
+      const filled = await fill(member.endpoint, smallKeys, count);
+      report("time to fill", { unit: "s", value: filled.ms / 1000 });
+      report("failed transactions while filling", { unit: "", value: failures(filled), valueMax: 0 });
+    });
+    report("memory per key after writing", { unit: "B", value: perKey() });
     await delay(settleMs);
     await member.stop({ force: true });
-    run.report({ name: `${name}: restart after kill -9`, unit: "ms", value: await member.boot() });
-    run.report({ name: `${name}: memory per key after the restart`, unit: "B", value: perKey(), valueMax: 80 });
+    report("restart after kill -9", { unit: "ms", value: await member.boot() });
+    report("memory per key after the restart", { unit: "B", value: perKey(), valueMax: 80 });
+    await reportStall("under load and in a compaction", async () => {
+      const loaded = await load(member.endpoint, smallKeys, count, (updates) => updates < run.loadSeconds * 1000);
+      report("update p99 under load", { unit: "ms", value: loaded.p99Ms });
+      report("failed calls under load", { unit: "", value: failures(loaded), valueMax: 0 });
+      report("physical compaction of all history", { unit: "ms", value: await compact(member.endpoint) });
+    });
   } finally {
     await member.close();
+    rmSync(loopFile, { force: true });
   }
 }
 

@@ -8,28 +8,31 @@
  * it waited for a core is shown, and not held against it.
  */
 
-import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Member } from "../../harness/member.js";
 import { option } from "../../harness/options.js";
 import { Side } from "../../harness/side.js";
-import type { LoopLog, LoopTick } from "../../harness/stall/loop-probe.js";
+import type { LoopLog } from "../../harness/stall/loop-probe.js";
+import {
+  describeLongest,
+  type Interval,
+  probeModule,
+  readLoopLog,
+  stallMs,
+  wallMs,
+} from "../../harness/stall/probed-loop.js";
 import { type StallWork, stallWorks } from "../../harness/stall/stall-work.js";
 
 /** A request may take 25 s, so that a busy machine does not end the run. */
 const patience = ["--heartbeat-interval", "1000", "--election-timeout", "10000"];
 const limits = ["--quota-backend-bytes", String(16 * 2 ** 30), "--max-txn-ops", "10000"];
-/** The probe writes once a second. */
-const probeMs = 1500;
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
 
-interface Phase {
+interface Phase extends Interval {
   readonly name: string;
-  /** Milliseconds since the epoch. */
-  readonly from: number;
-  readonly to: number;
 }
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
@@ -39,10 +42,9 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
   const directory = join(root, "build", "soak-data");
   mkdirSync(directory, { recursive: true });
   const log = join(directory, `loop-${process.pid}.json`);
-  const probe = new URL(`../../harness/stall/loop-probe.js?file=${encodeURIComponent(log)}`, import.meta.url);
   const member = await Member.start({
     name: "stall",
-    command: [process.execPath, "--import", probe.href, join(root, "bin/etcd")],
+    command: [process.execPath, "--import", probeModule(log), join(root, "bin/etcd")],
     flags: [...limits, "--max-request-bytes", String(16 * 2 ** 20), ...patience],
     directory,
   });
@@ -53,10 +55,7 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
     for (const work of stallWorks) {
       if (!(only?.some((text) => work.name.includes(text)) ?? true)) continue;
       const isHeld = await perform(work, side, keys).then(
-        async (phase) => {
-          await new Promise((resolve) => setTimeout(resolve, probeMs));
-          return report(phase, readLog(log), limitMs);
-        },
+        async (phase) => report(phase, await readLoopLog(log, phase), limitMs),
         (error: unknown) => {
           console.log(`FAILED ${work.name}: ${String(error)}`);
           return false;
@@ -71,44 +70,23 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
   }
 }
 
-function readLog(path: string): LoopLog {
-  const lines = readFileSync(path, "utf8").trimEnd().split("\n");
-  const logs = lines.map((line) => JSON.parse(line) as LoopLog);
-  return { ticks: logs.flatMap(({ ticks }) => ticks), pauses: logs.flatMap(({ pauses }) => pauses) };
-}
-
 async function perform(work: StallWork, side: Side, keys: number): Promise<Phase> {
   await work.prepare?.(side, keys);
-  const from = performance.timeOrigin + performance.now();
+  const from = wallMs();
   await work.run(side, keys);
-  return { name: work.name, from, to: performance.timeOrigin + performance.now() };
+  return { name: work.name, from, to: wallMs() };
 }
-
-/** How late the loop was, less the time it waited for a core. */
-const ownMs = (tick: LoopTick): number => tick.late - Math.min(tick.late, tick.waiting);
 
 /** Whether no tick was as late as the limit. */
 function report({ name, from, to }: Phase, log: LoopLog, limitMs: number): boolean {
-  const ticks = log.ticks.filter(({ at, late }) => at >= from && at - late <= to).sort((a, b) => ownMs(a) - ownMs(b));
-  const own = (part: number): string => {
+  const { ticks } = log;
+  const quantile = (part: number): string => {
     const tick = ticks[Math.min(ticks.length - 1, Math.floor(ticks.length * part))];
-    return (tick === undefined ? 0 : ownMs(tick)).toFixed(1);
+    return (tick === undefined ? 0 : stallMs(tick)).toFixed(1);
   };
-  const longest = ticks
-    .slice(-4)
-    .reverse()
-    .map((tick) => describe(tick, log));
-  const isHeld = ticks.length > 0 && ticks.every((tick) => ownMs(tick) < limitMs);
+  const isHeld = ticks.length > 0 && ticks.every((tick) => stallMs(tick) < limitMs);
   console.log(
-    `${isHeld ? "ok  " : "LATE"} ${name}, ${((to - from) / 1000).toFixed(1)} s: p99 ${own(0.99)}, p99.9 ${own(0.999)}, longest ${longest.join(", ")}`,
+    `${isHeld ? "ok  " : "LATE"} ${name}, ${((to - from) / 1000).toFixed(1)} s: p99 ${quantile(0.99)}, p99.9 ${quantile(0.999)}, longest ${describeLongest(log)}`,
   );
   return isHeld;
-}
-
-function describe(tick: LoopTick, { pauses }: LoopLog): string {
-  const { at, late, onCore, waiting } = tick;
-  const collecting = pauses
-    .filter((pause) => pause.at < at && pause.at + pause.took > at - late)
-    .reduce((sum, pause) => sum + pause.took, 0);
-  return `${late.toFixed(0)}=${onCore.toFixed(0)}+${waiting.toFixed(0)} (${collecting.toFixed(0)})`;
 }
