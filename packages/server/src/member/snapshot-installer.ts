@@ -48,6 +48,7 @@ export interface SnapshotInstallerPorts {
 
 export class SnapshotInstaller {
   readonly #ports: SnapshotInstallerPorts;
+  readonly #listeners = new Set<() => void>();
   /** Snapshots that other members are sending. */
   #receiving = 0;
   #installing = false;
@@ -61,6 +62,12 @@ export class SnapshotInstaller {
 
   stop(): void {
     this.#stopped = true;
+  }
+
+  /** Calls `listener` whenever a snapshot of the leader has replaced the state. Returns a function that unsubscribes. */
+  onInstalled(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   /** Whether the database is going to be replaced as a whole. */
@@ -157,6 +164,7 @@ export class SnapshotInstaller {
     if (live === undefined) return;
     applier.jumpTo(index, term, confState);
     const previous = this.#ports.installed(live, index);
+    for (const listener of this.#listeners) listener();
     await previous.backend.close();
     await (keep ?? removePrevious)();
     this.#installing = false;
