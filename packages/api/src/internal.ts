@@ -2,6 +2,7 @@
 
 export {
   type Alarm,
+  type AutoMembershipView,
   alarmsIn,
   type BackupView,
   type ClusterMember,
@@ -9,8 +10,12 @@ export {
   type ClusterState,
   type Figures,
   type LastHour,
+  type MembershipStep,
+  type MembershipStepKind,
   type MemberView,
   nameOf,
+  type Probe,
+  type RepairState,
   type ReportedMember,
   viewsIn,
 } from "./diagnosis/cluster-state.js";

@@ -44,10 +44,6 @@ export { answeringGet, type HttpResponse, plainError } from "./http/response.js"
 export { createRouter } from "./http/router.js";
 export type { Member } from "./member/member.js";
 export {
-  type ClusterReport,
-  type ListedMember,
-  type MemberView,
-  type Probe,
   probeTimeoutMs,
   redacted,
   shared,

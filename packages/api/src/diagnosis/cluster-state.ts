@@ -1,14 +1,13 @@
 /**
- * What is known of the cluster. It comes from `cluster.json` and `last-hour.json`, neither of which needs a quorum; see
- * `packages/server/src/observability/cluster-report/report.ts` and `metrics/last-hour.ts`. Ids are decimal digits.
+ * What is known of the cluster: the formats of `/console/cluster.json` and `last-hour.json`, neither of which needs a
+ * quorum. All ids are decimal digits, and "0" means none.
  */
 
 import { formatId } from "./format.js";
 
 export interface ClusterMember {
-  /** Decimal digits. */
   readonly id: string;
-  /** Empty until it has started. */
+  /** Empty until the member has started for the first time. */
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -20,25 +19,29 @@ export interface Alarm {
   readonly kind: "NOSPACE" | "CORRUPT";
 }
 
-/** A member's own view of itself and of the cluster. "0" means no member. */
+/** A member's own view of itself and of the cluster. */
 export interface MemberView {
   readonly id: string;
   readonly version: string;
   readonly term: number;
   readonly vote: string;
   readonly leader: string;
+  /** The most recent leader that it is known to have had, and that leader's term. */
   readonly lastLeader: string;
   readonly lastLeaderTerm: number;
   readonly committedIndex: number;
   readonly appliedIndex: number;
+  /** It has found its data to be damaged. That raises no alarm while other members are healthy. */
   readonly isQuarantined: boolean;
-  readonly repair?: "waiting" | "copying" | "unsupported" | "no-healthy-peer" | undefined;
+  /** Absent unless it is trying to replace its damaged database. */
+  readonly repair?: RepairState | undefined;
+  /** Absent unless it takes backups. */
+  readonly backup?: BackupView | undefined;
+  /** The peers with which it has a working connection. */
   readonly connected: readonly string[];
   readonly alarms: readonly Alarm[];
-  /** Absent unless the member takes backups. */
-  readonly backup?: BackupView | undefined;
-  /** Absent without `--join`. */
-  readonly autoMembership?: AutoMembership | undefined;
+  /** Absent unless it runs with `--join`. */
+  readonly autoMembership?: AutoMembershipView | undefined;
 }
 
 /** All figures count from the member's start. */
@@ -56,33 +59,64 @@ export interface BackupView {
   readonly bytes: number;
 }
 
-export interface AutoMembership {
+export interface AutoMembershipView {
+  /** The number of voters that this member is configured for. */
   readonly clusterSize: number;
-  /** On the leader: why the next step is held back. */
+  /** On the leader: why the next step is held back, as a sentence that names nobody. */
   readonly waitingFor?: string | undefined;
-  /** The last steps that this member took, oldest first. `time` is Unix time in milliseconds. */
-  readonly steps: readonly {
-    readonly time: number;
-    readonly step: string;
-    readonly memberId: string;
-    readonly name: string;
-  }[];
+  /** The latest steps that this member has taken since it started, oldest first. */
+  readonly steps: readonly MembershipStep[];
 }
 
+export type MembershipStepKind =
+  | "found"
+  | "join"
+  | "set-aside"
+  | "add-learner"
+  | "promote"
+  | "remove-replaced"
+  | "remove-dead"
+  | "remove-surplus"
+  | "remove-learner";
+
+export interface MembershipStep {
+  /** Milliseconds since the Unix epoch. */
+  readonly time: number;
+  /** A `MembershipStepKind`, or a step of a later release. */
+  readonly step: string;
+  /** The member that the step concerns. */
+  readonly memberId: string;
+  /** Empty when it is unknown or redacted. */
+  readonly name: string;
+}
+
+/**
+ * `waiting`: no peer has sent a copy yet. `unsupported`: the healthy peers are Go etcd or an earlier release. That and
+ * `no-healthy-peer` need an operator.
+ */
+export type RepairState = "waiting" | "copying" | "unsupported" | "no-healthy-peer";
+
+/** The result of a request to the member itself. */
+export type Probe =
+  /** A Go member responds at its peer port, but gives no view. */
+  | { readonly kind: "responded"; readonly view?: MemberView | undefined; readonly error?: undefined }
+  | { readonly kind: "failed"; readonly view?: undefined; readonly error: string }
+  /** It has never started, or `etcd console` does not know its address. */
+  | { readonly kind: "unstarted" | "skipped"; readonly view?: undefined; readonly error?: undefined };
+
 export interface ReportedMember extends ClusterMember {
-  readonly probe: {
-    readonly kind: "responded" | "failed" | "unstarted" | "skipped";
-    readonly view?: MemberView | undefined;
-    readonly error?: string;
-  };
-  /** The last view that this page received from the member, which may have stopped responding since. */
+  readonly probe: Probe;
+  /** Added by the console: the last view that it received from the member, which may have stopped responding. */
   readonly lastView?: MemberView | undefined;
 }
 
 export interface ClusterReport {
   readonly clusterId: string;
+  /** The member that handles the page's requests. */
   readonly servedBy: string;
+  /** The report comes from `etcd console`, not from a member. */
   readonly isProxied: boolean;
+  /** Names, URLs and error messages have been left out. */
   readonly isRedacted: boolean;
   readonly members: readonly ReportedMember[];
 }

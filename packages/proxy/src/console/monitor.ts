@@ -4,14 +4,8 @@
  * requests nor the user's token.
  */
 
-import {
-  type ClusterReport,
-  type ListedMember,
-  type MemberView,
-  type Probe,
-  redacted,
-  shared,
-} from "@etcd-ts/server/internal";
+import type { ClusterMember, ClusterReport, MemberView, Probe } from "@etcd-ts/api/internal";
+import { redacted, shared } from "@etcd-ts/server/internal";
 import { fetchText } from "./fetch-text.js";
 import type { MemberRequest } from "./member-request.js";
 import { type EndpointProbe, probeEndpoint } from "./probe.js";
@@ -51,7 +45,7 @@ export class ClusterMonitor {
   readonly #endpointIds = new Map<string, string>();
   readonly #endpointErrors = new Map<string, string | undefined>();
   /** The last member list that could be read; undefined before the first. */
-  #members: readonly ListedMember[] | undefined;
+  #members: readonly ClusterMember[] | undefined;
   #clusterId = "0";
   /** Go members do not say who led before they lost their leader. */
   #lastLeader = { lastLeader: "0", lastLeaderTerm: 0 };
@@ -141,7 +135,7 @@ export class ClusterMonitor {
   }
 
   /** Without a member list, the members are those that the endpoints know of. */
-  #membersIn(probes: ReadonlyMap<string, EndpointProbe>): readonly ListedMember[] {
+  #membersIn(probes: ReadonlyMap<string, EndpointProbe>): readonly ClusterMember[] {
     const all = [...probes.values()];
     const ids = [
       ...this.#endpointIds.values(),
@@ -153,7 +147,7 @@ export class ClusterMonitor {
     }));
   }
 
-  #probeOf(member: ListedMember, probes: ReadonlyMap<string, EndpointProbe>): Probe {
+  #probeOf(member: ClusterMember, probes: ReadonlyMap<string, EndpointProbe>): Probe {
     // Its own URLs come first: behind a load balancer, the two requests of a probe may reach different members.
     const view = [...originsOf(member), ...probes.keys()]
       .map((origin) => viewOf(probes.get(origin)))
@@ -180,6 +174,6 @@ function rankOf(result: EndpointProbe | undefined): number {
   return view.leader === "0" ? 2 : view.leader === view.id ? 4 : 3;
 }
 
-function originsOf({ clientUrls }: ListedMember): readonly string[] {
+function originsOf({ clientUrls }: ClusterMember): readonly string[] {
   return clientUrls.filter((url) => /^https?:\/\//.test(url) && URL.canParse(url)).map((url) => new URL(url).origin);
 }

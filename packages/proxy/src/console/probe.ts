@@ -1,7 +1,6 @@
 /** Reads a member's view of the cluster from `/debug/vars` and `/metrics`, which need neither a token nor a quorum. */
 
-import { knownPeersIn, samples, viewIn } from "@etcd-ts/api/internal";
-import type { Probe } from "@etcd-ts/server/internal";
+import { knownPeersIn, type Probe, samples, viewIn } from "@etcd-ts/api/internal";
 import { fetchText } from "./fetch-text.js";
 import type { MemberRequest } from "./member-request.js";
 

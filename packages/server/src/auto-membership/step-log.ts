@@ -1,7 +1,7 @@
 /** Logs and counts the automatic steps of this member, and keeps the latest for the cluster report. */
 
+import type { MembershipStep, MembershipStepKind } from "@etcd-ts/api/internal";
 import type { Env, LogFields } from "../env.js";
-import type { MembershipStep, MembershipStepKind } from "../observability/cluster-report/report.js";
 import type { LabelledNumbers } from "../observability/metrics/labelled.js";
 import { hexId } from "../peers/identity.js";
 

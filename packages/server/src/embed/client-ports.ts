@@ -1,6 +1,7 @@
 /** What clients, and who scrapes metrics, connect to: the member's services over gRPC and HTTP, and its listeners. */
 
 import { limits as apiLimits } from "@etcd-ts/api";
+import type { ClusterReport } from "@etcd-ts/api/internal";
 import { GrpcServer, type PortService, type ServiceTable, type TlsSource } from "@etcd-ts/grpc";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -13,7 +14,6 @@ import { scheduled } from "../http/scheduled.js";
 import { withWebSockets } from "../http/websocket.js";
 import type { Member } from "../member/member.js";
 import { memberProbe } from "../member/probe.js";
-import type { ClusterReport } from "../observability/cluster-report/report.js";
 import { clusterSurvey } from "../observability/cluster-report/survey.js";
 import { MetricsRegistry } from "../observability/metrics/registry.js";
 import { revisionTimes } from "../observability/revision-times.js";

@@ -7,6 +7,7 @@
 
 import { bytesFromLatin1, decodeUtf8, type InternalField, limits, type Reason } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import type { AutoMembershipView } from "@etcd-ts/api/internal";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { ConfChange, Message, Status } from "@etcd-ts/raft";
 import {
@@ -36,7 +37,6 @@ import { defragment } from "../maintenance/defragment.js";
 import type { LeaseLoop } from "../maintenance/lease-loop.js";
 import { memoryPlan } from "../maintenance/memory-plan.js";
 import { MemoryQuota } from "../maintenance/memory-quota.js";
-import type { AutoMembershipView } from "../observability/cluster-report/report.js";
 import { LastHour } from "../observability/metrics/last-hour.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { mirrorState } from "../observability/metrics/mirror-state.js";

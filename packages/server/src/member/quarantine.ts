@@ -10,10 +10,10 @@
  */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import type { RepairState } from "@etcd-ts/api/internal";
 import type { Status } from "@etcd-ts/raft";
 import type { AlarmStore, Membership } from "@etcd-ts/store";
 import type { Clock, Logger, Timer } from "../env.js";
-import type { RepairState } from "../observability/cluster-report/report.js";
 import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 
 export interface QuarantinePorts {

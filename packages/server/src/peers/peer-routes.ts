@@ -6,6 +6,7 @@
 
 import { bytesFromLatin1, decodeUtf8, errorSpecs, lease, messageBytes } from "@etcd-ts/api";
 import { decodeLeaseKeepAliveRequest } from "@etcd-ts/api/etcdserverpb";
+import type { MemberView } from "@etcd-ts/api/internal";
 import {
   decodeLeaseInternalRequest,
   encodeLeaseInternalResponse,
@@ -15,7 +16,6 @@ import { memberToJson, stringifyExact } from "@etcd-ts/store";
 import type { ServedRequest } from "../env.js";
 import type { Member } from "../member/member.js";
 import { memberViewPath, trackMemberView } from "../observability/cluster-report/member-view.js";
-import type { MemberView } from "../observability/cluster-report/report.js";
 import type { Refusal } from "../refusal.js";
 import { readBody } from "./body.js";
 import { hexId } from "./identity.js";

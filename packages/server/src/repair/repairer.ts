@@ -7,9 +7,9 @@
  * just restarted: a database that the log reaches, and entries that apply skips up to the database's index.
  */
 
+import type { RepairState } from "@etcd-ts/api/internal";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
-import type { RepairState } from "../observability/cluster-report/report.js";
 import { counted } from "../peers/body.js";
 import { hexId } from "../peers/identity.js";
 import type { CopyFetcher, CopyPosition, Fetched } from "./copy-fetcher.js";

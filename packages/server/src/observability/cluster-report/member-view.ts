@@ -1,10 +1,9 @@
 /** This member's part of the cluster report. Other members fetch it from the peer port. */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
-import type { BackupView } from "@etcd-ts/api/internal";
+import type { BackupView, MemberView } from "@etcd-ts/api/internal";
 import type { Member } from "../../member/member.js";
 import { serverVersion } from "../../version.js";
-import type { MemberView } from "./report.js";
 
 export const memberViewPath = "/members/view";
 

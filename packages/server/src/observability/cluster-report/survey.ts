@@ -1,11 +1,11 @@
 /** Makes the cluster report on a member, by asking every other member at its peer port. */
 
-import { waitingToJoin } from "@etcd-ts/api/internal";
+import { type ClusterReport, type MemberView, type Probe, waitingToJoin } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Network } from "../../env.js";
 import type { Member } from "../../member/member.js";
 import { memberViewPath, trackMemberView } from "./member-view.js";
-import { type ClusterReport, type MemberView, type Probe, probeTimeoutMs, redacted, shared } from "./report.js";
+import { probeTimeoutMs, redacted, shared } from "./report.js";
 
 const sharedMs = 500;
 const responseBytesMax = 64 * 1024;
