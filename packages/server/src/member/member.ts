@@ -1,11 +1,11 @@
 /**
- * A running member, as its services and its peers use it. It owns the live database, consensus and the background work.
- * `wiring.ts` builds the modules that need none of its changing state.
+ * A running member, as its services and its peers use it. It owns consensus, the background work and the live
+ * database (`member-database.ts`). `wiring.ts` builds the modules that need none of its changing state.
  *
  * Source: etcd server/etcdserver/server.go, v3_server.go.
  */
 
-import { bytesFromLatin1, decodeUtf8, type InternalField, limits, type Reason } from "@etcd-ts/api";
+import { type InternalField, limits, type Reason } from "@etcd-ts/api";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { AutoMembershipView } from "@etcd-ts/api/internal";
 import type { ServerCall } from "@etcd-ts/grpc";
@@ -33,7 +33,6 @@ import type { RequestIds } from "../consensus/request-ids.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
 import type { AutoCompactor } from "../maintenance/auto-compactor.js";
 import { BackgroundWork } from "../maintenance/background-work.js";
-import { defragment } from "../maintenance/defragment.js";
 import type { LeaseLoop } from "../maintenance/lease-loop.js";
 import { memoryPlan } from "../maintenance/memory-plan.js";
 import { MemoryQuota } from "../maintenance/memory-quota.js";
@@ -50,31 +49,23 @@ import { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices } from "../scheduler/slices.js";
 import { WriteQueue } from "../scheduler/write-queue.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
-import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
-import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
-import { ImageMaker } from "../storage/snapshot/image-maker.js";
+import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
+import type { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import type { StateJournal } from "../storage/state-journal.js";
 import { ExpiryClock } from "./expiry-clock.js";
 import { FlushQueue } from "./flush-queue.js";
 import type { Leases } from "./leases.js";
+import { MemberDatabase } from "./member-database.js";
 import { MemberHeaders } from "./member-headers.js";
 import type { Live, MemberParts, MemberSettings, Promoted, Promotion } from "./member-parts.js";
 import { logMembership } from "./membership-log.js";
 import { OwnRequests } from "./own-requests.js";
 import { Quarantine } from "./quarantine.js";
 import { Requests } from "./requests.js";
-import { SnapshotInstaller } from "./snapshot-installer.js";
-import {
-  makeAuthentication,
-  makeAutoCompactor,
-  makeJournal,
-  makeLeaseLoop,
-  makeLeases,
-  makeSlowRequests,
-} from "./wiring.js";
+import type { SnapshotInstaller } from "./snapshot-installer.js";
+import { makeAuthentication, makeAutoCompactor, makeLeaseLoop, makeLeases, makeSlowRequests } from "./wiring.js";
 
-const snapshotComes: Refusal = { code: 14, message: "etcdserver: a snapshot of the leader replaces the database" };
 /** Source: etcd server.go HealthInterval. */
 const healthIntervalMs = 5000;
 
@@ -118,18 +109,15 @@ export class Member {
   /** How long the entry applied last took. */
   #applyMs = 0;
   readonly #parts: MemberParts;
-  #live: Live;
+  readonly #database: MemberDatabase;
   readonly #consensus: Consensus;
   readonly slow: SlowRequests;
   readonly #ownRequests: OwnRequests;
   readonly #background: BackgroundWork;
   readonly #leaseLoop: LeaseLoop;
   readonly #expiryClock: ExpiryClock;
-  readonly #installer: SnapshotInstaller;
   readonly #autoCompactor: AutoCompactor | undefined;
-  readonly #checkpointer: Checkpointer | undefined;
   readonly #memoryQuota: MemoryQuota | undefined;
-  readonly #whenReplaced: (() => void)[] = [];
   #stopped = false;
 
   constructor(parts: MemberParts) {
@@ -152,7 +140,6 @@ export class Member {
       refresh: () => this.refreshMetrics(),
       tickMs: parts.settings.heartbeatMs,
     });
-    this.#live = parts.live;
     this.mvcc = parts.mvcc;
     this.lessor = parts.lessor;
     this.alarms = parts.alarms;
@@ -174,6 +161,13 @@ export class Member {
     this.slow = makeSlowRequests(parts, (index) => this.#consensus.stagesOf(index));
     this.#consensus = new Consensus(parts, this.#consensusPorts());
     this.ids = this.#consensus.ids;
+    this.#database = new MemberDatabase(parts, {
+      consensus: this.#consensus,
+      quarantine: this.quarantine,
+      replaced: () => this.#stateReplaced(),
+    });
+    this.images = this.#database.images;
+    this.journal = this.#database.journal;
     const propose: Member["propose"] = (field, request, done) => this.propose(field, request, done);
     this.#ownRequests = new OwnRequests(parts.memberId, propose);
     this.#expiryClock = new ExpiryClock(parts.clock, parts.settings.heartbeatMs);
@@ -187,15 +181,9 @@ export class Member {
     this.authentication = makeAuthentication(wiring, propose);
     this.requests = this.#makeRequests();
     this.leases = makeLeases(wiring);
-    this.images = this.#makeImages();
-    this.journal = makeJournal(parts);
-    parts.live.backend.observer = this.journal;
     this.#leaseLoop = makeLeaseLoop(wiring, (id, revision) => this.onLeaseExpired?.(id, revision));
-    this.#installer = this.#makeInstaller();
     this.#autoCompactor = makeAutoCompactor(wiring);
-    this.#checkpointer = this.#makeCheckpointer();
     this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
-    this.#consensus.applier.onFailure = (error) => isDamage(error) && this.halt(error);
   }
 
   // What earlier releases offered.
@@ -258,14 +246,10 @@ export class Member {
     this.#autoCompactor?.stop();
     this.#consensus.stop();
     this.#writes.stop();
-    this.#installer.stop();
     this.#background.stop();
     this.#parts.transport?.stop();
     this.mvcc.close();
-    this.images.abort();
-    await this.#parts.received.stop();
-    await this.#parts.defragmentation.stop();
-    await this.#checkpointer?.stop();
+    await this.#database.stop();
     await this.#parts.wal.close();
     await this.backend.close();
   }
@@ -278,27 +262,24 @@ export class Member {
 
   /** An entry or a commit has met damage: apply waits for a repair. False for the only voter, which cannot go on. */
   halt(error: DatabaseDamagedError): boolean {
-    if (this.quarantine.isOnlyVoter) return false;
-    this.#consensus.applier.halt();
-    this.quarantine.halted(error);
-    return true;
+    return this.#database.halt(error);
   }
 
   // What this member knows.
 
   /** Replaces the database. */
   get installer(): SnapshotInstaller {
-    return this.#installer;
+    return this.#database.installer;
   }
 
   /** The live database; a received snapshot replaces it. */
   get backend(): BufferedBackend {
-    return this.#live.backend;
+    return this.#database.backend;
   }
 
   /** The committed rows below the backend. */
   get database(): Pick<Live["database"], "scan" | "scrub" | "digest" | "format" | "diskFreeBytes" | "isInPlace"> {
-    return this.#live.database;
+    return this.#database.database;
   }
 
   /** 0n while none is known. */
@@ -348,14 +329,7 @@ export class Member {
 
   /** As stored in the database; empty until the cluster version is known, and when the row is damaged. */
   get storageVersion(): string {
-    try {
-      const stored = this.backend.get("meta", storageVersionKey);
-      return stored === undefined ? "" : (decodeUtf8(stored, 0, stored.length) ?? "");
-    } catch (error) {
-      // The read has quarantined the member, which must go on reporting its status.
-      if (isDamage(error)) return "";
-      throw error;
-    }
+    return this.#database.storageVersion;
   }
 
   /** Fields of a ResponseHeader; revision 0 is left out. */
@@ -365,7 +339,7 @@ export class Member {
 
   /** Reads of the whole database that are under way. */
   get openReads(): number {
-    return this.#live.database.openReads;
+    return this.#database.database.openReads;
   }
 
   /** Proposals that wait for their result. */
@@ -481,17 +455,12 @@ export class Member {
 
   /** Writes a row of `meta` that is this member's own and no entry's. */
   putMeta(key: Uint8Array, value: Uint8Array): void {
-    // Sealing would commit the part of an entry that has met damage.
-    if (this.#consensus.applier.isHalted) return;
-    this.backend.put("meta", key, value);
-    const { machine } = this.#parts;
-    const { index, term } = machine.applied;
-    if (!machine.busy) this.backend.sealEntry(index, term);
+    this.#database.putMeta(key, value);
   }
 
   /** Resolves when everything applied so far is durable in the database. */
   commitBackend(): Promise<void> {
-    return this.backend.whenDurable(this.#parts.machine.applied.index);
+    return this.#database.commit();
   }
 
   /** A message from another member. */
@@ -507,17 +476,15 @@ export class Member {
     const index = message.snapshot?.metadata.index ?? 0;
     if (index === 0) throw new SnapshotRefusedError("the message has no snapshot");
     const offer = (): boolean => this.#consensus.offerSnapshot(message);
-    await this.#installer.receive(body, { term: message.term, index, offer });
+    await this.installer.receive(body, { term: message.term, index, offer });
   }
 
   /**
    * Gives the database's free pages back to the disk while it serves. Resolves when that is done, or with the reason
    * why it was not, and then everything is as before.
    */
-  async defragment(): Promise<Refusal | undefined> {
-    const refusal = this.#installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts);
-    if (refusal === undefined) this.#checkpointer?.discard();
-    return refusal;
+  defragment(): Promise<Refusal | undefined> {
+    return this.#database.defragment();
   }
 
   /** Keeps the raft log as it is until the returned function is called: a follower will need it after its snapshot. */
@@ -551,7 +518,7 @@ export class Member {
     const { transport, failed } = this.#parts;
     return {
       backend: () => this.backend,
-      commitBackend: () => this.#commitDespiteDamage(),
+      commitBackend: () => this.#database.commitDespiteDamage(),
       send: (messages) => transport?.send(messages),
       activeSince: (id) => transport?.activeSince(id),
       connectedSince: (id) => transport?.connectedSince?.(id),
@@ -566,7 +533,7 @@ export class Member {
       },
       applied: (id, outcome) => this.#applied(id, outcome),
       termBegan: () => this.#termBegan(),
-      install: (snapshot, installed) => this.#installer.install(snapshot, installed),
+      install: (snapshot, installed) => this.installer.install(snapshot, installed),
       afterIteration: () => this.flushQueue.runNow(),
       flushResponses: () => this.#parts.flushResponses(),
       ticked: (now) => {
@@ -574,7 +541,7 @@ export class Member {
         this.#writes.tick(now, this.requestTimeoutMs);
         this.#notifyProgress(now);
         this.lastHour.ticked(now);
-        this.#checkpointer?.update();
+        this.#database.updateCheckpoint();
         this.#memoryQuota?.update();
         this.journal.noteTime(this.clock.wallTime());
       },
@@ -611,8 +578,8 @@ export class Member {
   }
 
   #makeQuarantine(): Quarantine {
-    const { memberId, clock, logger, alarms, membership, live } = this.#parts;
-    const quarantine = new Quarantine({
+    const { memberId, clock, logger, alarms, membership } = this.#parts;
+    return new Quarantine({
       ...{ memberId, clock, logger, alarms, membership },
       isLeader: () => this.isLeader,
       progress: () => this.raftStatus().progress,
@@ -621,50 +588,6 @@ export class Member {
       raiseCorrupt: (done) => this.raiseCorrupt(memberId, done),
       avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),
     });
-    live.database.onDamage = (error) => quarantine.damaged(error);
-    quarantine.onChange(() => {
-      if (quarantine.isActive) this.images.abort();
-    });
-    return quarantine;
-  }
-
-  #makeImages(): ImageMaker {
-    const { clock, digest, machine, metrics } = this.#parts;
-    return new ImageMaker({
-      clock,
-      digest,
-      counts: metrics,
-      backend: () => this.backend,
-      appliedIndex: () => machine.applied.index,
-      quarantine: this.quarantine,
-    });
-  }
-
-  #makeInstaller(): SnapshotInstaller {
-    const { clock, logger, received, defragmentation, machine, mvcc, metrics, makeLive, failed } = this.#parts;
-    return new SnapshotInstaller({
-      clock,
-      logger,
-      received,
-      defragmentation,
-      machine,
-      mvcc,
-      applier: this.#consensus.applier,
-      counts: metrics,
-      makeLive,
-      installed: (live, index) => this.#replaced(live, () => this.#consensus.installed(index)),
-      repaired: (live) => this.#replaced(live, () => this.#consensus.repaired()),
-      files: this.#parts.repairFiles,
-      isDamaged: () => this.quarantine.finding !== undefined,
-      logHolds: (copy) => this.#consensus.holdsForGood(copy),
-      failed,
-    });
-  }
-
-  #makeCheckpointer(): Checkpointer | undefined {
-    const { checkpoints, mvcc, machine } = this.#parts;
-    const isUsable = (): boolean => !this.#installer.isReplacing && this.quarantine.finding === undefined;
-    return checkpoints && new Checkpointer(checkpoints, { mvcc, machine, backend: () => this.backend, isUsable });
   }
 
   // Inside.
@@ -674,7 +597,7 @@ export class Member {
       this.#writes.sawOtherMember(this.#consensus.applier.appliedAtMs);
     }
     if (outcome.kind === "alarm") this.quarantine.update();
-    if (outcome.kind === "compaction") this.#checkpointer?.update();
+    if (outcome.kind === "compaction") this.#database.updateCheckpoint();
     // A damaged database is not compacted any more; that it fills up must not stop the writes of the others.
     const refusedForSpace =
       outcome.kind === "refused" && outcome.reason === "noSpace" && !this.quarantine.hasFailedChecksum;
@@ -700,37 +623,10 @@ export class Member {
     this.#background.refreshLeases();
   }
 
-  /** If the commit meets damage, this waits for the repair, whose database holds at least as much. */
-  async #commitDespiteDamage(): Promise<void> {
-    const { backend } = this;
-    try {
-      await this.commitBackend();
-    } catch (error) {
-      if (!isDamage(error) || this.quarantine.isOnlyVoter) throw error;
-      if (this.backend === backend) await new Promise<void>((resolve) => this.#whenReplaced.push(resolve));
-    }
-  }
-
-  /** A snapshot or a copy has replaced the state: returns the database of before. */
-  #replaced(live: Live, tellConsensus: () => void): Live {
-    // The entries that are skipped may have changed a password or deleted a user.
-    if (this.quarantine.finding !== undefined) this.#parts.forgetTokens?.();
-    const previous = this.#live;
-    this.#live = live;
-    previous.database.onDamage = () => {};
-    live.database.onDamage = (error) => this.quarantine.damaged(error);
-    this.quarantine.databaseReplaced();
-    this.journal.restartAt({ ...this.#parts.machine.applied, revision: this.mvcc.currentRevision() });
-    live.backend.observer = this.journal;
+  #stateReplaced(): void {
     this.watchHub.restored();
     this.syncWatchersSoon();
     this.#parts.transport?.membershipReplaced(this.membership.members());
-    tellConsensus();
-    for (const resolve of this.#whenReplaced.splice(0)) resolve();
     if (this.mvcc.compactionPending) this.#background.compact();
-    this.images.abort();
-    return previous;
   }
 }
-
-const storageVersionKey = bytesFromLatin1("storageVersion");

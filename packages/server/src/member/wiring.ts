@@ -8,7 +8,6 @@ import { type AutoCompactor, createAutoCompactor } from "../maintenance/auto-com
 import { LeaseLoop } from "../maintenance/lease-loop.js";
 import { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Scheduler } from "../scheduler/scheduler.js";
-import { StateJournal } from "../storage/state-journal.js";
 import type { ExpiryClock } from "./expiry-clock.js";
 import { Leases } from "./leases.js";
 import type { MemberParts } from "./member-parts.js";
@@ -100,9 +99,4 @@ export function makeAutoCompactor({ parts, consensus, ownRequests }: Wiring): Au
     compact: (revision: number, done: (isCompacted: boolean) => void) => ownRequests.compact(revision, done),
   };
   return createAutoCompactor(ports, parts.settings.autoCompaction);
-}
-
-export function makeJournal({ machine, mvcc, random }: MemberParts): StateJournal {
-  const position = { ...machine.applied, revision: mvcc.currentRevision() };
-  return new StateJournal({ random, position, currentRevision: () => mvcc.currentRevision() });
 }

@@ -1,0 +1,195 @@
+/**
+ * A member's live database, and everything that must follow when a snapshot or a peer's copy replaces it: the images,
+ * the journal, the index checkpoint and the reports of damage. Other modules must not keep `backend` or `database`
+ * across event-loop iterations.
+ */
+
+import { bytesFromLatin1, decodeUtf8 } from "@etcd-ts/api";
+import type { Consensus } from "../consensus/consensus.js";
+import { defragment } from "../maintenance/defragment.js";
+import type { Refusal } from "../refusal.js";
+import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
+import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
+import { ImageMaker } from "../storage/snapshot/image-maker.js";
+import { StateJournal } from "../storage/state-journal.js";
+import type { Live, MemberParts } from "./member-parts.js";
+import type { Quarantine } from "./quarantine.js";
+import { SnapshotInstaller } from "./snapshot-installer.js";
+
+export interface MemberDatabasePorts {
+  readonly consensus: Pick<Consensus, "applier" | "installed" | "repaired" | "holdsForGood">;
+  readonly quarantine: Quarantine;
+  /** The state has been replaced. Consensus learns of it right after this call. */
+  replaced(): void;
+}
+
+const snapshotComes: Refusal = { code: 14, message: "etcdserver: a snapshot of the leader replaces the database" };
+const storageVersionKey = bytesFromLatin1("storageVersion");
+
+export class MemberDatabase {
+  readonly images: ImageMaker;
+  readonly journal: StateJournal;
+  readonly installer: SnapshotInstaller;
+  readonly #parts: MemberParts;
+  readonly #ports: MemberDatabasePorts;
+  readonly #checkpointer: Checkpointer | undefined;
+  readonly #whenReplaced: (() => void)[] = [];
+  #live: Live;
+
+  constructor(parts: MemberParts, ports: MemberDatabasePorts) {
+    const { consensus, quarantine } = ports;
+    this.#parts = parts;
+    this.#ports = ports;
+    this.#live = parts.live;
+    this.images = this.#makeImages();
+    this.journal = new StateJournal({
+      random: parts.random,
+      position: { ...parts.machine.applied, revision: parts.mvcc.currentRevision() },
+      currentRevision: () => parts.mvcc.currentRevision(),
+    });
+    this.installer = this.#makeInstaller();
+    this.#checkpointer = this.#makeCheckpointer();
+    parts.live.backend.observer = this.journal;
+    parts.live.database.onDamage = (error) => quarantine.damaged(error);
+    quarantine.onChange(() => {
+      if (quarantine.isActive) this.images.abort();
+    });
+    consensus.applier.onFailure = (error) => isDamage(error) && this.halt(error);
+  }
+
+  get backend(): Live["backend"] {
+    return this.#live.backend;
+  }
+
+  get database(): Live["database"] {
+    return this.#live.database;
+  }
+
+  /** See `Member.storageVersion`. */
+  get storageVersion(): string {
+    try {
+      const stored = this.backend.get("meta", storageVersionKey);
+      return stored === undefined ? "" : (decodeUtf8(stored, 0, stored.length) ?? "");
+    } catch (error) {
+      // The read has quarantined the member, which must go on reporting its status.
+      if (isDamage(error)) return "";
+      throw error;
+    }
+  }
+
+  /** See `Member.halt`. */
+  halt(error: DatabaseDamagedError): boolean {
+    const { consensus, quarantine } = this.#ports;
+    if (quarantine.isOnlyVoter) return false;
+    consensus.applier.halt();
+    quarantine.halted(error);
+    return true;
+  }
+
+  /** See `Member.putMeta`. */
+  putMeta(key: Uint8Array, value: Uint8Array): void {
+    // Sealing would commit the part of an entry that has met damage.
+    if (this.#ports.consensus.applier.isHalted) return;
+    this.backend.put("meta", key, value);
+    const { machine } = this.#parts;
+    const { index, term } = machine.applied;
+    if (!machine.busy) this.backend.sealEntry(index, term);
+  }
+
+  /** Resolves when everything applied so far is durable. */
+  commit(): Promise<void> {
+    return this.backend.whenDurable(this.#parts.machine.applied.index);
+  }
+
+  /** If the commit meets damage, this waits for the repair, whose database holds at least as much. */
+  async commitDespiteDamage(): Promise<void> {
+    const { backend } = this;
+    try {
+      await this.commit();
+    } catch (error) {
+      if (!isDamage(error) || this.#ports.quarantine.isOnlyVoter) throw error;
+      if (this.backend === backend) await new Promise<void>((resolve) => this.#whenReplaced.push(resolve));
+    }
+  }
+
+  /** Begins a checkpoint of the key index if one is due. */
+  updateCheckpoint(): void {
+    this.#checkpointer?.update();
+  }
+
+  /** See `Member.defragment`. */
+  async defragment(): Promise<Refusal | undefined> {
+    const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts);
+    if (refusal === undefined) this.#checkpointer?.discard();
+    return refusal;
+  }
+
+  /** Ends the work that reads or replaces the database, and leaves the backend open. */
+  async stop(): Promise<void> {
+    this.installer.stop();
+    this.images.abort();
+    await this.#parts.received.stop();
+    await this.#parts.defragmentation.stop();
+    await this.#checkpointer?.stop();
+  }
+
+  #makeImages(): ImageMaker {
+    const { clock, digest, machine, metrics } = this.#parts;
+    return new ImageMaker({
+      clock,
+      digest,
+      counts: metrics,
+      backend: () => this.backend,
+      appliedIndex: () => machine.applied.index,
+      quarantine: this.#ports.quarantine,
+    });
+  }
+
+  #makeInstaller(): SnapshotInstaller {
+    const { clock, logger, received, defragmentation, machine, mvcc, metrics, makeLive, failed } = this.#parts;
+    const { consensus, quarantine } = this.#ports;
+    return new SnapshotInstaller({
+      clock,
+      logger,
+      received,
+      defragmentation,
+      machine,
+      mvcc,
+      applier: consensus.applier,
+      counts: metrics,
+      makeLive,
+      installed: (live, index) => this.#replace(live, () => consensus.installed(index)),
+      repaired: (live) => this.#replace(live, () => consensus.repaired()),
+      files: this.#parts.repairFiles,
+      isDamaged: () => quarantine.finding !== undefined,
+      logHolds: (copy) => consensus.holdsForGood(copy),
+      failed,
+    });
+  }
+
+  #makeCheckpointer(): Checkpointer | undefined {
+    const { checkpoints, mvcc, machine } = this.#parts;
+    const isUsable = (): boolean => !this.installer.isReplacing && this.#ports.quarantine.finding === undefined;
+    return checkpoints && new Checkpointer(checkpoints, { mvcc, machine, backend: () => this.backend, isUsable });
+  }
+
+  /** Makes `live` the live database, and returns the previous one. */
+  #replace(live: Live, notifyConsensus: () => void): Live {
+    const { quarantine } = this.#ports;
+    const { machine, mvcc } = this.#parts;
+    // The entries that are skipped may have changed a password or deleted a user.
+    if (quarantine.finding !== undefined) this.#parts.forgetTokens?.();
+    const previous = this.#live;
+    this.#live = live;
+    previous.database.onDamage = () => {};
+    live.database.onDamage = (error) => quarantine.damaged(error);
+    quarantine.databaseReplaced();
+    this.journal.restartAt({ ...machine.applied, revision: mvcc.currentRevision() });
+    live.backend.observer = this.journal;
+    this.#ports.replaced();
+    notifyConsensus();
+    for (const resolve of this.#whenReplaced.splice(0)) resolve();
+    this.images.abort();
+    return previous;
+  }
+}
