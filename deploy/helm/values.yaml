@@ -77,7 +77,7 @@ restore:
   # A Secret whose key "identity" has the private age key.
   identitySecret: ""
 
-# Kubernetes does not let these change later.
+# Kubernetes does not let these change later. The size must be at least twice the quota, which is 2 GiB by default.
 persistence:
   size: 10Gi
   storageClassName: ""

@@ -30,6 +30,7 @@ export const variants: Readonly<Record<string, object>> = {
     },
     auth: { enabled: true, existingSecret: "root", key: "etcd-root-password" },
     persistence: { size: "1Gi", storageClassName: "fast" },
+    config: { "quota-backend-bytes": "536870912" },
     service: { ipFamilies: ["IPv4"] },
     serviceAccount: { name: "backups", annotations: { role: "a" } },
     podDisruptionBudget: { enabled: false },
@@ -61,5 +62,7 @@ export const refusedValues: readonly (readonly [values: object, error: RegExp])[
   [{ headlessServiceName: "etcd" }, /must differ/],
   [{ restore: { enabled: true } }, /needs restore.url or backup.url/],
   [{ backup: { url: "bucket" } }, /backup\/url/],
+  [{ persistence: { size: "4G" } }, /less than twice the quota \(2147483648 bytes\)/],
+  [{ config: { "quota-backend-bytes": 8589934592 } }, /\(10Gi\) is less than twice the quota \(8589934592 bytes\)/],
   [{ config: { "data-dir": "/tmp" } }, /the chart manages it/],
 ];

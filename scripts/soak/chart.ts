@@ -77,6 +77,8 @@ async function checkRendering(): Promise<void> {
     }
   }
   for (const [values, error] of refusedValues) await assert.rejects(render(values), error);
+  // Volume claims may have been expanded since the installation.
+  await helm(["template", "etcd", chart, "--is-upgrade"], { config: { "quota-backend-bytes": 8589934592 } });
 }
 
 /** With its own process ids, so that no pod outlives the run. */

@@ -124,6 +124,12 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- fail (printf "config.%s cannot be set: the chart manages it" $flag) -}}
 {{- end -}}
 {{- end -}}
+{{- /* An upgrade only warns, in NOTES.txt: it cannot change persistence.size, and the claims may have been expanded. */ -}}
+{{- if .Release.IsInstall -}}
+{{- with include "etcd.volumeShortage" . -}}
+{{- fail (printf "%s: raise persistence.size, or lower config.quota-backend-bytes" .) -}}
+{{- end -}}
+{{- end -}}
 {{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "etcd.name" .) | dig "data" dict -}}
 {{- $size := dig "cluster-size" "0" $before | int -}}
 {{- if and (gt $replicas 0) (le $replicas (div $size 2)) -}}
@@ -132,5 +138,16 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- $url := get $flags "initial-advertise-peer-urls" -}}
 {{- if ne (dig "peer-url" $url $before) $url -}}
 {{- fail (printf "the members' peer URLs cannot change from %s to %s: back up, and restore into a new release" (get $before "peer-url") $url) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Says why the volumes are too small for the quota, or is empty. Defragmentation and snapshots build a second database. */}}
+{{- define "etcd.volumeShortage" -}}
+{{- $size := .Values.persistence.size -}}
+{{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}
+{{- $bytes := mulf (regexFind "^[0-9.]+" $size) (get $units (regexFind "[A-Za-z]+$" $size) | default 1) -}}
+{{- $quota := get .Values.config "quota-backend-bytes" | int64 | default 2147483648 -}}
+{{- if lt $bytes (mulf $quota 2) -}}
+persistence.size ({{ $size }}) is less than twice the quota ({{ $quota }} bytes), so a volume can fill up before the quota is reached
 {{- end -}}
 {{- end -}}
