@@ -53,6 +53,6 @@ export {
   nameOfId,
   witnessesOf,
 } from "./diagnosis/topology.js";
-export { waitingToJoin } from "./diagnosis/waiting.js";
+export { isWaiting, waitingToJoin } from "./diagnosis/waiting.js";
 export { type DiagnosisWords, diagnosisWords } from "./diagnosis/words.js";
 export { type QuotaRule, quotaKeyPrefix, quotaNameError, quotaRuleError, quotaRulesMax } from "./quota-rule.js";

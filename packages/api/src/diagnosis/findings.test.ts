@@ -10,6 +10,7 @@ import {
   type MemberView,
   type ReportedMember,
   remedyFor,
+  waitingToJoin,
 } from "../internal.js";
 
 const listed = (id: string) => ({
@@ -168,4 +169,29 @@ test("backups: lag counts on the leader, a failed scheduled backup on any member
   expect(withViews(continuous(0), {})).toBe("backupMissing");
   expect(withViews({ backup: { kind: "scheduled", isFailing: false } }, {})).toBe("");
   expect(withViews({ backup: { kind: "scheduled", isFailing: true } }, {})).toBe("backupFailing");
+});
+
+const wiped = (id: string): ReportedMember => ({ ...listed(id), probe: { kind: "failed", error: waitingToJoin } });
+const joined = { autoMembership: { clusterSize: 3, steps: [] } };
+
+function adviceFor(...members: readonly ReportedMember[]): readonly string[] {
+  const state = stateOf(members);
+  const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
+  return remedyFor(findingsIn(state, undefined)[0], context).map(({ text }) => text);
+}
+
+test("a wiped member that runs with --join is left to rejoin", () => {
+  expect(adviceFor(up("1", "2", joined), up("2", "1", joined), wiped("3"))).toEqual([
+    expect.stringMatching(/^It rejoins by itself.*needs no restart/),
+  ]);
+});
+
+test("without a quorum, only members that may still have their data are to be restarted", () => {
+  const survivor = up("1", "", { ...leaderless, ...joined });
+  expect(adviceFor(survivor, down("2"), down("3"))[0]).toMatch(/^Restart or reconnect at least 1 of: m2, m3\./);
+  expect(adviceFor(survivor, wiped("2"), down("3"))[0]).toMatch(/data: m2\. Restart or reconnect at least 1 of: m3\./);
+  expect(adviceFor(survivor, wiped("2"), wiped("3"))).toEqual([
+    expect.stringMatching(/usable data: m2, m3\. The quorum cannot return without them\./),
+    expect.stringMatching(/and start the other members with empty/),
+  ]);
 });

@@ -2,6 +2,7 @@
 
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
+import { isWaiting } from "./waiting.js";
 
 export type Finding =
   /** `etcd console` reaches no member. */
@@ -12,6 +13,8 @@ export type Finding =
   | { readonly kind: "isolated" }
   | { readonly kind: "corrupt" | "noSpace"; readonly memberId: string }
   | { readonly kind: "unreachable" | "unstarted" | "quarantined"; readonly member: ReportedMember }
+  /** It runs with `--join` and has lost its data. */
+  | { readonly kind: "waiting"; readonly member: ReportedMember }
   /** It does not respond to the console's probe, but other members are connected to it. */
   | { readonly kind: "unresponsive"; readonly member: ReportedMember; readonly witnesses: readonly ReportedMember[] }
   | { readonly kind: "disconnected"; readonly member: ReportedMember; readonly peer: ReportedMember }
@@ -87,6 +90,7 @@ function leadershipFindings(state: ClusterState): readonly Finding[] {
 function memberFindings(state: ClusterState, member: ReportedMember): readonly Finding[] {
   const { kind, view } = member.probe;
   if (kind === "unstarted") return [{ kind, member }];
+  if (isWaiting(member)) return [{ kind: "waiting", member }];
   if (!isUp(state, member)) return [{ kind: "unreachable", member }];
   if (kind === "failed") return [{ kind: "unresponsive", member, witnesses: witnessesOf(state, member) }];
   if (view === undefined) return [];

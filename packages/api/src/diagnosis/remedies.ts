@@ -5,6 +5,7 @@ import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
 import { shellWord } from "./shell.js";
 import { bestSurvivor, hasAutoMembership, isUp } from "./topology.js";
+import { isWaiting } from "./waiting.js";
 import type { DiagnosisWords } from "./words.js";
 
 export interface Step {
@@ -72,6 +73,8 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
         { text: steps.restart, commands: checks(context, [finding.member]) },
         replacementStep(context, steps.replace, finding.member),
       ];
+    case "waiting":
+      return [{ text: steps.rejoins, commands: [] }];
     case "unresponsive":
       return [{ text: steps.checkProcess, commands: checks(context, [finding.member]) }];
     case "unstarted":
@@ -87,7 +90,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
 function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
   const { state, words } = context;
   const down = state.members.filter((member) => !member.isLearner && !isUp(state, member));
-  const restart = { text: words.restoreQuorum(needed, down.map(nameOf).join(", ")), commands: checks(context, down) };
+  const restart = { text: restartAdvice(words, down, needed), commands: checks(context, down) };
   const survivor = bestSurvivor(state);
   if (survivor === undefined) return [restart];
   const name = survivor.name === "" ? variable("NAME") : shellWord(survivor.name);
@@ -97,7 +100,17 @@ function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {
     known === undefined ? `"\${DATA_DIR%/}.backup"` : shellWord(`${known.dataDir.replace(/\/+$/, "")}.backup`);
   const flags = known?.flags.map(shellWord).join(" ") ?? `--name=${name} --data-dir=${directory}`;
   const commands = [`cp -a ${directory} ${copy}`, `etcd --force-new-cluster ${flags}`];
-  return [restart, ...comparisonSteps(context, survivor), { text: words.forceNewCluster(nameOf(survivor)), commands }];
+  const text = words.forceNewCluster(nameOf(survivor), { isAutomatic: hasAutoMembership(state) });
+  return [restart, ...comparisonSteps(context, survivor), { text, commands }];
+}
+
+/** Only members that may still have their data can bring the quorum back. */
+function restartAdvice(words: DiagnosisWords, down: readonly ReportedMember[], needed: number): string {
+  const waiting = down.filter(isWaiting).map(nameOf);
+  const others = down.filter((member) => !isWaiting(member)).map(nameOf);
+  const restart = words.restoreQuorum(needed, others.join(", "));
+  if (waiting.length === 0) return restart;
+  return `${words.restartIsUseless(waiting.join(", "))} ${others.length >= needed ? restart : words.quorumNeedsData}`;
 }
 
 /** A running voter that gave no view, such as a Go member, may have committed more than the survivor. */

@@ -23,6 +23,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundNoSpace(nameOfId(state, finding.memberId));
     case "unreachable":
       return words.foundUnreachable(name);
+    case "waiting":
+      return words.foundWaiting(name);
     case "quarantined":
       return words.foundQuarantined(name);
     case "unstarted":

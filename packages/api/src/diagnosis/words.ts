@@ -17,6 +17,7 @@ export const diagnosisWords = {
   foundNoSpace: (member: string): string =>
     `NOSPACE alarm: ${member} has exceeded its quota. The cluster accepts only reads and deletes.`,
   foundUnreachable: (member: string): string => `${member} is unreachable.`,
+  foundWaiting: (member: string): string => `${member} runs without usable data, and waits to rejoin the cluster.`,
   foundQuarantined: (member: string): string =>
     `${member} is quarantined: its data is damaged, and it refuses reads and writes. Clients must use other members.`,
   foundUnstarted: (member: string): string => `${member} was added but has never started.`,
@@ -38,10 +39,14 @@ export const diagnosisWords = {
     `This member stalled for ${time} in the last few minutes. Long stalls cause leader elections; give it more CPU time.`,
   restoreQuorum: (needed: number, members: string): string =>
     `Restart or reconnect at least ${needed} of: ${members}. Keep their data directories; the cluster then recovers by itself and loses nothing. To check them:`,
+  restartIsUseless: (members: string): string =>
+    `Restarting does not help members that run without usable data: ${members}.`,
+  quorumNeedsData:
+    "The quorum cannot return without them. If their data directories still exist, for example on a volume that is not mounted, start them on those, which loses nothing. Otherwise take the next step. To check them:",
   compareCommits: (members: string, survivor: string): string =>
     `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and take that step on the member with the highest.`,
-  forceNewCluster: (member: string): string =>
-    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and add the other members with empty data directories.`,
+  forceNewCluster: (member: string, { isAutomatic }: { readonly isAutomatic: boolean }): string =>
+    `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories.`,
   checkLink: (member: string): string =>
     `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
   steps: {
@@ -66,6 +71,7 @@ export const diagnosisWords = {
       "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
     replaceAutomatically:
       "Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again. It rejoins by itself under a new ID.",
+    rejoins: "It rejoins by itself under a new ID, and needs no restart. If it goes on waiting, its log says what for.",
     checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
     startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",
   },

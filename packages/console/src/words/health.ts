@@ -114,6 +114,7 @@ export const healthWords = {
     english.foundQuarantined,
     (member) => `${member} 已被隔离：其数据已损坏，不再处理读写。客户端需要改用其他成员。`,
   ),
+  foundWaiting: both(english.foundWaiting, (member) => `${member} 正在运行，但没有可用的数据，正等待重新加入集群。`),
   foundUnstarted: both(english.foundUnstarted, (member) => `${member} 已添加，但从未启动。`),
   foundUnresponsive: both(
     english.foundUnresponsive,
@@ -151,6 +152,14 @@ export const healthWords = {
     (needed, members) =>
       `重启或重新连通以下成员中的至少 ${needed} 个：${members}。保留其数据目录，集群即可自行恢复且不丢数据。检查命令：`,
   ),
+  restartIsUseless: both(
+    english.restartIsUseless,
+    (members) => `以下成员没有可用的数据，重启它们无济于事：${members}。`,
+  ),
+  quorumNeedsData: both(
+    english.quorumNeedsData,
+    "缺少它们就无法恢复多数派。如果其数据目录仍然存在（例如在未挂载的卷上），请用这些目录启动它们，这样不会丢数据。否则请执行下一步。检查命令：",
+  ),
   compareCommits: both(
     english.compareCommits,
     (members, survivor) =>
@@ -158,8 +167,8 @@ export const healthWords = {
   ),
   forceNewCluster: both(
     english.forceNewCluster,
-    (member) =>
-      `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录添加其他成员。`,
+    (member, { isAutomatic }) =>
+      `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。`,
   ),
   checkLink: both(english.checkLink, (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`),
   steps: both(english.steps, {
@@ -176,6 +185,7 @@ export const healthWords = {
     replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
     replaceAutomatically:
       "仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后重新启动。它会以新的 ID 自动重新加入。",
+    rejoins: "它会以新的 ID 自动重新加入，无需重启。如果一直在等待，其日志会说明原因。",
     checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
     startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
   }),

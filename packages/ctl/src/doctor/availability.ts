@@ -21,7 +21,6 @@ import {
 import { gauge } from "./metric-values.js";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
-import { isWaiting, restoreQuorum } from "./waiting.js";
 
 const checkNames: Partial<Record<Finding["kind"], string>> = {
   noQuorum: "quorum",
@@ -38,7 +37,6 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   if (viewsIn(state).length === 0) return [noMember(survey)];
   const words = {
     ...diagnosisWords,
-    restoreQuorum: (needed: number) => restoreQuorum(state, needed),
     forceNewCluster: (name: string) => forceNewCluster(name, survey, shared),
   };
   const context = { ...shared, words };
@@ -46,15 +44,16 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   const results = findings.map((finding, index) => {
     const member = "member" in finding ? finding.member : undefined;
     const error = member?.probe.error;
-    if (member !== undefined && isWaiting(member)) {
-      return result("members", "warning", `${nameOf(member)} does not take part: ${error}.`);
+    const steps = hasRemedy(findings, index) ? remedyFor(finding, context) : [];
+    if (finding.kind === "waiting") {
+      return result("members", "warning", `${nameOf(finding.member)} does not take part: ${error}.`, ...steps);
     }
     return result(
       checkNames[finding.kind] ?? "members",
       // Clients can use the other members while one is isolated.
       isSevere(finding.kind) && finding.kind !== "isolated" ? "critical" : "warning",
       sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
-      ...(hasRemedy(findings, index) ? remedyFor(finding, context) : []),
+      ...steps,
     );
   });
   const leader = leaderOf(state);

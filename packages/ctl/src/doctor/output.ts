@@ -4,6 +4,7 @@ import {
   type ClusterState,
   formatId,
   isUp,
+  isWaiting,
   leaderOf,
   nameOf,
   nameOfId,
@@ -11,7 +12,6 @@ import {
 } from "@etcd-ts/api/internal";
 import { table } from "@etcd-ts/cli";
 import type { CheckResult } from "./result.js";
-import { isWaiting } from "./waiting.js";
 
 export interface Diagnosis {
   readonly status: "healthy" | "warning" | "critical";

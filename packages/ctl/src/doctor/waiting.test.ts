@@ -1,22 +1,8 @@
 import { diagnosisWords, waitingToJoin } from "@etcd-ts/api/internal";
 import { expect, test } from "vitest";
 import { checkAvailability } from "./availability.js";
-import { restoreQuorum } from "./waiting.js";
 
-const up = { kind: "responded", view: { connected: [] } };
-const down = { kind: "failed", error: "connection refused" };
 const wiped = { kind: "failed", error: waitingToJoin };
-
-function stepFor(...probes) {
-  const members = probes.map((probe, index) => ({ id: `${index + 1}`, name: `m${index + 1}`, probe }));
-  return restoreQuorum({ members }, 1);
-}
-
-test("only members that may still have their data are to be restarted", () => {
-  expect(stepFor(up, down, down)).toMatch(/^Restart or reconnect at least 1 of: m2, m3\./);
-  expect(stepFor(up, wiped, down)).toMatch(/usable data: m2\. Restart or reconnect at least 1 of: m3\./);
-  expect(stepFor(up, wiped, wiped)).toMatch(/usable data: m2, m3\. The quorum cannot return without them\./);
-});
 
 function resultsFor(probes, given = []) {
   const members = probes.map((probe, index) => ({
@@ -46,6 +32,7 @@ test("doctor says which members wait, and which have another size", () => {
   const lost = resultsFor([running("1", "0", [], 3), wiped, wiped]);
   expect(lost).toMatch(/quorum cannot return.*m2 does not take part: it runs without usable data/);
   expect(resultsFor([], [{ endpoint: "peer", error: waitingToJoin }])).toContain("Start all founders");
+  expect(resultsFor([running("1", "1", ["2"], 3), running("2", "1", ["1"], 3), wiped])).toContain("needs no restart");
   const sizes = resultsFor([running("1", "1", ["2"], 1), running("2", "1", ["1"], 2)]);
   expect(sizes).toMatch(/"warning"[^}]*the largest counts: m1 has 1, m2 has 2/);
 });
