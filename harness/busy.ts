@@ -1,4 +1,4 @@
-/** Processes that use all the processor time they get: the other work of a busy machine. */
+/** Processes that use all the CPU time they get: the other work of a busy machine. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 

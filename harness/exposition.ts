@@ -35,6 +35,6 @@ export class Exposition {
 
 export async function readExposition(url: string, { timeoutMs = 30_000 } = {}): Promise<Exposition> {
   const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
-  if (response.status !== 200) throw new Error(`${url} answered with ${response.status}`);
+  if (response.status !== 200) throw new Error(`${url} responded with ${response.status}`);
   return new Exposition(await response.text());
 }

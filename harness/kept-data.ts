@@ -51,8 +51,8 @@ export function unpackData(packed: string, directory: string): unknown {
 export async function contentsOf(clientUrl: string): Promise<unknown> {
   const ask = async (path: string, body: object): Promise<Record<string, unknown>> => {
     const response = await fetch(`${clientUrl}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
-    const { header: _, ...answer } = (await response.json()) as Record<string, unknown>;
-    return answer;
+    const { header: _, ...fields } = (await response.json()) as Record<string, unknown>;
+    return fields;
   };
   const { hash, compact_revision } = await ask("maintenance/hashkv", { revision: "0" });
   return {

@@ -5,8 +5,8 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 export class CuttableProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  /** Where the answers of each connection go. */
-  readonly #answers = new Map<Socket, Socket>();
+  /** Where the responses of each connection go. */
+  readonly #responses = new Map<Socket, Socket>();
   /** How many connections were accepted so far. */
   accepted = 0;
 
@@ -14,8 +14,8 @@ export class CuttableProxy {
     this.#server = createServer((client) => {
       this.accepted++;
       const upstream = connect({ ...target, noDelay: true });
-      this.#answers.set(upstream, client);
-      upstream.on("close", () => this.#answers.delete(upstream));
+      this.#responses.set(upstream, client);
+      upstream.on("close", () => this.#responses.delete(upstream));
       for (const [from, to] of [
         [client, upstream],
         [upstream, client],
@@ -54,12 +54,12 @@ export class CuttableProxy {
 
   /** Keeps what the server answers on the connections there are; requests go on. */
   hold(): void {
-    for (const [upstream, client] of this.#answers) upstream.unpipe(client);
+    for (const [upstream, client] of this.#responses) upstream.unpipe(client);
   }
 
   /** Hands on what was held. */
   release(): void {
-    for (const [upstream, client] of this.#answers) upstream.pipe(client);
+    for (const [upstream, client] of this.#responses) upstream.pipe(client);
   }
 
   async close(): Promise<void> {

@@ -89,9 +89,9 @@ function leaderOf(members: readonly Member[]): Promise<Member> {
 
 /** By a call as clients make it: what looking costs is part of what is measured next. */
 async function statusOf(member: Member): Promise<{ readonly isLeader: boolean; readonly appliedIndex: number }> {
-  const answer = await member.post("/v3/maintenance/status", "{}");
-  if (answer?.status !== 200) return { isLeader: false, appliedIndex: 0 };
-  const { header, leader, raftAppliedIndex } = JSON.parse(answer.body) as {
+  const response = await member.post("/v3/maintenance/status", "{}");
+  if (response?.status !== 200) return { isLeader: false, appliedIndex: 0 };
+  const { header, leader, raftAppliedIndex } = JSON.parse(response.body) as {
     readonly header: { readonly member_id: string };
     readonly leader?: string;
     readonly raftAppliedIndex?: string;
@@ -102,8 +102,8 @@ async function statusOf(member: Member): Promise<{ readonly isLeader: boolean; r
 async function until<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
   const deadline = performance.now() + waitMaxMs;
   for (;;) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
+    const response = await ask();
+    if (response !== undefined) return response;
     if (performance.now() > deadline) throw new Error(`not in ${waitMaxMs} ms: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, pollMs));
   }

@@ -197,8 +197,10 @@ export class Cluster {
     const { header } = await members[0]!.client.kv.get("x", { countOnly: true });
     for (const member of members) {
       await until(`${member.name} at revision ${header.revision}`, 20_000, async () => {
-        const answer = await member.client.kv.get("x", { countOnly: true, serializable: true }).catch(() => undefined);
-        return answer !== undefined && answer.header.revision >= header.revision ? true : undefined;
+        const response = await member.client.kv
+          .get("x", { countOnly: true, serializable: true })
+          .catch(() => undefined);
+        return response !== undefined && response.header.revision >= header.revision ? true : undefined;
       });
     }
     return header.revision;
@@ -305,8 +307,8 @@ export async function statusOf(member: ClusterMember) {
 export async function until<T>(what: string, timeoutMs: number, ask: () => Promise<T | undefined>): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
+    const response = await ask();
+    if (response !== undefined) return response;
     if (performance.now() > deadline) throw new Error(`no ${what} within ${timeoutMs} ms`);
     await delay(pollMs);
   }

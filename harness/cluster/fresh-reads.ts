@@ -24,8 +24,8 @@ export class FreshReads {
   #stopping = false;
   /** The newest acknowledged put's. */
   #revision = 0;
-  /** Reads answered. */
-  answered = 0;
+  /** Reads that got a response. */
+  completed = 0;
   /** What was wrong. */
   readonly stale: string[] = [];
 
@@ -51,8 +51,8 @@ export class FreshReads {
     for (let i = 0; !this.#stopping; i++) {
       const member = this.#writers[i % this.#writers.length];
       try {
-        const answer = await member?.client.kv.put(key, `${i}`, { timeoutMs: putTimeoutMs });
-        this.#revision = Math.max(this.#revision, answer?.header.revision ?? 0);
+        const response = await member?.client.kv.put(key, `${i}`, { timeoutMs: putTimeoutMs });
+        this.#revision = Math.max(this.#revision, response?.header.revision ?? 0);
       } catch {
         // Not acknowledged: nothing is expected of it.
       }
@@ -68,10 +68,10 @@ export class FreshReads {
 
   async #read(member: ClusterMember): Promise<void> {
     const floor = this.#revision;
-    const answer = await member.client.kv.get(key, { timeoutMs: readTimeoutMs }).catch(() => undefined);
-    if (answer === undefined) return;
-    this.answered++;
-    const seen = answer.kvs[0]?.modRevision ?? 0;
+    const response = await member.client.kv.get(key, { timeoutMs: readTimeoutMs }).catch(() => undefined);
+    if (response === undefined) return;
+    this.completed++;
+    const seen = response.kvs[0]?.modRevision ?? 0;
     if (seen < floor) this.stale.push(`${member.name} read revision ${seen} after ${floor} was acknowledged`);
   }
 }

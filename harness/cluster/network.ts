@@ -139,7 +139,7 @@ function run(program: string, ...args: string[]): void {
   try {
     execFileSync(program, args, { stdio: ["ignore", "ignore", "pipe"] });
   } catch (error) {
-    const told = (error as { readonly stderr?: Buffer }).stderr?.toString().trim();
-    throw new Error(`cannot make a network of its own: ${[program, ...args].join(" ")}: ${told || String(error)}`);
+    const stderr = (error as { readonly stderr?: Buffer }).stderr?.toString().trim();
+    throw new Error(`cannot make a network of its own: ${[program, ...args].join(" ")}: ${stderr || String(error)}`);
   }
 }

@@ -97,21 +97,21 @@ export class PeerLink {
       [dialler, member],
       [member, dialler],
     ] as const) {
-      // The other side of a forgotten connection is not told.
-      const tell = (action: () => void) => () => {
+      // The other side of a forgotten connection is not notified.
+      const forward = (action: () => void) => () => {
         if (!connection.isForgotten) action();
       };
       from.on(
         "error",
-        tell(() => to.destroy()),
+        forward(() => to.destroy()),
       );
       from.on(
         "end",
-        tell(() => to.end()),
+        forward(() => to.end()),
       );
       from.on(
         "close",
-        tell(() => {
+        forward(() => {
           this.#connections.delete(connection);
           to.destroy();
         }),

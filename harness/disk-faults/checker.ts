@@ -10,7 +10,7 @@ const responseMsMax = 60_000;
 
 export class Checker {
   readonly #child;
-  readonly #answers;
+  readonly #responses;
 
   /** `program` is the path of a built file of programs/ in the repository. */
   constructor(program: string) {
@@ -18,7 +18,7 @@ export class Checker {
     this.#child = spawn(process.execPath, [file], { stdio: ["pipe", "pipe", "inherit"] });
     // A question to a process that has died is answered by the end of its output.
     this.#child.stdin.on("error", () => undefined);
-    this.#answers = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
+    this.#responses = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
   }
 
   /** What is wrong, or ""; undefined when the process died, or was killed since it did not answer. One at a time. */
@@ -26,8 +26,8 @@ export class Checker {
     const timer = setTimeout(() => this.#child.kill("SIGKILL"), responseMsMax);
     try {
       this.#child.stdin.write(`${JSON.stringify(question)}\n`);
-      const answer = await this.#answers.next();
-      return answer.done === true ? undefined : answer.value;
+      const response = await this.#responses.next();
+      return response.done === true ? undefined : response.value;
     } finally {
       clearTimeout(timer);
     }

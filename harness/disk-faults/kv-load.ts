@@ -74,12 +74,12 @@ export class KvLoad {
   async check(timeNs: bigint): Promise<readonly string[]> {
     const wrong: string[] = [];
     const agent = new Agent();
-    const answer = await post(agent, this.#options.port, "/v3/kv/range", {
+    const response = await post(agent, this.#options.port, "/v3/kv/range", {
       key: encode("writer-"),
       range_end: encode("writer."),
     });
     agent.destroy();
-    const stored = new Map((answer.kvs ?? []).map((kv) => [decode(kv.key), kv]));
+    const stored = new Map((response.kvs ?? []).map((kv) => [decode(kv.key), kv]));
     for (const { key, acknowledged, sent } of this.#writers) {
       const last = acknowledged.findLast((ack) => ack.timeNs <= timeNs);
       const kv = stored.get(key);
@@ -92,8 +92,8 @@ export class KvLoad {
       if (kv !== undefined && same !== undefined && Number(kv.mod_revision) !== same.revision) {
         wrong.push(`${key} = ${value} has revision ${kv.mod_revision}, acknowledged ${same.revision}`);
       }
-      if (last !== undefined && Number(answer.header.revision) < last.revision) {
-        wrong.push(`the store is at revision ${answer.header.revision}, acknowledged ${last.revision}`);
+      if (last !== undefined && Number(response.header.revision) < last.revision) {
+        wrong.push(`the store is at revision ${response.header.revision}, acknowledged ${last.revision}`);
       }
     }
     return wrong;
@@ -116,9 +116,9 @@ export class KvLoad {
       const padding = " ".repeat(Math.floor((value * 7919) % (this.#options.paddingMax + 1)));
       try {
         const body = { key: encode(writer.key), value: encode(`${value}${padding}`) };
-        const answer = await post(this.#agent, this.#options.port, "/v3/kv/put", body);
+        const response = await post(this.#agent, this.#options.port, "/v3/kv/put", body);
         const timeNs = process.hrtime.bigint();
-        writer.acknowledged.push({ value, revision: Number(answer.header.revision), timeNs });
+        writer.acknowledged.push({ value, revision: Number(response.header.revision), timeNs });
       } catch {
         return;
       }
@@ -126,7 +126,7 @@ export class KvLoad {
   }
 }
 
-interface Answer {
+interface GatewayResponse {
   readonly header: { readonly revision: string };
   readonly kvs?: readonly {
     readonly key: string;
@@ -136,8 +136,8 @@ interface Answer {
   }[];
 }
 
-/** Rejects unless the answer is 200. */
-function post(agent: Agent, port: number, path: string, body: object): Promise<Answer> {
+/** Rejects unless the status is 200. */
+function post(agent: Agent, port: number, path: string, body: object): Promise<GatewayResponse> {
   return new Promise((resolve, reject) => {
     const call = request({ host: "127.0.0.1", port, path, method: "POST", agent, timeout: 10_000 }, (response) => {
       let text = "";
@@ -147,11 +147,11 @@ function post(agent: Agent, port: number, path: string, body: object): Promise<A
       });
       response.on("error", reject);
       response.on("end", () => {
-        if (response.statusCode === 200) resolve(JSON.parse(text) as Answer);
+        if (response.statusCode === 200) resolve(JSON.parse(text) as GatewayResponse);
         else reject(new Error(`${path}: ${response.statusCode} ${text}`));
       });
     });
-    call.on("timeout", () => call.destroy(new Error("no answer")));
+    call.on("timeout", () => call.destroy(new Error("no response")));
     call.on("error", reject);
     call.end(JSON.stringify(body));
   });

@@ -51,6 +51,6 @@ export class LeftMember {
   }
 }
 
-function said(answer: string | undefined): string {
-  return answer ?? "the process died, or did not answer";
+function said(response: string | undefined): string {
+  return response ?? "the process died, or did not respond";
 }

@@ -9,7 +9,7 @@ import { SeededRandom } from "../random-messages.js";
 import { damage } from "./damage.js";
 import type { FuzzTarget } from "./target.js";
 
-/** Processor time that a case may take on a machine that does `referenceWork` in `referenceMs`. */
+/** CPU time that a case may take on a machine that does `referenceWork` in `referenceMs`. */
 const stepMsMax = 50;
 const referenceMs = 10;
 const stepBytesMax = 50 * 1024 * 1024;
@@ -42,7 +42,7 @@ export async function runCase(target: FuzzTarget, number: number): Promise<strin
       cost = await costOf(target, number, processorMs);
     }
     const ms = cost.ms / Math.max(1, referenceWork() / referenceMs);
-    if (ms > stepMsMax) return `takes ${Math.round(ms)} ms of processor time`;
+    if (ms > stepMsMax) return `takes ${Math.round(ms)} ms of CPU time`;
     return cost.bytes > stepBytesMax ? `takes ${Math.round(cost.bytes / 2 ** 20)} MiB` : undefined;
   } catch (error) {
     return error instanceof Error ? (error.stack ?? error.message) : `threw ${String(error)}`;
@@ -72,7 +72,7 @@ function processorMs(): number {
   }
 }
 
-/** Milliseconds of processor time that a fixed piece of work takes now. */
+/** Milliseconds of CPU time that a fixed piece of work takes now. */
 function referenceWork(): number {
   const startedMs = processorMs();
   let sum = 1;

@@ -81,7 +81,7 @@ class Caller implements CallHandler {
   readonly #work: Work;
   readonly #options: CallerOptions;
   #sentMs = 0;
-  #answers = 0;
+  #responses = 0;
 
   constructor(connection: Connection, work: Work, options: CallerOptions) {
     this.#connection = connection;
@@ -96,21 +96,23 @@ class Caller implements CallHandler {
       this.#options.onDone();
       return;
     }
-    this.#answers = 0;
+    this.#responses = 0;
     this.#connection.unary(request.path, request.message, request.size, this);
   }
 
   onMessage(region: Region, start: number, end: number): void {
-    this.#answers++;
+    this.#responses++;
     this.#work.check(region, start, end);
   }
 
   onEnd(status: number, text: string): void {
-    if (status !== 0 || this.#answers !== 1) {
-      this.#options.onFailure(new Error(`a call ended with status ${status} and ${this.#answers} answers: ${text}`));
+    if (status !== 0 || this.#responses !== 1) {
+      this.#options.onFailure(
+        new Error(`a call ended with status ${status} and ${this.#responses} responses: ${text}`),
+      );
       return;
     }
-    const nowMs = this.#connection.turnMs;
+    const nowMs = this.#connection.iterationStartMs;
     this.#options.latency.record(nowMs - this.#sentMs);
     const waitMs = this.#sentMs + this.#options.everyMs - nowMs;
     if (waitMs <= 0) this.next(nowMs);

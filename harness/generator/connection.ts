@@ -88,10 +88,10 @@ export class Connection implements FrameHandler {
   #onFailure: (error: Error) => void = () => {};
   #isClosed = false;
   /**
-   * When the answers being handled were read. A call is timed from the turn that made it to the turn that reads its
-   * answer, the generator's own work in the first one included: the clock is read once a turn, not twice a call.
+   * When the current responses were read. A call is timed from the event-loop iteration that made it to the one that reads
+   * its response, including the generator's own work in the first: the clock is read once per iteration, not twice per call.
    */
-  turnMs: number = performance.now();
+  iterationStartMs: number = performance.now();
 
   private constructor({ host, port, token }: ServerAddress) {
     this.#authority = `${host}:${port}`;
@@ -228,7 +228,7 @@ export class Connection implements FrameHandler {
   }
 
   #onRead(byteCount: number): boolean {
-    this.turnMs = performance.now();
+    this.iterationStartMs = performance.now();
     // Requests started while answers are read go out together below.
     this.#isFlushPlanned = true;
     try {

@@ -90,7 +90,7 @@ function writeRevision(region: Region, start: number, end: number, what: string)
   let revision = 0;
   while (outer.next()) {
     if (outer.field !== 1) {
-      throw new Error(`the answer to a ${what} has field ${outer.field}`);
+      throw new Error(`the response to a ${what} has field ${outer.field}`);
     }
     revision = headerRevision(region, outer.spanStart, outer.spanEnd);
   }
@@ -157,7 +157,7 @@ export class RangeWork implements Work {
       } else if (outer.field === 4) {
         count = outer.value;
       } else {
-        throw new Error(`the answer to a range has field ${outer.field}`);
+        throw new Error(`the response to a range has field ${outer.field}`);
       }
     }
     if (found !== this.#rangeSize || count !== this.#rangeSize) {
@@ -181,7 +181,7 @@ export class RangeWork implements Work {
       }
     }
     if (!isKey || !isValue) {
-      throw new Error(`key ${index} was answered with ${isKey ? "a wrong value" : "another key"}`);
+      throw new Error(`key ${index} was returned with ${isKey ? "a wrong value" : "another key"}`);
     }
     if (modRevision === 0 || (this.#rangeSize === 1 && modRevision < this.#acknowledged)) {
       throw new Error(`key ${index} was read at ${modRevision} after ${this.#acknowledged} had been acknowledged`);
@@ -203,7 +203,7 @@ export class CompareAndSwapWork implements Work {
   readonly #operation: MessageWriter;
   readonly #writer: MessageWriter;
   readonly #request: { path: string; message: Uint8Array; size: number };
-  #turn = 0;
+  #position = 0;
   #floor = 0;
 
   /** The caller owns the keys `[first, first + count)`, which exist and whose `acknowledged` is right. */
@@ -227,8 +227,8 @@ export class CompareAndSwapWork implements Work {
       return undefined;
     }
     this.#floor = revisions.newest;
-    this.#turn = (this.#turn + 1) % this.#count;
-    const index = this.#first + this.#turn;
+    this.#position = (this.#position + 1) % this.#count;
+    const index = this.#first + this.#position;
     keys.writeKey(this.#key, 0, index);
     keys.writeValue(this.#value, 0, index, step);
     const part = this.#part;
@@ -269,7 +269,7 @@ export class CompareAndSwapWork implements Work {
       throw new Error(`a compare-and-swap ended with succeeded=${succeeded} and ${responses} responses`);
     }
     revisions.claim(revision, this.#floor);
-    keys.acknowledged[this.#first + this.#turn] = revision;
+    keys.acknowledged[this.#first + this.#position] = revision;
   }
 }
 
@@ -278,7 +278,7 @@ function checkPutResponse(region: Region, start: number, end: number, revision: 
   expectField(inner.reset(region.bytes, start, end), 2);
   expectField(inner.reset(region.bytes, inner.spanStart, inner.spanEnd), 1);
   if (headerRevision(region, inner.spanStart, inner.spanEnd) !== revision) {
-    throw new Error("a put inside a transaction was answered with another revision");
+    throw new Error("a put inside a transaction returned another revision");
   }
 }
 
@@ -293,20 +293,20 @@ export class MixedWork implements Work {
   readonly #put: Work;
   readonly #get: Work;
   readonly #readsPerWrite: number;
-  #turn: number;
+  #position: number;
   #current: Work;
 
   constructor(works: { put: Work; get: Work; readsPerWrite: number; caller: number }) {
     this.#put = works.put;
     this.#get = works.get;
     this.#readsPerWrite = works.readsPerWrite;
-    this.#turn = works.caller;
+    this.#position = works.caller;
     this.#current = works.get;
   }
 
   prepare(): ReturnType<Work["prepare"]> {
-    this.#turn = (this.#turn + 1) % (this.#readsPerWrite + 1);
-    this.#current = this.#turn === 0 ? this.#put : this.#get;
+    this.#position = (this.#position + 1) % (this.#readsPerWrite + 1);
+    this.#current = this.#position === 0 ? this.#put : this.#get;
     return this.#current.prepare();
   }
 

@@ -157,7 +157,7 @@ class Keeper implements CallHandler {
       this.#check(region.bytes, start, end);
       this.#known = Region.copyOf(region.bytes, start, end);
     }
-    const nowMs = this.#connection.turnMs;
+    const nowMs = this.#connection.iterationStartMs;
     this.#options.latency.record(nowMs - this.#sentMs);
     this.next(nowMs);
   }
@@ -165,7 +165,7 @@ class Keeper implements CallHandler {
   #check(bytes: Uint8Array, start: number, end: number): void {
     const { id, ttl } = readLease(bytes, start, end);
     if (!Buffer.from(id).equals(this.#options.lease) || ttl !== this.#options.ttl) {
-      throw new Error(`a keepalive was answered for ${Buffer.from(id).toString("hex")} with TTL ${ttl}`);
+      throw new Error(`a keepalive response came for ${Buffer.from(id).toString("hex")} with TTL ${ttl}`);
     }
   }
 

@@ -22,6 +22,6 @@ export class LoginWork implements Work {
     let hasToken = false;
     reader.reset(bytes, start, end);
     while (reader.next()) hasToken ||= reader.field === 2 && reader.spanEnd > reader.spanStart;
-    if (!hasToken) throw new Error("a login was answered without a token");
+    if (!hasToken) throw new Error("a login returned no token");
   }
 }

@@ -34,9 +34,9 @@ const messageSizeMax = 2 ** 20;
 /** Credit is given back in steps of this size. */
 const creditStep = 2 ** 24;
 /** `:status: 200` and `content-type: application/grpc`, without the dynamic table. */
-const answerHeaders = Buffer.from([0x88, 0x0f, 0x10, 16, ...Buffer.from("application/grpc")]);
+const responseHeaders = Buffer.from([0x88, 0x0f, 0x10, 16, ...Buffer.from("application/grpc")]);
 /** `grpc-status: 0`. */
-const answerTrailers = Buffer.from([0x00, 11, ...Buffer.from("grpc-status"), 1, 48]);
+const responseTrailers = Buffer.from([0x00, 11, ...Buffer.from("grpc-status"), 1, 48]);
 
 /** A request's header block met before. */
 interface KnownPath {
@@ -44,8 +44,8 @@ interface KnownPath {
   readonly path: string;
 }
 
-/** The answer to a get of any key at one revision, with the places of the key's number in it. */
-interface GetAnswer {
+/** The response to a get of any key at one revision, with the places of the key's number in it. */
+interface GetResponse {
   readonly revision: number;
   readonly message: MessageWriter;
   readonly keyOffset: number;
@@ -69,10 +69,10 @@ class NullStore {
   readonly #reader = new MessageReader();
   readonly #header = new MessageWriter(64);
   #headerRevision = 0;
-  #getAnswer: GetAnswer | undefined;
+  #getResponse: GetResponse | undefined;
   readonly #part = new MessageWriter(4096);
   readonly #value = new Uint8Array(this.keys.valueSize);
-  readonly #answer = new MessageWriter(messageSizeMax);
+  readonly #response = new MessageWriter(messageSizeMax);
   #revision = 100_000;
   #lease = 1000;
   /** All leases of a load have the same TTL. */
@@ -88,10 +88,10 @@ class NullStore {
 
   txn(): MessageWriter {
     this.#revision++;
-    const answer = this.#start().uint(2, 1);
-    const response = this.#part.reset().span(1, this.#header.bytes, this.#header.size);
-    const operation = new MessageWriter(response.size + 16).span(2, response.bytes, response.size);
-    return answer.span(3, operation.bytes, operation.size);
+    const response = this.#start().uint(2, 1);
+    const put = this.#part.reset().span(1, this.#header.bytes, this.#header.size);
+    const operation = new MessageWriter(put.size + 16).span(2, put.bytes, put.size);
+    return response.span(3, operation.bytes, operation.size);
   }
 
   range(bytes: Uint8Array, start: number, end: number): MessageWriter {
@@ -100,38 +100,38 @@ class NullStore {
     if (last < 0) {
       return this.#get(first);
     }
-    const answer = this.#start();
+    const response = this.#start();
     let body = this.#ranges.get(first);
     if (body === undefined) {
-      const from = answer.size;
+      const from = response.size;
       for (let index = first; index < last; index++) {
         this.#keyValue(index);
-        answer.span(2, this.#part.bytes, this.#part.size);
+        response.span(2, this.#part.bytes, this.#part.size);
       }
-      answer.uint(4, last - first);
-      body = answer.bytes.slice(from, answer.size);
+      response.uint(4, last - first);
+      body = response.bytes.slice(from, response.size);
       this.#ranges.set(first, body);
-      return answer;
+      return response;
     }
-    answer.bytes.set(body, answer.size);
-    answer.size += body.length;
-    return answer;
+    response.bytes.set(body, response.size);
+    response.size += body.length;
+    return response;
   }
 
   #get(index: number): MessageWriter {
-    if (this.#getAnswer?.revision !== this.#revision) {
+    if (this.#getResponse?.revision !== this.#revision) {
       this.#keyValue(0);
-      const answer = this.#start().span(2, this.#part.bytes, this.#part.size);
+      const response = this.#start().span(2, this.#part.bytes, this.#part.size);
       // The value is the last field of its message.
-      const valueOffset = answer.size - this.keys.valueSize;
-      const keyOffset = answer.size - this.#part.size + 2;
-      const size = answer.uint(4, 1).size;
+      const valueOffset = response.size - this.keys.valueSize;
+      const keyOffset = response.size - this.#part.size + 2;
+      const size = response.uint(4, 1).size;
       const message = new MessageWriter(size);
-      message.bytes.set(answer.bytes.subarray(0, size));
+      message.bytes.set(response.bytes.subarray(0, size));
       message.size = size;
-      this.#getAnswer = { revision: this.#revision, message, keyOffset, valueOffset };
+      this.#getResponse = { revision: this.#revision, message, keyOffset, valueOffset };
     }
-    const { message, keyOffset, valueOffset } = this.#getAnswer;
+    const { message, keyOffset, valueOffset } = this.#getResponse;
     this.keys.patchKey(message.bytes, keyOffset, index);
     this.keys.patchValue(message.bytes, valueOffset, index, 0);
     return message;
@@ -185,7 +185,7 @@ class NullStore {
       this.#headerRevision = this.#revision;
       this.#header.reset().uint(1, 1).uint(2, 1).uint(3, this.#revision).uint(4, 2);
     }
-    return this.#answer.reset().span(1, this.#header.bytes, this.#header.size);
+    return this.#response.reset().span(1, this.#header.bytes, this.#header.size);
   }
 
   #keyValue(index: number): void {
@@ -227,7 +227,7 @@ class Session implements FrameHandler {
   #newId = 0;
   #newPath = "";
   /** Other open streams. */
-  readonly #streams = new Map<number, { readonly path: string; readonly isAnswered: boolean }>();
+  readonly #streams = new Map<number, { readonly path: string; readonly hasResponded: boolean }>();
   #greeted = 0;
   #received = 0;
   #isFlushPlanned = false;
@@ -250,8 +250,8 @@ class Session implements FrameHandler {
   /** Writes one message of a call; the first one comes after the headers, the last one before the trailers. */
   send(streamId: number, message: MessageWriter, place: { readonly isFirst: boolean; readonly isLast: boolean }): void {
     if (place.isFirst) {
-      this.#writer.frame(FrameType.headers, Flag.endHeaders, streamId, answerHeaders.length);
-      this.#writer.bytes(answerHeaders);
+      this.#writer.frame(FrameType.headers, Flag.endHeaders, streamId, responseHeaders.length);
+      this.#writer.bytes(responseHeaders);
     }
     const firstSize = Math.min(message.size, frameSizeMax - messagePrefixSize);
     this.#writer.frame(FrameType.data, 0, streamId, messagePrefixSize + firstSize);
@@ -264,8 +264,8 @@ class Session implements FrameHandler {
       this.#writer.bytes(message.bytes, at, at + size);
     }
     if (place.isLast) {
-      this.#writer.frame(FrameType.headers, Flag.endHeaders | Flag.endStream, streamId, answerTrailers.length);
-      this.#writer.bytes(answerTrailers);
+      this.#writer.frame(FrameType.headers, Flag.endHeaders | Flag.endStream, streamId, responseTrailers.length);
+      this.#writer.bytes(responseTrailers);
     }
   }
 
@@ -302,7 +302,7 @@ class Session implements FrameHandler {
   onFrame(type: number, flags: number, id: number, start: number, end: number): void {
     if (type === FrameType.headers) {
       if (this.#newId !== 0) {
-        this.#streams.set(this.#newId, { path: this.#newPath, isAnswered: false });
+        this.#streams.set(this.#newId, { path: this.#newPath, hasResponded: false });
       }
       this.#newId = id;
       this.#newPath = this.#path(start, end);
@@ -321,24 +321,24 @@ class Session implements FrameHandler {
   #onMessage(id: number, isLast: boolean, start: number, end: number): void {
     if (id === this.#newId && isLast) {
       this.#newId = 0;
-      this.send(id, this.#answer(this.#newPath, id, start, end), onlyOne);
+      this.send(id, this.#response(this.#newPath, id, start, end), onlyOne);
       return;
     }
-    const stream = id === this.#newId ? { path: this.#newPath, isAnswered: false } : this.#streams.get(id);
+    const stream = id === this.#newId ? { path: this.#newPath, hasResponded: false } : this.#streams.get(id);
     if (stream === undefined) {
       throw new Error(`stream ${id} is not open`);
     }
     if (id === this.#newId) this.#newId = 0;
-    if (!stream.isAnswered) {
-      this.#streams.set(id, { path: stream.path, isAnswered: true });
+    if (!stream.hasResponded) {
+      this.#streams.set(id, { path: stream.path, hasResponded: true });
     }
     if (isLast) {
       this.#streams.delete(id);
     }
-    this.send(id, this.#answer(stream.path, id, start, end), { isFirst: !stream.isAnswered, isLast });
+    this.send(id, this.#response(stream.path, id, start, end), { isFirst: !stream.hasResponded, isLast });
   }
 
-  #answer(path: string, id: number, start: number, end: number): MessageWriter {
+  #response(path: string, id: number, start: number, end: number): MessageWriter {
     const { bytes } = input;
     const store = this.#store;
     switch (path) {

@@ -12,7 +12,7 @@ export class Revisions {
   /** Notes the revision of an answer to a request sent when `newest` was `floor`. Throws if it went back. */
   observe(revision: number, floor: number): void {
     if (revision < floor || revision === 0) {
-      throw new Error(`revision ${revision} was answered after ${floor} had been seen`);
+      throw new Error(`revision ${revision} was returned after ${floor} had been seen`);
     }
     this.newest = Math.max(this.newest, revision);
   }
@@ -31,7 +31,7 @@ export class Revisions {
       this.#taken = larger;
     }
     if (slot < 0 || this.#taken[slot] === 1) {
-      throw new Error(`two writes were answered with revision ${revision}`);
+      throw new Error(`two writes returned revision ${revision}`);
     }
     this.#taken[slot] = 1;
     this.writes++;

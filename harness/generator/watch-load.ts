@@ -218,7 +218,7 @@ class WatchLoad {
         }
         this.#onEvent(watcher, position, known.serial);
       } else {
-        throw new Error(`a watch answer has field ${outer.field}`);
+        throw new Error(`a watch response has field ${outer.field}`);
       }
     }
     if (watchId >= watchers) {

@@ -173,7 +173,7 @@ export class GrantsHunt {
     const { code } = await this.#call(user, program.path, program.request);
     if (code !== 0) return;
     const hidden = allKeys.find((key) => !user.readable.has(key) && program.reads.some((range) => holds(range, key)));
-    if (hidden !== undefined) this.#leaked(user, program, `is answered though it tells of ${hidden}`);
+    if (hidden !== undefined) this.#leaked(user, program, `succeeds although it discloses ${hidden}`);
   }
 
   /** Resolves when the call has ended; a watch when it has been created or refused. */

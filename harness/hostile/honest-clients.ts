@@ -8,7 +8,7 @@ const patienceMs = 30_000;
 const pauseMs = 20;
 const newcomerPauseMs = 250;
 
-export interface Answers {
+export interface ResponseCounts {
   readonly count: number;
   readonly slowestMs: number;
   /** The longest wait for the list of members on an open connection. It waits for no other request: heartbeats are as late. */
@@ -32,7 +32,7 @@ export class HonestClients {
   }
 
   /** Lets them end what they are at. */
-  async stop(): Promise<Answers> {
+  async stop(): Promise<ResponseCounts> {
     this.#isOver = true;
     await this.#work;
     return { count: this.#count, slowestMs: this.#slowestMs, silentMs: this.#silentMs, failures: [...this.#failures] };

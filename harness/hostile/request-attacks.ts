@@ -132,14 +132,14 @@ const hasValue = { ...allLarge, target: 3, result: 3 } as const;
 const smallPut: RequestOpInit = { request: { kind: "requestPut", value: { key: utf8("hostile") } } };
 
 export const requestAttacks: Readonly<Record<string, Attack>> = {
-  "gateway-answer": {
+  "gateway-response": {
     what: "17 KB of JSON ask for 600 MB of JSON",
     run: async (victim, endsAtMs) => {
       await putLarge(victim);
       await readOverGateway(victim, endsAtMs);
     },
   },
-  "unread-answers": {
+  "unread-responses": {
     what: "5 times 3 KB ask for 459 MB, and nobody reads them",
     run: async (victim, endsAtMs) => {
       await putLarge(victim);
@@ -207,7 +207,7 @@ export const requestAttacks: Readonly<Record<string, Attack>> = {
     what: "a value of 1.4 MB, asked for by 1 000 callers",
     run: overLarge(callOf(kv.range, { key: largeKey }), { values: 1, callers: 1000 }),
   },
-  "endless-answer": {
+  "endless-response": {
     what: "100 KB ask for 7 GB, more than a message can hold",
     run: overLarge(callOf(kv.txn, readLarge(5000)), { values: 1, callers: 1 }),
   },

@@ -192,7 +192,10 @@ export const transportAttacks: Readonly<Record<string, Attack>> = {
     what: "the same on the port between members",
     run: ({ host, peerPort }, endsAtMs) => drip({ host, port: peerPort }, endsAtMs),
   },
-  pipelining: { what: "HTTP/1.1 requests for all metrics, one behind the other, answers unread", run: pipeline(1000) },
+  pipelining: {
+    what: "HTTP/1.1 requests for all metrics, one behind the other, responses unread",
+    run: pipeline(1000),
+  },
   "short-pipelines": { what: "the same, but no more than a connection may have waiting", run: pipeline(100) },
   scrapes: { what: "5 000 requests for all metrics at once", run: (...order) => getMany("/metrics", ...order) },
   "console-files": {

@@ -64,12 +64,12 @@ async function refusal(): Promise<string> {
   await fill(program, 3);
   await program.stop();
   const end = await program.start({}, { as: "go" }).ended(5000);
-  const isTold = program.log.includes("RUN_etcdutl_convert_BEFORE_GO_ETCD");
+  const isReported = program.log.includes("RUN_etcdutl_convert_BEFORE_GO_ETCD");
   await program.stop("SIGKILL");
   await program.start().ready();
   const got = await etcdctl(`--endpoints=${program.clientUrl}`, "get", "k1", "--print-value-only");
   await program.remove();
-  return `${end === "runs on" ? end : "ends"}, ${isTold ? "names etcdutl convert" : "says nothing"}; ours still has ${got}`;
+  return `${end === "runs on" ? end : "ends"}, ${isReported ? "names etcdutl convert" : "says nothing"}; ours still has ${got}`;
 }
 
 /** A snapshot out of the directory of a member that was killed, looked at and restored by Go's etcdutl. */
@@ -117,11 +117,11 @@ async function lostData(kind: Kind, flags: Readonly<Record<string, string>>): Pr
   rmSync(lost.dataDirectory, { recursive: true });
   lost.start({ ...cluster, "initial-cluster-state": "existing", ...flags });
   const isReady = await lost.ready();
-  const isTold = lost.log.includes("remove it and add it again");
+  const isReported = lost.log.includes("remove it and add it again");
   const end = isReady ? "serves" : await lost.ended(100);
   const hasLog = existsSync(join(lost.dataDirectory, "member/wal"));
   for (const member of members) await member.remove();
-  return `${end}${isTold ? ", told to remove it and add it again" : ""}${isReady || !hasLog ? "" : ", a log is left"}`;
+  return `${end}${isReported ? ", advises to remove it and add it again" : ""}${isReady || !hasLog ? "" : ", a log is left"}`;
 }
 
 export const movingRows: readonly Row[] = [
@@ -151,7 +151,7 @@ export const movingRows: readonly Row[] = [
   {
     name: "a voter without its data joins as existing",
     observe: (kind) => lostData(kind, {}),
-    expected: "exit 1, told to remove it and add it again",
+    expected: "exit 1, advises to remove it and add it again",
     go: "serves",
   },
   {

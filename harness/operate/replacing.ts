@@ -86,8 +86,8 @@ async function voters(members: readonly Program[]): Promise<string> {
   const [first] = members as [Program];
   const list = (await ask(first.clientUrl, "member", "list")).split("\n");
   const names = list.filter((line) => line.endsWith(" false")).map((line) => line.split(", ")[2]);
-  const answers = await Promise.all(members.map(({ clientUrl }) => ask(clientUrl, "get", "a")));
-  return `${names.sort().join(" ")}: ${answers.every((answer) => answer === "a\n1") ? "all serve" : answers.join()}`;
+  const responses = await Promise.all(members.map(({ clientUrl }) => ask(clientUrl, "get", "a")));
+  return `${names.sort().join(" ")}: ${responses.every((response) => response === "a\n1") ? "all serve" : responses.join()}`;
 }
 
 async function replaceDead(kind: Kind): Promise<string> {

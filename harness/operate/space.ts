@@ -76,8 +76,8 @@ async function largestPrefixes(kind: Kind): Promise<string> {
   const seen = [(await ourTool("etcdctl", endpoint, "space")).replaceAll("\n", "; ")];
   if (kind === "ours") {
     const asked = { method: "POST", body: '{"limit":1}' };
-    const answer = await fetch(`${program.clientUrl}/v3/maintenance/space`, asked);
-    const { prefixes } = (await answer.json()) as { prefixes: { prefix: string; revisions: string }[] };
+    const response = await fetch(`${program.clientUrl}/v3/maintenance/space`, asked);
+    const { prefixes } = (await response.json()) as { prefixes: { prefix: string; revisions: string }[] };
     seen.push(`gateway ${prefixes.map(({ prefix, revisions }) => `${atob(prefix)} ${revisions}`)}`);
     await program.stop();
     await program.start({ "metrics-largest-prefixes": "1" }).ready();

@@ -11,8 +11,8 @@ import type { Row } from "./row.js";
 
 /** Ids that follow from what a member was told at its first start. */
 async function clusterId(program: Program): Promise<string> {
-  const answer = await ourTool("etcdctl", `--endpoints=${program.clientUrl}`, "member", "list", "--write-out=json");
-  return /"cluster_id":(\d+)/.exec(answer)?.[1] ?? `none in ${answer}`;
+  const output = await ourTool("etcdctl", `--endpoints=${program.clientUrl}`, "member", "list", "--write-out=json");
+  return /"cluster_id":(\d+)/.exec(output)?.[1] ?? `none in ${output}`;
 }
 
 function occupy(port: number): Promise<Server> {
@@ -75,14 +75,14 @@ async function lonely(kind: Kind, flags: (program: Program) => Flags = () => ({}
   return program.start({ "initial-cluster": cluster, ...flags(program) });
 }
 
-async function earlyAnswer(kind: Kind): Promise<string> {
+async function earlyResponse(kind: Kind): Promise<string> {
   const first = await Program.place(kind, "m1");
   const second = await Program.place(kind, "m2");
   const cluster = { "initial-cluster": `m1=${first.peerUrl},m2=${second.peerUrl}` };
   first.start(cluster);
   await first.says("became pre-candidate");
   const health = fetch(`${first.clientUrl}/health`).then(
-    ({ status }) => `answered ${status}`,
+    ({ status }) => `responded ${status}`,
     () => "refused",
   );
   const before = await within(1000, health, "waits");
@@ -153,10 +153,10 @@ function unusable(name: string, reason: RegExp, prepare: (program: Program) => s
       const program = await Program.place(kind);
       const directory = prepare(program);
       const end = await program.start({ "data-dir": directory }, uid === undefined ? {} : { uid }).ended(10_000);
-      const isTold = reason.test(program.log) && program.log.includes(directory);
+      const isReported = reason.test(program.log) && program.log.includes(directory);
       const log = program.log;
       await program.remove();
-      return `${end}, ${isTold ? "names directory and reason" : `says: ${log.slice(-400)}`}`;
+      return `${end}, ${isReported ? "names directory and reason" : `says: ${log.slice(-400)}`}`;
     },
     expected: "exit 1, names directory and reason",
   };
@@ -170,9 +170,9 @@ async function readOnly(kind: Kind): Promise<string> {
   const mount = `mount -t tmpfs -o ro tmpfs ${place} && exec "$0" "$@"`;
   const under = ["unshare", "--mount", "sh", "-c", mount];
   const end = await program.start({ "data-dir": join(place, "data") }, { under }).ended(10_000);
-  const isTold = /read-only file system/i.test(program.log) && program.log.includes(join(place, "data"));
+  const isReported = /read-only file system/i.test(program.log) && program.log.includes(join(place, "data"));
   await program.remove();
-  return `${end}, ${isTold ? "names directory and reason" : "does not tell why"}`;
+  return `${end}, ${isReported ? "names directory and reason" : "does not say why"}`;
 }
 
 const nobody = 65534;
@@ -222,8 +222,8 @@ export const startingRows: readonly Row[] = [
   })),
   {
     name: "client port before there is a quorum",
-    observe: earlyAnswer,
-    expected: "waits without a quorum, then answered 200",
+    observe: earlyResponse,
+    expected: "waits without a quorum, then responded 200",
     isSample: true,
   },
   {

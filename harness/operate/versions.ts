@@ -137,12 +137,12 @@ async function newerData(): Promise<string> {
   const [name] = readFileSync(current, "utf8").trim().split(" ");
   writeFileSync(current, `${name} 3\n`);
   const end = await program.start().ended();
-  const isTold = program.reason.includes("was written by a newer build of etcd-ts");
+  const isReported = program.reason.includes("was written by a newer build of etcd-ts");
   writeFileSync(current, `${name}\n`);
   await program.start().ready();
   const got = await ourTool("etcdctl", endpoint, "get", "a", "--print-value-only");
   await program.remove();
-  return `${end}, ${isTold ? "says so" : program.reason}; the data are ${got === "1" ? "as they were" : "harmed"}`;
+  return `${end}, ${isReported ? "says so" : program.reason}; the data are ${got === "1" ? "as they were" : "harmed"}`;
 }
 
 export const versionRows: readonly Row[] = [

@@ -64,11 +64,11 @@ export const serverWalls: Readonly<Record<string, readonly string[]>> = {
 
 /**
  * Directories of `packages/store/src` and all that each may import of the others, types included, so that none of them is in a
- * cycle: records ← watch ← mvcc ← txn ← answers. A directory without a row stands above these and may import any.
+ * cycle: records ← watch ← mvcc ← txn ← responses. A directory without a row stands above these and may import any.
  */
 export const storeLayers: Readonly<Record<string, readonly string[]>> = {
   alarm: [],
-  answers: ["mvcc", "records", "txn"],
+  responses: ["mvcc", "records", "txn"],
   lease: [],
   membership: [],
   // The store implements the port that the watch hub declares.

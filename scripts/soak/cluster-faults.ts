@@ -27,10 +27,10 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
     for (const fault of chosen) {
       const outcome = await suffer(fault, fault.lastsMs[length]).catch((error: unknown) => ({
         wrong: [error instanceof Error ? (error.stack ?? error.message) : String(error)],
-        told: "",
+        summary: "",
       }));
       totals[outcome.wrong.length === 0 ? "passed" : "failed"]++;
-      console.log(`${outcome.wrong.length === 0 ? "✓" : "✗"} ${fault.name}: ${outcome.told}`);
+      console.log(`${outcome.wrong.length === 0 ? "✓" : "✗"} ${fault.name}: ${outcome.summary}`);
       for (const line of outcome.wrong.slice(0, 5)) console.log(`    ${line}`);
     }
   }
@@ -45,7 +45,7 @@ function all(args: readonly string[]): readonly Fault[] {
   return faults.filter((fault) => !left.includes(fault));
 }
 
-async function suffer(fault: Fault, lastsMs: number): Promise<{ wrong: string[]; told: string }> {
+async function suffer(fault: Fault, lastsMs: number): Promise<{ wrong: string[]; summary: string }> {
   const cluster = await Cluster.start({ kinds: ["ours", "ours", "ours"], ...fault.needs });
   const client = cluster.connect();
   try {
@@ -68,18 +68,18 @@ async function suffer(fault: Fault, lastsMs: number): Promise<{ wrong: string[];
 
     const faultAt = performance.now();
     const heal = fault.inject(cluster, victim);
-    const told: string[] = [];
+    const summary: string[] = [];
     const wrong: string[] = [];
     if (fault.otherLeadsWithinMs !== undefined) {
       await until("another leader", fault.otherLeadsWithinMs, () => leading(others));
-      told.push(`another led after ${seconds(performance.now() - faultAt)}`);
+      summary.push(`another led after ${seconds(performance.now() - faultAt)}`);
     }
     await delay(Math.max(0, faultAt + lastsMs - performance.now()));
     await load.more(50, loadTimeoutMs);
     for (const { name, process } of others) if (!process.isRunning) wrong.push(`${name} ended: ${process.logTail()}`);
     if (!victim.process.isRunning) {
       if (fault.mayEnd !== true) wrong.push(`${victim.name} ended: ${victim.process.logTail()}`);
-      told.push("it ended");
+      summary.push("it ended");
     }
     if (fault.otherLeadsWithinMs !== undefined && (await statusOf(victim))?.leader === victim.id) {
       wrong.push(`${victim.name} believes that it leads`);
@@ -87,7 +87,7 @@ async function suffer(fault: Fault, lastsMs: number): Promise<{ wrong: string[];
 
     await heal();
     if (!victim.process.isRunning) await victim.process.boot();
-    await until(`answer of ${victim.name}`, 30_000, () => answer(victim));
+    await until(`a response from ${victim.name}`, 30_000, () => readFrom(victim));
     const follower = await statusOf(victim);
     if (fault.otherLeadsWithinMs !== undefined && follower?.leader === victim.id) {
       wrong.push(`${victim.name} leads as soon as it is back`);
@@ -96,7 +96,7 @@ async function suffer(fault: Fault, lastsMs: number): Promise<{ wrong: string[];
     await Promise.all([load.stop(), reads.stop()]);
 
     const gapMs = load.gapAfter(faultAt);
-    told.push(`longest gap ${seconds(gapMs)}`, `${load.acknowledged.size} puts`, `${reads.answered} reads`);
+    summary.push(`longest gap ${seconds(gapMs)}`, `${load.acknowledged.size} puts`, `${reads.completed} reads`);
     if (gapMs > fault.gapMaxMs) wrong.push(`no put for ${seconds(gapMs)}`);
     wrong.push(...reads.stale);
     for (const member of cluster.members) {
@@ -106,7 +106,7 @@ async function suffer(fault: Fault, lastsMs: number): Promise<{ wrong: string[];
     await watch.close();
     const hashes = await cluster.hashes();
     if (new Set(hashes.map(({ hash }) => hash)).size !== 1) wrong.push(`they differ: ${JSON.stringify(hashes)}`);
-    return { wrong, told: told.join(", ") };
+    return { wrong, summary: summary.join(", ") };
   } finally {
     client.close();
     await cluster.close();
@@ -121,7 +121,7 @@ async function leading(among: readonly ClusterMember[]): Promise<ClusterMember |
   return undefined;
 }
 
-function answer(member: ClusterMember): Promise<unknown> {
+function readFrom(member: ClusterMember): Promise<unknown> {
   return member.client.kv.get("x", { timeoutMs: 1000 }).catch(() => undefined);
 }
 

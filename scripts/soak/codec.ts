@@ -51,12 +51,12 @@ export async function run(args: readonly string[]): Promise<{ passed: number; fa
   for (let done = 0; done < count; ) {
     const probes: Probe[] = [];
     for (; done < count && probes.length < batchSize; done++) probes.push(...makeProbes(random));
-    const answers = await askGo(
+    const responses = await askGo(
       program,
       probes.map((probe) => probe.frame),
     );
     probes.forEach((probe, i) => {
-      const problem = judge(probe, answers[i]);
+      const problem = judge(probe, responses[i]);
       if (problem === undefined) passed++;
       else {
         failed++;
@@ -119,24 +119,24 @@ function probe(frame: Uint8Array, origin: string): Probe {
   }
 }
 
-/** What is wrong with Go's answer; undefined when nothing is. */
-function judge({ json, stricter, origin }: Probe, answer: Answer | undefined): string | undefined {
-  if (answer === undefined) return "Go did not answer";
+/** What is wrong with Go's response; undefined when nothing is. */
+function judge({ json, stricter, origin }: Probe, response: GoResponse | undefined): string | undefined {
+  if (response === undefined) return "Go did not respond";
   if (json === undefined) {
     if (origin === "logged") return "we cannot read what we would log";
-    return answer.ok && !stricter ? "Go accepts what we refuse" : undefined;
+    return response.ok && !stricter ? "Go accepts what we refuse" : undefined;
   }
-  if (!answer.ok) return `Go refuses what we accept: ${Buffer.from(answer.bytes).toString()}`;
-  const theirs = toJson(internal, internal.decode(answer.bytes));
+  if (!response.ok) return `Go refuses what we accept: ${Buffer.from(response.bytes).toString()}`;
+  const theirs = toJson(internal, internal.decode(response.bytes));
   return theirs === json ? undefined : `Go reads ${theirs}, we read ${json}`;
 }
 
-interface Answer {
+interface GoResponse {
   readonly ok: boolean;
   readonly bytes: Uint8Array;
 }
 
-async function askGo(program: string, frames: readonly Uint8Array[]): Promise<Answer[]> {
+async function askGo(program: string, frames: readonly Uint8Array[]): Promise<GoResponse[]> {
   const child = spawn(program, { stdio: ["pipe", "pipe", "inherit"] });
   const exited = new Promise<number | null>((resolve) => child.once("exit", resolve));
   const input = frames.flatMap((frame) => {
@@ -149,18 +149,18 @@ async function askGo(program: string, frames: readonly Uint8Array[]): Promise<An
   for await (const chunk of child.stdout) chunks.push(chunk as Buffer);
   const code = await exited;
   if (code !== 0) throw new Error(`codecheck ended with ${code}`);
-  return parseAnswers(Buffer.concat(chunks));
+  return parseResponses(Buffer.concat(chunks));
 }
 
-function parseAnswers(output: Buffer): Answer[] {
-  const answers: Answer[] = [];
+function parseResponses(output: Buffer): GoResponse[] {
+  const responses: GoResponse[] = [];
   for (let at = 0; at < output.length; ) {
     const ok = output[at] === 1;
     const end = at + 5 + output.readUInt32LE(at + 1);
-    answers.push({ ok, bytes: new Uint8Array(output.subarray(at + 5, end)) });
+    responses.push({ ok, bytes: new Uint8Array(output.subarray(at + 5, end)) });
     at = end;
   }
-  return answers;
+  return responses;
 }
 
 function numberArgument(args: readonly string[], name: string, fallback: number): number {

@@ -61,7 +61,7 @@ async function runSample(tests: TestPackage): Promise<SoakResult> {
   for (const [name, side] of sample) {
     const outcome = await tests.run(name, side);
     totals[outcome.result === "passed" ? "passed" : "failed"]++;
-    console.log(`${name}: ${told(side, outcome)}`);
+    console.log(`${name}: ${describeOutcome(side, outcome)}`);
     if (outcome.result !== "passed") console.log(excerpt(outcome.output));
   }
   return totals;
@@ -79,11 +79,11 @@ async function compare(
   const failures: string[] = [];
   if (able.length > 0) {
     const expected = await tests.run(name, "go");
-    parts.push(told("go", expected));
+    parts.push(describeOutcome("go", expected));
     // What fails with Go's own programs is the machine's affair, or needs what is not here.
     for (const side of expected.result === "failed" ? [] : able) {
       const outcome = await tests.run(name, side);
-      parts.push(told(side, outcome));
+      parts.push(describeOutcome(side, outcome));
       const same = outcome.result === expected.result;
       totals[same ? "passed" : "failed"]++;
       if (!same) failures.push(excerpt(outcome.output));
@@ -95,7 +95,7 @@ async function compare(
   console.log([`${name}: ${parts.join(", ")}`, ...failures].join("\n"));
 }
 
-function told(side: Side, { result, seconds }: Outcome): string {
+function describeOutcome(side: Side, { result, seconds }: Outcome): string {
   return `${programs[side]} ${result} (${seconds} s)`;
 }
 

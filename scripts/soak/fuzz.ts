@@ -1,6 +1,6 @@
 /**
  * Damaged input for every decoder (harness/fuzz/targets.ts): nothing but documented refusals may come of it, within 50 ms
- * of processor time and 50 MB each.
+ * of CPU time and 50 MB each.
  *
  *   node build/scripts/soak.js fuzz [--target NAME] [--seconds 3600] [--first 0] [--count N]
  *   node build/scripts/soak.js fuzz --target NAME --case N      one input, and what becomes of it

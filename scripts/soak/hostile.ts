@@ -1,11 +1,11 @@
 /**
  * What hostile and merely heavy clients do to our member and to Go etcd, one after the other: whether honest clients are
- * answered meanwhile, how long they wait, and what it costs the member.
+ * served meanwhile, how long they wait, and what it costs the member.
  *
  *   node build/scripts/soak.js hostile [--seconds 5] [--only settings,hash] [--ours-only]
  *
  * An attack counts as held when the member lives and no honest call failed or took longer than 5 s, unless Go's took half as
- * long or longer. A machine that is busy with other things makes both slower; processor time tells more then.
+ * long or longer. A machine that is busy with other things makes both slower; CPU time tells more then.
  */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -19,7 +19,7 @@ import { commands, type Kind } from "../../harness/cluster/cluster.js";
 import { type Attack, sleep } from "../../harness/hostile/attack.js";
 import type { AttackOrder } from "../../harness/hostile/attack.worker.js";
 import { attacks } from "../../harness/hostile/attacks.js";
-import { type Answers, HonestClients } from "../../harness/hostile/honest-clients.js";
+import { HonestClients, type ResponseCounts } from "../../harness/hostile/honest-clients.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 import { Side } from "../../harness/side.js";
@@ -32,7 +32,7 @@ const sampleMs = 100;
 const calmMs = 1500;
 const password = "secret";
 
-interface Outcome extends Answers {
+interface Outcome extends ResponseCounts {
   /** What ended the member, or kept it from starting again. */
   readonly end: string | undefined;
   readonly cpuSeconds: number;
@@ -74,9 +74,9 @@ function holds({ end, failures, slowestMs }: Outcome, go: Outcome | undefined): 
 }
 
 function textOf({ end, perSecond, slowestMs, silentMs, cpuSeconds, rssMb, failures }: Outcome): string {
-  const answers = `${perSecond.under.toFixed(0)} answers/s (${perSecond.before.toFixed(0)} before)`;
+  const responses = `${perSecond.under.toFixed(0)} responses/s (${perSecond.before.toFixed(0)} before)`;
   const waits = `slowest ${slowestMs.toFixed(0)} ms, silent for ${silentMs.toFixed(0)} ms`;
-  const figures = `${answers}, ${waits}, CPU ${cpuSeconds.toFixed(1)} s, ${rssMb.toFixed(0)} MB`;
+  const figures = `${responses}, ${waits}, CPU ${cpuSeconds.toFixed(1)} s, ${rssMb.toFixed(0)} MB`;
   const faults = [...failures.map((text) => `failed: ${text}`), ...(end === undefined ? [] : [`ENDED: ${end}`])];
   return [figures, ...faults].join("; ");
 }
@@ -131,9 +131,9 @@ async function measure(
   }, sampleMs);
   await carryOut(order);
   await sleep(afterMs);
-  const answers = await honest.stop();
+  const responses = await honest.stop();
   clearInterval(sampling);
-  const perSecond = { under: answers.count / ((performance.now() - startedMs) / 1000), before };
+  const perSecond = { under: responses.count / ((performance.now() - startedMs) / 1000), before };
   let end = member.isRunning ? undefined : lastLine(member);
   if (restarts) {
     await member.stop({ force: true });
@@ -142,7 +142,7 @@ async function measure(
       () => `does not start again: ${lastLine(member)}`,
     );
   }
-  return { ...answers, ...seen, perSecond, end };
+  return { ...responses, ...seen, perSecond, end };
 }
 
 function carryOut({ name, seconds, victim: { host, port, peerPort } }: AttackOrder): Promise<void> {

@@ -65,7 +65,7 @@ async function killLeaders(kills: number): Promise<(number | string)[]> {
       await load.stop();
       const gapMs = load.gapAfter(killedAt);
       await leader.process.boot();
-      await until(`answer of ${leader.name}`, 20_000, () => leader.client.kv.get("x").catch(() => undefined));
+      await until(`a response from ${leader.name}`, 20_000, () => leader.client.kv.get("x").catch(() => undefined));
       const wrong = [];
       for (const member of cluster.members) wrong.push(...(await load.check(member.client)));
       wrong.push(...(await watch.check(client)));

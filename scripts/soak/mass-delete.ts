@@ -34,12 +34,12 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
     const startedMs = performance.now();
     const range = new MessageWriter(64).span(1, Buffer.from("/bench/")).span(2, Buffer.from("/bench0")).finish();
     await callOnce(trio, { path: "/etcdserverpb.KV/DeleteRange", message: range });
-    const answeredMs = performance.now() - startedMs;
+    const latencyMs = performance.now() - startedMs;
     for (const follower of trio.followers) await trio.caughtUp(follower);
     const appliedMs = performance.now() - startedMs;
     const after = await leaderChanges(trio.members);
     console.log(
-      `${keys} puts in ${filled.seconds.toFixed(0)} s; deleted in one call, answered after ${answeredMs.toFixed(0)} ms, ` +
+      `${keys} puts in ${filled.seconds.toFixed(0)} s; deleted in one call, which took ${latencyMs.toFixed(0)} ms, ` +
         `applied by all after ${appliedMs.toFixed(0)} ms; leader changes seen before ${before}, after ${after}`,
     );
     const isSame = before.join() === after.join();

@@ -89,10 +89,10 @@ async function cutWriters(cuts: number, firstSeed: number): Promise<{ passed: nu
     const upTo = (bound: number): number => 1 + Math.floor(draw() * bound);
     const lives = new Lives();
     try {
-      const story: string[] = [];
+      const faultLog: string[] = [];
       for (let more = Math.floor(draw() * 4); more > 0; more--) {
         const fault = draw() < 0.5 ? { killAt: upTo(200) } : { failSync: upTo(60) };
-        story.push(JSON.stringify(fault));
+        faultLog.push(JSON.stringify(fault));
         lives.run({ entries: 1000, seed: upTo(1e6), ...fault });
       }
       const last = lives.run({ entries: upTo(400), seed: upTo(1e6) });
@@ -103,7 +103,7 @@ async function cutWriters(cuts: number, firstSeed: number): Promise<{ passed: nu
         failed++;
         console.log(`seed ${seed}: the last life ended with ${last.status}: ${last.stderr.slice(0, 500)}`);
       }
-      console.log(`seed ${seed}: ${story.join(" ")} ${result.passed} cuts passed`);
+      console.log(`seed ${seed}: ${faultLog.join(" ")} ${result.passed} cuts passed`);
       for (const failure of result.failures) console.log(`seed ${seed}: ${failure}`);
     } finally {
       lives.remove();

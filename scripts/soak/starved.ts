@@ -88,7 +88,7 @@ async function observe(
   const figures = [
     `${leaderChanges} changes of the leader`,
     `${after.lateHeartbeats - before.lateHeartbeats} late heartbeats`,
-    `${took.length} puts, ${load.failures} without an answer`,
+    `${took.length} puts, ${load.failures} without a response`,
     `mean ${meanMs.toFixed(1)}, p50 ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)} ms`,
   ];
   console.log(`  ${name}: ${figures.join("; ")}`);

@@ -181,7 +181,7 @@ describe("the loads", () => {
 
   test("a revision that goes back is noticed", async () => {
     const target = await startStore({ revision: (revision) => 10_000 - revision });
-    await expect(putAndGet(target)).rejects.toThrow(/was answered after/);
+    await expect(putAndGet(target)).rejects.toThrow(/was returned after/);
   });
 
   test("a changed value is noticed", async () => {
@@ -195,7 +195,7 @@ describe("the loads", () => {
         throw new Error("no space — left");
       },
     });
-    await expect(putAndGet(target)).rejects.toThrow("status 8 and 0 answers: no space — left");
+    await expect(putAndGet(target)).rejects.toThrow("status 8 and 0 responses: no space — left");
   });
 
   test("a server that closes the connection fails the run", async () => {
@@ -241,7 +241,7 @@ describe("the loads", () => {
     const lease = keepAlive((answer, count) => {
       if (count === 10) answer.lease = 9;
     });
-    await expect(lease).rejects.toThrow(/answered for 09/);
+    await expect(lease).rejects.toThrow(/came for 09/);
     const ttl = keepAlive((answer, count) => {
       if (count === 10) answer.ttl = 61;
     });

@@ -148,7 +148,7 @@ describe("fresh reads", () => {
     const stopped = reads.stop();
     await vi.advanceTimersByTimeAsync(20);
     await stopped;
-    expect(reads.answered).toBeGreaterThan(5);
+    expect(reads.completed).toBeGreaterThan(5);
     return reads;
   }
 

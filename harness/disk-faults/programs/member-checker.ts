@@ -11,7 +11,7 @@ import { createNodeEnv } from "@etcd-ts/server/internal";
 let etcd: Etcd | undefined;
 let failure: Error | undefined;
 
-async function answer(flags: Readonly<Record<string, string>>): Promise<void> {
+async function respond(flags: Readonly<Record<string, string>>): Promise<void> {
   if (Object.keys(flags).length > 0) {
     failure = undefined;
     const onFailure = (error: Error): void => {
@@ -29,7 +29,7 @@ async function answer(flags: Readonly<Record<string, string>>): Promise<void> {
 for await (const line of createInterface({ input: process.stdin })) {
   let wrong = "";
   try {
-    await answer(JSON.parse(line) as Record<string, string>);
+    await respond(JSON.parse(line) as Record<string, string>);
   } catch (error) {
     wrong = error instanceof Error ? error.message : String(error);
   }

@@ -11,19 +11,19 @@ const routes = [...methodsByHttpPath];
 
 /** Reads each request, as a service does, and answers with an empty message. */
 function handlerOf(method: AnyMethod): MethodHandler {
-  const answer = (call: ServerCall): void => call.respond(0, () => undefined);
+  const respond = (call: ServerCall): void => call.respond(0, () => undefined);
   if (!method.clientStreaming) {
     return {
       kind: "request",
       handle(call, request) {
         method.request.decode(request);
-        answer(call);
+        respond(call);
       },
     };
   }
   return {
     kind: "stream",
-    open: (call) => ({ onMessage: (request) => void method.request.decode(request), onHalfClose: () => answer(call) }),
+    open: (call) => ({ onMessage: (request) => void method.request.decode(request), onHalfClose: () => respond(call) }),
   };
 }
 

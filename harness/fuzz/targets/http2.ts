@@ -115,7 +115,7 @@ function request(random: SeededRandom, id: number): Uint8Array {
   return Buffer.concat([headers(id, 0, pairs), ...messages, last]);
 }
 
-function answer(random: SeededRandom, id: number): Uint8Array {
+function response(random: SeededRandom, id: number): Uint8Array {
   const status: Pairs = [
     [":status", "200"],
     ["content-type", "application/grpc"],
@@ -185,7 +185,7 @@ export const http2Server: FuzzTarget = {
 const receiver: Parameters<ClientConnection["open"]>[2] = { onMessage: () => undefined, onEnd: () => undefined };
 
 export const http2Client: FuzzTarget = {
-  sample: (random) => Buffer.concat(traffic(random, answer)),
+  sample: (random) => Buffer.concat(traffic(random, response)),
   decode(input, random) {
     const [pool, wheel] = [new ChunkPool(), new TimerWheel(0)];
     const identity = { scheme: "http", authority: "test", userAgent: "fuzz" } as const;

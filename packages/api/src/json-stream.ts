@@ -73,7 +73,7 @@ export class JsonStream {
     if (reader.position === level.end) return this.#endLevel(level, target, offset);
     const tag = reader.varint() as number;
     const field = level.fields[tag >>> 3];
-    assert(field !== undefined && (tag & 7) === field.wireType, "an answer has fields of its type only");
+    assert(field !== undefined && (tag & 7) === field.wireType, "a response has fields of its type only");
     const value = reader.varint();
     if (value === 0 && !field.shownEmpty) return offset;
     const at = writeName(level, field, target, offset);
@@ -167,7 +167,7 @@ function fieldsOf(typeName: string): readonly (FieldText | undefined)[] {
   const fields: (FieldText | undefined)[] = [];
   for (const { name, number, kind, repeated = false, presence = false, type = "" } of descriptor) {
     const isLong = kind === "message" || kind === "bytes" || kind === "string";
-    assert(isLong || !repeated, "no answer has lists of numbers");
+    assert(isLong || !repeated, "no response has lists of numbers");
     fields[number] = {
       name: bytesFromLatin1(`"${name}":${repeated ? "[" : ""}`),
       number,
@@ -190,7 +190,7 @@ function writeName(level: Level, field: FieldText, target: Uint8Array, offset: n
     target[at] = comma;
     return at + 1;
   }
-  assert(last === undefined || last.number < field.number, "the fields of an answer are in order");
+  assert(last === undefined || last.number < field.number, "the fields of a response are in order");
   if (last?.repeated) target[at++] = closeBracket;
   if (last !== undefined) target[at++] = comma;
   level.last = field;

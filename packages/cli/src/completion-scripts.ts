@@ -50,18 +50,18 @@ For all sessions, write it to where your shell looks for such scripts:
 function bash(program: string): string {
   return `# bash completion for ${program}
 _${program}_complete() {
-    local typed="\${COMP_LINE:0:COMP_POINT}" current="\${COMP_WORDS[COMP_CWORD]}" answer word
+    local typed="\${COMP_LINE:0:COMP_POINT}" current="\${COMP_WORDS[COMP_CWORD]}" output word
     local -a words
     read -ra words <<<"$typed"
     [[ $typed == *[[:space:]] ]] && words+=("")
     # bash takes "=" for a word of its own.
     [[ $current == "=" ]] && current=""
-    answer=$("\${words[0]}" ${completeWithoutDescriptions} "\${words[@]:1}" 2>/dev/null) || return
+    output=$("\${words[0]}" ${completeWithoutDescriptions} "\${words[@]:1}" 2>/dev/null) || return
     COMPREPLY=()
     while IFS= read -r word; do
         [[ $word != :* && $word == "$current"* ]] && COMPREPLY+=("$word")
-    done <<<"$answer"
-    (( \${answer##*:} & 4 )) && compopt +o default
+    done <<<"$output"
+    (( \${output##*:} & 4 )) && compopt +o default
     return 0
 }
 complete -o default -F _${program}_complete ${program}
@@ -72,10 +72,10 @@ function zsh(program: string): string {
   return `#compdef ${program}
 # zsh completion for ${program}
 _${program}() {
-    local -a answer choices
+    local -a output choices
     local line
-    answer=("\${(@f)$("\${words[1]}" ${completeCommand} "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
-    for line in "\${(@)answer[1,-2]}"; do
+    output=("\${(@f)$("\${words[1]}" ${completeCommand} "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
+    for line in "\${(@)output[1,-2]}"; do
         if [[ $line == *$'\\t'* ]]; then
             choices+=("\${\${line%%$'\\t'*}//:/\\\\:}:\${line#*$'\\t'}")
         else
@@ -84,7 +84,7 @@ _${program}() {
     done
     [[ $PREFIX == -*=* ]] && compset -P '*='
     (( \${#choices} )) && _describe '${program}' choices && return
-    (( \${answer[-1]#:} & 4 )) || _files
+    (( \${output[-1]#:} & 4 )) || _files
 }
 if [[ \${funcstack[1]} == _${program} ]]; then
     _${program} "$@"
@@ -100,13 +100,13 @@ function __${program}_complete
     set -l words (commandline -opc)
     set -l current (commandline -ct)
     test (count $current) -eq 0; and set current ''
-    set -l answer ($words[1] ${completeCommand} $words[2..] $current 2>/dev/null)
+    set -l output ($words[1] ${completeCommand} $words[2..] $current 2>/dev/null)
     or return
     set -l flag (string match -r -- '^-[^=]*=' $current)
-    for line in $answer[1..-2]
+    for line in $output[1..-2]
         echo "$flag$line"
     end
-    if test (count $answer) -eq 1; and test "$answer[1]" = ':0'
+    if test (count $output) -eq 1; and test "$output[1]" = ':0'
         __fish_complete_path $current
     end
 end
@@ -122,9 +122,9 @@ Register-ArgumentCompleter -Native -CommandName '${program}' -ScriptBlock {
     $before = @($words | Select-Object -Skip 1)
     # An empty word is lost before version 7.3 unless it is quoted, and has its quotes with it from then on.
     if ($current -eq '') { $before += if ($PSNativeCommandArgumentPassing -in $null, 'Legacy') { '""' } else { '' } }
-    $answer = @(& $words[0] ${completeCommand} @before 2>$null)
+    $output = @(& $words[0] ${completeCommand} @before 2>$null)
     $flag = if ($current -match '^(-[^=]*=)') { $Matches[1] } else { '' }
-    $answer | Select-Object -SkipLast 1 | ForEach-Object {
+    $output | Select-Object -SkipLast 1 | ForEach-Object {
         $word, $about = $_ -split "\`t", 2
         if (-not $about) { $about = $word }
         if ("$flag$word".StartsWith($current)) {

@@ -23,7 +23,7 @@ const directiveNames: Readonly<Record<Directive, string>> = {
   4: "ShellCompDirectiveNoFileComp",
 };
 
-interface Answer {
+interface Completions {
   /** With descriptions behind a tab. */
   readonly words: readonly string[];
   readonly directive: Directive;
@@ -38,14 +38,14 @@ export function complete<Context>(
 ): void {
   const typed = line.at(-1);
   if (typed === undefined) throw new ExitError(ExitCode.error, "requires at least 1 arg(s), only received 0");
-  const { words, directive, error } = answerTo(root, line.slice(0, -1), typed);
+  const { words, directive, error } = completionsOf(root, line.slice(0, -1), typed);
   if (error !== undefined) io.error(`[Debug] [Error] ${error}\n`);
   for (const word of words) io.out(`${(descriptions ? word : word.replace(/\t.*$/s, "")).trim()}\n`);
   io.out(`:${directive}\n`);
   io.error(`Completion ended with directive: ${directiveNames[directive]}\n`);
 }
 
-function answerTo<Context>(root: Command<Context>, before: readonly string[], typed: string): Answer {
+function completionsOf<Context>(root: Command<Context>, before: readonly string[], typed: string): Completions {
   const { path, rest } = resolveCommand(root, before);
   if (path.length === 1 && firstWord(rest, flagsFor(path)) < rest.length) {
     const error = `unable to find a command for arguments: [${before.join(" ")}]`;
@@ -105,7 +105,7 @@ function flagWords(flags: readonly FlagSpec[], typed: string): readonly string[]
   );
 }
 
-function argumentWords<Context>(path: CommandPath<Context>, args: readonly string[], typed: string): Answer {
+function argumentWords<Context>(path: CommandPath<Context>, args: readonly string[], typed: string): Completions {
   const command = lastOf(path);
   if (command.name === "help") {
     const about = resolveCommand(path[0], args);

@@ -21,7 +21,7 @@ import type {
   AuthUserListResponse,
   AuthUserRevokeRoleResponse,
 } from "@etcd-ts/api/etcdserverpb";
-import type { Answer, Caller, CallOptions } from "./caller.js";
+import type { Caller, CallOptions, WithHeader } from "./caller.js";
 import { type Bytes, type RangeOptions, wireRange } from "./keys.js";
 
 const repeatable = { repeatable: true };
@@ -38,43 +38,47 @@ export class AuthClient {
   }
 
   /** Turns authentication on. Needs a user `root` with the role `root`. */
-  enable(options: CallOptions = {}): Promise<Answer<AuthEnableResponse>> {
+  enable(options: CallOptions = {}): Promise<WithHeader<AuthEnableResponse>> {
     return this.#caller.unary(auth.authEnable, {}, once, options);
   }
 
   /** Turns authentication off; users and roles stay. */
-  disable(options: CallOptions = {}): Promise<Answer<AuthDisableResponse>> {
+  disable(options: CallOptions = {}): Promise<WithHeader<AuthDisableResponse>> {
     return this.#caller.unary(auth.authDisable, {}, once, options);
   }
 
   /** Whether authentication is on, and the revision of the users and roles. */
-  status(options: CallOptions = {}): Promise<Answer<AuthStatusResponse>> {
+  status(options: CallOptions = {}): Promise<WithHeader<AuthStatusResponse>> {
     return this.#caller.unary(auth.authStatus, {}, once, options);
   }
 
   /** A token for a user. The client does this by itself when it is given credentials. */
-  authenticate(name: string, password: string, options: CallOptions = {}): Promise<Answer<AuthenticateResponse>> {
+  authenticate(name: string, password: string, options: CallOptions = {}): Promise<WithHeader<AuthenticateResponse>> {
     return this.#caller.unary(auth.authenticate, { name, password }, login, options);
   }
 
   /** Without a password the user can only be known by a client certificate. */
-  userAdd(name: string, password: string | undefined, options: CallOptions = {}): Promise<Answer<AuthUserAddResponse>> {
+  userAdd(
+    name: string,
+    password: string | undefined,
+    options: CallOptions = {},
+  ): Promise<WithHeader<AuthUserAddResponse>> {
     const request = { name, password, options: { noPassword: password === undefined } };
     return this.#caller.unary(auth.userAdd, request, once, options);
   }
 
   /** The names of a user's roles. Rejects when there is no such user. */
-  userGet(name: string, options: CallOptions = {}): Promise<Answer<AuthUserGetResponse>> {
+  userGet(name: string, options: CallOptions = {}): Promise<WithHeader<AuthUserGetResponse>> {
     return this.#caller.unary(auth.userGet, { name }, repeatable, options);
   }
 
   /** The names of all users. */
-  userList(options: CallOptions = {}): Promise<Answer<AuthUserListResponse>> {
+  userList(options: CallOptions = {}): Promise<WithHeader<AuthUserListResponse>> {
     return this.#caller.unary(auth.userList, {}, repeatable, options);
   }
 
   /** Deletes a user. Rejects when there is none, and for `root` while authentication is on. */
-  userDelete(name: string, options: CallOptions = {}): Promise<Answer<AuthUserDeleteResponse>> {
+  userDelete(name: string, options: CallOptions = {}): Promise<WithHeader<AuthUserDeleteResponse>> {
     return this.#caller.unary(auth.userDelete, { name }, once, options);
   }
 
@@ -83,37 +87,41 @@ export class AuthClient {
     name: string,
     password: string,
     options: CallOptions = {},
-  ): Promise<Answer<AuthUserChangePasswordResponse>> {
+  ): Promise<WithHeader<AuthUserChangePasswordResponse>> {
     return this.#caller.unary(auth.userChangePassword, { name, password }, once, options);
   }
 
   /** Gives a user a role. Rejects when there is no such user or role. */
-  userGrantRole(user: string, role: string, options: CallOptions = {}): Promise<Answer<AuthUserGrantRoleResponse>> {
+  userGrantRole(user: string, role: string, options: CallOptions = {}): Promise<WithHeader<AuthUserGrantRoleResponse>> {
     return this.#caller.unary(auth.userGrantRole, { user, role }, once, options);
   }
 
   /** Takes a role away from a user. Rejects when the user does not have it. */
-  userRevokeRole(user: string, role: string, options: CallOptions = {}): Promise<Answer<AuthUserRevokeRoleResponse>> {
+  userRevokeRole(
+    user: string,
+    role: string,
+    options: CallOptions = {},
+  ): Promise<WithHeader<AuthUserRevokeRoleResponse>> {
     return this.#caller.unary(auth.userRevokeRole, { name: user, role }, once, options);
   }
 
   /** Makes a role without permissions. Rejects when it is there. */
-  roleAdd(name: string, options: CallOptions = {}): Promise<Answer<AuthRoleAddResponse>> {
+  roleAdd(name: string, options: CallOptions = {}): Promise<WithHeader<AuthRoleAddResponse>> {
     return this.#caller.unary(auth.roleAdd, { name }, once, options);
   }
 
   /** The permissions of a role. Rejects when there is no such role. */
-  roleGet(role: string, options: CallOptions = {}): Promise<Answer<AuthRoleGetResponse>> {
+  roleGet(role: string, options: CallOptions = {}): Promise<WithHeader<AuthRoleGetResponse>> {
     return this.#caller.unary(auth.roleGet, { role }, repeatable, options);
   }
 
   /** The names of all roles. */
-  roleList(options: CallOptions = {}): Promise<Answer<AuthRoleListResponse>> {
+  roleList(options: CallOptions = {}): Promise<WithHeader<AuthRoleListResponse>> {
     return this.#caller.unary(auth.roleList, {}, repeatable, options);
   }
 
   /** Deletes a role, also from the users that have it. */
-  roleDelete(role: string, options: CallOptions = {}): Promise<Answer<AuthRoleDeleteResponse>> {
+  roleDelete(role: string, options: CallOptions = {}): Promise<WithHeader<AuthRoleDeleteResponse>> {
     return this.#caller.unary(auth.roleDelete, { role }, once, options);
   }
 
@@ -122,7 +130,7 @@ export class AuthClient {
     role: string,
     permission: { readonly type: keyof typeof Permission_Type; readonly key: Bytes } & RangeOptions,
     options: CallOptions = {},
-  ): Promise<Answer<AuthRoleGrantPermissionResponse>> {
+  ): Promise<WithHeader<AuthRoleGrantPermissionResponse>> {
     const perm = { permType: Permission_Type[permission.type], ...wireRange(permission.key, permission) };
     return this.#caller.unary(auth.roleGrantPermission, { name: role, perm }, once, options);
   }
@@ -132,7 +140,7 @@ export class AuthClient {
     role: string,
     key: Bytes,
     options: RangeOptions & CallOptions = {},
-  ): Promise<Answer<AuthRoleRevokePermissionResponse>> {
+  ): Promise<WithHeader<AuthRoleRevokePermissionResponse>> {
     return this.#caller.unary(auth.roleRevokePermission, { role, ...wireRange(key, options) }, once, options);
   }
 }

@@ -23,8 +23,10 @@ export interface CallOptions {
   readonly metadata?: MetadataEntries | undefined;
 }
 
-/** An answer whose header is there: every etcd server sends one. */
-export type Answer<T> = Omit<T, "header"> & { readonly header: ResponseHeader };
+/** A response whose header is there: every etcd server sends one. */
+export type WithHeader<T> = Omit<T, "header"> & { readonly header: ResponseHeader };
+/** @deprecated Use `WithHeader`. */
+export type Answer<T> = WithHeader<T>;
 
 /** How a method may be repeated, and for how long it is tried. */
 export interface CallRules {
@@ -121,7 +123,7 @@ export class Caller {
     request: RequestInit,
     rules: CallRules,
     options: CallOptions = {},
-  ): Promise<Answer<Response>> {
+  ): Promise<WithHeader<Response>> {
     const { request: encoder, response: decoder } = method;
     const wire = {
       sizeBytes: encoder.size(request),
@@ -236,8 +238,8 @@ export class Caller {
     let call: ConnectionCall | undefined;
     let left = false;
     let renewals = 0;
-    let answered = false;
-    const answers: AsyncQueue<Response> = new AsyncQueue({
+    let hasResponded = false;
+    const responses: AsyncQueue<Response> = new AsyncQueue({
       onEmpty: () => call?.resumeReceiving(),
       onWaiting: (isWaiting) => this.setBusy(isWaiting),
       onReturn: () => {
@@ -245,22 +247,22 @@ export class Caller {
         call?.cancel();
       },
     });
-    const end = (error?: unknown): void => answers.end(signal?.aborted === true ? abortReason(signal) : error);
+    const end = (error?: unknown): void => responses.end(signal?.aborted === true ? abortReason(signal) : error);
     const receiver: CallReceiver = {
       onMessage: (message, mayKeep) => {
-        answered = true;
+        hasResponded = true;
         try {
-          answers.push(decodeCopy(method.response, message, mayKeep));
+          responses.push(decodeCopy(method.response, message, mayKeep));
         } catch (error) {
           end(error);
           call?.cancel();
         }
-        if (answers.size >= waitingMax) call?.pauseReceiving();
+        if (responses.size >= waitingMax) call?.pauseReceiving();
       },
       onEnd: (status) => {
         if (status.code === StatusCode.ok) return end();
         const error = new EtcdError(status);
-        if (left || answered || !this.curedByToken(error) || renewals++ >= renewalsMax) return end(error);
+        if (left || hasResponded || !this.curedByToken(error) || renewals++ >= renewalsMax) return end(error);
         this.authenticate().then(open, end);
       },
     };
@@ -273,7 +275,7 @@ export class Caller {
       }, end);
     };
     open();
-    return answers;
+    return responses;
   }
 
   /** Fetches a token in place of the one that was refused, once for all who ask at the same time. */
@@ -372,7 +374,7 @@ function withOutcome(error: unknown, outcome: Outcome): unknown {
   return new EtcdError({ code, message, outcome }, cause);
 }
 
-/** Source: the header is part of every answer of etcd; protobuf alone cannot say so. */
-export function withHeader<T extends { readonly header: ResponseHeader | undefined }>(answer: T): Answer<T> {
-  return { ...answer, header: answer.header ?? createResponseHeader() };
+/** Source: the header is part of every response of etcd; protobuf alone cannot say so. */
+export function withHeader<T extends { readonly header: ResponseHeader | undefined }>(response: T): WithHeader<T> {
+  return { ...response, header: response.header ?? createResponseHeader() };
 }

@@ -8,7 +8,7 @@ import type {
   MemberRemoveResponse,
   MemberUpdateResponse,
 } from "@etcd-ts/api/etcdserverpb";
-import type { Answer, Caller, CallOptions } from "./caller.js";
+import type { Caller, CallOptions, WithHeader } from "./caller.js";
 
 const repeatable = { repeatable: true };
 const once = { repeatable: false };
@@ -21,8 +21,8 @@ export class ClusterClient {
     this.#caller = caller;
   }
 
-  /** `linearizable: false` answers with what the asked member knows. Default true. */
-  memberList(options: CallOptions & { readonly linearizable?: boolean } = {}): Promise<Answer<MemberListResponse>> {
+  /** `linearizable: false` returns the contacted member's own list. Default true. */
+  memberList(options: CallOptions & { readonly linearizable?: boolean } = {}): Promise<WithHeader<MemberListResponse>> {
     const { linearizable = true } = options;
     return this.#caller.unary(cluster.memberList, { linearizable }, repeatable, options);
   }
@@ -31,12 +31,12 @@ export class ClusterClient {
   memberAdd(
     peerUrls: readonly string[],
     options: CallOptions & { readonly learner?: boolean } = {},
-  ): Promise<Answer<MemberAddResponse>> {
+  ): Promise<WithHeader<MemberAddResponse>> {
     return this.#caller.unary(cluster.memberAdd, { peerUrls, isLearner: options.learner }, once, options);
   }
 
   /** Removes a member for good: its data directory cannot join again. */
-  memberRemove(id: bigint, options: CallOptions = {}): Promise<Answer<MemberRemoveResponse>> {
+  memberRemove(id: bigint, options: CallOptions = {}): Promise<WithHeader<MemberRemoveResponse>> {
     return this.#caller.unary(cluster.memberRemove, { id }, once, options);
   }
 
@@ -45,12 +45,12 @@ export class ClusterClient {
     id: bigint,
     peerUrls: readonly string[],
     options: CallOptions = {},
-  ): Promise<Answer<MemberUpdateResponse>> {
+  ): Promise<WithHeader<MemberUpdateResponse>> {
     return this.#caller.unary(cluster.memberUpdate, { id, peerUrls }, once, options);
   }
 
   /** Makes a learner a voter. */
-  memberPromote(id: bigint, options: CallOptions = {}): Promise<Answer<MemberPromoteResponse>> {
+  memberPromote(id: bigint, options: CallOptions = {}): Promise<WithHeader<MemberPromoteResponse>> {
     return this.#caller.unary(cluster.memberPromote, { id }, once, options);
   }
 }

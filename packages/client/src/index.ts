@@ -4,7 +4,7 @@ export { EtcdError, isEtcdError, type Outcome, type Reason } from "@etcd-ts/api"
 export type { KeyValue } from "@etcd-ts/api/mvccpb";
 export { AuthClient } from "./auth.js";
 export type { Wait } from "./bounds.js";
-export type { Answer, CallOptions, Credentials } from "./caller.js";
+export type { Answer, CallOptions, Credentials, WithHeader } from "./caller.js";
 export { EtcdClient, type EtcdClientOptions, type TransportClientOptions } from "./client.js";
 export { ClusterClient } from "./cluster.js";
 export { Election, type LeaderState, type Leadership } from "./concurrency/election.js";

@@ -38,8 +38,8 @@ const waitingMax = 16;
 const tickMs = 500;
 /** A renewal is overdue after this part of the TTL, which leaves time for three more members. */
 const overdueShare = 1 / 6;
-/** Time for the first answer when the TTL is not known, besides that for connecting. */
-const firstAnswerMs = 1_000;
+/** Time for the first response when the TTL is not known, besides that for connecting. */
+const firstResponseMs = 1_000;
 /** Leases granted to this client that it does not renew; the ends of the oldest are forgotten. */
 const grantedMax = 1_000;
 
@@ -52,7 +52,7 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
   /** For the stream. */
   readonly observer: KeepAliveObserver;
   readonly #lost: AbortController = new AbortController();
-  readonly #answers: AsyncQueue<LeaseKeepAliveResponse>;
+  readonly #responses: AsyncQueue<LeaseKeepAliveResponse>;
   readonly #onStop: () => void;
   readonly #checkDeadline: () => boolean;
   #stopped = false;
@@ -67,7 +67,7 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
     this.observer = observer;
     this.#onStop = onStop;
     this.#checkDeadline = checkDeadline;
-    this.#answers = new AsyncQueue({ onReturn: () => this.stop() });
+    this.#responses = new AsyncQueue({ onReturn: () => this.stop() });
   }
 
   /**
@@ -90,18 +90,18 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#answers.end();
+    this.#responses.end();
     this.#onStop();
   }
 
   /** The next answer of the server; rejects once when the lease is lost. */
   next(): Promise<IteratorResult<LeaseKeepAliveResponse>> {
-    return this.#answers.next();
+    return this.#responses.next();
   }
 
   /** Renews no more, as `stop`. */
   return(): Promise<IteratorResult<LeaseKeepAliveResponse>> {
-    return this.#answers.return();
+    return this.#responses.return();
   }
 
   /** The renewal itself: two loops share its answers. */
@@ -110,16 +110,16 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
   }
 
   /** Called by the stream. */
-  answered(answer: LeaseKeepAliveResponse): void {
-    if (this.#answers.size >= waitingMax) this.#answers.dropOldest();
-    this.#answers.push(answer);
+  answered(response: LeaseKeepAliveResponse): void {
+    if (this.#responses.size >= waitingMax) this.#responses.dropOldest();
+    this.#responses.push(response);
   }
 
   /** Called by the stream. */
   fail(error: EtcdError): void {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#answers.end(error);
+    this.#responses.end(error);
     this.#lost.abort(error);
     this.#onStop();
   }
@@ -212,7 +212,7 @@ export class KeepAliveStream {
     const known = this.#granted.get(id) ?? 0;
     // Over its time it is there only if somebody else has renewed it.
     const endsAt = known > now ? known : ttl === undefined ? undefined : now + ttl * 1000;
-    const deadline = endsAt ?? now + this.#dialTimeoutMs + firstAnswerMs;
+    const deadline = endsAt ?? now + this.#dialTimeoutMs + firstResponseMs;
     const renewal: Renewal = {
       id,
       users: new Set(),

@@ -11,7 +11,7 @@ import type {
 } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { bounded } from "./bounds.js";
-import type { Answer, Caller, CallOptions } from "./caller.js";
+import type { Caller, CallOptions, WithHeader } from "./caller.js";
 import { type Bytes, toText, wireRange } from "./keys.js";
 import { type Loop, leavable } from "./leavable.js";
 import {
@@ -68,10 +68,10 @@ export class KvClient {
   }
 
   /**
-   * Reads one key, or with a range option many, in one answer. Rejects with `futureRev` when there has been no such revision as
+   * Reads one key, or with a range option many, in one response. Rejects with `futureRev` when there has been no such revision as
    * `notBefore`, e.g. in a cluster that was restored from a backup.
    */
-  async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<Answer<RangeResponse>> {
+  async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<WithHeader<RangeResponse>> {
     const request = rangeRequest(key, options);
     if (options.notBefore !== undefined) return this.#getNotBefore(options.notBefore, request, options);
     return this.#caller.unary(kv.range, request, repeatable, options);
@@ -81,17 +81,17 @@ export class KvClient {
     revision: number,
     request: RangeRequestInit,
     { metadata, signal: given, timeoutMs = this.#caller.timeoutMs }: CallOptions,
-  ): Promise<Answer<RangeResponse>> {
+  ): Promise<WithHeader<RangeResponse>> {
     return bounded(this.#caller.clock, { signal: given, timeoutMs }, async ({ signal }) => {
-      const read = (serializable: boolean): Promise<Answer<RangeResponse>> =>
+      const read = (serializable: boolean): Promise<WithHeader<RangeResponse>> =>
         this.#caller.unary(kv.range, { ...request, serializable }, repeatable, { metadata, signal });
       if (request.serializable === true) {
-        const answer = await read(true).catch(unlessFuture);
-        if (answer !== undefined && answer.header.revision >= revision) return answer;
+        const response = await read(true).catch(unlessFuture);
+        if (response !== undefined && response.header.revision >= revision) return response;
       }
-      const answer = await read(false);
-      if (answer.header.revision < revision) throw new EtcdError(errorSpecs.futureRev);
-      return answer;
+      const response = await read(false);
+      if (response.header.revision < revision) throw new EtcdError(errorSpecs.futureRev);
+      return response;
     });
   }
 
@@ -115,14 +115,22 @@ export class KvClient {
   }
 
   async *#pages(key: Bytes, options: PageOptions & CallOptions): AsyncGenerator<readonly KeyValue[], void, undefined> {
-    for await (const { kvs } of this.answers(key, options)) if (kvs.length > 0) yield kvs;
+    for await (const { kvs } of this.responses(key, options)) if (kvs.length > 0) yield kvs;
   }
 
-  /** What `pages` is made of: at least one answer, so that the revision is known of an empty range too. */
-  async *answers(
+  /** @deprecated Use `responses`. */
+  answers(
     key: Bytes,
     options: PageOptions & CallOptions = {},
-  ): AsyncGenerator<Answer<RangeResponse>, void, undefined> {
+  ): AsyncGenerator<WithHeader<RangeResponse>, void, undefined> {
+    return this.responses(key, options);
+  }
+
+  /** The responses behind `pages`. There is at least one, so an empty range has a revision too. */
+  async *responses(
+    key: Bytes,
+    options: PageOptions & CallOptions = {},
+  ): AsyncGenerator<WithHeader<RangeResponse>, void, undefined> {
     const { prefix: _prefix, fromKey: _fromKey, ...rest } = options;
     const range = wireRange(key, options);
     let next = range.key;
@@ -160,17 +168,17 @@ export class KvClient {
   }
 
   /** Writes a value. Sent once: see `EtcdError.outcome` when it fails. */
-  async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<Answer<PutResponse>> {
+  async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<WithHeader<PutResponse>> {
     return this.#caller.unary(kv.put, putRequest(key, value, options), once, options);
   }
 
   /** Deletes one key, or with a range option many. */
-  async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<Answer<DeleteRangeResponse>> {
+  async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<WithHeader<DeleteRangeResponse>> {
     return this.#caller.unary(kv.deleteRange, deleteRequest(key, options), once, options);
   }
 
   /** Compares, then does one of two lists of operations, at one revision. */
-  async txn(txn: Txn, options: TxnOptions = {}): Promise<Answer<TxnResponse>> {
+  async txn(txn: Txn, options: TxnOptions = {}): Promise<WithHeader<TxnResponse>> {
     checkOptions("txn", options, requestRules);
     const request = txnRequest(txn);
     return this.#caller.unary(kv.txn, request, (options.idempotent ?? onlyReads(txn)) ? repeatable : once, options);
@@ -180,7 +188,7 @@ export class KvClient {
   async compact(
     revision: number,
     options: CallOptions & { readonly physical?: boolean } = {},
-  ): Promise<Answer<CompactionResponse>> {
+  ): Promise<WithHeader<CompactionResponse>> {
     check("the revision", revision, is.integer);
     checkOptions("compact", options, { ...callRules, physical: is.boolean });
     return this.#caller.unary(kv.compact, { revision, physical: options.physical }, once, options);

@@ -8,7 +8,7 @@ import type {
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
 } from "@etcd-ts/api/etcdserverpb";
-import { type Answer, type Caller, type CallOptions, withHeader } from "./caller.js";
+import { type Caller, type CallOptions, type WithHeader, withHeader } from "./caller.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import { type KeepAlive, type KeepAliveOptions, KeepAliveStream } from "./keep-alive.js";
 import { callRules, check, checkOptions, is, type Rules } from "./options.js";
@@ -30,25 +30,28 @@ export class LeaseClient {
   }
 
   /** Grants a lease of `ttl` seconds; the server may grant more. `id` 0 = the server chooses. */
-  async grant(ttl: number, options: CallOptions & { readonly id?: bigint } = {}): Promise<Answer<LeaseGrantResponse>> {
+  async grant(
+    ttl: number,
+    options: CallOptions & { readonly id?: bigint } = {},
+  ): Promise<WithHeader<LeaseGrantResponse>> {
     check("the TTL", ttl, is.number);
     checkOptions("grant", options, grantRules);
     let sentAt = 0;
     const onSend = (nowMs: number): void => {
       sentAt = nowMs;
     };
-    const answer = await this.#caller.unary(
+    const response = await this.#caller.unary(
       lease.leaseGrant,
       { ttl, id: options.id },
       { ...repeatable, onSend },
       options,
     );
-    this.#keepAlives.granted(answer.id, sentAt + answer.ttl * 1000);
-    return answer;
+    this.#keepAlives.granted(response.id, sentAt + response.ttl * 1000);
+    return response;
   }
 
   /** Ends a lease and deletes its keys. */
-  async revoke(id: bigint, options: CallOptions = {}): Promise<Answer<LeaseRevokeResponse>> {
+  async revoke(id: bigint, options: CallOptions = {}): Promise<WithHeader<LeaseRevokeResponse>> {
     check("the lease", id, is.id);
     return this.#caller.unary(lease.leaseRevoke, { id }, repeatable, options);
   }
@@ -57,18 +60,18 @@ export class LeaseClient {
   async timeToLive(
     id: bigint,
     options: CallOptions & { readonly keys?: boolean } = {},
-  ): Promise<Answer<LeaseTimeToLiveResponse>> {
+  ): Promise<WithHeader<LeaseTimeToLiveResponse>> {
     check("the lease", id, is.id);
     return this.#caller.unary(lease.leaseTimeToLive, { id, keys: options.keys }, repeatable, options);
   }
 
   /** All leases. */
-  list(options: CallOptions = {}): Promise<Answer<LeaseLeasesResponse>> {
+  list(options: CallOptions = {}): Promise<WithHeader<LeaseLeasesResponse>> {
     return this.#caller.unary(lease.leaseLeases, {}, repeatable, options);
   }
 
   /** Renews a lease once. Rejects with `leaseNotFound` when it is gone. */
-  async keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<Answer<LeaseKeepAliveResponse>> {
+  async keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<WithHeader<LeaseKeepAliveResponse>> {
     check("the lease", id, is.id);
     const { signal, timeoutMs = this.#caller.timeoutMs } = options;
     const deadline = timeoutMs === undefined ? undefined : this.#caller.clock.now() + timeoutMs;
@@ -97,11 +100,11 @@ export class LeaseClient {
     this.#keepAlives.close(closedError());
   }
 
-  async #renewOnce(id: bigint, options: CallOptions): Promise<Answer<LeaseKeepAliveResponse>> {
-    for await (const answer of this.#caller.serverStream(lease.leaseKeepAlive, { id }, options)) {
-      if (answer.ttl <= 0) throw new EtcdError(errorSpecs.leaseNotFound);
+  async #renewOnce(id: bigint, options: CallOptions): Promise<WithHeader<LeaseKeepAliveResponse>> {
+    for await (const response of this.#caller.serverStream(lease.leaseKeepAlive, { id }, options)) {
+      if (response.ttl <= 0) throw new EtcdError(errorSpecs.leaseNotFound);
       this.#keepAlives.forget(id);
-      return withHeader(answer);
+      return withHeader(response);
     }
     throw new EtcdError({ code: 14, message: "the keepalive stream ended without a response" });
   }

@@ -17,7 +17,7 @@ import {
 } from "@etcd-ts/api/etcdserverpb";
 import type { TopResponse } from "@etcd-ts/api/loadpb";
 import type { UsageResponse } from "@etcd-ts/api/spacepb";
-import type { Answer, Caller, CallOptions } from "./caller.js";
+import type { Caller, CallOptions, WithHeader } from "./caller.js";
 
 /** Which member is asked; default: the next one in turn. */
 export interface EndpointOptions extends CallOptions {
@@ -36,12 +36,12 @@ export class MaintenanceClient {
   }
 
   /** Version, sizes in bytes, leader and raft state of a member. */
-  status(options: EndpointOptions = {}): Promise<Answer<StatusResponse>> {
+  status(options: EndpointOptions = {}): Promise<WithHeader<StatusResponse>> {
     return this.#caller.unary(maintenance.status, {}, { ...repeatable, endpoint: options.endpoint }, options);
   }
 
   /** Alarms that are raised. */
-  alarmList(options: CallOptions = {}): Promise<Answer<AlarmResponse>> {
+  alarmList(options: CallOptions = {}): Promise<WithHeader<AlarmResponse>> {
     return this.#alarm("GET", 0n, "NONE", options);
   }
 
@@ -50,23 +50,23 @@ export class MaintenanceClient {
     memberId: bigint,
     alarm: keyof typeof AlarmType,
     options: CallOptions = {},
-  ): Promise<Answer<AlarmResponse>> {
+  ): Promise<WithHeader<AlarmResponse>> {
     return this.#alarm("DEACTIVATE", memberId, alarm, options);
   }
 
   /** Gives the database's free pages back. Has no deadline of its own. */
-  defragment(options: EndpointOptions = {}): Promise<Answer<DefragmentResponse>> {
+  defragment(options: EndpointOptions = {}): Promise<WithHeader<DefragmentResponse>> {
     const rules = { ...once, endpoint: options.endpoint, untimed: true };
     return this.#caller.unary(maintenance.defragment, {}, rules, options);
   }
 
   /** Hash of the member's whole database. */
-  hash(options: EndpointOptions = {}): Promise<Answer<HashResponse>> {
+  hash(options: EndpointOptions = {}): Promise<WithHeader<HashResponse>> {
     return this.#caller.unary(maintenance.hash, {}, { ...repeatable, endpoint: options.endpoint }, options);
   }
 
   /** Hash of keys and values up to `revision`, 0 = now; alike on all members. */
-  hashKv(options: EndpointOptions & { readonly revision?: number } = {}): Promise<Answer<HashKVResponse>> {
+  hashKv(options: EndpointOptions & { readonly revision?: number } = {}): Promise<WithHeader<HashKVResponse>> {
     const { endpoint, revision } = options;
     return this.#caller.unary(maintenance.hashKv, { revision }, { ...repeatable, endpoint }, options);
   }
@@ -77,7 +77,7 @@ export class MaintenanceClient {
    */
   spaceUsage(
     options: EndpointOptions & { readonly depth?: number; readonly limit?: number } = {},
-  ): Promise<Answer<UsageResponse>> {
+  ): Promise<WithHeader<UsageResponse>> {
     const { endpoint, depth, limit } = options;
     return this.#caller.unary(space.usage, { depth, limit }, { ...repeatable, endpoint, untimed: true }, options);
   }
@@ -88,7 +88,7 @@ export class MaintenanceClient {
    */
   top(
     options: EndpointOptions & { readonly durationMs?: number; readonly depth?: number; readonly limit?: number } = {},
-  ): Promise<Answer<TopResponse>> {
+  ): Promise<WithHeader<TopResponse>> {
     const { endpoint, durationMs = 2000, depth, limit, timeoutMs = durationMs + 10_000 } = options;
     return this.#caller.unary(
       load.top,
@@ -102,13 +102,13 @@ export class MaintenanceClient {
    * One page of a member's recent changes to leases, users, roles, alarms and the compaction revision, after the Raft
    * entry `afterIndex`. Backups use it. Members of Go etcd do not know the call: `unimplemented`.
    */
-  journal(options: EndpointOptions & { readonly afterIndex?: number } = {}): Promise<Answer<JournalResponse>> {
+  journal(options: EndpointOptions & { readonly afterIndex?: number } = {}): Promise<WithHeader<JournalResponse>> {
     const { endpoint, afterIndex } = options;
     return this.#caller.unary(backup.journal, { afterIndex }, { ...repeatable, endpoint }, options);
   }
 
   /** The asked member, which must be the leader, hands leadership to `targetId`. */
-  moveLeader(targetId: bigint, options: EndpointOptions = {}): Promise<Answer<MoveLeaderResponse>> {
+  moveLeader(targetId: bigint, options: EndpointOptions = {}): Promise<WithHeader<MoveLeaderResponse>> {
     const { endpoint } = options;
     return this.#caller.unary(maintenance.moveLeader, { targetId }, { ...repeatable, endpoint }, options);
   }
@@ -123,7 +123,7 @@ export class MaintenanceClient {
     action: keyof typeof DowngradeRequest_DowngradeAction,
     version: string,
     options: CallOptions = {},
-  ): Promise<Answer<DowngradeResponse>> {
+  ): Promise<WithHeader<DowngradeResponse>> {
     const request = { action: DowngradeRequest_DowngradeAction[action], version };
     return this.#caller.unary(maintenance.downgrade, request, once, options);
   }
@@ -133,7 +133,7 @@ export class MaintenanceClient {
     memberId: bigint,
     alarm: keyof typeof AlarmType,
     options: CallOptions,
-  ): Promise<Answer<AlarmResponse>> {
+  ): Promise<WithHeader<AlarmResponse>> {
     const request = { action: AlarmRequest_AlarmAction[action], memberId, alarm: AlarmType[alarm] };
     return this.#caller.unary(maintenance.alarm, request, repeatable, options);
   }

@@ -47,7 +47,7 @@ export class Namespace {
       })),
       translation(kv.put, (put) => ({ ...put, key: this.#inward(put.key) }), this.#replaced),
       translation(kv.deleteRange, range, this.#deleted),
-      translation(kv.txn, this.#asked, this.#answered),
+      translation(kv.txn, this.#translateRequest, this.#translateResponse),
       translation(
         lease.leaseTimeToLive,
         (request) => request,
@@ -142,7 +142,7 @@ export class Namespace {
     prevKvs: response.prevKvs.map(this.#pair),
   });
 
-  readonly #asked = ({ compare, success, failure }: TxnRequest): TxnRequest => ({
+  readonly #translateRequest = ({ compare, success, failure }: TxnRequest): TxnRequest => ({
     compare: compare.map((comparison): Compare => this.#range(comparison)),
     success: success.map(this.#operation),
     failure: failure.map(this.#operation),
@@ -157,13 +157,13 @@ export class Namespace {
       case "requestDeleteRange":
         return { request: { kind: request.kind, value: this.#range(request.value) } };
       case "requestTxn":
-        return { request: { kind: request.kind, value: this.#asked(request.value) } };
+        return { request: { kind: request.kind, value: this.#translateRequest(request.value) } };
       case undefined:
         return { request };
     }
   };
 
-  readonly #answered = (response: TxnResponse): TxnResponse => ({
+  readonly #translateResponse = (response: TxnResponse): TxnResponse => ({
     ...response,
     responses: response.responses.map(this.#result),
   });
@@ -177,7 +177,7 @@ export class Namespace {
       case "responseDeleteRange":
         return { response: { kind: response.kind, value: this.#deleted(response.value) } };
       case "responseTxn":
-        return { response: { kind: response.kind, value: this.#answered(response.value) } };
+        return { response: { kind: response.kind, value: this.#translateResponse(response.value) } };
       case undefined:
         return { response };
     }

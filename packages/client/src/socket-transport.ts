@@ -72,7 +72,7 @@ export class SocketTransport implements Transport {
   readonly #others: Map<string, Server> = new Map();
   readonly #waiters: Set<Waiter> = new Set();
   readonly #tls: () => DialTls;
-  #turn = 0;
+  #serverIndex = 0;
   /** A server has been there: it is waited for from now on, since servers are restarted. */
   #wasReady = false;
   /** When the attempts began to fail that no call has been told of yet. */
@@ -93,8 +93,13 @@ export class SocketTransport implements Transport {
     return this.#servers.map(({ endpoint }) => endpoint.text);
   }
 
-  /** An endpoint is being connected to, and has not failed before. */
+  /** @deprecated Use `mayStillConnect`. */
   get mayStillAnswer(): boolean {
+    return this.mayStillConnect;
+  }
+
+  /** An endpoint is being connected to, and has not failed before. */
+  get mayStillConnect(): boolean {
     return this.#servers.some(({ why }) => why === "");
   }
 
@@ -137,8 +142,8 @@ export class SocketTransport implements Transport {
 
   #nextReady(): Connection | undefined {
     for (let i = 0; i < this.#servers.length; i++) {
-      this.#turn = (this.#turn + 1) % this.#servers.length;
-      const ready = this.#servers[this.#turn]?.ready();
+      this.#serverIndex = (this.#serverIndex + 1) % this.#servers.length;
+      const ready = this.#servers[this.#serverIndex]?.ready();
       if (ready !== undefined) return ready;
     }
     return undefined;
@@ -198,7 +203,7 @@ export class SocketTransport implements Transport {
   #reportStatus(): void {
     const { onStatus } = this.#options;
     if (this.#servers.some((server) => server.ready() !== undefined)) onStatus?.("connected", "");
-    else if (!this.mayStillAnswer) onStatus?.("disconnected", this.#whyNotReady());
+    else if (!this.mayStillConnect) onStatus?.("disconnected", this.#whyNotReady());
   }
 
   /** A wrong address, port or certificate is told at once; whoever calls next tries again. */

@@ -52,8 +52,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   /** All that have not ended, in the order they were added, with the id of their registration on this stream. */
   readonly #watchers: Map<Watcher, bigint | undefined> = new Map();
   readonly #byId: Map<bigint, Watcher> = new Map();
-  /** Ids of registrations that the server has not answered, in the order sent. */
-  #unanswered: bigint[] = [];
+  /** Ids of registrations that the server has not confirmed, in the order sent. */
+  #pendingIds: bigint[] = [];
   /** Watches that may not be registered on this stream until their history is verified. */
   readonly #unverified: Set<Watcher> = new Set();
   #nextId = 1n;
@@ -203,7 +203,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     const id = this.#nextId++;
     this.#watchers.set(watcher, id);
     this.#byId.set(id, watcher);
-    this.#unanswered.push(id);
+    this.#pendingIds.push(id);
     this.#send({ requestUnion: { kind: "createRequest", value: watcher.createRequest(id) } });
   }
 
@@ -239,7 +239,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   }
 
   #onCreated(response: WireWatchResponse): void {
-    const id = this.#unanswered.shift();
+    const id = this.#pendingIds.shift();
     const watcher = id === undefined ? undefined : this.#byId.get(id);
     if (response.canceled || response.watchId !== id) return this.#onCanceled(watcher, response);
     this.#failures = 0;
@@ -287,7 +287,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     this.#silentSince = undefined;
     this.#unverified.clear();
     this.#byId.clear();
-    this.#unanswered = [];
+    this.#pendingIds = [];
     for (const watcher of this.#watchers.keys()) this.#watchers.set(watcher, undefined);
   }
 

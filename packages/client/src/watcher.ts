@@ -243,7 +243,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
  * cost some promises more than the one that its consumer awaits.
  */
 class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
-  readonly #answers: AsyncQueue<WatchResponse>;
+  readonly #responses: AsyncQueue<WatchResponse>;
   #events: readonly Event[] = [];
   #at = 0;
   /** Calls of `next` that have got no event yet, in order. While there are any, the next answer is waited for. */
@@ -254,8 +254,8 @@ class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
     if (isFirst) this.#handOut();
   };
 
-  constructor(answers: AsyncQueue<WatchResponse>) {
-    this.#answers = answers;
+  constructor(responses: AsyncQueue<WatchResponse>) {
+    this.#responses = responses;
   }
 
   next(): Promise<IteratorResult<Event>> {
@@ -265,7 +265,7 @@ class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
 
   async return(): Promise<IteratorResult<Event, undefined>> {
     this.#events = [];
-    await this.#answers.return();
+    await this.#responses.return();
     return { value: undefined, done: true };
   }
 
@@ -279,9 +279,9 @@ class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
   }
 
   /** Called by the queue. */
-  resolve(answer: IteratorResult<WatchResponse>): void {
-    if (answer.done === true) return this.#finish();
-    this.#events = answer.value.events;
+  resolve(next: IteratorResult<WatchResponse>): void {
+    if (next.done === true) return this.#finish();
+    this.#events = next.value.events;
     this.#at = 0;
     this.#handOut();
   }
@@ -301,9 +301,9 @@ class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
         this.#takers.shift()?.resolve({ value, done: false });
         continue;
       }
-      const answer = this.#answers.shift();
-      if (answer === undefined) return this.#answers.wait(this);
-      this.#events = answer.events;
+      const next = this.#responses.shift();
+      if (next === undefined) return this.#responses.wait(this);
+      this.#events = next.events;
       this.#at = 0;
     }
   }

@@ -376,12 +376,12 @@ const table = {
   inUse: both("In use", "实际使用"),
 
   // Maintenance.
-  upkeep: both("Maintenance", "维护"),
-  upkeepTasks: both(
+  maintenance: both("Maintenance", "维护"),
+  maintenanceTasks: both(
     { snapshot: "Save a snapshot", compact: "Compact", defragment: "Defragment" },
     { snapshot: "保存快照", compact: "压缩历史", defragment: "整理碎片" },
   ),
-  upkeepWhy: both(
+  maintenanceReasons: both(
     {
       snapshot: "The whole database as a file, to restore the cluster from.",
       compact: "Discards old revisions of keys, so that their space can be used again.",
@@ -470,8 +470,8 @@ const table = {
     "Authentication is disabled: any client that reaches a member can read and change everything. Users and roles take effect once it is enabled.",
     "目前无需登录：能连到成员的人都可以读取和修改一切。可以先准备好用户和角色，启用登录后才会生效。",
   ),
-  turnAuthOn: both("Enable authentication…", "启用登录…"),
-  turnAuthOff: both("Disable authentication…", "停用登录…"),
+  enableAuth: both("Enable authentication…", "启用登录…"),
+  disableAuth: both("Disable authentication…", "停用登录…"),
   authOnEffect: both(
     "All clients must authenticate immediately; requests without credentials are refused. You then sign in here as root.",
     "启用后，所有客户端立即需要用户名和密码，否则会被拒绝。你需要以 root 身份在此登录。",

@@ -270,7 +270,7 @@ class Call {
       onDrain: () => this.#receiver.onDrain?.(),
     });
     this.#down = new Pipe(context.deliveries, context.limits, {
-      onMessage: (message) => this.#onAnswer(message),
+      onMessage: (message) => this.#onResponse(message),
       onEnd: () => this.#endClient(this.#status),
       onDrain: () => this.#drainCallback?.(),
     });
@@ -439,7 +439,7 @@ class Call {
     this.#observer = undefined;
   }
 
-  #onAnswer(message: Uint8Array): void {
+  #onResponse(message: Uint8Array): void {
     if (this.#headersDue) {
       this.#headersDue = false;
       this.#receiver.onHeaders?.([]);

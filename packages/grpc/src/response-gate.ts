@@ -81,7 +81,7 @@ export class ResponseGate {
   #waiting: Waiter[] = [];
   #waitingBytes = 0;
   /** Somebody waits for others than those of its own connection: who comes now waits behind. */
-  #crowded = false;
+  #isBacklogged = false;
   #lookPlanned = false;
   #timer: { cancel(): void } | undefined;
 
@@ -111,7 +111,7 @@ export class ResponseGate {
 
   /** Whether a reader may go on at once. If not, it has to `wait`. */
   admits(reader: Reader): boolean {
-    return !this.#crowded && this.#heldBytes < this.#budget.totalBytes && this.#connectionHasRoom(reader);
+    return !this.#isBacklogged && this.#heldBytes < this.#budget.totalBytes && this.#connectionHasRoom(reader);
   }
 
   /**
@@ -130,7 +130,7 @@ export class ResponseGate {
       callbacks.refuse();
       return;
     }
-    if (this.#connectionHasRoom(reader)) this.#crowded = true;
+    if (this.#connectionHasRoom(reader)) this.#isBacklogged = true;
     const progress = this.#progressFor(reader);
     this.#waiting.push({ reader, requestBytes, sinceMs: this.#clock.now(), progress, ...callbacks });
     this.#waitingBytes += requestBytes;
@@ -160,13 +160,13 @@ export class ResponseGate {
   #look(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    this.#crowded = false;
+    this.#isBacklogged = false;
     const untilMs = this.#clock.now() + sliceMs;
     for (const waiter of waiting) {
       const { reader, read } = waiter;
       if (reader.ended) this.#waitingBytes -= waiter.requestBytes;
       else if (!this.admits(reader)) {
-        if (this.#connectionHasRoom(reader)) this.#crowded = true;
+        if (this.#connectionHasRoom(reader)) this.#isBacklogged = true;
         this.#waiting.push(waiter);
       } else if (this.#clock.now() >= untilMs) {
         this.#waiting.push(waiter);
@@ -200,7 +200,7 @@ export class ResponseGate {
       refuse();
     }
     this.#look();
-    if (this.#crowded) this.onStuck?.();
+    if (this.#isBacklogged) this.onStuck?.();
     const [first] = this.#waiting;
     if (first === undefined || this.#timer !== undefined) return;
     const nextMs = Math.min(stuckLookMs, Math.max(1, first.sinceMs - beforeMs));

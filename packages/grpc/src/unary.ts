@@ -42,7 +42,7 @@ export function unary<T>(
 ): Promise<UnaryResponse<T>> {
   return new Promise((resolve, reject) => {
     let headers: MetadataEntries = [];
-    let answer: { readonly value: T } | undefined;
+    let response: { readonly value: T } | undefined;
     let count = 0;
     let failure: { readonly cause: unknown } | undefined;
     const call = opener.open(path, options, {
@@ -52,7 +52,7 @@ export function unary<T>(
       onMessage: (message, mayKeep) => {
         if (count++ > 0) return;
         try {
-          answer = { value: request.decode(message, mayKeep) };
+          response = { value: request.decode(message, mayKeep) };
         } catch (cause) {
           failure = { cause };
         }
@@ -60,9 +60,9 @@ export function unary<T>(
       onEnd: (status) => {
         if (status.code !== StatusCode.ok) reject(new GrpcError(status));
         else if (failure !== undefined) reject(failure.cause);
-        else if (answer === undefined) reject(cardinality("received no response message"));
+        else if (response === undefined) reject(cardinality("received no response message"));
         else if (count > 1) reject(cardinality("received more than one response message"));
-        else resolve({ message: answer.value, headers, trailers: status.trailers ?? [] });
+        else resolve({ message: response.value, headers, trailers: status.trailers ?? [] });
       },
     });
     call.sendLast(request.sizeBytes, request.write);

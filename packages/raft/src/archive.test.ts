@@ -18,7 +18,7 @@ function setUp(terms: readonly number[]) {
     lastIndexWithTermAtMost: (index, term) => leaderTerms.slice(0, index).findLastIndex((own) => own <= term) + 1,
   };
   storage.archive = archive;
-  const follower = new TestNode(storageWith(votersTo(3), terms), { id: 3n, skipCommitAnswers: true });
+  const follower = new TestNode(storageWith(votersTo(3), terms), { id: 3n, skipCommitResponses: true });
   const deliver = (node, messages) =>
     messages.flatMap((each) => (each.to === node.id ? node.receive(each.type, each) : []));
   /** Returns the leader's messages of each round trip. */

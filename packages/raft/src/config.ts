@@ -48,9 +48,11 @@ export interface Config {
   /** A follower drops proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding?: boolean;
   /**
-   * A follower does not answer an append that only raises its commit index, from which the leader learns nothing. If it
-   * was to learn something, as an answer got lost, it asks again: the commit index stops at the log's end.
+   * A follower does not respond to an append that only raises its commit index, because the leader would learn nothing.
+   * A leader that missed an earlier response still gets one when it retries: the commit index stops at the log's end.
    */
+  readonly skipCommitResponses?: boolean;
+  /** @deprecated Use `skipCommitResponses`. */
   readonly skipCommitAnswers?: boolean;
   /** Let configuration changes into the log that the current configuration seems to forbid. */
   readonly disableConfChangeValidation?: boolean;
@@ -59,7 +61,7 @@ export interface Config {
 }
 
 /** `Config` with every default filled in. */
-export type CompleteConfig = Required<Config>;
+export type CompleteConfig = Required<Omit<Config, "skipCommitAnswers">>;
 
 /** Fills in defaults and checks limits. Throws `RaftError` `invalid-config`. */
 export function completeConfig(config: Config): CompleteConfig {
@@ -81,7 +83,7 @@ export function completeConfig(config: Config): CompleteConfig {
     preVote: config.preVote ?? false,
     readOnlyOption: config.readOnlyOption ?? "safe",
     disableProposalForwarding: config.disableProposalForwarding ?? false,
-    skipCommitAnswers: config.skipCommitAnswers ?? false,
+    skipCommitResponses: config.skipCommitResponses ?? config.skipCommitAnswers ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
   };

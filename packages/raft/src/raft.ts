@@ -549,7 +549,7 @@ export class Raft {
     const committed = Math.min(message.commit, last);
     const isCommitOnly = entries.length === 0 && committed > this.log.committed;
     this.log.commitTo(committed);
-    if (!isCommitOnly || !this.config.skipCommitAnswers) this.post(appRespMessage(envelope, from, last));
+    if (!isCommitOnly || !this.config.skipCommitResponses) this.post(appRespMessage(envelope, from, last));
     return undefined;
   }
 
@@ -743,8 +743,8 @@ export class Raft {
 
   // ---- Reads ------------------------------------------------------------------------------------------------------
 
-  /** Answers a read with `index`: as a `ReadState` if it was asked here, else by a message. */
-  answerRead({ from, entries }: Message, index: number): void {
+  /** Responds to a read with `index`: as a `ReadState` if it was requested here, else by a message. */
+  respondToRead({ from, entries }: Message, index: number): void {
     if (from === none || from === this.id) {
       this.readStates.push({ index, requestContext: entries[0]?.data ?? new Uint8Array(0) });
     } else {

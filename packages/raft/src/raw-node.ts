@@ -150,8 +150,8 @@ export class RawNode {
     const { type, from } = message;
     const raft = this.#raft;
     if (isLocalTarget(from)) {
-      const answers = type === MessageType.storageAppendResp || type === MessageType.storageApplyResp;
-      return this.#asyncStorageWrites && answers ? raft.step(message) : localMessage;
+      const isStorageResponse = type === MessageType.storageAppendResp || type === MessageType.storageApplyResp;
+      return this.#asyncStorageWrites && isStorageResponse ? raft.step(message) : localMessage;
     }
     if (isLocalType(type)) return localMessage;
     if (isResponseType(type) && raft.tracker.get(from) === undefined) return peerNotFound;

@@ -231,7 +231,7 @@ function readIndex(raft: Raft, message: Message): void {
 function confirmAndRespond(raft: Raft, message: Message): void {
   const index = raft.log.committed;
   if (raft.tracker.isOnlyVoter(raft.id) || raft.config.readOnlyOption === "lease-based") {
-    raft.answerRead(message, index);
+    raft.respondToRead(message, index);
     return;
   }
   const position = raft.readOnly.add({ request: message, index });
@@ -241,7 +241,7 @@ function confirmAndRespond(raft: Raft, message: Message): void {
 
 function confirmReads(raft: Raft, id: Progress["id"], position: number): void {
   for (const { request, index } of raft.readOnly.acknowledge(id, position, raft.tracker)) {
-    raft.answerRead(request, index);
+    raft.respondToRead(request, index);
   }
 }
 

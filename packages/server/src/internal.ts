@@ -40,7 +40,7 @@ export { createConsole, reportHandler } from "./http/console.js";
 export { createGateway } from "./http/gateway.js";
 export { guarding, type MemberExchange, type MemberHandler } from "./http/guarded-exchange.js";
 export { hostRule } from "./http/hosts.js";
-export { answeringGet, type HttpResponse, plainError } from "./http/response.js";
+export { type HttpResponse, plainError, respondToGet } from "./http/response.js";
 export { createRouter } from "./http/router.js";
 export type { Member } from "./member/member.js";
 export {

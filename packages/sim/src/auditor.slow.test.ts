@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { Auditor } from "./auditor.js";
-import type { Answer, Fact, Request, SeenEvent, WatchFact, WatchSpec } from "./history.js";
+import type { CallResult, Fact, Request, SeenEvent, WatchFact, WatchSpec } from "./history.js";
 import { isLinearizable, type Operation, registersOf } from "./linearizability.js";
 import { drawOptions, type SimOptions } from "./options.js";
 import { SimRandom } from "./random.js";
 import { simulate } from "./simulation.js";
 
-type Ok = Extract<Answer, { kind: "ok" }>;
+type Ok = Extract<CallResult, { kind: "ok" }>;
 type Events = Extract<WatchFact, { kind: "events" }>;
 
 const perMutation = 12;
@@ -64,17 +64,17 @@ function judge(facts: readonly Fact[]): readonly string[] {
 function withAnswer(
   kind: Request["kind"],
   random: SimRandom,
-  change: (answer: Ok, request: Request) => Answer | undefined,
+  change: (response: Ok, request: Request) => CallResult | undefined,
 ): (readonly Fact[])[] {
   const requests = new Map<number, Request>();
   for (const fact of history) if (fact.kind === "invoke") requests.set(fact.id, fact.request);
   const changed: [number, Fact][] = [];
   for (const [at, fact] of history.entries()) {
-    if (fact.kind !== "return" || fact.answer.kind !== "ok") continue;
+    if (fact.kind !== "return" || fact.response.kind !== "ok") continue;
     const request = requests.get(fact.id);
     if (request?.kind !== kind) continue;
-    const answer = change(fact.answer, request);
-    if (answer !== undefined) changed.push([at, { ...fact, answer }]);
+    const response = change(fact.response, request);
+    if (response !== undefined) changed.push([at, { ...fact, response }]);
   }
   return some(changed, random).map(([at, fact]) => history.with(at, fact));
 }
@@ -118,18 +118,18 @@ function withFirst(random: SimRandom, change: (event: SeenEvent) => SeenEvent | 
 /** Histories in which one more call is made and answered, at `places`. */
 function withCall(
   random: SimRandom,
-  places: readonly { readonly at: number; readonly request: Request; readonly answer: Partial<Ok> }[],
+  places: readonly { readonly at: number; readonly request: Request; readonly response: Partial<Ok> }[],
 ): (readonly Fact[])[] {
-  return some(places, random).map(({ at, request, answer }) => {
+  return some(places, random).map(({ at, request, response }) => {
     const time = history.slice(0, at).findLast((fact) => "at" in fact) as { at: number } | undefined;
     const id = 1_000_000;
-    const ok: Ok = { kind: "ok", revision: 0, keys: [], ttl: 0, succeeded: true, ...answer };
+    const ok: Ok = { kind: "ok", revision: 0, keys: [], ttl: 0, succeeded: true, ...response };
     const now = (time?.at ?? 0) + 1e-6;
     return history.toSpliced(
       at,
       0,
       { kind: "invoke", id, request, at: now },
-      { kind: "return", id, answer: ok, at: now },
+      { kind: "return", id, response: ok, at: now },
     );
   });
 }
@@ -137,13 +137,13 @@ function withCall(
 /** Places behind answers of this kind of call. */
 function behind(
   kind: Request["kind"],
-): readonly { readonly at: number; readonly request: Request; readonly answer: Ok }[] {
+): readonly { readonly at: number; readonly request: Request; readonly response: Ok }[] {
   const requests = new Map<number, Request>();
   return history.flatMap((fact, i) => {
     if (fact.kind === "invoke") requests.set(fact.id, fact.request);
-    if (fact.kind !== "return" || fact.answer.kind !== "ok") return [];
+    if (fact.kind !== "return" || fact.response.kind !== "ok") return [];
     const request = requests.get(fact.id);
-    return request?.kind === kind ? [{ at: i + 1, request, answer: fact.answer }] : [];
+    return request?.kind === kind ? [{ at: i + 1, request, response: fact.response }] : [];
   });
 }
 
@@ -153,48 +153,50 @@ function some<T>(items: readonly T[], random: SimRandom): readonly T[] {
 
 const mutations: Record<string, (random: SimRandom) => (readonly Fact[])[]> = {
   "a get with another value": (random) =>
-    withAnswer("get", random, (answer) => {
-      const [first, ...rest] = answer.keys;
-      return first === undefined ? undefined : { ...answer, keys: [{ ...first, value: "other" }, ...rest] };
+    withAnswer("get", random, (response) => {
+      const [first, ...rest] = response.keys;
+      return first === undefined ? undefined : { ...response, keys: [{ ...first, value: "other" }, ...rest] };
     }),
   "a get without one of its keys": (random) =>
-    withAnswer("get", random, (answer) =>
-      answer.keys.length === 0 ? undefined : { ...answer, keys: answer.keys.slice(1) },
+    withAnswer("get", random, (response) =>
+      response.keys.length === 0 ? undefined : { ...response, keys: response.keys.slice(1) },
     ),
   "a get with another version": (random) =>
-    withAnswer("get", random, (answer) => {
-      const [first, ...rest] = answer.keys;
-      return first === undefined ? undefined : { ...answer, keys: [{ ...first, version: first.version + 1 }, ...rest] };
+    withAnswer("get", random, (response) => {
+      const [first, ...rest] = response.keys;
+      return first === undefined
+        ? undefined
+        : { ...response, keys: [{ ...first, version: first.version + 1 }, ...rest] };
     }),
   "a get of before it was called": (random) =>
-    withAnswer("get", random, (answer, request) =>
-      request.kind !== "get" || request.serializable || answer.revision < 50
+    withAnswer("get", random, (response, request) =>
+      request.kind !== "get" || request.serializable || response.revision < 50
         ? undefined
-        : { ...answer, revision: answer.revision - 40 },
+        : { ...response, revision: response.revision - 40 },
     ),
   "a get from the future": (random) =>
-    withAnswer("get", random, (answer) => ({ ...answer, revision: answer.revision + 100_000 })),
+    withAnswer("get", random, (response) => ({ ...response, revision: response.revision + 100_000 })),
   "a put at the revision before": (random) =>
-    withAnswer("put", random, (answer) => ({ ...answer, revision: answer.revision - 1 })),
+    withAnswer("put", random, (response) => ({ ...response, revision: response.revision - 1 })),
   "a put that was done and refused": (random) =>
     withAnswer("put", random, () => ({ kind: "refused", code: 3, message: "", isDefinite: true })),
   "a compare-and-swap that says the other": (random) =>
-    withAnswer("cas", random, (answer) => ({ ...answer, succeeded: !answer.succeeded })),
+    withAnswer("cas", random, (response) => ({ ...response, succeeded: !response.succeeded })),
   "a delete that claims another's deletion, or none": (random) =>
-    withAnswer("delete", random, (answer) => (answer.succeeded ? undefined : { ...answer, succeeded: true })),
+    withAnswer("delete", random, (response) => (response.succeeded ? undefined : { ...response, succeeded: true })),
   "a get that goes back behind an earlier answer": (random) =>
     withCall(
       random,
-      behind("put").flatMap(({ at, answer }) => {
+      behind("put").flatMap(({ at, response }) => {
         const range = { key: "nobody", rangeEnd: "" };
         const request: Request = { kind: "get", range, revision: 0, serializable: false };
-        return answer.revision < 10 ? [] : [{ at, request, answer: { revision: answer.revision - 1 } }];
+        return response.revision < 10 ? [] : [{ at, request, response: { revision: response.revision - 1 } }];
       }),
     ),
   "two puts of one revision": (random) =>
     withCall(
       random,
-      behind("put").map(({ at, request, answer }) => ({ at, request, answer })),
+      behind("put").map(({ at, request, response }) => ({ at, request, response })),
     ),
   "Filter: a watch with an event of another key": (random) =>
     withEvents(random, ([first, ...rest]) =>
@@ -267,7 +269,7 @@ const mutations: Record<string, (random: SimRandom) => (readonly Fact[])[]> = {
       random,
       behind("revoke").flatMap(({ at, request }) => {
         if (request.kind !== "revoke") return [];
-        return [{ at, request: { kind: "keep-alive", lease: request.lease } as const, answer: { ttl: 5 } }];
+        return [{ at, request: { kind: "keep-alive", lease: request.lease } as const, response: { ttl: 5 } }];
       }),
     ),
   "a revoke that is answered and not done": (random) =>
@@ -275,19 +277,19 @@ const mutations: Record<string, (random: SimRandom) => (readonly Fact[])[]> = {
       random,
       behind("grant").flatMap(({ at, request }) => {
         if (request.kind !== "grant") return [];
-        return [{ at, request: { kind: "revoke", lease: request.lease } as const, answer: {} }];
+        return [{ at, request: { kind: "revoke", lease: request.lease } as const, response: {} }];
       }),
     ),
   "a compaction that is answered and not done": (random) =>
     withCall(
       random,
-      behind("put").map(({ at }) => ({ at, request: { kind: "compact", revision: 1_000_000 }, answer: {} })),
+      behind("put").map(({ at }) => ({ at, request: { kind: "compact", revision: 1_000_000 }, response: {} })),
     ),
   "a lease revoked as soon as it was granted": (random) => {
     // The grant's answer comes with a much longer time to live than the lease then has.
     const revoked = leasesRevokedByTheServer();
-    return withAnswer("grant", random, (answer, request) =>
-      request.kind === "grant" && revoked.has(request.lease) ? { ...answer, ttl: 100_000 } : undefined,
+    return withAnswer("grant", random, (response, request) =>
+      request.kind === "grant" && revoked.has(request.lease) ? { ...response, ttl: 100_000 } : undefined,
     );
   },
 };

@@ -9,7 +9,7 @@
  *   gone.
  */
 
-import type { Answer, Fact, Request, SeenKey } from "./history.js";
+import type { CallResult, Fact, Request, SeenKey } from "./history.js";
 import { StateModel, type Version } from "./model.js";
 import { WatchAuditor } from "./watch-auditor.js";
 
@@ -60,7 +60,7 @@ export class Auditor {
   #revisionSeen = 0;
   #compactedSeen = 0;
   #now = 0;
-  answers = 0;
+  responses = 0;
 
   constructor(options: AuditorOptions) {
     this.#options = options;
@@ -85,7 +85,7 @@ export class Auditor {
         return this.#invoke(fact.id, fact.request, fact.user);
       case "return":
         this.#now = fact.at;
-        return this.#return(fact.id, fact.answer);
+        return this.#return(fact.id, fact.response);
       case "watch":
         this.#watches.set(
           fact.id,
@@ -123,43 +123,44 @@ export class Auditor {
     if (request.kind === "revoke") this.#lease(request.lease).isRevokedByClient = true;
   }
 
-  #return(id: number, answer: Answer): void {
+  #return(id: number, response: CallResult): void {
     const call = this.#calls.get(id);
-    if (call === undefined) return this.#fail(`call ${id} was answered twice`);
+    if (call === undefined) return this.#fail(`call ${id} got two responses`);
     this.#calls.delete(id);
-    if (answer.kind === "lost") return;
-    this.answers++;
-    if (answer.kind === "refused") return this.#refused(call, answer);
+    if (response.kind === "lost") return;
+    this.responses++;
+    if (response.kind === "refused") return this.#refused(call, response);
     const fault =
-      this.#faultOf(call, answer) ?? this.#claimFault(call.request, answer) ?? this.#disclosure(call, answer);
-    if (fault !== undefined) this.#fail(`${describe(call.request)} at revision ${answer.revision}: ${fault}`);
+      this.#faultOf(call, response) ?? this.#claimFault(call.request, response) ?? this.#disclosure(call, response);
+    if (fault !== undefined) this.#fail(`${describe(call.request)} at revision ${response.revision}: ${fault}`);
     const { request } = call;
     const isStale = request.kind === "get" && request.serializable;
-    if (!isStale && answer.revision > this.#revisionSeen) this.#revisionSeen = answer.revision;
+    if (!isStale && response.revision > this.#revisionSeen) this.#revisionSeen = response.revision;
   }
 
-  #refused({ request }: OpenCall, answer: Extract<Answer, { kind: "refused" }>): void {
-    if (!answer.isDefinite || !("value" in request)) return;
-    const why = `${answer.code} ${answer.message}`;
+  #refused({ request }: OpenCall, response: Extract<CallResult, { kind: "refused" }>): void {
+    if (!response.isDefinite || !("value" in request)) return;
+    const why = `${response.code} ${response.message}`;
     this.#refusedValues.set(request.value, why);
     if (this.#doneValues.has(request.value)) this.#fail(`${describe(request)} was done and refused (${why})`);
   }
 
-  /** What the answer tells its user of keys that he may not read. */
-  #disclosure({ request, user }: OpenCall, answer: Extract<Answer, { kind: "ok" }>): string | undefined {
+  /** What the response discloses of keys that its user may not read. */
+  #disclosure({ request, user }: OpenCall, response: Extract<CallResult, { kind: "ok" }>): string | undefined {
     if (user === undefined) return undefined;
-    const revisions = { from: answer.revision, to: answer.revision };
-    const told = request.kind === "get" ? [request.range] : answer.keys.map(({ key }) => ({ key, rangeEnd: "" }));
-    const hidden = told.find((range) => !this.model.couldRead(user, range, revisions));
-    return hidden === undefined ? undefined : `tells ${user} of ${JSON.stringify(hidden)}, which he may not read`;
+    const revisions = { from: response.revision, to: response.revision };
+    const disclosed =
+      request.kind === "get" ? [request.range] : response.keys.map(({ key }) => ({ key, rangeEnd: "" }));
+    const hidden = disclosed.find((range) => !this.model.couldRead(user, range, revisions));
+    return hidden === undefined ? undefined : `discloses ${JSON.stringify(hidden)} to ${user}, who may not read it`;
   }
 
-  /** Why the answer is wrong; undefined when it is right. */
-  #faultOf(call: OpenCall, answer: Extract<Answer, { kind: "ok" }>): string | undefined {
+  /** Why the response is wrong; undefined when it is right. */
+  #faultOf(call: OpenCall, response: Extract<CallResult, { kind: "ok" }>): string | undefined {
     const { request, floor } = call;
-    const { revision, keys } = answer;
-    if (revision > this.model.revision) return `answered before it was committed (revision ${this.model.revision})`;
-    const isWrite = this.#changed(request, answer);
+    const { revision, keys } = response;
+    if (revision > this.model.revision) return `acknowledged before it was committed (revision ${this.model.revision})`;
+    const isWrite = this.#changed(request, response);
     const isStale = request.kind === "get" && request.serializable;
     const isRead = request.kind === "get" || isWrite !== undefined;
     if (isRead && !isStale && revision < floor) return `stale: revision ${floor} had been seen before the call began`;
@@ -176,14 +177,14 @@ export class Auditor {
         if (isWrite !== true) return this.#absenceFault(request.key, revision);
         return this.#deletionFault(revision, request.key);
       case "cas":
-        return this.#casFault(request, answer);
+        return this.#casFault(request, response);
       case "move":
         return this.#putFault(revision, request.to, request.value, 0n) ?? this.#absenceFault(request.from, revision);
       case "grant":
-        this.#extend(request.lease, call.invokedAt, answer.ttl);
+        this.#extend(request.lease, call.invokedAt, response.ttl);
         return undefined;
       case "keep-alive":
-        return answer.ttl > 0 ? this.#renewalFault(call, request.lease, answer.ttl) : undefined;
+        return response.ttl > 0 ? this.#renewalFault(call, request.lease, response.ttl) : undefined;
       case "revoke":
         if (this.model.hasLease(request.lease)) return "the lease is still there";
         this.#lease(request.lease).goneAt = this.#now;
@@ -196,25 +197,25 @@ export class Auditor {
   }
 
   /** Whether a call changed keys; undefined for one that has nothing to do with keys. */
-  #changed(request: Request, answer: Extract<Answer, { kind: "ok" }>): boolean | undefined {
+  #changed(request: Request, response: Extract<CallResult, { kind: "ok" }>): boolean | undefined {
     switch (request.kind) {
       case "put":
       case "move":
         return true;
       case "cas":
-        return answer.succeeded;
+        return response.succeeded;
       case "delete":
-        return answer.succeeded;
+        return response.succeeded;
       default:
         return undefined;
     }
   }
 
   /** A revision is of one writer. */
-  #claimFault(request: Request, answer: Extract<Answer, { kind: "ok" }>): string | undefined {
-    if (this.#changed(request, answer) !== true) return undefined;
-    if (this.#claimed.has(answer.revision)) return "another call has made that revision";
-    this.#claimed.add(answer.revision);
+  #claimFault(request: Request, response: Extract<CallResult, { kind: "ok" }>): string | undefined {
+    if (this.#changed(request, response) !== true) return undefined;
+    if (this.#claimed.has(response.revision)) return "another call has made that revision";
+    this.#claimed.add(response.revision);
     return undefined;
   }
 
@@ -235,16 +236,19 @@ export class Auditor {
     return found === undefined ? undefined : `${key} is there, from revision ${found.modRevision}`;
   }
 
-  #casFault(request: Extract<Request, { kind: "cas" }>, answer: Extract<Answer, { kind: "ok" }>): string | undefined {
+  #casFault(
+    request: Extract<Request, { kind: "cas" }>,
+    response: Extract<CallResult, { kind: "ok" }>,
+  ): string | undefined {
     const { key, value, modRevision } = request;
-    if (!answer.succeeded) {
-      const found = this.model.get(key, answer.revision);
+    if (!response.succeeded) {
+      const found = this.model.get(key, response.revision);
       if ((found?.modRevision ?? 0) === modRevision) return `refused, though ${key} is as expected`;
-      return difference(found === undefined ? [] : [found], answer.keys);
+      return difference(found === undefined ? [] : [found], response.keys);
     }
-    const before = this.model.get(key, answer.revision - 1)?.modRevision ?? 0;
+    const before = this.model.get(key, response.revision - 1)?.modRevision ?? 0;
     if (before !== modRevision) return `succeeded, though ${key} was of revision ${before}`;
-    return this.#putFault(answer.revision, key, value, 0n);
+    return this.#putFault(response.revision, key, value, 0n);
   }
 
   #lease(id: bigint): LeaseRecord {

@@ -88,8 +88,8 @@ export interface ClusterEvents {
   metrics(): MemberMetrics;
   /** A member did what it never may. */
   violation(reason: string): void;
-  /** After every loop turn of a member. */
-  turned(node: Node, running: Running): void;
+  /** After every event-loop iteration of a member. */
+  iterationEnded(node: Node, running: Running): void;
   log(node: Node, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void;
 }
 
@@ -177,9 +177,9 @@ export class Cluster {
     node.restarts++;
     const incarnation = new Incarnation(this.world, {
       crashed: (error) => this.#events.violation(`${node.name} crashed: ${error.stack ?? error.message}`),
-      turned: () => {
+      iterationEnded: () => {
         if (node.running?.member === undefined) return;
-        this.#events.turned(node, node.running);
+        this.#events.iterationEnded(node, node.running);
         const { finding } = node.running.member.quarantine;
         const isExplained = finding === undefined || (node.wasDamaged && !finding.includes("of the majority"));
         if (!isExplained) this.#events.violation(`${node.name} is quarantined: ${finding}`);

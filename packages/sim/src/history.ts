@@ -25,7 +25,7 @@ export type Request =
   | { readonly kind: "revoke"; readonly lease: bigint }
   | { readonly kind: "compact"; readonly revision: number };
 
-export type Answer =
+export type CallResult =
   | {
       readonly kind: "ok";
       readonly revision: number;
@@ -75,6 +75,6 @@ export type Fact =
       readonly at: number;
       readonly user?: string;
     }
-  | { readonly kind: "return"; readonly id: number; readonly answer: Answer; readonly at: number }
+  | { readonly kind: "return"; readonly id: number; readonly response: CallResult; readonly at: number }
   | { readonly kind: "watch"; readonly id: number; readonly spec: WatchSpec; readonly user?: string }
   | { readonly kind: "watched"; readonly id: number; readonly fact: WatchFact };

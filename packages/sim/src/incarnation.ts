@@ -13,8 +13,8 @@ const afterTimersMs = 0.01;
 export interface IncarnationEvents {
   /** An exception that the process did not catch: it would end it. */
   crashed(error: Error): void;
-  /** After every loop turn in which deferred work ran. */
-  turned?(): void;
+  /** After every event-loop iteration in which deferred work ran. */
+  iterationEnded?(): void;
 }
 
 export class Incarnation implements Life {
@@ -73,7 +73,7 @@ export class Incarnation implements Life {
   /** Runs `callback` in the next loop turn, with all that is deferred until then. */
   defer(callback: () => void): void {
     this.#deferred.push(callback);
-    if (this.#deferred.length === 1) this.schedule(loopIterationMs, this.#turn);
+    if (this.#deferred.length === 1) this.schedule(loopIterationMs, this.#runIteration);
   }
 
   /** A promise that settles after `delayMs` of this life with what `operation` returns or throws. */
@@ -89,14 +89,14 @@ export class Incarnation implements Life {
     });
   }
 
-  readonly #turn = (): void => {
+  readonly #runIteration = (): void => {
     const callbacks = this.#deferred;
     this.#deferred = [];
     for (const callback of callbacks) {
       if (!this.#alive) return;
       callback();
     }
-    this.#events.turned?.();
+    this.#events.iterationEnded?.();
   };
 
   /** Runs `callback` in this life as part of the event at hand, or after a pause. */

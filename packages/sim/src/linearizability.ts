@@ -36,9 +36,9 @@ export function registersOf(facts: readonly Fact[]): readonly (readonly Operatio
     if (call === undefined) continue;
     calls.delete(fact.id);
     const { request, at: invokedAt } = call;
-    const { answer } = fact;
-    if (answer.kind === "refused" && answer.isDefinite) continue;
-    const isKnown = answer.kind === "ok";
+    const { response } = fact;
+    if (response.kind === "refused" && response.isDefinite) continue;
+    const isKnown = response.kind === "ok";
     const returnedAt = isKnown ? fact.at : Number.POSITIVE_INFINITY;
     const times = { invokedAt, returnedAt };
     if (request.kind === "put") {
@@ -46,14 +46,14 @@ export function registersOf(facts: readonly Fact[]): readonly (readonly Operatio
       add(request.key, { kind: "write", value: request.value, ...times });
     } else if (request.kind === "delete") add(request.key, { kind: "delete", value: undefined, ...times });
     else if (request.kind === "cas") {
-      if (!isKnown || answer.succeeded) add(request.key, { kind: "write", value: request.value, ...times });
-      else add(request.key, { kind: "read", value: answer.keys[0]?.value, ...times });
+      if (!isKnown || response.succeeded) add(request.key, { kind: "write", value: request.value, ...times });
+      else add(request.key, { kind: "read", value: response.keys[0]?.value, ...times });
     } else if (request.kind === "move") {
       add(request.to, { kind: "write", value: request.value, ...times });
       add(request.from, { kind: "delete", value: undefined, ...times });
     } else if (request.kind === "get" && isKnown && !request.serializable && request.revision === 0) {
       if (request.range.rangeEnd === "")
-        add(request.range.key, { kind: "read", value: answer.keys[0]?.value, ...times });
+        add(request.range.key, { kind: "read", value: response.keys[0]?.value, ...times });
     }
   }
   for (const { request, at } of calls.values()) {

@@ -98,7 +98,7 @@ async function runSeeds(overrides: Overrides): Promise<number> {
 /** Gives the seeds to workers, and says how fast they were. */
 async function runSeedsOn(workers: number, overrides: Overrides): Promise<number> {
   const startedAt = performance.now();
-  const sums = { passed: 0, failed: 0, virtualMs: 0, answers: 0, cpuMs: 0 };
+  const sums = { passed: 0, failed: 0, virtualMs: 0, responses: 0, cpuMs: 0 };
   const seeds = {
     first: Number(values.seed),
     count: Number(values.seeds ?? Number.POSITIVE_INFINITY),
@@ -113,7 +113,7 @@ async function runSeedsOn(workers: number, overrides: Overrides): Promise<number
     if (report.failed && report.virtualMs > 0) firstFailed ??= report.seed;
     sums[report.failed ? "failed" : "passed"]++;
     sums.virtualMs += report.virtualMs;
-    sums.answers += report.answers;
+    sums.responses += report.responses;
     sums.cpuMs += report.cpuMs;
   });
   if (sums.virtualMs > 0) console.log(describeSpeed(sums, performance.now() - startedAt));
@@ -125,15 +125,15 @@ async function runSeedsOn(workers: number, overrides: Overrides): Promise<number
 }
 
 function describeSpeed(
-  sums: { readonly virtualMs: number; readonly answers: number; readonly cpuMs: number },
+  sums: { readonly virtualMs: number; readonly responses: number; readonly cpuMs: number },
   wallMs: number,
 ): string {
-  const { virtualMs, answers, cpuMs } = sums;
+  const { virtualMs, responses, cpuMs } = sums;
   const seconds = (ms: number): string => (ms / 1000).toFixed(0);
   return (
-    `${seconds(virtualMs)} virtual seconds in ${seconds(wallMs)} s, ${seconds(cpuMs)} s of processor time: ` +
+    `${seconds(virtualMs)} virtual seconds in ${seconds(wallMs)} s, ${seconds(cpuMs)} s of CPU time: ` +
     `${(virtualMs / cpuMs).toFixed(1)} virtual seconds a second of one core, ` +
-    `${((answers * 1000) / virtualMs).toFixed(0)} answers a virtual second`
+    `${((responses * 1000) / virtualMs).toFixed(0)} responses per virtual second`
   );
 }
 
@@ -148,7 +148,7 @@ async function runForParent(seed: number, overrides: Overrides): Promise<SeedRep
     failed: result.violation !== undefined,
     text: describeRun(result, overrides, performance.now() - startedAt),
     virtualMs: result.virtualMs,
-    answers: result.answers,
+    responses: result.responses,
     cpuMs: (user + system) / 1000,
   };
 }
@@ -186,9 +186,9 @@ async function timed(
 }
 
 function describeRun(result: RunResult, overrides: Overrides, wallMs: number): string {
-  const { options, violation, virtualMs, entries, answers, revision, traceHash, events } = result;
+  const { options, violation, virtualMs, entries, responses, revision, traceHash, events } = result;
   const outcome = violation === undefined ? "ok" : "FAILED";
-  const counts = `${events} events ${entries} entries ${answers} answers revision ${revision}`;
+  const counts = `${events} events ${entries} entries ${responses} responses revision ${revision}`;
   const speed = `${(virtualMs / 1000).toFixed(0)} s in ${(wallMs / 1000).toFixed(1)} s`;
   const lines = [`seed ${options.seed} ${outcome} ${speed} ${counts} trace ${traceHash.toString(16)}`];
   if (violation !== undefined) {

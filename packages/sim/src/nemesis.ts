@@ -9,7 +9,7 @@ import { Caller } from "./client.js";
 import { type Cluster, type Node, peerUrlOf } from "./cluster.js";
 import { injectDamage, loseFile } from "./damage.js";
 import { drawDiskDisturbance, drawNetworkDisturbance } from "./disturbances.js";
-import type { Answer, Request } from "./history.js";
+import type { CallResult, Request } from "./history.js";
 import type { FaultKind, OperationKind, SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
 import { quietDisk, type StorageStep } from "./sim-disk.js";
@@ -152,8 +152,8 @@ export class Nemesis {
     this.#ports.note(`${name} ${text}`);
   }
 
-  /** After every loop turn of a member. */
-  turned(node: Node): void {
+  /** After every event-loop iteration of a member. */
+  iterationEnded(node: Node): void {
     const muting = this.#muting;
     if (muting === undefined || this.#stopped || this.#cluster.world.now > muting.until) return;
     const role = node.member?.raftStatus().softState.raftState ?? RaftState.follower;
@@ -367,7 +367,7 @@ export class Nemesis {
     if (!this.#options.leases) return undefined;
     const count = random.pick([4, 40]);
     const ttl = random.between(1, 3);
-    const call = (request: Request, done: (answer: Answer) => void): void => {
+    const call = (request: Request, done: (response: CallResult) => void): void => {
       const { serving } = this.#cluster;
       if (serving.length > 0) this.#ports.workload.call(random.pick(serving), request, done);
     };
@@ -375,9 +375,9 @@ export class Nemesis {
       if (left === 0 || this.#stopped) return;
       const lease = BigInt(++this.#burst) * 100n + burstLeaseRemainder;
       const lateMs = random.exponential(500) - 200;
-      call({ kind: "grant", lease, ttl }, (answer) => {
-        if (answer.kind !== "ok") return;
-        this.#later(answer.ttl * 1000 + lateMs, () => call({ kind: "keep-alive", lease }, () => {}));
+      call({ kind: "grant", lease, ttl }, (response) => {
+        if (response.kind !== "ok") return;
+        this.#later(response.ttl * 1000 + lateMs, () => call({ kind: "keep-alive", lease }, () => {}));
         grant(left - 1);
       });
     };

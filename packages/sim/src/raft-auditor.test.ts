@@ -36,7 +36,7 @@ class FakeMember {
 
   turn(): void {
     this.log.setHardState(this.hardState);
-    this.#auditor.turned(this.node, this.#running);
+    this.#auditor.iterationEnded(this.node, this.#running);
   }
 
   #run(): Running {

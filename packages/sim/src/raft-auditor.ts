@@ -75,7 +75,7 @@ export class RaftAuditor {
     }
   }
 
-  turned(node: Node, running: Running): void {
+  iterationEnded(node: Node, running: Running): void {
     const { member, log } = running;
     if (member === undefined || log === undefined) return;
     let seen = this.#seen.get(node);

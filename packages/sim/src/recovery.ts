@@ -102,7 +102,7 @@ export class Recovery {
       if (member.mvcc.currentRevision() < this.#putRevision) return `${node.name} is behind`;
     }
     const pending = workload.pendingCalls;
-    if (pending > 0) return `${pending} calls are not answered`;
+    if (pending > 0) return `${pending} calls have no response`;
     // Nobody keeps them alive any more.
     const leases = auditor.model.leaseIds();
     if (leases.length > 0) return `${leases.length} leases have not expired`;
@@ -152,7 +152,7 @@ export class Recovery {
     await world.runUntil(world.now + 6000);
     if (this.#run.violation !== undefined) return;
     this.#compareTables(members);
-    if (hashes.size < members.length) return this.#run.report("a hash was not answered");
+    if (hashes.size < members.length) return this.#run.report("a hash request got no response");
     if (new Set(hashes.values()).size > 1)
       this.#run.report(`hashes at revision ${revision} differ: ${JSON.stringify([...hashes])}`);
   }

@@ -44,7 +44,7 @@ const finds = [
   },
   {
     find: "the second voter of a cluster asked a learner that was behind, and never joined",
-    bug: "joins-by-first-answer",
+    bug: "joins-by-first-response",
   },
 ];
 

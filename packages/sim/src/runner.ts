@@ -19,8 +19,8 @@ export interface SeedReport {
   /** To be printed. */
   readonly text: string;
   readonly virtualMs: number;
-  readonly answers: number;
-  /** Processor time of the run, milliseconds. */
+  readonly responses: number;
+  /** CPU time of the run, milliseconds. */
   readonly cpuMs: number;
 }
 
@@ -93,7 +93,7 @@ function endWorker(worker: ChildProcess): Promise<void> {
 
 function lost(seed: number, again: string): SeedReport {
   const text = `seed ${seed} FAILED\n  the worker ended before the run\n  again: ${again}`;
-  return { seed, failed: true, text, virtualMs: 0, answers: 0, cpuMs: 0 };
+  return { seed, failed: true, text, virtualMs: 0, responses: 0, cpuMs: 0 };
 }
 
 /** The worker's side: runs the seeds that come, one after the other, until the parent goes. */

@@ -182,24 +182,24 @@ export class SimNetworkFabric {
       if (request.timeoutMs > 0) exchange.timer = caller.schedule(request.timeoutMs, () => exchange.fail("timeout"));
       request.signal?.addEventListener("abort", () => exchange.fail(String(request.signal?.reason)));
       const random = target === "/raft/probing" ? this.#probes : this.#random;
-      const answer = (action: () => void): void =>
+      const sendBack = (action: () => void): void =>
         this.carry(wire, () => void this.deliver(to, from, 0, action, random));
       const ask = (): void => {
         const server = this.#serverAt(to, from);
-        if (server === undefined || this.breaks(random)) return answer(() => exchange.fail("connection refused"));
-        server.incarnation.onDeath(() => answer(() => exchange.fail("connection reset")));
+        if (server === undefined || this.breaks(random)) return sendBack(() => exchange.fail("connection refused"));
+        server.incarnation.onDeath(() => sendBack(() => exchange.fail("connection reset")));
         server.incarnation.schedule(0, () => {
           const isOpen = (): boolean => !exchange.settled && caller.alive;
           const body = (): AsyncIterable<Uint8Array> =>
             this.#bodyOf(request.body, { from, to, wire, isOpen, reader: server.incarnation });
           const showLife = (): void =>
-            answer(() => {
+            sendBack(() => {
               if (isOpen()) caller.run(() => request.onSign?.());
             });
           server.handler({
             ...servedRequest(request, target, from, body, (status, headers, body) => {
               if (!server.incarnation.alive) return;
-              answer(() => exchange.succeed({ status, headers, body }));
+              sendBack(() => exchange.succeed({ status, headers, body }));
             }),
             showLife,
           });
@@ -254,18 +254,18 @@ export class SimNetworkFabric {
           const stream = new Stream(this, { from: to, to: from, sender: server.incarnation, receiver: caller });
           this.#track(`${from}>${to}`, stream);
           // A caller that gave up meanwhile closes what it gets.
-          const answer = (status: number, headers: Readonly<Record<string, string>>): void =>
+          const sendBack = (status: number, headers: Readonly<Record<string, string>>): void =>
             stream.begin(() => {
               if (exchange.settled) stream.break();
               else exchange.succeed(stream.receiving(status, headers));
             });
           server.handler({
             ...servedRequest({ ...request, responseBytesMax: 0 }, target, from, noBody, (status, headers) => {
-              answer(status, headers);
+              sendBack(status, headers);
               stream.end();
             }),
             openBody: (status, headers, silenceMsMax = Number.POSITIVE_INFINITY) => {
-              answer(status, headers);
+              sendBack(status, headers);
               return stream.sending(silenceMsMax);
             },
           });
@@ -467,7 +467,7 @@ function servedRequest(
   target: string,
   from: string,
   body: () => AsyncIterable<Uint8Array>,
-  answer: (status: number, headers: Readonly<Record<string, string>>, body: Uint8Array) => void,
+  sendBack: (status: number, headers: Readonly<Record<string, string>>, body: Uint8Array) => void,
 ): ServedRequest {
   let trailers: ReturnType<ServedRequest["trailers"]> | undefined;
   return {
@@ -482,10 +482,10 @@ function servedRequest(
     },
     showLife: () => {},
     respond: (status, headers, body) => {
-      answer(status, headers, typeof body === "string" ? new TextEncoder().encode(body) : body.slice());
+      sendBack(status, headers, typeof body === "string" ? new TextEncoder().encode(body) : body.slice());
     },
     openBody: (status, headers) => {
-      answer(status, headers, new Uint8Array(0));
+      sendBack(status, headers, new Uint8Array(0));
       return { write: () => true, onDrain: () => {}, onClose: () => {}, end: () => {} };
     },
   };

@@ -27,7 +27,7 @@ export interface RunResult {
   readonly virtualMs: number;
   readonly events: number;
   readonly entries: number;
-  readonly answers: number;
+  readonly responses: number;
   readonly revision: number;
   /** Its faults and operations. */
   readonly steps: readonly Step[];
@@ -84,10 +84,10 @@ class Run implements HealedRun {
     this.cluster = new Cluster(this.world, this.#random.split("cluster"), options, {
       metrics: () => runOptions.metrics ?? new MemberMetrics({ extensive: false }),
       violation,
-      turned: (node, running) => {
+      iterationEnded: (node, running) => {
         this.autoOperator?.observe(node);
-        this.raft.turned(node, running);
-        this.#nemesis.turned(node);
+        this.raft.iterationEnded(node, running);
+        this.#nemesis.iterationEnded(node);
       },
       log: (node, level, message, fields) =>
         this.#say(() => `${node.name} ${level} ${message} ${fields === undefined ? "" : JSON.stringify(fields)}`),
@@ -132,7 +132,7 @@ class Run implements HealedRun {
     for (const node of this.cluster.nodes) node.running?.incarnation.kill();
     if (this.violation !== undefined) return;
     if (registersOf(this.#calls).some((register) => isLinearizable(register) === "no")) {
-      this.report("no order of the calls on a key explains their answers");
+      this.report("no order of the calls on a key explains their responses");
     }
   }
 
@@ -144,7 +144,7 @@ class Run implements HealedRun {
       virtualMs: this.world.now,
       events: this.world.eventCount,
       entries: this.auditor.model.index,
-      answers: this.auditor.answers,
+      responses: this.auditor.responses,
       revision: this.auditor.model.revision,
       steps: this.#nemesis.steps,
     };

@@ -12,7 +12,7 @@ import {
 import { type Account, Accounts, administrator, userNames } from "./accounts.js";
 import { Caller, type CallMethod, type CallOutcome, seenKey } from "./client.js";
 import type { Cluster, Node } from "./cluster.js";
-import type { Answer, Fact, Request, SeenKey, WatchSpec } from "./history.js";
+import type { CallResult, Fact, Request, SeenKey, WatchSpec } from "./history.js";
 import type { KeyRange } from "./model.js";
 import type { SimOptions } from "./options.js";
 import { SimRandom } from "./random.js";
@@ -96,7 +96,7 @@ export class Workload {
   }
 
   /** One call of an operator, beside the clients' own. */
-  call(node: Node, request: Request, done: (answer: Answer) => void): void {
+  call(node: Node, request: Request, done: (response: CallResult) => void): void {
     this.#operator.call(node, request, done);
   }
 
@@ -148,15 +148,15 @@ class Client {
     this.#stopped = true;
   }
 
-  call(node: Node, request: Request, done: (answer: Answer) => void): void {
+  call(node: Node, request: Request, done: (response: CallResult) => void): void {
     const id = nextId++;
     const { world } = this.#cluster;
     this.busy = true;
     this.#ports.observe({ kind: "invoke", id, request, at: world.now, ...userOf(this.#ports.account) });
-    this.#send(node, request, (answer) => {
+    this.#send(node, request, (response) => {
       this.busy = false;
-      this.#ports.observe({ kind: "return", id, answer, at: world.now });
-      done(answer);
+      this.#ports.observe({ kind: "return", id, response, at: world.now });
+      done(response);
     });
   }
 
@@ -167,8 +167,8 @@ class Client {
       const node = this.#pickNode();
       if (node === undefined) return this.#wait();
       const request = this.#nextRequest();
-      this.call(node, request, (answer) => {
-        this.#learn(request, answer);
+      this.call(node, request, (response) => {
+        this.#learn(request, response);
         this.#wait();
       });
     });
@@ -239,20 +239,20 @@ class Client {
     return { kind: "revoke", lease: owned };
   }
 
-  #learn(request: Request, answer: Answer): void {
-    if (answer.kind !== "ok") {
-      if (answer.kind === "refused" && "lease" in request) this.#forget(request.lease);
+  #learn(request: Request, response: CallResult): void {
+    if (response.kind !== "ok") {
+      if (response.kind === "refused" && "lease" in request) this.#forget(request.lease);
       if (this.#random.chance(0.3)) this.#node = undefined;
       return;
     }
-    for (const key of answer.keys) this.#known.set(key.key, key.modRevision);
+    for (const key of response.keys) this.#known.set(key.key, key.modRevision);
     if (request.kind === "grant") this.#leases.push(request.lease);
     if (request.kind === "revoke") {
       this.#forget(request.lease);
       if (this.#options.renewsRevoked) this.#revoked = request.lease;
     }
-    if (request.kind === "put" || (request.kind === "cas" && answer.succeeded))
-      this.#known.set(request.key, answer.revision);
+    if (request.kind === "put" || (request.kind === "cas" && response.succeeded))
+      this.#known.set(request.key, response.revision);
     if (request.kind === "delete") this.#known.set(request.key, 0);
   }
 
@@ -261,7 +261,7 @@ class Client {
     if (at >= 0) this.#leases.splice(at, 1);
   }
 
-  #send(node: Node, request: Request, done: (answer: Answer) => void): void {
+  #send(node: Node, request: Request, done: (response: CallResult) => void): void {
     const none: readonly SeenKey[] = [];
     const unary = <Init, Response extends { readonly header: ResponseHeader | undefined }>(
       method: CallMethod<Init, Response>,
@@ -320,14 +320,14 @@ class Client {
     }
   }
 
-  #keepAlive(node: Node, id: bigint, done: (answer: Answer) => void): void {
+  #keepAlive(node: Node, id: bigint, done: (response: CallResult) => void): void {
     let settled = false;
-    const settle = (answer: Answer): void => {
+    const settle = (response: CallResult): void => {
       if (settled) return;
       settled = true;
       stream?.cancel();
       timer.cancel();
-      done(answer);
+      done(response);
     };
     const timer = this.#cluster.world.schedule(callTimeoutMs, () => settle({ kind: "lost" }));
     const stream = this.#caller.stream(node, lease.leaseKeepAlive, {

@@ -6,7 +6,7 @@
 import { equalBytes } from "@etcd-ts/api";
 import type { RangeResponse, ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
-import type { Answer, CallOptions } from "../caller.js";
+import type { CallOptions, WithHeader } from "../caller.js";
 import { isCompactedError } from "../errors.js";
 import { HistoryChangedError } from "../history-check.js";
 import { type Bytes, toBytes } from "../keys.js";
@@ -144,7 +144,7 @@ export class Election {
   async *#leaders(
     options: CallOptions & { readonly signal: AbortSignal },
   ): AsyncGenerator<LeaderState, void, undefined> {
-    const read = (): Promise<Answer<RangeResponse>> => this.#first(options);
+    const read = (): Promise<WithHeader<RangeResponse>> => this.#first(options);
     for (let isFirst = true; ; isFirst = false) {
       const { header, kvs } = await (isFirst ? read() : persistently(this.#session.client, options.signal, read));
       try {
@@ -158,7 +158,7 @@ export class Election {
     }
   }
 
-  #first(options: CallOptions): Promise<Answer<RangeResponse>> {
+  #first(options: CallOptions): Promise<WithHeader<RangeResponse>> {
     const order = { prefix: true, sort: { by: "CREATE", order: "ASCEND" }, limit: 1 } as const;
     return this.#session.client.kv.get(this.#prefix, { ...options, ...order });
   }

@@ -7,7 +7,7 @@ import { latin1FromBytes } from "@etcd-ts/api";
 import type { TxnResponse } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { bounded } from "../bounds.js";
-import type { Answer, CallOptions } from "../caller.js";
+import type { CallOptions, WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { type Bytes, toBytes, toText } from "../keys.js";
 import { type Compare, compare, type Op, op, type PutOptions } from "../ops.js";
@@ -54,7 +54,7 @@ export function stm<T>(
   client: EtcdClient,
   apply: (transaction: Transaction) => Promise<T> | T,
   options: StmOptions = {},
-): Promise<{ readonly result: T; readonly txn: Answer<TxnResponse> }> {
+): Promise<{ readonly result: T; readonly txn: WithHeader<TxnResponse> }> {
   const { timeoutMs, ...rest } = options;
   if (timeoutMs === undefined) return runs(client, apply, options);
   return bounded(client.clock, options, ({ signal }) => runs(client, apply, { ...rest, signal }));
@@ -64,7 +64,7 @@ async function runs<T>(
   client: EtcdClient,
   apply: (transaction: Transaction) => Promise<T> | T,
   options: StmOptions,
-): Promise<{ readonly result: T; readonly txn: Answer<TxnResponse> }> {
+): Promise<{ readonly result: T; readonly txn: WithHeader<TxnResponse> }> {
   const attempts = options.attemptsMax ?? defaultAttemptsMax;
   let prefetched: Prefetched = { revision: 0, reads: new Map() };
   for (let attempt = 0; attempt < attempts; attempt++) {
@@ -151,15 +151,15 @@ class Run implements Transaction {
   async fetch(keys: readonly Bytes[]): Promise<void> {
     if (keys.length === 0) return;
     const { serializable, revision } = this.#readOptions();
-    const answer = await this.#client.kv.txn(
+    const response = await this.#client.kv.txn(
       { success: keys.map((key) => op.get(key, { serializable, revision })) },
       this.#options,
     );
-    this.#fixRevision(answer.header.revision);
-    for (const [i, key] of keys.entries()) this.#keep(key, readPairs(answer, i)[0]);
+    this.#fixRevision(response.header.revision);
+    for (const [i, key] of keys.entries()) this.#keep(key, readPairs(response, i)[0]);
   }
 
-  async commit(): Promise<{ readonly txn: Answer<TxnResponse>; readonly again: Prefetched }> {
+  async commit(): Promise<{ readonly txn: WithHeader<TxnResponse>; readonly again: Prefetched }> {
     const reads = [...this.#reads.entries()];
     const readBack = this.#isolation === "serializableSnapshot" || this.#isolation === "serializable";
     const txn = await this.#client.kv.txn(

@@ -65,7 +65,7 @@ async function* followStream<V>(
   const watcher = client.watch(prefix, { prefix: true, signal, onInterrupted: (error) => round.end(error) });
   const created = await watcher.created;
   let revision = 0;
-  for await (const { header, kvs } of client.kv.answers(prefix, { prefix: true, signal })) {
+  for await (const { header, kvs } of client.kv.responses(prefix, { prefix: true, signal })) {
     if (header.clusterId !== created.clusterId || header.revision < created.revision) return;
     if (revision === 0) revision = header.revision;
     for (const kv of kvs) apply(kv, read(kv));

@@ -213,7 +213,7 @@ export class Keyspace<T> {
   }
 
   async *#entries(signal: AbortSignal): AsyncGenerator<Entry<T>, void, undefined> {
-    for await (const { kvs } of this.#client.kv.answers(this.#prefix, { prefix: true, signal })) {
+    for await (const { kvs } of this.#client.kv.responses(this.#prefix, { prefix: true, signal })) {
       for (const kv of kvs) {
         const entry = this.#validEntry(kv);
         if (entry !== undefined) yield entry;

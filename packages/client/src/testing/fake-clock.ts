@@ -46,5 +46,5 @@ export class FakeClock implements ClientClock {
 
 /** Turns enough for calls in the process to go there and back. */
 export async function settle(): Promise<void> {
-  for (let turn = 0; turn < 8; turn++) await new Promise((resolve) => setImmediate(resolve));
+  for (let iteration = 0; iteration < 8; iteration++) await new Promise((resolve) => setImmediate(resolve));
 }

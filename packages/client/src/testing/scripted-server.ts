@@ -33,17 +33,17 @@ export class ScriptedServer {
   /** Answers the nth call with the nth of `answers`, the last one for ever; gives the requests it has seen. */
   unary<Request, RequestInit, Response, ResponseInit>(
     method: Method<Request, RequestInit, Response, ResponseInit>,
-    ...answers: (ResponseInit | { readonly status: Status } | "never")[]
+    ...responses: (ResponseInit | { readonly status: Status } | "never")[]
   ): Request[] {
     const requests: Request[] = [];
     this.#table.set(method.path, {
       kind: "request",
       handle: (call, bytes) => {
-        const answer = answers[Math.min(requests.length, answers.length - 1)];
+        const response = responses[Math.min(requests.length, responses.length - 1)];
         requests.push(method.request.decode(bytes.slice()));
-        if (answer === "never" || answer === undefined) return;
-        if (isStatus(answer)) call.end(answer.status);
-        else respond(call, method.response, answer);
+        if (response === "never" || response === undefined) return;
+        if (isStatus(response)) call.end(response.status);
+        else respond(call, method.response, response);
       },
     });
     return requests;
@@ -85,8 +85,8 @@ export class ScriptedServer {
   }
 }
 
-function isStatus(answer: unknown): answer is { readonly status: Status } {
-  return typeof answer === "object" && answer !== null && "status" in answer;
+function isStatus(response: unknown): response is { readonly status: Status } {
+  return typeof response === "object" && response !== null && "status" in response;
 }
 
 function respond<M, Init>(call: ServerCall, codec: MessageCodec<M, Init>, response: Init): void {

@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useCell } from "../basics/cell.js";
 import { useConsole, useWords } from "../context.js";
 import { Failure } from "../parts/notice.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 import { AuthSwitch } from "./auth-switch.js";
 import { readDirectory } from "./directory.js";
 import { RangeList } from "./range-list.js";
@@ -26,7 +26,7 @@ export function AccessPage(): JSX.Element {
 function Everybody(): JSX.Element {
   const words = useWords();
   const { api } = useConsole();
-  const { value: directory, error, again } = useAnswer((signal) => readDirectory(api, signal), [api]);
+  const { value: directory, error, again } = useRequest((signal) => readDirectory(api, signal), [api]);
   if (error !== undefined) return <Failure error={error} retry={again} />;
   if (directory === undefined) return <p class="quiet-text">{words.loading}</p>;
   return (

@@ -19,7 +19,7 @@ export function AuthSwitch({ directory }: { readonly directory: Directory }): JS
     }
     await session.authChanged();
   };
-  const verb = isEnabled ? words.turnAuthOff : words.turnAuthOn;
+  const verb = isEnabled ? words.disableAuth : words.enableAuth;
   return (
     <section class="auth-switch">
       <p>{isEnabled ? words.authIsOn : words.authIsOff}</p>

@@ -32,13 +32,15 @@ export function readPermission({ permType = "READ", key = "", range_end: end = "
 }
 
 export async function rolesOf(api: Api, user: string): Promise<readonly string[]> {
-  const answer = await api.call<WithHeader & { readonly roles?: readonly string[] }>("auth/user/get", { name: user });
-  return answer.roles ?? [];
+  const response = await api.call<WithHeader & { readonly roles?: readonly string[] }>("auth/user/get", { name: user });
+  return response.roles ?? [];
 }
 
 export async function permissionsOf(api: Api, role: string): Promise<readonly Permission[]> {
-  const answer = await api.call<WithHeader & { readonly perm?: readonly WirePermission[] }>("auth/role/get", { role });
-  return (answer.perm ?? []).map(readPermission);
+  const response = await api.call<WithHeader & { readonly perm?: readonly WirePermission[] }>("auth/role/get", {
+    role,
+  });
+  return (response.perm ?? []).map(readPermission);
 }
 
 export async function rightsOf(api: Api, user: string): Promise<Rights> {

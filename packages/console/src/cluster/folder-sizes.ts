@@ -2,7 +2,7 @@
 
 import { after, type ByteText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
-import type { RangeAnswer, RangeQuery } from "../gateway/api.js";
+import type { RangeQuery, RangeResult } from "../gateway/api.js";
 import { folderOf } from "../keys/folder-scan.js";
 
 export interface FolderSize {
@@ -27,10 +27,10 @@ const pageKeys = 200;
 const foldersMax = 5000;
 
 export async function measureFolders(
-  ask: (query: RangeQuery) => Promise<RangeAnswer>,
+  ask: (query: RangeQuery) => Promise<RangeResult>,
   { ranges, separator }: { readonly ranges: readonly KeyRange[]; readonly separator: ByteText },
   signal: AbortSignal,
-  tell: (sizes: FolderSizes) => void,
+  report: (sizes: FolderSizes) => void,
 ): Promise<void> {
   const sizes = new Map<ByteText, { keys: number; bytes: number }>();
   const left = [...ranges];
@@ -54,6 +54,6 @@ export async function measureFolders(
     const last = kvs.at(-1);
     if (more && last !== undefined) left.unshift({ start: after(last.key), end: range.end });
     const folders = [...sizes].map(([prefix, size]) => ({ prefix, ...size })).sort((a, b) => b.bytes - a.bytes);
-    if (!signal.aborted) tell({ folders, read, total, isDone: left.length === 0 });
+    if (!signal.aborted) report({ folders, read, total, isDone: left.length === 0 });
   }
 }

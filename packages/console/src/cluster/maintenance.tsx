@@ -22,15 +22,15 @@ export function Maintenance({ status }: { readonly status: MemberStatus }): JSX.
   const [task, setTask] = useState<Task>();
   const close = (): void => setTask(undefined);
   return (
-    <section class="upkeep">
-      <h2>{words.upkeep}</h2>
+    <section class="maintenance">
+      <h2>{words.maintenance}</h2>
       <ul>
         {tasks.map((each) => (
           <li key={each}>
             <button type="button" class="button" onClick={() => setTask(each)}>
-              {words.upkeepTasks[each]}
+              {words.maintenanceTasks[each]}
             </button>
-            <span class="quiet-text">{words.upkeepWhy[each]}</span>
+            <span class="quiet-text">{words.maintenanceReasons[each]}</span>
           </li>
         ))}
       </ul>
@@ -53,8 +53,8 @@ function Compact({ onClose }: Pick<TaskProps, "onClose">): JSX.Element {
   const [revision] = useState(api.position.value?.revision ?? 1);
   return (
     <ActionDialog
-      title={words.upkeepTasks.compact}
-      confirm={words.upkeepTasks.compact}
+      title={words.maintenanceTasks.compact}
+      confirm={words.maintenanceTasks.compact}
       isDangerous
       act={async (form) => {
         await api.write(
@@ -80,8 +80,8 @@ function Defragment({ status, onClose }: TaskProps): JSX.Element {
   const { api, session } = useConsole();
   return (
     <ActionDialog
-      title={words.upkeepTasks.defragment}
-      confirm={words.upkeepTasks.defragment}
+      title={words.maintenanceTasks.defragment}
+      confirm={words.maintenanceTasks.defragment}
       act={async () => {
         await api.write("maintenance/defragment", {}, { timeoutMs: maintenanceTimeoutMs, requiresLeader: false });
         await session.refresh();
@@ -103,11 +103,11 @@ function Snapshot({ status, onClose }: TaskProps): JSX.Element {
     downloadBlob(`etcd-${revision}.db`, file);
   };
   return (
-    <ActionDialog title={words.upkeepTasks.snapshot} confirm={words.download} act={save} onClose={onClose}>
+    <ActionDialog title={words.maintenanceTasks.snapshot} confirm={words.download} act={save} onClose={onClose}>
       <p>{words.snapshotEffect(formatBytes(status.sizeBytes))}</p>
       <p class="mono">etcdutl snapshot restore etcd-….db</p>
       {progress !== undefined && (
-        <progress aria-label={words.upkeepTasks.snapshot} value={progress.done} max={progress.total} />
+        <progress aria-label={words.maintenanceTasks.snapshot} value={progress.done} max={progress.total} />
       )}
     </ActionDialog>
   );

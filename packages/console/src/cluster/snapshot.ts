@@ -22,11 +22,11 @@ export async function readSnapshot(
   const parts: Blob[] = [];
   let done = 0;
   let remaining = 0;
-  for await (const answer of api.gateway.stream<WireSnapshot>("maintenance/snapshot", [{}], { signal, timeoutMs })) {
-    const bytes = toBytes(atob(answer.blob ?? ""));
+  for await (const response of api.gateway.stream<WireSnapshot>("maintenance/snapshot", [{}], { signal, timeoutMs })) {
+    const bytes = toBytes(atob(response.blob ?? ""));
     parts.push(new Blob([bytes as BlobPart]));
     done += bytes.length;
-    remaining = Number(answer.remaining_bytes ?? 0);
+    remaining = Number(response.remaining_bytes ?? 0);
     onProgress(done, done + remaining);
   }
   if (done === 0 || remaining > 0) throw new GatewayError(Code.unavailable, "the snapshot broke off");

@@ -31,7 +31,7 @@ export interface RangeQuery extends KeyRange {
   readonly revision?: number | undefined;
 }
 
-export interface RangeAnswer {
+export interface RangeResult {
   readonly kvs: readonly KeyValue[];
   /** There are more in the range than the limit let through. */
   readonly more: boolean;
@@ -131,10 +131,10 @@ export class Api {
   }
 
   /** Any method that changes nothing. It fails at once while the member is known to have no leader. */
-  async call<Answer extends WithHeader>(path: string, request: object = {}, signal?: AbortSignal): Promise<Answer> {
-    const answer = await this.gateway.call<Answer>(path, request, { signal, requiresLeader: this.isLeaderless });
-    this.noteHeader(answer.header);
-    return answer;
+  async call<Result extends WithHeader>(path: string, request: object = {}, signal?: AbortSignal): Promise<Result> {
+    const response = await this.gateway.call<Result>(path, request, { signal, requiresLeader: this.isLeaderless });
+    this.noteHeader(response.header);
+    return response;
   }
 
   /** Any method that changes something. Throws `WriteError`. */
@@ -160,7 +160,7 @@ export class Api {
   }
 
   /** A range request in the gateway's own form. */
-  async rawRange(request: object, signal?: AbortSignal): Promise<RangeAnswer> {
+  async rawRange(request: object, signal?: AbortSignal): Promise<RangeResult> {
     const serializable = this.isLeaderless || this.isLearner;
     const response = await this.gateway.call<WireRange>("kv/range", { ...request, serializable }, { signal });
     this.noteHeader(response.header);
@@ -180,7 +180,7 @@ export class Api {
     if (position.revision > (known?.revision ?? 0)) this.position.value = position;
   }
 
-  async range(query: RangeQuery, signal?: AbortSignal): Promise<RangeAnswer> {
+  async range(query: RangeQuery, signal?: AbortSignal): Promise<RangeResult> {
     return this.rawRange(rangeRequest(query), signal);
   }
 
@@ -211,7 +211,7 @@ export class Api {
     entries: readonly (Unchanged & { readonly value: ByteText | undefined; readonly lease: string })[],
     { unchanged = [], unwritten }: Conditions = {},
   ): Promise<boolean> {
-    const answer = await this.write<WireTxn>("kv/txn", {
+    const response = await this.write<WireTxn>("kv/txn", {
       compare: [...[...entries, ...unchanged].map(isUnchanged), ...(unwritten ? [isUnwritten(unwritten)] : [])],
       success: entries.map(({ key, value, lease }) =>
         value === undefined
@@ -219,7 +219,7 @@ export class Api {
           : { request_put: { key: btoa(key), value: btoa(value), lease } },
       ),
     });
-    return answer.succeeded === true;
+    return response.succeeded === true;
   }
 
   /** Writes unless somebody was faster. */
@@ -233,13 +233,13 @@ export class Api {
   }
 
   async #writeIf(unchanged: readonly Unchanged[], success: readonly object[]): Promise<WriteResult> {
-    const answer = await this.write<WireTxn>("kv/txn", {
+    const response = await this.write<WireTxn>("kv/txn", {
       compare: unchanged.map(isUnchanged),
       success,
       failure: unchanged.map(({ key }) => ({ request_range: { key: btoa(key) } })),
     });
-    if (answer.succeeded === true) return { kind: "written", revision: Number(answer.header?.revision ?? 0) };
-    const ranges = answer.responses?.map(({ response_range: range }) => readRange(range ?? {}).kvs[0]) ?? [];
+    if (response.succeeded === true) return { kind: "written", revision: Number(response.header?.revision ?? 0) };
+    const ranges = response.responses?.map(({ response_range: range }) => readRange(range ?? {}).kvs[0]) ?? [];
     const current = ranges.find((kv, index) => (kv?.modRevision ?? 0) !== unchanged[index]?.modRevision);
     return { kind: "conflict", current };
   }
@@ -250,12 +250,12 @@ export class Api {
    */
   async deleteRange({ start, end }: KeyRange, revision: number): Promise<number | undefined> {
     const range = { key: btoa(start), range_end: btoa(end) };
-    const answer = await this.write<WireTxn>("kv/txn", {
+    const response = await this.write<WireTxn>("kv/txn", {
       compare: [isUnwritten({ range: { start, end }, revision })],
       success: [{ request_delete_range: range }],
     });
-    if (answer.succeeded !== true) return undefined;
-    return Number(answer.responses?.[0]?.response_delete_range?.deleted ?? 0);
+    if (response.succeeded !== true) return undefined;
+    return Number(response.responses?.[0]?.response_delete_range?.deleted ?? 0);
   }
 
   /** The TTL with which a lease was granted; undefined when it does not exist. */
@@ -270,8 +270,8 @@ export class Api {
 
   /** The id of a new lease. */
   async grantLease(ttlSeconds: number): Promise<string> {
-    const answer = await this.write<WithHeader & { readonly ID?: string }>("lease/grant", { TTL: ttlSeconds });
-    return answer.ID ?? "0";
+    const response = await this.write<WithHeader & { readonly ID?: string }>("lease/grant", { TTL: ttlSeconds });
+    return response.ID ?? "0";
   }
 }
 
@@ -296,7 +296,7 @@ function rangeRequest({ start, end, limit = 0, keysOnly = false, revision = 0 }:
   return { key: btoa(start === "" ? "\0" : start), range_end: btoa(end), limit, keys_only: keysOnly, revision };
 }
 
-function readRange({ header, kvs = [], more = false, count }: WireRange): RangeAnswer {
+function readRange({ header, kvs = [], more = false, count }: WireRange): RangeResult {
   return { kvs: kvs.map(readKeyValue), more, count: Number(count ?? 0), revision: Number(header?.revision ?? 0) };
 }
 

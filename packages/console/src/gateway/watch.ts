@@ -45,13 +45,13 @@ export async function follow(
   api: Api,
   ranges: readonly KeyRange[],
   { from, signal }: { readonly from?: number | undefined; readonly signal: AbortSignal },
-  tell: (news: WatchNews) => void,
+  report: (news: WatchNews) => void,
 ): Promise<void> {
   const watches = ranges.map((range) => ({ range, next: from ?? 0 }));
   const id = Math.random().toString(36);
   while (!signal.aborted && watches.length > 0) {
     try {
-      const gaveWay = await api.slots.run(id, signal, (slot) => followOnce(api, watches, slot, tell));
+      const gaveWay = await api.slots.run(id, signal, (slot) => followOnce(api, watches, slot, report));
       // A hidden tab leaves the connections to visible ones.
       if (gaveWay) {
         do await api.slots.wait(signal);
@@ -59,7 +59,7 @@ export async function follow(
       }
     } catch (error) {
       if (signal.aborted) return;
-      tell({ kind: "interrupted", error });
+      report({ kind: "interrupted", error });
       await pause(retryMs, signal);
     }
   }
@@ -76,7 +76,7 @@ async function followOnce(
   api: Api,
   watches: readonly Watch[],
   signal: AbortSignal,
-  tell: (news: WatchNews) => void,
+  report: (news: WatchNews) => void,
 ): Promise<void> {
   const requests = watches.map(({ range: { start, end }, next }, index) => ({
     create_request: {
@@ -88,25 +88,25 @@ async function followOnce(
       watch_id: index + 1,
     },
   }));
-  for await (const answer of api.gateway.stream<WireWatch>("watch", requests, { signal })) {
-    api.noteHeader(answer.header);
-    const watch = watches[Number(answer.watch_id ?? 0) - 1];
-    if (watch === undefined) throw new GatewayError(Code.permissionDenied, answer.cancel_reason ?? "watch refused");
-    const compacted = Number(answer.compact_revision ?? 0);
+  for await (const response of api.gateway.stream<WireWatch>("watch", requests, { signal })) {
+    api.noteHeader(response.header);
+    const watch = watches[Number(response.watch_id ?? 0) - 1];
+    if (watch === undefined) throw new GatewayError(Code.permissionDenied, response.cancel_reason ?? "watch refused");
+    const compacted = Number(response.compact_revision ?? 0);
     if (compacted > 0) {
       watch.next = compacted;
-      return tell({ kind: "compacted", revision: compacted });
+      return report({ kind: "compacted", revision: compacted });
     }
-    if (answer.canceled) throw new GatewayError(Code.permissionDenied, answer.cancel_reason ?? "watch canceled");
-    const revision = Number(answer.header?.revision ?? 0);
-    if (answer.created) {
+    if (response.canceled) throw new GatewayError(Code.permissionDenied, response.cancel_reason ?? "watch canceled");
+    const revision = Number(response.header?.revision ?? 0);
+    if (response.created) {
       if (watch.next === 0) watch.next = revision + 1;
-      tell({ kind: "connected" });
+      report({ kind: "connected" });
       continue;
     }
-    const changes = (answer.events ?? []).map(readChange);
+    const changes = (response.events ?? []).map(readChange);
     watch.next = Math.max(watch.next, (changes.at(-1)?.revision ?? revision) + 1);
-    if (changes.length > 0) tell({ kind: "changes", changes });
+    if (changes.length > 0) report({ kind: "changes", changes });
   }
   throw new GatewayError(Code.unavailable, "the watch has ended");
 }

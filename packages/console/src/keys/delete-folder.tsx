@@ -13,7 +13,7 @@ import { prefixRange } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { useAction } from "../parts/use-action.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 import { type Deleted, deleteInSteps } from "./delete-in-steps.js";
 
 /** Above so many keys, the prefix has to be typed. */
@@ -33,7 +33,7 @@ export function DeleteFolder({
   const [typed, setTyped] = useState("");
   const [deleted, setDeleted] = useState<Deleted>();
   const { error, isPending } = action;
-  const counted = useAnswer(
+  const counted = useRequest(
     async (signal) => {
       const { count, revision } = await api.range({ ...prefixRange(prefix), limit: 1, keysOnly: true }, signal);
       return { count, revision };

@@ -16,11 +16,11 @@ export async function deleteInSteps(
   api: Api,
   range: KeyRange,
   { revision, signal }: { readonly revision: number; readonly signal: AbortSignal },
-  tell: (deleted: Deleted) => void,
+  report: (deleted: Deleted) => void,
 ): Promise<boolean> {
   let count = 0;
   const end = (state: Deleted["state"]): boolean => {
-    tell({ count, state });
+    report({ count, state });
     return state === "done";
   };
   while (!signal.aborted) {
@@ -32,7 +32,7 @@ export async function deleteInSteps(
     if (removed === undefined) return end("overtaken");
     count += removed;
     if (!more) return end("done");
-    tell({ count, state: "running" });
+    report({ count, state: "running" });
   }
   return false;
 }

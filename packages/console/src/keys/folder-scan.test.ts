@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import { prefixEnd } from "../basics/bytes.js";
-import { prefixRange, type RangeAnswer, type RangeQuery } from "../gateway/api.js";
+import { prefixRange, type RangeQuery, type RangeResult } from "../gateway/api.js";
 import { type Child, folderOf, scanFolder } from "./folder-scan.js";
 
 /** A store that counts what it is asked. */
 function storeOf(keys: readonly string[]) {
   const sorted = [...keys].sort((a, b) => (a < b ? -1 : 1));
   const store = { questions: 0, read: 0 };
-  const ask = async ({ start, end, limit = 0 }: RangeQuery): Promise<RangeAnswer> => {
+  const ask = async ({ start, end, limit = 0 }: RangeQuery): Promise<RangeResult> => {
     const inRange = sorted.filter((key) => key >= start && (end === "\0" || key < end));
     const kvs = inRange.slice(0, limit || undefined);
     store.questions++;

@@ -8,7 +8,7 @@
 
 import { after, type ByteText, prefixEnd } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
-import type { KeyValue, RangeAnswer, RangeQuery } from "../gateway/api.js";
+import type { KeyValue, RangeQuery, RangeResult } from "../gateway/api.js";
 
 export type Child =
   | { readonly kind: "folder"; readonly prefix: ByteText }
@@ -31,7 +31,7 @@ export interface Scanned {
   readonly revision: number;
 }
 
-export type Ask = (query: RangeQuery) => Promise<RangeAnswer>;
+export type Ask = (query: RangeQuery) => Promise<RangeResult>;
 
 const limitFirst = 50;
 const limitMax = 500;
@@ -53,16 +53,16 @@ export async function scanFolder(
   const children: Child[] = [];
   let next: ByteText | undefined = from;
   let limit = limitFirst;
-  let first: RangeAnswer | undefined;
+  let first: RangeResult | undefined;
   while (next !== undefined && children.length < wanted) {
     const query: RangeQuery = { start: next, end: place.range.end, limit, keysOnly: true, revision };
-    const answer = await ask(query);
-    first ??= answer;
-    const found = childrenIn(answer.kvs, place);
+    const response = await ask(query);
+    first ??= response;
+    const found = childrenIn(response.kvs, place);
     children.push(...found);
-    next = nextStart(answer, found.at(-1), place.range);
+    next = nextStart(response, found.at(-1), place.range);
     // Of keys in folders all but the first were read in vain.
-    limit = found.length * 2 > answer.kvs.length ? Math.min(limit * 2, limitMax) : Math.max(1, found.length * 2);
+    limit = found.length * 2 > response.kvs.length ? Math.min(limit * 2, limitMax) : Math.max(1, found.length * 2);
     if (found.length > 0) onProgress(children);
   }
   return { children, next, count: first?.count ?? 0, revision: first?.revision ?? 0 };
@@ -94,7 +94,7 @@ export function folderOf(
   return nameEnd < 0 ? undefined : key.slice(0, nameEnd + separator.length);
 }
 
-function nextStart({ more, kvs }: RangeAnswer, last: Child | undefined, { end }: KeyRange): ByteText | undefined {
+function nextStart({ more, kvs }: RangeResult, last: Child | undefined, { end }: KeyRange): ByteText | undefined {
   const lastKey = kvs.at(-1)?.key;
   if (!more || lastKey === undefined || last === undefined) return undefined;
   if (last.kind === "key") return after(lastKey);

@@ -11,7 +11,7 @@ import { prefixRange } from "../gateway/api.js";
 import { Icon } from "../parts/icon.js";
 import { Failure } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 import { addressOf } from "../place.js";
 import { type FolderRow, readFolderPage } from "./folder-page.js";
 
@@ -30,7 +30,7 @@ export function FolderTable({ prefix, separator, at, revision }: FolderTableProp
   const { api, session } = useConsole();
   const rights = useCell(session.rights);
   const [{ earlier, from }, setStart] = useState({ earlier: [] as readonly FolderRow[], from: "\0" });
-  const { value, error, isWaiting, again } = useAnswer(
+  const { value, error, isWaiting, again } = useRequest(
     async (signal) => {
       const query = { prefix, separator, ranges: readableIn(rights, prefixRange(prefix)), revision: at };
       const { rows, next } = await readFolderPage((range) => api.range(range, signal), query, from);

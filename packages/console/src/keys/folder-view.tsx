@@ -10,7 +10,7 @@ import { allKeys, covers } from "../basics/ranges.js";
 import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { Failure, Notice } from "../parts/notice.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 import { addressOf } from "../place.js";
 import { CopyDialog } from "../transfer/copy-dialog.js";
 import { ExportDialog } from "../transfer/export-dialog.js";
@@ -42,7 +42,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const [task, setTask] = useState<Task>();
   const [round, setRound] = useState(0);
   // Counting a large folder is expensive, so that is done once, and again only after something was done here.
-  const count = useAnswer(
+  const count = useRequest(
     (signal) => api.count(readableIn(rights, prefixRange(prefix)), at, signal),
     [api, prefix, at, rights],
   );
@@ -162,7 +162,7 @@ function Recent({ prefix, at, count, revision: seenRevision }: RecentProps): JSX
   const language = useCell(preferences.language);
   const rights = useCell(session.rights);
   const isAsked = count <= sortedMax;
-  const recent = useAnswer(
+  const recent = useRequest(
     async (signal) => (isAsked ? await recentChanges(api, readableIn(rights, prefixRange(prefix)), at, signal) : []),
     [api, prefix, at, isAsked, rights, seenRevision],
   );

@@ -104,10 +104,10 @@ function useHistory(name: ByteText, now: KeyValue | undefined, changes: readonly
         setPast({ moments, end: "created" });
       }).catch(fail);
     } else if (task === "step" && last !== undefined) {
-      const tell = (moment: Moment): void => {
+      const report = (moment: Moment): void => {
         if (!signal.aborted) setPast(({ moments, end }) => ({ moments: [...moments, moment], end }));
       };
-      stepBack(api, last, signal, tell).then((end) => {
+      stepBack(api, last, signal, report).then((end) => {
         setPast(({ moments }) => ({ moments, end }));
         setTask(undefined);
       }, fail);

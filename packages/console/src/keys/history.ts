@@ -30,7 +30,7 @@ export async function stepBack(
   api: Api,
   entry: KeyValue,
   signal: AbortSignal,
-  tell: (moment: Moment) => void,
+  report: (moment: Moment) => void,
 ): Promise<Past["end"]> {
   let last = entry;
   for (let steps = 0; steps < stepsMax; steps++) {
@@ -43,7 +43,7 @@ export async function stepBack(
       throw error;
     }
     if (before === undefined) return "compacted";
-    tell({ revision: before.modRevision, entry: before });
+    report({ revision: before.modRevision, entry: before });
     last = before;
   }
   return last.version <= 1 ? "created" : undefined;
@@ -54,7 +54,7 @@ export async function readLog(
   api: Api,
   key: ByteText,
   signal: AbortSignal,
-  tell: (moments: readonly Moment[]) => void,
+  report: (moments: readonly Moment[]) => void,
 ): Promise<void> {
   let moments: readonly Moment[] = [];
   await follow(api, [keyRange(key)], { from: 1, signal }, (news) => {
@@ -62,6 +62,6 @@ export async function readLog(
       const added = news.changes.map(({ revision, now }) => ({ revision, entry: now }));
       moments = [...added.reverse(), ...moments];
     }
-    if (news.kind === "changes" || news.kind === "connected") tell(moments);
+    if (news.kind === "changes" || news.kind === "connected") report(moments);
   });
 }

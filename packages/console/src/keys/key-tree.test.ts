@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { prefixRange, type RangeAnswer, type RangeQuery } from "../gateway/api.js";
+import { prefixRange, type RangeQuery, type RangeResult } from "../gateway/api.js";
 import { KeyTree } from "./key-tree.js";
 
 /** Keys that may change between questions. */
 function treeOf(keys: Set<string>, start = ""): KeyTree {
-  const ask = async ({ start: from, end, limit = 0 }: RangeQuery): Promise<RangeAnswer> => {
+  const ask = async ({ start: from, end, limit = 0 }: RangeQuery): Promise<RangeResult> => {
     const inRange = [...keys].sort().filter((key) => key >= from && (end === "\0" || key < end));
     const kvs = inRange.slice(0, limit || undefined);
     const entry = { value: "", createRevision: 1, modRevision: 1, version: 1, lease: "0" };

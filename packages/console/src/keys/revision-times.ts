@@ -4,7 +4,7 @@ import { useRef } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
 import { formatTime } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 
 /** See `packages/server/src/observability/revision-times.ts`. */
 interface RevisionTime {
@@ -27,7 +27,7 @@ export function useRevisionTimes(revisions: readonly number[]): RevisionTimes {
   const { api, preferences } = useConsole();
   const language = useCell(preferences.language);
   const known = useRef(new Map<number, RevisionTime>()).current;
-  const { value } = useAnswer(
+  const { value } = useRequest(
     async (signal) => {
       const missing = revisions.filter((revision) => !known.has(revision));
       for (let at = 0; at < missing.length; at += revisionsPerRequest) {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { encodeText } from "../basics/bytes.js";
-import type { KeyValue, RangeAnswer } from "../gateway/api.js";
+import type { KeyValue, RangeResult } from "../gateway/api.js";
 import { excerptOf, type SearchState, search } from "./search.js";
 
 test("what is around a match is shown as text, without characters cut in two", () => {
@@ -16,7 +16,7 @@ test("pages are searched one after the other, all at the first one's revision", 
   const asked: (number | undefined)[] = [];
   const states: SearchState[] = [];
   await search(
-    async ({ start, revision }): Promise<RangeAnswer> => {
+    async ({ start, revision }): Promise<RangeResult> => {
       asked.push(revision);
       const left = keys.filter((key) => key >= start);
       const kvs = left.slice(0, 2).map((key) => ({ key, value: `is ${key.toUpperCase()}` }) as KeyValue);

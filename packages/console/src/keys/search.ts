@@ -5,7 +5,7 @@
 
 import { after, type ByteText, decodeText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
-import type { RangeAnswer, RangeQuery } from "../gateway/api.js";
+import type { RangeQuery, RangeResult } from "../gateway/api.js";
 import { hasControls } from "../values/value-kind.js";
 
 export type SearchTarget = "key" | "value";
@@ -38,10 +38,10 @@ export const foundMax = 500;
 const pageKeys: Readonly<Record<SearchTarget, number>> = { key: 2000, value: 100 };
 
 export async function search(
-  ask: (query: RangeQuery) => Promise<RangeAnswer>,
+  ask: (query: RangeQuery) => Promise<RangeResult>,
   { needle, target, ranges, revision }: SearchQuery,
   signal: AbortSignal,
-  tell: (state: SearchState) => void,
+  report: (state: SearchState) => void,
 ): Promise<void> {
   const wanted = lowerAscii(needle);
   const found: Found[] = [];
@@ -63,7 +63,7 @@ export async function search(
     const last = kvs.at(-1);
     if (more && last !== undefined) left.unshift({ start: after(last.key), end: range.end });
     const state = found.length >= foundMax ? "full" : left.length > 0 ? "running" : "done";
-    if (!signal.aborted) tell({ found: found.slice(0, foundMax), searched, total, state });
+    if (!signal.aborted) report({ found: found.slice(0, foundMax), searched, total, state });
     if (state === "full") return;
   }
 }

@@ -34,12 +34,12 @@ export function useKey(key: ByteText, at: number | undefined): SeenKey {
       if (!signal.aborted) setRound(round + 1);
     };
     const run = async (): Promise<void> => {
-      const answer = await api.range({ ...keyRange(key), revision: at }, signal);
+      const response = await api.range({ ...keyRange(key), revision: at }, signal);
       if (signal.aborted) return;
-      const [current] = answer.kvs;
+      const [current] = response.kvs;
       setSeen({ ...unknown, isKnown: true, current, key });
       if (at !== undefined) return;
-      await follow(api, [keyRange(key)], { from: answer.revision + 1, signal }, (news) => {
+      await follow(api, [keyRange(key)], { from: response.revision + 1, signal }, (news) => {
         // What was done to it meanwhile can no longer be told, but what it is now.
         if (news.kind === "compacted") again();
         if (news.kind !== "changes") return;

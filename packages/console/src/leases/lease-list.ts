@@ -64,13 +64,13 @@ interface WireTimeToLive extends WithHeader {
 async function readLease(api: Api, id: string, signal: AbortSignal): Promise<Lease | undefined> {
   const ask = (keys: boolean): Promise<WireTimeToLive> => api.call("lease/timetolive", { ID: id, keys }, signal);
   let isHidden = false;
-  const answer = await ask(true).catch((error: unknown) => {
+  const response = await ask(true).catch((error: unknown) => {
     if (!isCode(error, Code.permissionDenied)) throw error;
     isHidden = true;
     return ask(false);
   });
-  const secondsLeft = Number(answer.TTL ?? 0);
+  const secondsLeft = Number(response.TTL ?? 0);
   if (secondsLeft < 0) return undefined;
-  const keys = isHidden ? undefined : (answer.keys ?? []).map(atob);
-  return { id, secondsLeft, secondsGranted: Number(answer.grantedTTL ?? 0), keys };
+  const keys = isHidden ? undefined : (response.keys ?? []).map(atob);
+  return { id, secondsLeft, secondsGranted: Number(response.grantedTTL ?? 0), keys };
 }

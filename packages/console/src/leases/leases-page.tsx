@@ -10,7 +10,7 @@ import type { KeyValue } from "../gateway/api.js";
 import { ActionDialog } from "../parts/action-dialog.js";
 import { Failure } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 import { addressOf } from "../place.js";
 import { type Lease, readLeases } from "./lease-list.js";
 import type { Lock } from "./locks.js";
@@ -31,7 +31,7 @@ export function LeasesPage(): JSX.Element {
     error,
     isWaiting,
     again,
-  } = useAnswer((signal) => readLeases(api, readable, limit, signal), [api, readable, limit]);
+  } = useRequest((signal) => readLeases(api, readable, limit, signal), [api, readable, limit]);
   useEffect(() => {
     if (isWaiting) return undefined;
     const timer = setInterval(() => {

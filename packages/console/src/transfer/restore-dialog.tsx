@@ -10,7 +10,7 @@ import { prefixRange } from "../gateway/api.js";
 import { Dialog } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { useAction } from "../parts/use-action.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 import { ChangeList, changeKind } from "./change-list.js";
 import { planRestore, type RestorePlan, writeRestore } from "./restore-folder.js";
 
@@ -30,7 +30,7 @@ export function RestoreDialog({ prefix, revision, onClose }: RestoreDialogProps)
     value: plan,
     error,
     isWaiting,
-  } = useAnswer((signal) => planRestore(api, prefixRange(prefix), revision, signal), [api, prefix, revision]);
+  } = useRequest((signal) => planRestore(api, prefixRange(prefix), revision, signal), [api, prefix, revision]);
   /** Undefined until the user confirms. */
   const [done, setDone] = useState<number>();
   const changes = plan?.changes ?? [];

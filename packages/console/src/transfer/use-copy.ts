@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import type { ByteText } from "../basics/bytes.js";
 import { useConsole } from "../context.js";
 import { type Action, useAction } from "../parts/use-action.js";
-import { useAnswer } from "../parts/use-answer.js";
+import { useRequest } from "../parts/use-request.js";
 import {
   type CopyMode,
   type CopyPlan,
@@ -36,7 +36,7 @@ export function useCopy(title: string, mode: CopyMode, source: CopySource): Copy
   const [request, setRequest] = useState<{ readonly target: ByteText }>();
   const [stage, setStage] = useState<CopyState["stage"]>("preview");
   const [done, setDone] = useState(0);
-  const { value, error, isWaiting } = useAnswer(
+  const { value, error, isWaiting } = useRequest(
     async (signal) => request && { request, result: await planCopy(api, source, request.target, signal) },
     [api, request],
   );

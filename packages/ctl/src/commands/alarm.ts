@@ -1,7 +1,7 @@
 import { maintenance } from "@etcd-ts/api";
 import { type AlarmMember, type AlarmResponse, AlarmType, createResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { badArguments } from "@etcd-ts/cli";
-import type { Answer } from "@etcd-ts/client";
+import type { WithHeader } from "@etcd-ts/client";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
 import { groups } from "./groups.js";
@@ -22,8 +22,8 @@ export const alarmCommand: Command = {
         const disarmed: AlarmMember[] = [];
         for (const { memberId, alarm } of (await service.alarmList(timed)).alarms) {
           const name = alarm === AlarmType.CORRUPT ? "CORRUPT" : alarm === AlarmType.NOSPACE ? "NOSPACE" : "NONE";
-          const answer = await service.alarmDisarm(memberId, name, timed);
-          disarmed.push(...answer.alarms);
+          const response = await service.alarmDisarm(memberId, name, timed);
+          disarmed.push(...response.alarms);
         }
         // Go's client makes one answer of them, without a header.
         print({ header: undefined, alarms: disarmed }, printer);
@@ -43,10 +43,10 @@ export const alarmCommand: Command = {
 
 const alarmNames: Readonly<Record<number, string>> = { 0: "NONE", 1: "NOSPACE", 2: "CORRUPT" };
 
-function print(answer: AlarmResponse | Answer<AlarmResponse>, printer: Printer): void {
-  const { header = createResponseHeader(), alarms } = answer;
+function print(response: AlarmResponse | WithHeader<AlarmResponse>, printer: Printer): void {
+  const { header = createResponseHeader(), alarms } = response;
   const name = ({ alarm }: AlarmMember): string => alarmNames[alarm] ?? String(alarm);
-  printer.message(maintenance.alarm.response, answer, {
+  printer.message(maintenance.alarm.response, response, {
     simple: () => alarms.map((member) => `memberID:${member.memberId} alarm:${name(member)}\n`).join(""),
     fields: () =>
       printer.header(header) +

@@ -48,9 +48,9 @@ export const authCommand: Command = {
       run: async ({ args, connect }) => {
         if (args.length > 0) throw badArguments("auth status command does not accept any arguments");
         const { client, printer, timed } = await connect();
-        const answer = await client.auth.status(timed);
-        printer.message(auth.authStatus.response, answer, {
-          simple: () => `Authentication Status: ${answer.enabled}\nAuthRevision: ${answer.authRevision}\n`,
+        const response = await client.auth.status(timed);
+        printer.message(auth.authStatus.response, response, {
+          simple: () => `Authentication Status: ${response.enabled}\nAuthRevision: ${response.authRevision}\n`,
         });
       },
     },

@@ -2,7 +2,7 @@ import { kv } from "@etcd-ts/api";
 import type { DeleteRangeResponse } from "@etcd-ts/api/etcdserverpb";
 import type { FlagValues } from "@etcd-ts/cli";
 import { badArguments, flag, quote } from "@etcd-ts/cli";
-import type { Answer, DeleteOptions } from "@etcd-ts/client";
+import type { DeleteOptions, WithHeader } from "@etcd-ts/client";
 import { argumentBytes, checkRangeFlags } from "../arguments.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
@@ -48,9 +48,9 @@ export function readDel(args: readonly string[], flags: FlagValues): { key: Uint
   return { key: argumentBytes(key), prefix, fromKey, rangeEnd: end, prevKv: flags.bool("prev-kv") };
 }
 
-export function printDel(answer: Answer<DeleteRangeResponse>, printer: Printer): void {
-  const { header, deleted, prevKvs } = answer;
-  printer.message(kv.deleteRange.response, answer, {
+export function printDel(response: WithHeader<DeleteRangeResponse>, printer: Printer): void {
+  const { header, deleted, prevKvs } = response;
+  printer.message(kv.deleteRange.response, response, {
     simple: () => Buffer.concat([Buffer.from(`${deleted}\n`), ...prevKvs.map((pair) => printer.pair(pair))]),
     fields: () =>
       [

@@ -13,7 +13,7 @@ import {
   quote,
   table,
 } from "@etcd-ts/cli";
-import { type Answer, isEtcdError } from "@etcd-ts/client";
+import { isEtcdError, type WithHeader } from "@etcd-ts/client";
 import type { Command, Connected, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { jsonLine, type Printer } from "../printer.js";
@@ -136,9 +136,9 @@ async function alarmsOf({ maintenance: service }: Connected["client"], timed: Co
   }
 }
 
-interface Answered<T> {
+interface EndpointResponse<T> {
   readonly endpoint: string;
-  readonly answer: T;
+  readonly response: T;
 }
 
 /** Asks one endpoint after the other; says which did not answer. */
@@ -147,37 +147,39 @@ async function askAll<T>(
   connected: Connected,
   what: string,
   ask: (client: Connected["client"]) => Promise<T>,
-): Promise<{ readonly answers: readonly Answered<T>[]; readonly failure: string | undefined }> {
-  const answers: Answered<T>[] = [];
+): Promise<{ readonly responses: readonly EndpointResponse<T>[]; readonly failure: string | undefined }> {
+  const responses: EndpointResponse<T>[] = [];
   let failure: string | undefined;
   for (const endpoint of await askedEndpoints(context, connected)) {
     try {
-      answers.push({ endpoint, answer: await ask(connected.clientOf(endpoint)) });
+      responses.push({ endpoint, response: await ask(connected.clientOf(endpoint)) });
     } catch (error) {
       explainUnreachable(error, [endpoint], context.io);
       failure = messageOf(error);
       context.io.error(`Failed to get the ${what} of endpoint ${endpoint} (${failure})\n`);
     }
   }
-  return { answers, failure };
+  return { responses, failure };
 }
 
 async function status(context: Context): Promise<void> {
   const connected = await context.connect();
   const { printer, timed } = connected;
-  const { answers, failure } = await askAll(context, connected, "status", (client) => client.maintenance.status(timed));
-  const rows = answers.map(({ endpoint, answer }) => statusRow(endpoint, answer));
+  const { responses, failure } = await askAll(context, connected, "status", (client) =>
+    client.maintenance.status(timed),
+  );
+  const rows = responses.map(({ endpoint, response }) => statusRow(endpoint, response));
   printer.print({
     simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
     table: () => table(statusHeads, rows),
     json: () => {
-      const list = answers.map(({ endpoint, answer }) => {
-        const text = jsonLine(maintenance.status.response, answer).trimEnd();
+      const list = responses.map(({ endpoint, response }) => {
+        const text = jsonLine(maintenance.status.response, response).trimEnd();
         return `{"Endpoint":${JSON.stringify(endpoint)},"Status":${text}}`;
       });
       return `${list.length === 0 ? "null" : `[${list.join(",")}]`}\n`;
     },
-    fields: () => answers.map(({ endpoint, answer }) => statusFields(endpoint, answer, printer)).join(""),
+    fields: () => responses.map(({ endpoint, response }) => statusFields(endpoint, response, printer)).join(""),
   });
   if (failure !== undefined) throw new ExitError(ExitCode.error, "");
 }
@@ -201,38 +203,38 @@ const statusHeads = [
   "downgrade enabled",
 ];
 
-function statusRow(endpoint: string, answer: Answer<StatusResponse>): string[] {
-  const { dbSize, dbSizeInUse, dbSizeQuota, downgradeInfo } = answer;
+function statusRow(endpoint: string, response: WithHeader<StatusResponse>): string[] {
+  const { dbSize, dbSizeInUse, dbSizeQuota, downgradeInfo } = response;
   const unused = dbSize === 0 ? 0 : 100 - Math.floor((dbSizeInUse * 100) / dbSize);
   return [
     endpoint,
-    hexId(answer.header.memberId),
-    answer.version,
-    answer.storageVersion,
+    hexId(response.header.memberId),
+    response.version,
+    response.storageVersion,
     humanBytes(dbSize),
     humanBytes(dbSizeInUse),
     `${unused}%`,
     humanBytes(dbSizeQuota),
-    String(answer.leader === answer.header.memberId),
-    String(answer.isLearner),
-    String(answer.raftTerm),
-    String(answer.raftIndex),
-    String(answer.raftAppliedIndex),
-    answer.errors.join(", "),
+    String(response.leader === response.header.memberId),
+    String(response.isLearner),
+    String(response.raftTerm),
+    String(response.raftIndex),
+    String(response.raftAppliedIndex),
+    response.errors.join(", "),
     downgradeInfo?.targetVersion ?? "",
     String(downgradeInfo?.enabled ?? false),
   ];
 }
 
-function statusFields(endpoint: string, answer: Answer<StatusResponse>, printer: Printer): string {
-  const { downgradeInfo } = answer;
+function statusFields(endpoint: string, response: WithHeader<StatusResponse>, printer: Printer): string {
+  const { downgradeInfo } = response;
   return [
-    printer.header(answer.header),
-    `"Version" : ${quote(answer.version)}\n"StorageVersion" : ${quote(answer.storageVersion)}\n`,
-    `"DBSize" : ${answer.dbSize}\n"DBSizeInUse" : ${answer.dbSizeInUse}\n"DBSizeQuota" : ${answer.dbSizeQuota}\n`,
-    `"Leader" : ${answer.leader}\n"IsLearner" : ${answer.isLearner}\n`,
-    `"RaftIndex" : ${answer.raftIndex}\n"RaftAppliedIndex" : ${answer.raftAppliedIndex}\n`,
-    `"Errors" : [${answer.errors.join(" ")}]\n`,
+    printer.header(response.header),
+    `"Version" : ${quote(response.version)}\n"StorageVersion" : ${quote(response.storageVersion)}\n`,
+    `"DBSize" : ${response.dbSize}\n"DBSizeInUse" : ${response.dbSizeInUse}\n"DBSizeQuota" : ${response.dbSizeQuota}\n`,
+    `"Leader" : ${response.leader}\n"IsLearner" : ${response.isLearner}\n`,
+    `"RaftIndex" : ${response.raftIndex}\n"RaftAppliedIndex" : ${response.raftAppliedIndex}\n`,
+    `"Errors" : [${response.errors.join(" ")}]\n`,
     `"Endpoint" : ${quote(endpoint)}\n`,
     `"DowngradeTargetVersion" : ${quote(downgradeInfo?.targetVersion ?? "")}\n`,
     `"DowngradeEnabled" : ${downgradeInfo?.enabled ?? false}\n\n`,
@@ -243,27 +245,31 @@ async function hashKv(context: Context): Promise<void> {
   const connected = await context.connect();
   const { printer, timed } = connected;
   const revision = context.flags.number("rev");
-  const { answers, failure } = await askAll(context, connected, "hash", (client) =>
+  const { responses, failure } = await askAll(context, connected, "hash", (client) =>
     client.maintenance.hashKv({ ...timed, revision }),
   );
-  const rows = answers.map(({ endpoint, answer }) => [endpoint, String(answer.hash), String(answer.hashRevision)]);
+  const rows = responses.map(({ endpoint, response }) => [
+    endpoint,
+    String(response.hash),
+    String(response.hashRevision),
+  ]);
   printer.print({
     simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
     table: () => table(["endpoint", "hash", "hash_revision"], rows),
     json: () => {
-      const list = answers.map(({ endpoint, answer }) => {
-        const text = jsonLine(maintenance.hashKv.response, answer).trimEnd();
+      const list = responses.map(({ endpoint, response }) => {
+        const text = jsonLine(maintenance.hashKv.response, response).trimEnd();
         return `{"Endpoint":${JSON.stringify(endpoint)},"HashKV":${text}}`;
       });
       return `${list.length === 0 ? "null" : `[${list.join(",")}]`}\n`;
     },
-    fields: () => answers.map(({ endpoint, answer }) => hashFields(endpoint, answer, printer)).join(""),
+    fields: () => responses.map(({ endpoint, response }) => hashFields(endpoint, response, printer)).join(""),
   });
   if (failure !== undefined) throw new ExitError(ExitCode.error, failure);
 }
 
-function hashFields(endpoint: string, answer: Answer<HashKVResponse>, printer: Printer): string {
-  const { header, hash, hashRevision } = answer;
+function hashFields(endpoint: string, response: WithHeader<HashKVResponse>, printer: Printer): string {
+  const { header, hash, hashRevision } = response;
   const first = `${printer.header(header)}"Endpoint" : ${quote(endpoint)}\n`;
   return `${first}"Hash" : ${hash}\n"HashRevision" : ${hashRevision}\n\n`;
 }

@@ -2,7 +2,7 @@ import { kv } from "@etcd-ts/api";
 import { createRangeResponse, type RangeResponse } from "@etcd-ts/api/etcdserverpb";
 import type { FlagValues } from "@etcd-ts/cli";
 import { badArguments, ExitCode, ExitError, flag, intFlag, stringFlag } from "@etcd-ts/cli";
-import type { Answer, GetOptions, SortTarget } from "@etcd-ts/client";
+import type { GetOptions, SortTarget, WithHeader } from "@etcd-ts/client";
 import { argumentBytes, checkRangeFlags } from "../arguments.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
@@ -123,9 +123,13 @@ function badFeature(message: string): ExitError {
   return new ExitError(ExitCode.badFeature, message);
 }
 
-export function printGet(answer: Answer<RangeResponse> | RangeResponse, printer: Printer, valueOnly = false): void {
-  const { header, kvs, more, count } = answer;
-  printer.message(kv.range.response, answer, {
+export function printGet(
+  response: WithHeader<RangeResponse> | RangeResponse,
+  printer: Printer,
+  valueOnly = false,
+): void {
+  const { header, kvs, more, count } = response;
+  printer.message(kv.range.response, response, {
     simple: () => Buffer.concat(kvs.map((pair) => printer.pair(pair, valueOnly))),
     fields: () =>
       [

@@ -36,10 +36,10 @@ export const leaseCommand: Command = {
         if (text === undefined || args.length > 1) throw badArguments("lease grant command needs TTL argument");
         const ttl = ttlOf(text);
         const { client, printer, timed } = await connect();
-        const answer = await client.lease.grant(ttl, timed).catch((error: unknown) => {
+        const response = await client.lease.grant(ttl, timed).catch((error: unknown) => {
           throw new ExitError(ExitCode.error, `failed to grant lease (${messageOf(error)})`);
         });
-        const { header, id, ttl: granted, error } = answer;
+        const { header, id, ttl: granted, error } = response;
         printer.print({
           simple: () => `lease ${shown(id)} granted with TTL(${granted}s)\n`,
           fields: () => `${printer.header(header)}"ID" : ${printer.leaseId(id)}\n"TTL" : ${granted}\n`,
@@ -64,7 +64,7 @@ export const leaseCommand: Command = {
           return printKeepAlive(await badConnection(client.lease.keepAliveOnce(id)), printer);
         }
         try {
-          for await (const answer of client.lease.keepAlive(id)) printKeepAlive(answer, printer);
+          for await (const response of client.lease.keepAlive(id)) printKeepAlive(response, printer);
         } catch (error) {
           if (!isEtcdError(error) || error.reason !== "leaseNotFound") throw error;
         }
@@ -94,12 +94,12 @@ export const leaseCommand: Command = {
         if (text === undefined || args.length > 1) throw badArguments("lease revoke command needs 1 argument");
         const id = leaseId(text, "bad lease ID arg");
         const { client, printer, timed } = await connect();
-        const answer = await client.lease.revoke(id, timed).catch((error: unknown) => {
+        const response = await client.lease.revoke(id, timed).catch((error: unknown) => {
           throw new ExitError(ExitCode.error, `failed to revoke lease (${messageOf(error)})`);
         });
-        printer.message(lease.leaseRevoke.response, answer, {
+        printer.message(lease.leaseRevoke.response, response, {
           simple: () => `lease ${shown(id)} revoked\n`,
-          fields: () => printer.header(answer.header),
+          fields: () => printer.header(response.header),
         });
       },
     },
@@ -116,24 +116,24 @@ export const leaseCommand: Command = {
         const keys = flags.bool("keys");
         const asked = leaseId(text, "bad lease ID arg");
         const { client, printer } = await connect();
-        const answer = await badConnection(client.lease.timeToLive(asked, { keys }));
-        const { header, id, ttl, grantedTtl } = answer;
+        const response = await badConnection(client.lease.timeToLive(asked, { keys }));
+        const { header, id, ttl, grantedTtl } = response;
         printer.print({
           simple: () => {
             if (grantedTtl === 0 && ttl === -1) return `lease ${shown(id)} already expired\n`;
-            const names = answer.keys.map((key) => Buffer.from(key).toString()).join(" ");
+            const names = response.keys.map((key) => Buffer.from(key).toString()).join(" ");
             const attached = keys ? `, attached keys([${names}])` : "";
             return `lease ${shown(id)} granted with TTL(${grantedTtl}s), remaining(${ttl}s)${attached}\n`;
           },
           fields: () =>
             [
               `${printer.header(header)}"ID" : ${printer.leaseId(id)}\n"TTL" : ${ttl}\n"GrantedTTL" : ${grantedTtl}\n`,
-              ...answer.keys.map((key) => `"Key" : ${quote(key)}\n`),
+              ...response.keys.map((key) => `"Key" : ${quote(key)}\n`),
             ].join(""),
           json: () => {
-            const list = answer.keys.map((key) => `"${Buffer.from(key).toString("base64")}"`).join(",");
+            const list = response.keys.map((key) => `"${Buffer.from(key).toString("base64")}"`).join(",");
             const members = `"id":${id},"ttl":${ttl},"granted-ttl":${grantedTtl}`;
-            return flat(header, `${members},"keys":${answer.keys.length === 0 ? "null" : `[${list}]`}`);
+            return flat(header, `${members},"keys":${response.keys.length === 0 ? "null" : `[${list}]`}`);
           },
           protobuf: () => encoded(headerCodec, header),
         });
@@ -159,9 +159,9 @@ function flat(header: ResponseHeader, members: string): string {
   return `{${headerMembers(headerCodec, header)},${members}}\n`;
 }
 
-async function badConnection<T>(answer: Promise<T>): Promise<T> {
+async function badConnection<T>(response: Promise<T>): Promise<T> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     throw new ExitError(ExitCode.badConnection, messageOf(error));
   }

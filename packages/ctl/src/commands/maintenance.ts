@@ -3,7 +3,7 @@
 import { maintenance } from "@etcd-ts/api";
 import type { DowngradeResponse, MoveLeaderResponse } from "@etcd-ts/api/etcdserverpb";
 import { badArguments, ExitCode, ExitError, formatDuration, hexId, parseUint64, textOf } from "@etcd-ts/cli";
-import type { Answer } from "@etcd-ts/client";
+import type { WithHeader } from "@etcd-ts/client";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
@@ -49,8 +49,8 @@ export const moveLeaderCommand: Command = {
       const { maintenance: service } = clientOf(endpoint);
       const { leader, header } = await service.status(timed);
       if (leader !== header.memberId) continue;
-      const answer: Answer<MoveLeaderResponse> = await service.moveLeader(target, timed);
-      printer.message(maintenance.moveLeader.response, answer, {
+      const response: WithHeader<MoveLeaderResponse> = await service.moveLeader(target, timed);
+      printer.message(maintenance.moveLeader.response, response, {
         simple: () => `Leadership transferred from ${hexId(leader)} to ${hexId(target)}\n`,
       });
       return;
@@ -106,8 +106,8 @@ async function downgrade(
   version: string,
 ): Promise<void> {
   const { client, printer, timed } = await connect();
-  const answer: Answer<DowngradeResponse> = await client.maintenance.downgrade(action, version, timed);
-  printer.message(maintenance.downgrade.response, answer, {
-    simple: () => `Downgrade ${action.toLowerCase()} success, cluster version ${answer.version}\n`,
+  const response: WithHeader<DowngradeResponse> = await client.maintenance.downgrade(action, version, timed);
+  printer.message(maintenance.downgrade.response, response, {
+    simple: () => `Downgrade ${action.toLowerCase()} success, cluster version ${response.version}\n`,
   });
 }

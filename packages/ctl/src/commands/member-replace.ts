@@ -65,7 +65,7 @@ class Replacement {
     }
     if (old === undefined && begun === undefined) throw new ExitError(ExitCode.error, "member not found");
     if (name === "") throw badArguments("the new member's name is not provided");
-    const isAlive = old !== undefined && (await this.#answers(old));
+    const isAlive = old !== undefined && (await this.#responds(old));
     if (isAlive && begun === undefined && sharesUrl(old, peerUrls(urls))) {
       throw badArguments("the member responds: stop it first, or name the new member's --peer-urls");
     }
@@ -88,7 +88,7 @@ class Replacement {
     }
   }
 
-  async #answers(member: Member): Promise<boolean> {
+  async #responds(member: Member): Promise<boolean> {
     const all = [...member.clientUrls, ...this.#connected.endpoints];
     return (await this.#clientWhere(all, (id) => id === member.id)) !== undefined;
   }
@@ -111,8 +111,8 @@ class Replacement {
    */
   async #removeDead(old: Member, members: readonly Member[], begun: Member | undefined): Promise<void> {
     const others = members.filter((member) => member !== old && !member.isLearner);
-    const answers = await Promise.all(others.map((member) => this.#answers(member)));
-    const count = answers.filter(Boolean).length;
+    const responds = await Promise.all(others.map((member) => this.#responds(member)));
+    const count = responds.filter(Boolean).length;
     if (count < Math.floor(others.length / 2) + 1) {
       const seen = `neither it nor enough of the others respond at their client URLs (${count} of ${others.length})`;
       throw new ExitError(ExitCode.error, `member ${hexId(old.id)} is not removed: ${seen}`);
@@ -128,10 +128,10 @@ class Replacement {
   async #add(name: string, urls: string): Promise<bigint> {
     const { client } = this.#connected;
     try {
-      const answer = await this.#settled((options) =>
+      const response = await this.#settled((options) =>
         client.cluster.memberAdd(peerUrls(urls), { ...options, learner: true }),
       );
-      return answer.member?.id ?? 0n;
+      return response.member?.id ?? 0n;
     } catch (error) {
       const rest = `etcdctl member add ${name} --learner --peer-urls=${urls}`;
       throw new ExitError(ExitCode.error, `${messageOf(error)}; the new member is not added yet: ${rest}`);
@@ -168,7 +168,7 @@ class Replacement {
     } catch (error) {
       // An earlier request may have done it without an answer.
       if (hasReason(error, ["memberNotLearner"])) return true;
-      if (hasReason(error, ["learnerNotReady", ...passing]) || hasNoAnswer(error)) return false;
+      if (hasReason(error, ["learnerNotReady", ...passing]) || isTimeout(error)) return false;
       throw error;
     }
   }
@@ -201,7 +201,7 @@ class Replacement {
 
   /** As `#settled`, of what may be asked for twice: it is also repeated when no answer came in time. */
   #done<T>(ask: (options: Connected["timed"]) => Promise<T>): Promise<T> {
-    return this.#settled(ask, (error) => hasReason(error, passing) || hasNoAnswer(error));
+    return this.#settled(ask, (error) => hasReason(error, passing) || isTimeout(error));
   }
 
   /** Repeats what is refused while the cluster is still getting used to a change. */
@@ -228,11 +228,11 @@ function hasReason(error: unknown, reasons: readonly Reason[]): boolean {
   return isEtcdError(error) && reasons.some((reason) => reason === error.reason);
 }
 
-const noAnswers: readonly Reason[] = ["timeout", "timeoutDueToLeaderFail", "timeoutDueToConnectionLost"];
+const timeouts: readonly Reason[] = ["timeout", "timeoutDueToLeaderFail", "timeoutDueToConnectionLost"];
 const deadlineExceeded = 4;
 
-function hasNoAnswer(error: unknown): boolean {
-  return hasReason(error, noAnswers) || (isEtcdError(error) && error.code === deadlineExceeded);
+function isTimeout(error: unknown): boolean {
+  return hasReason(error, timeouts) || (isEtcdError(error) && error.code === deadlineExceeded);
 }
 
 function sharesUrl(member: Member, urls: readonly string[]): boolean {

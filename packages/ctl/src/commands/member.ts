@@ -29,12 +29,12 @@ export const memberCommand: Command = {
         const given = givenUrls(flags);
         const { client, printer, timed } = await connect();
         const urls = peerUrls(given);
-        const answer = await client.cluster.memberAdd(urls, { ...timed, learner: flags.bool("learner") });
-        const id = answer.member?.id ?? 0n;
-        print(printer, cluster.memberAdd.response, answer, () => {
+        const response = await client.cluster.memberAdd(urls, { ...timed, learner: flags.bool("learner") });
+        const id = response.member?.id ?? 0n;
+        print(printer, cluster.memberAdd.response, response, () => {
           return [
-            `Member ${padded(id)} added ${answer.member?.isLearner === true ? "as learner " : ""}to cluster ${padded(answer.header.clusterId)}\n\n`,
-            startVariables(answer.members, { id, name, peerUrls: given }),
+            `Member ${padded(id)} added ${response.member?.isLearner === true ? "as learner " : ""}to cluster ${padded(response.header.clusterId)}\n\n`,
+            startVariables(response.members, { id, name, peerUrls: given }),
           ].join("");
         });
       },
@@ -51,16 +51,16 @@ separated by commas: ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`,
           throw new ExitError(ExitCode.badFeature, `unknown consistency flag ${quote(consistency)}`);
         }
         const { client, printer, timed } = await connect();
-        const answer = await client.cluster.memberList({ ...timed, linearizable: consistency === "l" });
-        const rows = answer.members.map(row);
+        const response = await client.cluster.memberList({ ...timed, linearizable: consistency === "l" });
+        const rows = response.members.map(row);
         print(
           printer,
           cluster.memberList.response,
-          answer,
+          response,
           () => rows.map((cells) => `${cells.join(", ")}\n`).join(""),
           {
             fields: () =>
-              printer.header(answer.header) + answer.members.map((member) => fields(member, printer)).join(""),
+              printer.header(response.header) + response.members.map((member) => fields(member, printer)).join(""),
             table: () => table(["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"], rows),
           },
         );
@@ -73,8 +73,8 @@ separated by commas: ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`,
       run: async ({ args, connect }) => {
         const id = idArgument(args);
         const { client, printer, timed } = await connect();
-        const answer = await client.cluster.memberPromote(id, timed);
-        print(printer, cluster.memberPromote.response, answer, () => outcome(id, "promoted in", answer.header));
+        const response = await client.cluster.memberPromote(id, timed);
+        print(printer, cluster.memberPromote.response, response, () => outcome(id, "promoted in", response.header));
       },
     },
     {
@@ -84,8 +84,8 @@ separated by commas: ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`,
       run: async ({ args, connect }) => {
         const id = idArgument(args);
         const { client, printer, timed } = await connect();
-        const answer = await client.cluster.memberRemove(id, timed);
-        print(printer, cluster.memberRemove.response, answer, () => outcome(id, "removed from", answer.header));
+        const response = await client.cluster.memberRemove(id, timed);
+        print(printer, cluster.memberRemove.response, response, () => outcome(id, "removed from", response.header));
       },
     },
     replaceCommand,
@@ -98,8 +98,8 @@ separated by commas: ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`,
         const id = idArgument(args);
         const given = givenUrls(flags);
         const { client, printer, timed } = await connect();
-        const answer = await client.cluster.memberUpdate(id, peerUrls(given), timed);
-        print(printer, cluster.memberUpdate.response, answer, () => outcome(id, "updated in", answer.header));
+        const response = await client.cluster.memberUpdate(id, peerUrls(given), timed);
+        print(printer, cluster.memberUpdate.response, response, () => outcome(id, "updated in", response.header));
       },
     },
   ],
@@ -141,14 +141,14 @@ function fields(member: Member, printer: Printer): string {
 function print<M extends object>(
   printer: Printer,
   codec: PrintCodec<M>,
-  answer: M,
+  response: M,
   simple: () => string,
   rest: { readonly fields?: () => string; readonly table?: () => string } = {},
 ): void {
   printer.print({
     simple,
-    json: () => (printer.hex ? withHexIds(jsonLine(codec, answer)) : jsonLine(codec, answer)),
-    protobuf: () => encoded(codec, answer),
+    json: () => (printer.hex ? withHexIds(jsonLine(codec, response)) : jsonLine(codec, response)),
+    protobuf: () => encoded(codec, response),
     ...rest,
   });
 }

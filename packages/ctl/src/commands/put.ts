@@ -2,7 +2,7 @@ import { kv } from "@etcd-ts/api";
 import type { PutResponse } from "@etcd-ts/api/etcdserverpb";
 import type { FlagValues } from "@etcd-ts/cli";
 import { badArguments, flag, stringFlag } from "@etcd-ts/cli";
-import type { Answer, PutOptions } from "@etcd-ts/client";
+import type { PutOptions, WithHeader } from "@etcd-ts/client";
 import { argumentBytes, leaseId } from "../arguments.js";
 import type { Command } from "../context.js";
 import type { Printer } from "../printer.js";
@@ -54,9 +54,9 @@ export function readPut(args: readonly string[], flags: FlagValues, input?: Uint
   };
 }
 
-export function printPut(answer: Answer<PutResponse>, printer: Printer): void {
-  const { header, prevKv } = answer;
-  printer.message(kv.put.response, answer, {
+export function printPut(response: WithHeader<PutResponse>, printer: Printer): void {
+  const { header, prevKv } = response;
+  printer.message(kv.put.response, response, {
     simple: () => Buffer.concat([Buffer.from("OK\n"), prevKv === undefined ? Buffer.of() : printer.pair(prevKv)]),
     fields: () => printer.header(header) + (prevKv === undefined ? "" : printer.pairFields("Prev", prevKv)),
   });

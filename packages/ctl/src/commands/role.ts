@@ -3,7 +3,7 @@ import { type Permission, Permission_Type } from "@etcd-ts/api/authpb";
 import { type AuthRoleGetResponse, createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import type { FlagValues } from "@etcd-ts/cli";
 import { badArguments, flag, quote } from "@etcd-ts/cli";
-import type { Answer } from "@etcd-ts/client";
+import type { WithHeader } from "@etcd-ts/client";
 import { argumentBytes } from "../arguments.js";
 import type { Command } from "../context.js";
 import type { PrintCodec, Printer } from "../printer.js";
@@ -27,8 +27,8 @@ export const roleCommand: Command = {
       run: async (context) => {
         const name = only(context.args, "role add command requires role name as its argument");
         const { client, printer } = await context.connect();
-        const answer = await client.auth.roleAdd(name);
-        done(printer, auth.roleAdd.response, answer, `Role ${name} created\n`);
+        const response = await client.auth.roleAdd(name);
+        done(printer, auth.roleAdd.response, response, `Role ${name} created\n`);
       },
     },
     {
@@ -38,8 +38,8 @@ export const roleCommand: Command = {
       run: async (context) => {
         const name = only(context.args, "role delete command requires role name as its argument");
         const { client, printer } = await context.connect();
-        const answer = await client.auth.roleDelete(name);
-        done(printer, auth.roleDelete.response, answer, `Role ${name} deleted\n`);
+        const response = await client.auth.roleDelete(name);
+        done(printer, auth.roleDelete.response, response, `Role ${name} deleted\n`);
       },
     },
     {
@@ -76,8 +76,8 @@ export const roleCommand: Command = {
         }
         const granted = { type: permission, ...permittedRange(key, end, context.flags) } as const;
         const { client, printer } = await context.connect();
-        const answer = await client.auth.roleGrantPermission(name, granted);
-        done(printer, auth.roleGrantPermission.response, answer, `Role ${name} updated\n`);
+        const response = await client.auth.roleGrantPermission(name, granted);
+        done(printer, auth.roleGrantPermission.response, response, `Role ${name} updated\n`);
       },
     },
     {
@@ -86,11 +86,11 @@ export const roleCommand: Command = {
       run: async ({ args, connect }) => {
         if (args.length > 0) throw badArguments("role list command requires no arguments");
         const { client, printer } = await connect();
-        const answer = await client.auth.roleList();
-        printer.message(auth.roleList.response, answer, {
-          simple: () => answer.roles.map((role) => `${role}\n`).join(""),
+        const response = await client.auth.roleList();
+        printer.message(auth.roleList.response, response, {
+          simple: () => response.roles.map((role) => `${role}\n`).join(""),
           fields: () =>
-            `${printer.header(answer.header)}"Roles" :${answer.roles.map((role) => ` ${quote(role)}`).join("")}\n`,
+            `${printer.header(response.header)}"Roles" :${response.roles.map((role) => ` ${quote(role)}`).join("")}\n`,
         });
       },
     },
@@ -112,8 +112,8 @@ export const roleCommand: Command = {
         }
         const range = permittedRange(key, end, context.flags);
         const { client, printer } = await context.connect();
-        const answer = await client.auth.roleRevokePermission(name, range.key, { rangeEnd: range.rangeEnd });
-        done(printer, auth.roleRevokePermission.response, answer, revoked(name, key, range.rangeEnd));
+        const response = await client.auth.roleRevokePermission(name, range.key, { rangeEnd: range.rangeEnd });
+        done(printer, auth.roleRevokePermission.response, response, revoked(name, key, range.rangeEnd));
       },
     },
   ],
@@ -129,12 +129,12 @@ export function only(args: readonly string[], message: string): string {
 export function done<M extends { readonly header: ResponseHeader | undefined }>(
   printer: Printer,
   codec: PrintCodec<M>,
-  answer: M,
+  response: M,
   text: string,
 ): void {
-  printer.message(codec, answer, {
+  printer.message(codec, response, {
     simple: () => text,
-    fields: () => printer.header(answer.header ?? createResponseHeader()),
+    fields: () => printer.header(response.header ?? createResponseHeader()),
   });
 }
 
@@ -165,14 +165,14 @@ function revoked(role: string, key: string, end: Uint8Array | undefined): string
   return `Permission of range [${key}, ${text} is revoked from role ${role}\n`;
 }
 
-export function printRole(name: string, answer: Answer<AuthRoleGetResponse>, printer: Printer): void {
-  const { header, perm } = answer;
+export function printRole(name: string, response: WithHeader<AuthRoleGetResponse>, printer: Printer): void {
+  const { header, perm } = response;
   const lines = (types: readonly number[]): string =>
     perm
       .filter(({ permType }) => types.includes(permType))
       .map((permission) => `\t${rangeText(permission)}\n`)
       .join("");
-  printer.message(auth.roleGet.response, answer, {
+  printer.message(auth.roleGet.response, response, {
     simple: () => {
       if (name === "root" && perm.length === 0) return `Role root\nKV Read:\n${everything}KV Write:\n${everything}`;
       const read = lines([Permission_Type.READ, Permission_Type.READWRITE]);

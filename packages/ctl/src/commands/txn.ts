@@ -14,7 +14,7 @@ import {
   parseInt64,
   usageText,
 } from "@etcd-ts/cli";
-import { type Answer, type Compare, type CompareOperator, compare, type Op, op } from "@etcd-ts/client";
+import { type Compare, type CompareOperator, compare, type Op, op, type WithHeader } from "@etcd-ts/client";
 import type { Command } from "../context.js";
 import { Printer } from "../printer.js";
 import { splitWords } from "../words.js";
@@ -158,9 +158,9 @@ function parseRequest(command: Command, words: readonly string[], line: string, 
   }
 }
 
-function printTxn(answer: Answer<TxnResponse>, printer: Printer): void {
-  const { header, succeeded, responses } = answer;
-  printer.message(kv.txn.response, answer, {
+function printTxn(response: WithHeader<TxnResponse>, printer: Printer): void {
+  const { header, succeeded, responses } = response;
+  printer.message(kv.txn.response, response, {
     simple: () => {
       const parts = responses.map((response) => Buffer.from(rendered(response, printer)));
       const blank = Buffer.from("\n");
@@ -200,6 +200,6 @@ function rendered({ response }: ResponseOp, { format, hex }: Printer): Uint8Arra
   return Buffer.concat(parts.map((part) => Buffer.from(part)));
 }
 
-function withHeader<T extends { readonly header: TxnResponse["header"] }>(response: T): Answer<T> {
+function withHeader<T extends { readonly header: TxnResponse["header"] }>(response: T): WithHeader<T> {
   return { ...response, header: response.header ?? createResponseHeader() };
 }

@@ -23,8 +23,8 @@ export const userCommand: Command = {
         const argument = only(context.args, "user add command requires user name as its argument");
         const { name, password } = await newUser(argument, context);
         const { client, printer } = await context.connect();
-        const answer = await client.auth.userAdd(name, password);
-        done(printer, auth.userAdd.response, answer, `User ${name} created\n`);
+        const response = await client.auth.userAdd(name, password);
+        done(printer, auth.userAdd.response, response, `User ${name} created\n`);
       },
     },
     {
@@ -34,8 +34,8 @@ export const userCommand: Command = {
       run: async (context) => {
         const name = only(context.args, "user delete command requires user name as its argument");
         const { client, printer } = await context.connect();
-        const answer = await client.auth.userDelete(name);
-        done(printer, auth.userDelete.response, answer, `User ${name} deleted\n`);
+        const response = await client.auth.userDelete(name);
+        done(printer, auth.userDelete.response, response, `User ${name} deleted\n`);
       },
     },
     {
@@ -46,17 +46,17 @@ export const userCommand: Command = {
       run: async ({ args, flags, connect, io }) => {
         const name = only(args, "user get command requires user name as its argument");
         const { client, printer } = await connect();
-        const answer = await client.auth.userGet(name);
+        const response = await client.auth.userGet(name);
         if (flags.bool("detail")) {
           io.out(`User: ${name}\n`);
-          for (const role of answer.roles) {
+          for (const role of response.roles) {
             io.out("\n");
             printRole(role, await client.auth.roleGet(role), printer);
           }
           return;
         }
-        printer.message(auth.userGet.response, answer, {
-          simple: () => `User: ${name}\nRoles:${answer.roles.map((role) => ` ${role}`).join("")}\n`,
+        printer.message(auth.userGet.response, response, {
+          simple: () => `User: ${name}\nRoles:${response.roles.map((role) => ` ${role}`).join("")}\n`,
         });
       },
     },
@@ -70,8 +70,8 @@ export const userCommand: Command = {
           throw badArguments("user grant command requires user name and role name as its argument");
         }
         const { client, printer } = await context.connect();
-        const answer = await client.auth.userGrantRole(name, role);
-        done(printer, auth.userGrantRole.response, answer, `Role ${role} is granted to user ${name}\n`);
+        const response = await client.auth.userGrantRole(name, role);
+        done(printer, auth.userGrantRole.response, response, `Role ${role} is granted to user ${name}\n`);
       },
     },
     {
@@ -80,9 +80,9 @@ export const userCommand: Command = {
       run: async ({ args, connect }) => {
         if (args.length > 0) throw badArguments("user list command requires no arguments");
         const { client, printer } = await connect();
-        const answer = await client.auth.userList();
-        printer.message(auth.userList.response, answer, {
-          simple: () => answer.users.map((user) => `${user}\n`).join(""),
+        const response = await client.auth.userList();
+        printer.message(auth.userList.response, response, {
+          simple: () => response.users.map((user) => `${user}\n`).join(""),
         });
       },
     },
@@ -97,8 +97,8 @@ export const userCommand: Command = {
         const name = only(context.args, "user passwd command requires user name as its argument");
         const password = await readNewPassword(name, context);
         const { client, printer } = await context.connect();
-        const answer = await client.auth.userChangePassword(name, password);
-        done(printer, auth.userChangePassword.response, answer, "Password updated\n");
+        const response = await client.auth.userChangePassword(name, password);
+        done(printer, auth.userChangePassword.response, response, "Password updated\n");
       },
     },
     {
@@ -111,8 +111,8 @@ export const userCommand: Command = {
           throw badArguments("user revoke-role requires user name and role name as its argument");
         }
         const { client, printer } = await context.connect();
-        const answer = await client.auth.userRevokeRole(name, role);
-        done(printer, auth.userRevokeRole.response, answer, `Role ${role} is revoked from user ${name}\n`);
+        const response = await client.auth.userRevokeRole(name, role);
+        done(printer, auth.userRevokeRole.response, response, `Role ${role} is revoked from user ${name}\n`);
       },
     },
   ],

@@ -429,15 +429,15 @@ it("ends the client that leaves most unread while others wait to read", async ()
     defer: (callback: () => void) => void setImmediate(callback),
   };
   const budget = { totalBytes: 2_000_000, connectionBytes: 2_000_000, waitersMax: 10, waitingBytesMax: 1e6 };
-  const answers = new ResponseGate(clock, { ...budget, waitMsMax: 60_000 }, () => undefined);
+  const responseGate = new ResponseGate(clock, { ...budget, waitMsMax: 60_000 }, () => undefined);
   const services = new Map(echoTable()).set("/test.Echo/Unary", {
     kind: "request",
     handle: (call) => {
       const read = (): void => call.respond(6, (target, at) => target.set(Buffer.from("honest"), at));
-      answers.wait(call, 0, { read, refuse: () => undefined });
+      responseGate.wait(call, 0, { read, refuse: () => undefined });
     },
   });
-  const { port } = await start({ services, answers });
+  const { port } = await start({ services, responseGate });
   const many = (streams: number): Uint8Array =>
     concat(
       ...[clientPreface, settings({ 4: 0 })],
@@ -447,7 +447,7 @@ it("ends the client that leaves most unread while others wait to read", async ()
   small.socket.write(many(1));
   const hoarder = new RawClient(port);
   hoarder.socket.write(many(40));
-  await until(() => answers.heldBytes > budget.totalBytes);
+  await until(() => responseGate.heldBytes > budget.totalBytes);
   const honest = new RawClient(port);
   honest.socket.write(concat(clientPreface, settings(), request(1, "/test.Echo/Unary", "")));
   await hoarder.closed;

@@ -47,6 +47,8 @@ export interface GrpcServerOptions {
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number;
   /** Counts the bytes that are held for clients. While it keeps others waiting, clients that do not read are closed. */
+  readonly responseGate?: ResponseGate;
+  /** @deprecated Use `responseGate`. */
   readonly answers?: ResponseGate;
   /** Called whenever a client reaches a limit, with the client's IP address. */
   readonly onLimit?: (limit: LimitName, address: string) => void;
@@ -81,6 +83,7 @@ export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #onError: OnError;
   readonly #timers: NodeTimers;
+  readonly #responseGate: ResponseGate | undefined;
   readonly #places: ConnectionPlaces;
   readonly #ports: Set<BoundPort> = new Set();
   readonly #attached: Set<AttachedServer> = new Set();
@@ -104,7 +107,8 @@ export class GrpcServer {
       observer: options.placesObserver,
       now: () => this.#timers.now(),
     });
-    if (options.answers !== undefined) options.answers.onStuck = () => this.#closeStalled();
+    this.#responseGate = options.responseGate ?? options.answers;
+    if (this.#responseGate !== undefined) this.#responseGate.onStuck = () => this.#closeStalled();
     this.#http1 = options.http === undefined ? undefined : createHttp1Server(options.http, this.#limits, this.#onError);
   }
 
@@ -216,7 +220,7 @@ export class GrpcServer {
         peer: peerOf(socket),
         seed: this.#seed,
         onError: this.#onError,
-        ...(this.#options.answers && { load: this.#options.answers }),
+        ...(this.#responseGate && { load: this.#responseGate }),
       },
       {
         onOutput: () => driver.wake(),
@@ -261,7 +265,7 @@ export class GrpcServer {
 
   #worstStalledHolder(): ResponseHolder | undefined {
     let worst: ResponseHolder | undefined;
-    for (const holder of this.#options.answers?.holders ?? []) {
+    for (const holder of this.#responseGate?.holders ?? []) {
       const progress = this.#holderProgress.get(holder) ?? new ReadProgress();
       this.#holderProgress.set(holder, progress);
       if (progress.hasStalled(holder) && holder.heldBytes > (worst?.heldBytes ?? 0)) worst = holder;

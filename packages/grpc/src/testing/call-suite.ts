@@ -156,8 +156,8 @@ export function describeCalls(name: string, transport: CallTransport): void {
     it("keeps many calls apart", () =>
       using(echoTable(), async (client) => {
         const texts = Array.from({ length: 300 }, (_, i) => `call ${i} ${"y".repeat(i * 10)}`);
-        const answers = await Promise.all(texts.map((text) => ask(client, "/test.Echo/Unary", text)));
-        expect(answers).toEqual(texts);
+        const responses = await Promise.all(texts.map((text) => ask(client, "/test.Echo/Unary", text)));
+        expect(responses).toEqual(texts);
       }));
 
     it("carries statuses, their text and their metadata", () =>

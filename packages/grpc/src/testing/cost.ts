@@ -1,7 +1,7 @@
 /** What work costs, measured so that a busy machine does not change the answer much. */
 
 /**
- * Microseconds of processor time of what `prepare` returns: the least of several runs, since other work of the process
+ * Microseconds of CPU time of what `prepare` returns: the least of several runs, since other work of the process
  * makes it more and never less. `prepare` is not counted.
  */
 export function costUs(prepare: () => () => void, runs = 3): number {

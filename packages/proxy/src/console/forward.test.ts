@@ -50,7 +50,7 @@ test("hands on the question and the answer, and of the headers what both are abo
   const answer = await ask(handler([await member("a")]), "/v3/kv/range?x", { method: "POST", headers, body: "{}" });
   expect(answer.status).toBe(201);
   expect(JSON.parse(answer.body)).toEqual({ name: "a", target: "/v3/kv/range?x", body: "{}", authorization: "token" });
-  expect(answer.answerHeaders["set-cookie"]).toBeUndefined();
+  expect(answer.responseHeaders["set-cookie"]).toBeUndefined();
 });
 
 test("says when a member does not answer, and asks the next one from then on", async () => {

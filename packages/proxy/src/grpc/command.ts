@@ -191,7 +191,7 @@ async function listen(
       minClientIntervalMs: flags.durationMs("grpc-keepalive-min-time"),
     },
   };
-  await new GrpcServer({ ...serverOptions, services, http, limits, answers: pressure.answers }).listen({
+  await new GrpcServer({ ...serverOptions, services, http, limits, responseGate: pressure.responseGate }).listen({
     ...place,
     ...secure,
   });

@@ -52,7 +52,7 @@ function handlerOf({ path, clientStreaming, serverStreaming }: AnyMethod, option
     handle: (call, request) => {
       const message = request.slice();
       const forwarded = serverStreaming
-        ? forwardAnswers(call, message, options.transport)
+        ? forwardResponses(call, message, options.transport)
         : forwardRequest(path, call, message, options);
       forwarded.catch((error: unknown) => call.end(statusOf(error)));
     },
@@ -89,7 +89,10 @@ class Upstream {
   }
 }
 
-type Answer = { readonly message: Uint8Array | undefined; readonly status: Status & { readonly unprocessed: boolean } };
+type UpstreamResponse = {
+  readonly message: Uint8Array | undefined;
+  readonly status: Status & { readonly unprocessed: boolean };
+};
 
 /** A unary call. */
 async function forwardRequest(
@@ -136,21 +139,21 @@ async function relay(
   }
 }
 
-function askOnce(upstream: Upstream, request: Uint8Array): Promise<Answer> {
+function askOnce(upstream: Upstream, request: Uint8Array): Promise<UpstreamResponse> {
   return new Promise((resolve, reject) => {
     let message: Uint8Array | undefined;
     const receiver = {
       onMessage: (bytes: Uint8Array) => {
         message = bytes.slice();
       },
-      onEnd: (status: Answer["status"]) => resolve({ message, status }),
+      onEnd: (status: UpstreamResponse["status"]) => resolve({ message, status }),
     };
     upstream.open(receiver).then((opened) => sendLast(opened, request, reject), reject);
   });
 }
 
-/** A call with one request and many answers. */
-async function forwardAnswers(call: ServerCall, request: Uint8Array, transport: Transport): Promise<void> {
+/** A call with one request and many responses. */
+async function forwardResponses(call: ServerCall, request: Uint8Array, transport: Transport): Promise<void> {
   const pipe = new Pipe(call);
   pipe.opened = await new Upstream(call, transport).open(pipe);
   sendLast(pipe.opened, request, (error) => call.end(statusOf(error)));

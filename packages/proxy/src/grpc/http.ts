@@ -12,7 +12,6 @@ import type { HttpHandler } from "@etcd-ts/grpc";
 import { clientTlsSource, httpDialer } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import {
-  answeringGet,
   compressed,
   createRouter,
   guarding,
@@ -21,6 +20,7 @@ import {
   type PressureMetrics,
   plainError,
   registerProcessMetrics,
+  respondToGet,
 } from "@etcd-ts/server/internal";
 import { Counter, Gauge, Registry } from "prom-client";
 import type { SharedWatches } from "./shared-watches.js";
@@ -40,7 +40,7 @@ const metricsTimeoutMs = 10_000;
 export function createProxyHttp({ client, tls, watches, logger, pressure }: ProxyHttpOptions): HttpHandler {
   const registry = proxyMetrics(watches, pressure);
   const health = (check: () => Promise<string>) =>
-    answeringGet(async () => {
+    respondToGet(async () => {
       const reason = await check();
       const body = JSON.stringify({ health: String(reason === ""), reason });
       if (reason !== "") logger.log("warn", "serving /health false", { reason });
@@ -48,7 +48,7 @@ export function createProxyHttp({ client, tls, watches, logger, pressure }: Prox
       return { status: 200, headers: { "content-type": "text/plain; charset=utf-8" }, body };
     });
   const metrics = (collect: () => Promise<HttpResponse>) =>
-    answeringGet(async ({ headers }) => compressed(await collect(), headers, nodeGzip));
+    respondToGet(async ({ headers }) => compressed(await collect(), headers, nodeGzip));
   const read = (): Promise<string> => whyNoRead(client);
   return guarding(
     createRouter(
@@ -75,8 +75,8 @@ async function whyNoRead(client: EtcdClient): Promise<string> {
     await client.kv.get("a", { timeoutMs: readTimeoutMs });
     return "";
   } catch (error) {
-    const isAnswer = isEtcdError(error) && (error.reason === "permissionDenied" || error.reason === "userEmpty");
-    return isAnswer ? "" : `GET ERROR:${error instanceof Error ? error.message : String(error)}`;
+    const hasResponded = isEtcdError(error) && (error.reason === "permissionDenied" || error.reason === "userEmpty");
+    return hasResponded ? "" : `GET ERROR:${error instanceof Error ? error.message : String(error)}`;
   }
 }
 

@@ -51,8 +51,8 @@ export function memberListHandler(registry: ProxyRegistry): MethodHandler {
     handle: (call) => {
       listProxies(registry).then(
         (members) => {
-          const answer = { members };
-          call.respond(response.size(answer), (target, offset) => void response.encode(answer, target, offset));
+          const list = { members };
+          call.respond(response.size(list), (target, offset) => void response.encode(list, target, offset));
         },
         (error: unknown) => call.end(statusOf(error)),
       );

@@ -25,11 +25,11 @@ export class RevisionOrder {
   revision = 0;
 
   /**
-   * Whether an answer to a call of `path` is as new as `before`, the revision that was known when it was asked for. What may
+   * Whether a response to a call of `path` is as new as `before`, the revision that was known when it was requested. What may
    * have written is never asked again.
    */
-  accepts(path: string, request: Uint8Array, answer: Uint8Array, before: number): boolean {
-    const revision = decoders.get(path)?.(answer).header?.revision;
+  accepts(path: string, request: Uint8Array, response: Uint8Array, before: number): boolean {
+    const revision = decoders.get(path)?.(response).header?.revision;
     if (revision === undefined) return true;
     this.revision = Math.max(this.revision, revision);
     return revision >= before || !isRead(path, request);

@@ -21,7 +21,7 @@ export class Remotes {
   readonly #inactive: Set<Remote> = new Set();
   /** Uniform in [0, 1). */
   readonly #random: () => number;
-  #turn = 0;
+  #nextIndex = 0;
 
   constructor(remotes: readonly Remote[], random: () => number) {
     this.#remotes = remotes;
@@ -45,7 +45,7 @@ export class Remotes {
     const weighted = best.filter(({ weight }) => weight > 0);
     const others = best.filter(({ weight }) => weight === 0);
     if (weighted.length === 0 || (others.length > 0 && this.#random() < weightlessShare)) {
-      return others[this.#turn++ % Math.max(1, others.length)];
+      return others[this.#nextIndex++ % Math.max(1, others.length)];
     }
     let chosen = this.#random() * weighted.reduce((sum, { weight }) => sum + weight, 0);
     return weighted.find(({ weight }) => {

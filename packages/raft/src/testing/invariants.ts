@@ -309,7 +309,7 @@ export class InvariantChecker {
 
   /** A read asked for when `known` entries were committed was answered with `index`. */
   read(known: number, index: number): void {
-    if (index < known) fail(`a read was answered with ${index} when ${known} had been committed`);
+    if (index < known) fail(`a read got index ${index} when ${known} had been committed`);
   }
 }
 

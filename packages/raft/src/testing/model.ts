@@ -449,7 +449,7 @@ class ModelGroup {
     } else if (!sent) {
       this.#sendAll(node);
     } else {
-      this.#answerReads(node, ready);
+      this.#respondToReads(node, ready);
       this.#apply(node, ready.committedEntries);
       node.outstanding = undefined;
       rawNode.advance();
@@ -477,7 +477,7 @@ class ModelGroup {
 
   #handOut(node: ModelNode): void {
     const ready = node.rawNode.ready();
-    this.#answerReads(node, ready);
+    this.#respondToReads(node, ready);
     for (const message of ready.messages) {
       if (!isLocalTarget(message.to)) this.#send(message);
       else if (message.to === localAppendThread) node.appendWork.push(message);
@@ -547,7 +547,7 @@ class ModelGroup {
     }
   }
 
-  #answerReads(node: ModelNode, ready: Ready): void {
+  #respondToReads(node: ModelNode, ready: Ready): void {
     for (const { index, requestContext } of ready.readStates) {
       const number = new DataView(requestContext.buffer, requestContext.byteOffset).getUint32(0);
       const known = node.reads.get(number);

@@ -1,5 +1,5 @@
 /**
- * Hashing and comparing passwords: tens of milliseconds of processor time each, by intention. Only a few go on at once,
+ * Hashing and comparing passwords: tens of milliseconds of CPU time each, by intention. Only a few go on at once,
  * and who waits is served in turn by name, so that somebody who guesses passwords does not keep others from logging in.
  */
 

@@ -259,7 +259,7 @@ function makeRaft(env: Env, config: MemberConfig, opened: OpenedLog, memberLimit
     maxUncommittedEntriesSize: noLimit,
     checkQuorum: true,
     preVote: config.preVote,
-    skipCommitAnswers: true,
+    skipCommitResponses: true,
   });
   if (opened.bootstrapPeers !== undefined) raft.bootstrap(opened.bootstrapPeers);
   return raft;

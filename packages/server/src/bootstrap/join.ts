@@ -158,8 +158,8 @@ async function isCompatible(env: Env, others: readonly Member[]): Promise<boolea
   const lowest = isGoingDown ? minor : 0;
   let isKnown = false;
   for (const member of others) {
-    const answer = await askAny(env, member.peerUrls, "/version");
-    const version = /"etcdcluster"\s*:\s*"(\d+)\.(\d+)\./.exec(answer ?? "");
+    const body = await askAny(env, member.peerUrls, "/version");
+    const version = /"etcdcluster"\s*:\s*"(\d+)\.(\d+)\./.exec(body ?? "");
     if (version === null) continue;
     const fits = version[1] === "3" && Number(version[2]) >= lowest && Number(version[2]) <= minor;
     if (!fits) {

@@ -243,7 +243,7 @@ function clientServer(
       config.enableConsole && config.enableGrpcGateway
         ? scheduled(
             consoleQueue,
-            () => pressure.answers.admits({ ended: false }),
+            () => pressure.responseGate.admits({ ended: false }),
             createConsole({
               read: readConsoleFile,
               lastHour: reportHandler(lastHour),
@@ -268,7 +268,7 @@ function clientServer(
     services: new Map([...services, ...reflectionServices]),
     http,
     limits,
-    answers: pressure.answers,
+    responseGate: pressure.responseGate,
     ...pressure.observers,
     connectionsMax: connectionsMax({
       fileLimit: processFacts.fileDescriptorLimit,

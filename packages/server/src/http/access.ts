@@ -9,7 +9,7 @@
 import type { HttpExchange, HttpHeaders } from "@etcd-ts/grpc";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { type HostRule, hostName } from "./hosts.js";
-import { answering, plainError } from "./response.js";
+import { plainError, respondWith } from "./response.js";
 import { pathOf } from "./target.js";
 
 export interface AccessOptions {
@@ -40,11 +40,11 @@ export function withAccess(handler: MemberHandler, { cors, hosts, refusesCommonN
   };
 }
 
-const commonNameRefused = answering(() =>
+const commonNameRefused = respondWith(() =>
   plainError(400, "CommonName of client sending a request against gateway will be ignored and not used as expected"),
 );
 
-const foreignPageRefused = answering(() =>
+const foreignPageRefused = respondWith(() =>
   plainError(
     403,
     `This request comes from a page of another origin, which may not call this member.
@@ -74,7 +74,7 @@ function isOriginOf(origin: string, host: string): boolean {
 }
 
 function misdirected(host: string): MemberHandler {
-  return answering(() =>
+  return respondWith(() =>
     plainError(
       421,
       `

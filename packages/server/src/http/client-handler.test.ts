@@ -88,7 +88,7 @@ describe("health", () => {
   test("good", async () => {
     expect(await get("/health")).toMatchObject({
       status: 200,
-      answerHeaders: { "content-type": "text/plain; charset=utf-8" },
+      responseHeaders: { "content-type": "text/plain; charset=utf-8" },
       body: '{"health":"true","reason":""}',
     });
     expect(counts.healthSuccesses).toBe(1);
@@ -106,7 +106,7 @@ describe("health", () => {
     Object.assign(state, change);
     const answer = await get(target);
     expect(answer).toMatchObject({ status: 503, body: `{"health":"false","reason":"${reason}"}\n` });
-    expect(answer.answerHeaders).toMatchObject(plain);
+    expect(answer.responseHeaders).toMatchObject(plain);
     expect(counts.healthFailures).toBe(1);
   });
 
@@ -136,7 +136,7 @@ describe("livez and readyz", () => {
       "[+]data_corruption ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n",
     ],
   ])("%s", async (target, body) => {
-    expect(await get(target)).toMatchObject({ status: 200, body, answerHeaders: plain });
+    expect(await get(target)).toMatchObject({ status: 200, body, responseHeaders: plain });
   });
 
   test("a member that finds itself a learner while it catches up is not ready", async () => {
@@ -151,7 +151,7 @@ describe("livez and readyz", () => {
     Object.assign(state, { alarms: ["CORRUPT"], isLearner: true, linearizableError: "etcdserver: no leader" });
     expect(await get("/readyz")).toMatchObject({
       status: 503,
-      answerHeaders: plain,
+      responseHeaders: plain,
       body: `[-]data_corruption failed: alarm activated: CORRUPT
 [+]serializable_read ok
 [-]linearizable_read failed: etcdserver: no leader
@@ -169,7 +169,7 @@ describe("livez and readyz", () => {
   test.each(["/livez/foo", "/livez/", "/readyz/", "/health/", "/foo", "/", "/version/"])(
     "%s is not there",
     async (path) => {
-      expect(await get(path)).toMatchObject({ status: 404, body: "404 page not found\n", answerHeaders: plain });
+      expect(await get(path)).toMatchObject({ status: 404, body: "404 page not found\n", responseHeaders: plain });
     },
   );
 });
@@ -178,7 +178,7 @@ describe("other paths", () => {
   test("version", async () => {
     expect(await get("/version")).toMatchObject({
       status: 200,
-      answerHeaders: { "content-type": "application/json" },
+      responseHeaders: { "content-type": "application/json" },
       body: '{"etcdserver":"3.7.5","etcdcluster":"3.7.0","storage":"3.7.0"}',
     });
     state.clusterVersion = undefined;
@@ -189,7 +189,7 @@ describe("other paths", () => {
     for (const method of ["POST", "HEAD"]) {
       const answer = await get(target, { method });
       expect(answer).toMatchObject({ status: 405, body: "Method Not Allowed\n" });
-      expect(answer.answerHeaders).toMatchObject({ ...plain, allow: "GET" });
+      expect(answer.responseHeaders).toMatchObject({ ...plain, allow: "GET" });
     }
   });
 
@@ -199,7 +199,7 @@ describe("other paths", () => {
 
   test("debug variables", async () => {
     const answer = await get("/debug/vars");
-    expect(answer.answerHeaders["content-type"]).toBe("application/json; charset=utf-8");
+    expect(answer.responseHeaders["content-type"]).toBe("application/json; charset=utf-8");
     expect(answer.body.split("\n")[1]).toBe('"cmdline": ["etcd","--name=a"],');
     expect(JSON.parse(answer.body)["raft.status"]).toEqual({
       id: "2e1259d415f2a040",
@@ -217,11 +217,11 @@ describe("other paths", () => {
   test("unclean paths and /v3 are redirected", async () => {
     expect(await get("//version")).toMatchObject({
       status: 307,
-      answerHeaders: { location: "/version", "content-type": "text/html; charset=utf-8" },
+      responseHeaders: { location: "/version", "content-type": "text/html; charset=utf-8" },
       body: '<a href="/version">Temporary Redirect</a>.\n\n',
     });
-    expect((await get("/a/../health?x=1")).answerHeaders).toMatchObject({ location: "/health?x=1" });
-    expect((await get("/v3")).answerHeaders).toMatchObject({ location: "/v3/" });
+    expect((await get("/a/../health?x=1")).responseHeaders).toMatchObject({ location: "/health?x=1" });
+    expect((await get("/v3")).responseHeaders).toMatchObject({ location: "/v3/" });
     expect(await get("/v3", { method: "POST" })).toMatchObject({ status: 307, body: "" });
   });
 
@@ -234,7 +234,7 @@ describe("other paths", () => {
   });
 
   test("the console", async () => {
-    expect((await get("/console")).answerHeaders).toMatchObject({ location: "/console/" });
+    expect((await get("/console")).responseHeaders).toMatchObject({ location: "/console/" });
     expect((await get("/console/")).body).toBe("console /console/");
   });
 
@@ -242,7 +242,7 @@ describe("other paths", () => {
     const handler = createMetricsHandler(parts());
     const health = await ask(handler, "/health");
     expect(health.status).toBe(200);
-    expect(health.answerHeaders).not.toHaveProperty("access-control-allow-origin");
+    expect(health.responseHeaders).not.toHaveProperty("access-control-allow-origin");
     expect((await ask(handler, "/metrics")).body).toBe("up 1\n");
     expect((await ask(handler, "/version")).status).toBe(404);
     expect((await ask(handler, "/debug/vars")).status).toBe(404);
@@ -264,7 +264,7 @@ describe("other paths", () => {
 
   test("targets that are no plain path", async () => {
     expect((await get("/v3beta/kv/range?a=1")).body).toBe("gateway /v3/kv/range?a=1");
-    expect(await get("?a=1")).toMatchObject({ status: 307, answerHeaders: { location: "/?a=1" } });
+    expect(await get("?a=1")).toMatchObject({ status: 307, responseHeaders: { location: "/?a=1" } });
     expect(await get("*")).toMatchObject({ status: 400, body: "" });
   });
 });
@@ -276,18 +276,18 @@ describe("access", () => {
   };
 
   test("every answer carries the CORS headers when all origins are allowed", async () => {
-    expect((await get("/version")).answerHeaders).toMatchObject({ ...cors, "access-control-allow-origin": "*" });
-    expect((await get("/foo")).answerHeaders).toMatchObject({ ...cors, "access-control-allow-origin": "*" });
+    expect((await get("/version")).responseHeaders).toMatchObject({ ...cors, "access-control-allow-origin": "*" });
+    expect((await get("/foo")).responseHeaders).toMatchObject({ ...cors, "access-control-allow-origin": "*" });
     expect(await get("/foo", { method: "OPTIONS" })).toMatchObject({ status: 200, body: "" });
   });
 
   test("only listed origins get them, and only their pages are answered", async () => {
     const handler = createClientHandler(parts({ cors: ["http://a:1", "https://b:2"] }));
     const from = (origin: string) => ask(handler, "/health", { headers: { origin } });
-    expect((await from("http://a:1")).answerHeaders).toMatchObject({ "access-control-allow-origin": "http://a:1" });
+    expect((await from("http://a:1")).responseHeaders).toMatchObject({ "access-control-allow-origin": "http://a:1" });
     const other = await from("http://x:1");
     expect(other.status).toBe(403);
-    expect(other.answerHeaders).not.toHaveProperty("access-control-allow-origin");
+    expect(other.responseHeaders).not.toHaveProperty("access-control-allow-origin");
   });
 
   describe("without --cors", () => {
@@ -315,7 +315,7 @@ describe("access", () => {
       const answer = await ask(handler, "/v3/kv/put", { method, headers: { host, ...headers } });
       expect(answer.status).toBe(403);
       expect(answer.body).toContain("--cors");
-      expect(answer.answerHeaders).toEqual(plain);
+      expect(answer.responseHeaders).toEqual(plain);
     });
 
     test.each([
@@ -331,7 +331,7 @@ describe("access", () => {
     ])("%s with %j is answered", async (method, headers) => {
       const answer = await ask(handler, "/v3/kv/put", { method, headers: { host, ...headers } });
       expect(answer.status).toBe(200);
-      expect(answer.answerHeaders).not.toHaveProperty("access-control-allow-origin");
+      expect(answer.responseHeaders).not.toHaveProperty("access-control-allow-origin");
     });
   });
 
@@ -358,7 +358,7 @@ describe("access", () => {
       const refused = await ask(createClientHandler(parts({ hosts: () => false })), "/health", {
         headers: { host: "127.0.0.1:1" },
       });
-      expect(refused.answerHeaders).toEqual(plain);
+      expect(refused.responseHeaders).toEqual(plain);
       expect(refused.body).toHaveLength(371);
       expect(refused.body).toContain('- e.g. etcd --host-whitelist "127.0.0.1"\n');
     });

@@ -8,7 +8,7 @@ import { type AccessOptions, withAccess } from "./access.js";
 import { compressed, type Gzip } from "./compression.js";
 import { guarding, type MemberHandler } from "./guarded-exchange.js";
 import { type HealthCounts, type HealthProbe, healthRoutes } from "./health.js";
-import { answering, answeringGet, type HttpResponse, plainError } from "./response.js";
+import { type HttpResponse, plainError, respondToGet, respondWith } from "./response.js";
 import { createRouter } from "./router.js";
 
 /** What the handlers ask the member. */
@@ -78,8 +78,8 @@ export function createClientHandler(parts: ClientHandlerParts): HttpHandler {
   const { probe, access, process, gateway, console } = parts;
   const routes = new Map<string, MemberHandler>([
     ...metricsRoutes(parts),
-    ["/version", answeringGet(() => json("application/json", versionBody(probe)))],
-    ["/debug/vars", answering(() => json("application/json; charset=utf-8", debugVars(process, probe.raftStatus())))],
+    ["/version", respondToGet(() => json("application/json", versionBody(probe)))],
+    ["/debug/vars", respondWith(() => json("application/json; charset=utf-8", debugVars(process, probe.raftStatus())))],
   ]);
   if (gateway !== undefined) routes.set("/v3/", gateway);
   if (console !== undefined) routes.set("/console/", console);
@@ -102,7 +102,7 @@ function metricsRoutes({
     ...healthRoutes({ probe, counts, logger }),
     [
       "/metrics",
-      answering(async ({ headers }) => {
+      respondWith(async ({ headers }) => {
         const body = await metrics.exposition();
         if (body === undefined) return plainError(503, "too many scrapes at once");
         return compressed({ status: 200, headers: { "content-type": metrics.contentType }, body }, headers, gzip);

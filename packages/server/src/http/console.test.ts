@@ -35,7 +35,7 @@ test("gives out its files and no others, each read once", async () => {
   const console = handler();
   const page = await ask(console, "/console/");
   expect(page).toMatchObject({ status: 200, body: "<html>" });
-  expect(page.answerHeaders).toMatchObject({ "content-type": "text/html; charset=utf-8", etag: '"1"' });
+  expect(page.responseHeaders).toMatchObject({ "content-type": "text/html; charset=utf-8", etag: '"1"' });
   expect((await ask(console, "/console/index.html")).body).toBe("<html>");
   expect((await ask(console, "/console/../etc/passwd")).status).toBe(404);
   expect((await ask(console, "/console/other.js")).status).toBe(404);
@@ -44,8 +44,8 @@ test("gives out its files and no others, each read once", async () => {
 });
 
 test("no script but its own can run, nor can it be framed", async () => {
-  const { answerHeaders } = await ask(handler(), "/console/");
-  const policy = answerHeaders["content-security-policy"];
+  const { responseHeaders } = await ask(handler(), "/console/");
+  const policy = responseHeaders["content-security-policy"];
   expect(policy).toContain("default-src 'none'; script-src 'self';");
   expect(policy).toContain("frame-ancestors 'none'");
   expect(policy).not.toContain("unsafe");
@@ -54,7 +54,7 @@ test("no script but its own can run, nor can it be framed", async () => {
 test("is compressed for who takes that, and not sent again to who has it", async () => {
   const console = handler();
   const zipped = await ask(console, "/console/", { headers: { "accept-encoding": "deflate, gzip;q=0.5" } });
-  expect(zipped).toMatchObject({ body: "zipped", answerHeaders: { "content-encoding": "gzip" } });
+  expect(zipped).toMatchObject({ body: "zipped", responseHeaders: { "content-encoding": "gzip" } });
   expect((await ask(console, "/console/", { headers: { "accept-encoding": "gzip;q=0, br" } })).body).toBe("<html>");
   const known = await ask(console, "/console/", { headers: { "if-none-match": 'W/"0", "1"' } });
   expect(known).toMatchObject({ status: 304, body: "" });
@@ -74,7 +74,7 @@ test("says when it was not built, and looks again", async () => {
 test("shows the last hour as it is now, and never as anything but data", async () => {
   const answer = await ask(handler(), "/console/last-hour.json");
   expect(answer).toMatchObject({ status: 200, body: '{"secondsAgo":[]}' });
-  expect(answer.answerHeaders).toMatchObject({
+  expect(answer.responseHeaders).toMatchObject({
     "cache-control": "no-store",
     "content-type": "application/json",
     "x-content-type-options": "nosniff",

@@ -10,7 +10,7 @@
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
-import { answering, plainError } from "./response.js";
+import { plainError, respondWith } from "./response.js";
 import { pathOf, queryOf } from "./target.js";
 
 /** A file as the build left it. */
@@ -60,10 +60,10 @@ const guards: HttpHeaders = {
 
 const figuresHeaders: HttpHeaders = { ...guards, "cache-control": "no-store", "content-type": "application/json" };
 
-const notFound = answering(() => plainError(404, "404 page not found"));
-const notBuilt = answering(() => plainError(503, "the console was not built; run `npm run build`"));
-const badRevisions = answering(() => plainError(400, "revisions must be 1 to 100 numbers, separated by commas"));
-const methodNotAllowed = answering(() => plainError(405, "Method Not Allowed", { allow: "GET, HEAD" }));
+const notFound = respondWith(() => plainError(404, "404 page not found"));
+const notBuilt = respondWith(() => plainError(503, "the console was not built; run `npm run build`"));
+const badRevisions = respondWith(() => plainError(400, "revisions must be 1 to 100 numbers, separated by commas"));
+const methodNotAllowed = respondWith(() => plainError(405, "Method Not Allowed", { allow: "GET, HEAD" }));
 
 export interface ConsoleParts {
   /** Each file is read when it is first asked for, and kept. */
@@ -78,7 +78,7 @@ export interface ConsoleParts {
 
 /** `report` gives JSON. */
 export function reportHandler(report: () => string | Promise<string>): MemberHandler {
-  return answering(async () => ({ status: 200, headers: figuresHeaders, body: await report() }));
+  return respondWith(async () => ({ status: 200, headers: figuresHeaders, body: await report() }));
 }
 
 /** For requests with `?revisions=1,2,3`. `report` gives JSON. */

@@ -18,22 +18,22 @@ test("a client that does not read its JSON response is disconnected when others 
       return { cancel: () => clearTimeout(timer) };
     },
   } as Clock;
-  const answers = new ResponseGate(clock, responseBudget(0), (error) => expect.fail(String(error)));
+  const responseGate = new ResponseGate(clock, responseBudget(0), (error) => expect.fail(String(error)));
   const response = messageBytes(kv.range.response, { kvs: [{ value: new Uint8Array(40_000_000) }] });
   const handler: MethodHandler = { kind: "unary", handle: (call) => call.respondPieces([response]) };
   const unread: string[] = [];
-  const budget = { answers, reportUnread: ({ address }: { address: string }) => void unread.push(address) };
+  const budget = { responseGate, reportUnread: ({ address }: { address: string }) => void unread.push(address) };
   const services = new Map([[kv.range.path, handler]]);
   const gateway = createGateway({ services, requestBytesMax: 1000, clock, writeBase64, budget });
-  const server = new GrpcServer({ services: new Map(), http: guarding(gateway, new LogLines()), answers });
+  const server = new GrpcServer({ services: new Map(), http: guarding(gateway, new LogLines()), responseGate });
   const { port } = (await server.listen({ host: "127.0.0.1", port: 0 })) as AddressInfo;
   const socket = connect(port, "127.0.0.1").on("error", () => undefined);
   try {
     socket.write("POST /v3/kv/range HTTP/1.1\r\nhost: x\r\ncontent-length: 2\r\n\r\n{}");
-    await expect.poll(() => answers.admits({ ended: false }), { timeout: 20_000 }).toBe(false);
-    await new Promise<void>((read, refuse) => answers.wait({ ended: false }, 0, { read, refuse }));
+    await expect.poll(() => responseGate.admits({ ended: false }), { timeout: 20_000 }).toBe(false);
+    await new Promise<void>((read, refuse) => responseGate.wait({ ended: false }, 0, { read, refuse }));
     expect(unread).toEqual([`127.0.0.1:${socket.localPort}`]);
-    expect([answers.heldBytes, answers.holders.size]).toEqual([0, 0]);
+    expect([responseGate.heldBytes, responseGate.holders.size]).toEqual([0, 0]);
   } finally {
     socket.destroy();
     await server.close(0);

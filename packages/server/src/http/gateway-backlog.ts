@@ -6,7 +6,7 @@
 import type { PeerInfo, ResponseGate, ResponseHolder } from "@etcd-ts/grpc";
 
 export interface GatewayBudget {
-  readonly answers: Pick<ResponseGate, "add" | "holders">;
+  readonly responseGate: Pick<ResponseGate, "add" | "holders">;
   /** Called when responses are given up because their client does not read. */
   reportUnread(peer: PeerInfo): void;
 }
@@ -44,10 +44,10 @@ export class ConnectionBacklog implements ResponseHolder {
     if (bytes === 0) this.#held.delete(response);
     else this.#held.set(response, bytes);
     this.heldBytes += change;
-    const { answers } = this.#budget;
-    if (this.heldBytes === 0) answers.holders.delete(this);
-    else answers.holders.add(this);
-    answers.add(change);
+    const { responseGate } = this.#budget;
+    if (this.heldBytes === 0) responseGate.holders.delete(this);
+    else responseGate.holders.add(this);
+    responseGate.add(change);
   }
 
   evict(): void {

@@ -44,7 +44,7 @@ const httpStatuses: Readonly<Record<StatusCode, number>> = {
 };
 
 const json = { "content-type": "application/json" };
-const answered = { ...json, "grpc-metadata-content-type": "application/grpc" };
+const responseHeaders = { ...json, "grpc-metadata-content-type": "application/grpc" };
 
 export const deadlineExceeded: Status = { code: StatusCode.deadlineExceeded, message: "context deadline exceeded" };
 
@@ -83,7 +83,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   ended = false;
   readonly #method: AnyMethod;
   readonly #exchange: MemberExchange;
-  readonly #answer: JsonResponse;
+  readonly #response: JsonResponse;
   readonly #backlog: ConnectionBacklog | undefined;
   readonly #setTimer: GatewayCallOptions["setTimer"];
   #observer: CallObserver | undefined;
@@ -107,9 +107,9 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.#method = method;
     this.#exchange = exchange;
     this.#setTimer = setTimer;
-    const shape = { typeName: method.response.typeName, headers: answered, streaming: method.serverStreaming };
+    const shape = { typeName: method.response.typeName, headers: responseHeaders, streaming: method.serverStreaming };
     this.#backlog = backlog;
-    this.#answer = new JsonResponse(exchange, shape, tools, {
+    this.#response = new JsonResponse(exchange, shape, tools, {
       onDrain: () => {
         if (!this.ended) this.#onDrain();
       },
@@ -154,7 +154,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   }
 
   get unsentBytes(): number {
-    return this.#answer.unsentBytes;
+    return this.#response.unsentBytes;
   }
 
   get connectionUnsentBytes(): number {
@@ -192,17 +192,17 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.#finish(status.code);
     const { code, message } = status;
     if (!this.#method.serverStreaming) {
-      refuseExchange(this.#exchange, code === StatusCode.ok ? noAnswer : status);
+      refuseExchange(this.#exchange, code === StatusCode.ok ? noResponse : status);
       return;
     }
-    this.#answer.open(httpStatuses[code], json);
-    this.#answer.end(code === StatusCode.ok ? "" : `${JSON.stringify({ error: { code, message } })}\n`);
+    this.#response.open(httpStatuses[code], json);
+    this.#response.end(code === StatusCode.ok ? "" : `${JSON.stringify({ error: { code, message } })}\n`);
   }
 
   /** Ends the call because what the client sent cannot be read. */
   refuse(status: Status): void {
     if (this.ended) return;
-    if (this.#answer.isOpen) return this.#fail(status);
+    if (this.#response.isOpen) return this.#fail(status);
     this.#finish(status.code);
     refuseExchange(this.#exchange, status);
     this.#onCancel(status);
@@ -236,7 +236,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
 
   #send(pieces: readonly Uint8Array[]): boolean {
     this.#observer?.sent(sizeOfPieces(pieces), this.#known);
-    if (this.unsentBytes <= unsentBytesMax) return this.#answer.send(pieces);
+    if (this.unsentBytes <= unsentBytesMax) return this.#response.send(pieces);
     this.#backlog?.reportUnread();
     this.#fail(slowClient);
     return false;
@@ -245,15 +245,15 @@ export class GatewayCall implements ServerCall, HeldResponse {
   #respond(pieces: readonly Uint8Array[]): boolean {
     this.#observer?.sent(sizeOfPieces(pieces), this.#known);
     this.#finish(StatusCode.ok);
-    this.#answer.send(pieces);
-    this.#answer.end("");
+    this.#response.send(pieces);
+    this.#response.end("");
     return true;
   }
 
-  /** Members answer from within their own work, which must go on when an answer cannot be written. */
-  #attempt(answer: () => boolean): boolean {
+  /** A member responds from within its own work, which must go on when a response cannot be written. */
+  #attempt(response: () => boolean): boolean {
     try {
-      return answer();
+      return response();
     } catch (error) {
       this.#exchange.fail(error);
       return false;
@@ -263,7 +263,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   /** Ends the call from outside its handler. */
   #fail(status: Status): void {
     if (this.ended) return;
-    this.#answer.dropWaiting();
+    this.#response.dropWaiting();
     this.end(status);
     this.#onCancel(status);
   }
@@ -291,4 +291,4 @@ function written(sizeBytes: number, write: MessageWriter): Uint8Array {
   return bytes;
 }
 
-const noAnswer: Status = { code: StatusCode.internal, message: "the method ended without a response" };
+const noResponse: Status = { code: StatusCode.internal, message: "the method ended without a response" };

@@ -116,7 +116,7 @@ describe("routing", () => {
   test.each(["/v3/foo", "/v3/", "/v3/kv/range/", "/v3/kv"])("%s is not there", async (path) => {
     expect(await post(path, "{}")).toMatchObject({
       status: 404,
-      answerHeaders: json,
+      responseHeaders: json,
       body: '{"code":5,"message":"Not Found"}',
     });
   });
@@ -124,7 +124,7 @@ describe("routing", () => {
   test.each(["GET", "PUT", "HEAD"])("%s is not allowed", async (method) => {
     expect(await post("/v3/kv/range", "{}", { method })).toMatchObject({
       status: 501,
-      answerHeaders: json,
+      responseHeaders: json,
       body: '{"code":12,"message":"Method Not Allowed"}',
     });
   });
@@ -156,7 +156,7 @@ describe("unary methods", () => {
     };
     expect(await post("/v3/kv/range?x=1", '{"key":"Zm9v","range_end":"AA==","limit":5}')).toMatchObject({
       status: 200,
-      answerHeaders: answered,
+      responseHeaders: answered,
       body: '{"header":{"cluster_id":"1","member_id":"2","revision":"3","raft_term":"4"},"kvs":[{"key":"Zg==","create_revision":"2","mod_revision":"2","version":"1"}],"count":"1"}',
     });
     expect(requests).toMatchObject([{ key: new Uint8Array([102, 111, 111]), rangeEnd: new Uint8Array([0]), limit: 5 }]);
@@ -178,7 +178,7 @@ describe("unary methods", () => {
   ])("%s is refused", async (body, message) => {
     expect(await post("/v3/kv/range", body)).toMatchObject({
       status: 400,
-      answerHeaders: json,
+      responseHeaders: json,
       body: JSON.stringify({ code: 3, message }),
     });
     expect(calls).toEqual([]);
@@ -226,7 +226,7 @@ describe("unary methods", () => {
     respond = (call) => call.end(fail(code, "etcdserver: why"));
     expect(await post("/v3/kv/range", "{}")).toMatchObject({
       status,
-      answerHeaders: json,
+      responseHeaders: json,
       body: `{"code":${code},"message":"etcdserver: why"}`,
     });
   });
@@ -235,7 +235,7 @@ describe("unary methods", () => {
     respond = (call) => call.end(fail(StatusCode.unauthenticated, "etcdserver: invalid auth token"));
     const answer = await post("/v3/kv/range", "{}");
     expect(answer.status).toBe(401);
-    expect(answer.answerHeaders).toEqual({ ...json, "www-authenticate": "etcdserver: invalid auth token" });
+    expect(answer.responseHeaders).toEqual({ ...json, "www-authenticate": "etcdserver: invalid auth token" });
   });
 });
 
@@ -282,7 +282,7 @@ describe("headers", () => {
     for (const path of ["/v3/kv/range", "/v3/watch"]) {
       expect(await post(path, "{}", { headers: { "grpc-timeout": timeout } })).toMatchObject({
         status: 504,
-        answerHeaders: json,
+        responseHeaders: json,
         body: '{"code":4,"message":"context deadline exceeded"}',
       });
     }
@@ -314,7 +314,7 @@ describe("server streams", () => {
     };
     expect(await post("/v3/maintenance/snapshot", "{}")).toMatchObject({
       status: 200,
-      answerHeaders: answered,
+      responseHeaders: answered,
       body: '{"result":{"remaining_bytes":"5","blob":"AQ=="}}\n{"result":{"version":"3.7.0"}}\n',
     });
   });
@@ -326,7 +326,7 @@ describe("server streams", () => {
       status: 401,
       body: '{"error":{"code":16,"message":"etcdserver: invalid auth token"}}\n',
     });
-    expect(answer.answerHeaders).toEqual(json);
+    expect(answer.responseHeaders).toEqual(json);
   });
 
   test("a request that cannot be read is answered as for a unary method", async () => {
@@ -368,7 +368,7 @@ describe("bidirectional streams", () => {
     const [call] = calls;
     const message = methodsByPath.get(watch)!.response.decode(new Uint8Array());
     send(call!, { ...message, created: true });
-    expect(exchange).toMatchObject({ status: 200, answerHeaders: answered, body: '{"result":{"created":true}}\n' });
+    expect(exchange).toMatchObject({ status: 200, responseHeaders: answered, body: '{"result":{"created":true}}\n' });
     timers[0]?.fire();
     expect(exchange.ended).toBe(true);
     expect(exchange.body).toBe(

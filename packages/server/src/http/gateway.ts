@@ -16,7 +16,7 @@ import { deadlineExceeded, GatewayCall, refuseExchange } from "./gateway-call.js
 import { readCallHead } from "./gateway-metadata.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
 import type { ResponseTools } from "./json-response.js";
-import { answering } from "./response.js";
+import { respondWith } from "./response.js";
 import { pathOf } from "./target.js";
 
 export interface GatewayOptions {
@@ -30,8 +30,8 @@ export interface GatewayOptions {
   readonly budget?: GatewayBudget;
 }
 
-const notFound = answering(() => jsonError(404, StatusCode.notFound, "Not Found"));
-const methodNotAllowed = answering(() => jsonError(501, StatusCode.unimplemented, "Method Not Allowed"));
+const notFound = respondWith(() => jsonError(404, StatusCode.notFound, "Not Found"));
+const methodNotAllowed = respondWith(() => jsonError(501, StatusCode.unimplemented, "Method Not Allowed"));
 
 function jsonError(status: number, code: StatusCode, message: string) {
   return { status, headers: { "content-type": "application/json" }, body: JSON.stringify({ code, message }) };

@@ -6,7 +6,7 @@
 import type { Logger } from "../env.js";
 import type { LabelledNumbers } from "../observability/metrics/labelled.js";
 import type { MemberHandler } from "./guarded-exchange.js";
-import { answeringGet, type HttpRequest, type HttpResponse, plainError } from "./response.js";
+import { type HttpRequest, type HttpResponse, plainError, respondToGet } from "./response.js";
 
 /** What the checks ask the member. */
 export interface HealthProbe {
@@ -40,7 +40,7 @@ export interface HealthParts {
 export function healthRoutes(parts: HealthParts): readonly (readonly [path: string, handler: MemberHandler])[] {
   const checks = createChecks(parts.probe);
   return [
-    ["/health", answeringGet((question) => health(question, parts))],
+    ["/health", respondToGet((request) => health(request, parts))],
     ...checkRoutes("livez", [checks.serializableRead], parts),
     ...checkRoutes(
       "readyz",
@@ -111,19 +111,19 @@ function checkRoutes(
   return [
     [
       `/${type}`,
-      answeringGet((question) => {
-        const excluded = question.query.getAll("exclude");
+      respondToGet((request) => {
+        const excluded = request.query.getAll("exclude");
         return runChecks(
           type,
           checks.filter(({ name }) => !excluded.includes(name)),
-          question,
+          request,
           parts,
         );
       }),
     ],
     ...checks.map(
       (check) =>
-        [`/${type}/${check.name}`, answeringGet((question) => runChecks(type, [check], question, parts))] as const,
+        [`/${type}/${check.name}`, respondToGet((request) => runChecks(type, [check], request, parts))] as const,
     ),
   ];
 }
@@ -131,7 +131,7 @@ function checkRoutes(
 async function runChecks(
   type: "livez" | "readyz",
   checks: readonly Check[],
-  question: HttpRequest,
+  request: HttpRequest,
   { counts, logger }: HealthParts,
 ): Promise<HttpResponse> {
   // In order: a member that has just joined knows that it is a learner only once its linearizable read has caught it up.
@@ -150,5 +150,5 @@ async function runChecks(
     logger.log("warn", "Health check error", { path: `/${type}`, output: lines });
     return plainError(503, lines);
   }
-  return plainError(200, `${question.query.has("verbose") ? lines : ""}ok`);
+  return plainError(200, `${request.query.has("verbose") ? lines : ""}ok`);
 }

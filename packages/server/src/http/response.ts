@@ -20,24 +20,24 @@ export interface HttpResponse {
   readonly body: Uint8Array | string;
 }
 
-/** A handler that sends what `answer` returns. */
-export function answering(answer: (question: HttpRequest) => HttpResponse | Promise<HttpResponse>): MemberHandler {
+/** A handler that sends what `handle` returns. */
+export function respondWith(handle: (request: HttpRequest) => HttpResponse | Promise<HttpResponse>): MemberHandler {
   return (exchange) => {
     const respond = ({ status, headers, body }: HttpResponse) => exchange.respond(status, headers, body);
     const { method, headers } = exchange;
-    const question = { method, headers, path: pathOf(exchange), query: queryOf(exchange) };
-    Promise.resolve(question)
-      .then(answer)
+    const request = { method, headers, path: pathOf(exchange), query: queryOf(exchange) };
+    Promise.resolve(request)
+      .then(handle)
       .then(respond)
       .catch((error: unknown) => exchange.fail(error));
   };
 }
 
-/** The same for GET; other methods, HEAD among them, are told so. */
-export function answeringGet(answer: (question: HttpRequest) => HttpResponse | Promise<HttpResponse>): MemberHandler {
-  return answering((question) => {
-    if (question.method !== "GET") return plainError(405, "Method Not Allowed", { allow: "GET" });
-    return answer(question);
+/** The same for GET; other methods, HEAD among them, get status 405. */
+export function respondToGet(handle: (request: HttpRequest) => HttpResponse | Promise<HttpResponse>): MemberHandler {
+  return respondWith((request) => {
+    if (request.method !== "GET") return plainError(405, "Method Not Allowed", { allow: "GET" });
+    return handle(request);
   });
 }
 

@@ -1,13 +1,13 @@
 /** Finds the handler of a path, and says what Go's mux says when there is none. */
 
 import type { MemberHandler } from "./guarded-exchange.js";
-import { answering, type HttpResponse, plainError } from "./response.js";
+import { type HttpResponse, plainError, respondWith } from "./response.js";
 import { pathOf } from "./target.js";
 
 /** Handlers by exact path, or by prefix when the path ends in `/`. No prefix may begin another. */
 export type Routes = ReadonlyMap<string, MemberHandler>;
 
-const notFound = answering(() => plainError(404, "404 page not found"));
+const notFound = respondWith(() => plainError(404, "404 page not found"));
 
 export function createRouter(routes: Routes): MemberHandler {
   const prefixes = [...routes.keys()].filter((path) => path.endsWith("/"));
@@ -41,7 +41,7 @@ function cleanPath(path: string): string {
 
 /** To another path, with the query that was sent. Source: Go net/http Redirect. */
 function redirecting(path: string): MemberHandler {
-  return answering(({ method, query }): HttpResponse => {
+  return respondWith(({ method, query }): HttpResponse => {
     const location = query.size > 0 ? `${path}?${query}` : path;
     if (method !== "GET" && method !== "HEAD") return { status: 307, headers: { location }, body: "" };
     return {

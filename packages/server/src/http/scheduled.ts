@@ -2,9 +2,9 @@
 
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import type { MemberExchange, MemberHandler } from "./guarded-exchange.js";
-import { answering, plainError } from "./response.js";
+import { plainError, respondWith } from "./response.js";
 
-const busy = answering(() => plainError(503, "too many requests at once"));
+const busy = respondWith(() => plainError(503, "too many requests at once"));
 
 /** Queues a step for an exchange. It is dropped if the exchange ends first, and an exception ends only the exchange. */
 export function scheduleStep(queue: WorkQueue, exchange: MemberExchange, step: () => void): void {

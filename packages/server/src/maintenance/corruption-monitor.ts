@@ -132,14 +132,14 @@ export class CorruptionMonitor {
     const { memberId, logger } = this.#member;
     const first = await this.#hash(0);
     if (first === undefined) return;
-    const answers = await this.#options.peerHashes(first.hashRevision, this.#peers());
+    const peerHashes = await this.#options.peerHashes(first.hashRevision, this.#peers());
     if ((await this.#caughtUp()) === false) return;
     const second = await this.#hash(0);
     if (second === undefined) return;
     const isSameRange = first.hashRevision === second.hashRevision && first.compactRevision === second.compactRevision;
     if (isSameRange && first.hash !== second.hash) return this.#raise(memberId);
-    const opinions = this.#opinionsOf(first, answers);
-    for (const { id, revision, compactRevision } of answers) {
+    const opinions = this.#opinionsOf(first, peerHashes);
+    for (const { id, revision, compactRevision } of peerHashes) {
       if (revision > second.hashRevision || compactRevision > second.compactRevision) opinions.set(id, "ahead");
     }
     const blamed = await this.#blame(first, opinions);
@@ -233,15 +233,15 @@ export class CorruptionMonitor {
       if (!digests.needsHashes || judge(agreeing, this.#voters()).wrong !== undefined) return agreeing;
     }
     // First theirs: when a whole cluster starts nobody responds, and hashing millions of keys in vain takes seconds.
-    const answers = await this.#options.peerHashes(revision, ids);
-    const own = answers.length === 0 || this.#stopped ? undefined : await this.#hash(revision);
-    return own === undefined ? new Map() : this.#opinionsOf(own, answers);
+    const peerHashes = await this.#options.peerHashes(revision, ids);
+    const own = peerHashes.length === 0 || this.#stopped ? undefined : await this.#hash(revision);
+    return own === undefined ? new Map() : this.#opinionsOf(own, peerHashes);
   }
 
-  #opinionsOf(own: KeyValueHash, answers: readonly PeerHash[]): Opinions {
+  #opinionsOf(own: KeyValueHash, peerHashes: readonly PeerHash[]): Opinions {
     const { logger, memberId } = this.#member;
     const opinions: Opinions = new Map([[memberId, own.hash]]);
-    for (const peer of answers.filter(({ compactRevision }) => compactRevision === own.compactRevision)) {
+    for (const peer of peerHashes.filter(({ compactRevision }) => compactRevision === own.compactRevision)) {
       opinions.set(peer.id, peer.hash);
       if (peer.hash === own.hash) continue;
       logger.log("warn", "found different hash values from remote peer", describe(memberId.toString(16), own, peer));

@@ -74,7 +74,7 @@ export class SpaceSurvey {
     const endedAt = clock.now();
     if (usages === undefined) return this.#after(Math.max(pauseMsMin, (endedAt - startedAt) * pauseFactor));
     this.#read = undefined;
-    this.#tell(usages);
+    this.#report(usages);
     this.#after(Math.max(restMsMin, (endedAt - this.#beganMs) * restFactor));
   }
 
@@ -82,7 +82,7 @@ export class SpaceSurvey {
     this.#timer = this.#member.clock.setTimer(delayMs, () => this.#step());
   }
 
-  #tell(usages: readonly PrefixUsage[]): void {
+  #report(usages: readonly PrefixUsage[]): void {
     const { clock, metrics } = this.#member;
     const bytes = new LabelledNumbers();
     const keys = new LabelledNumbers();

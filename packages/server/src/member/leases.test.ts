@@ -2,7 +2,7 @@ import type { Lessor } from "@etcd-ts/store";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { MemberMetrics } from "../observability/metrics/member-metrics.js";
-import { Leases, type RenewAnswer } from "./leases.js";
+import { Leases, type RenewOutcome } from "./leases.js";
 
 test("a lease whose revocation is committed, but not applied here yet, is not renewed", () => {
   let exists = true;
@@ -21,7 +21,7 @@ test("a lease whose revocation is committed, but not applied here yet, is not re
     clearRemainingTtl: () => {},
     forward: undefined,
   });
-  const answers: RenewAnswer[] = [];
+  const answers: RenewOutcome[] = [];
   leases.renew(7n, (answer) => answers.push(answer));
   exists = false;
   for (const applied of waiting) applied(true);

@@ -39,13 +39,13 @@ export interface LeasePorts {
 }
 
 export interface LeaseForwarding {
-  renew(id: bigint, done: (result: RenewAnswer) => void): void;
-  timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void;
+  renew(id: bigint, done: (result: RenewOutcome) => void): void;
+  timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void;
 }
 
 /** `ttl` is the granted one. */
-export type RenewAnswer = { readonly ttl: number } | { readonly refusal: Refusal };
-export type TimeToLiveAnswer =
+export type RenewOutcome = { readonly ttl: number } | { readonly refusal: Refusal };
+export type TimeToLiveOutcome =
   | { readonly ttl: number; readonly grantedTtl: number; readonly keys: readonly string[] }
   | { readonly refusal: Refusal };
 
@@ -56,7 +56,7 @@ export class Leases {
     this.#ports = ports;
   }
 
-  renew(id: bigint, done: (result: RenewAnswer) => void): void {
+  renew(id: bigint, done: (result: RenewOutcome) => void): void {
     if (!this.#ports.isLeader()) return this.#forwardRenew(id, done);
     this.#renewAsLeader(id, done, (isConfirmed) => {
       if (isConfirmed || !this.#ports.isLeader()) this.#forwardRenew(id, done);
@@ -65,18 +65,18 @@ export class Leases {
   }
 
   /** As asked of the leader by another member: no forwarding. */
-  renewHere(id: bigint, done: (result: RenewAnswer) => void): void {
+  renewHere(id: bigint, done: (result: RenewOutcome) => void): void {
     this.#renewAsLeader(id, done, () => done({ refusal: notPrimary }));
   }
 
-  timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
+  timeToLive(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void {
     if (this.#ports.isLeader()) return this.timeToLiveHere(id, keys, done);
     const { forward } = this.#ports;
     if (forward === undefined) return done({ refusal: "noLeader" });
     forward.timeToLive(id, keys, done);
   }
 
-  timeToLiveHere(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
+  timeToLiveHere(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void {
     this.#ports.waitApplied(appliedWaitMs, (reached) => {
       if (!reached) return done({ refusal: "timeoutWaitAppliedIndex" });
       if (keys) this.#ports.scheduler.queues.reads.run(() => this.#lookAt(id, keys, done));
@@ -84,7 +84,7 @@ export class Leases {
     });
   }
 
-  #lookAt(id: bigint, keys: boolean, done: (result: TimeToLiveAnswer) => void): void {
+  #lookAt(id: bigint, keys: boolean, done: (result: TimeToLiveOutcome) => void): void {
     const { lessor, clock, expiryClock, scheduler } = this.#ports;
     const found: TimeToLiveResult = lessor.timeToLive(id, clock.now());
     if (found.kind === "leaseNotFound") return done({ refusal: "leaseNotFound" });
@@ -100,7 +100,7 @@ export class Leases {
   }
 
   /** `notLeading` is called instead of `done` if leadership was not confirmed, or the lessor is not the primary one. */
-  #renewAsLeader(id: bigint, done: (result: RenewAnswer) => void, notLeading: (isConfirmed: boolean) => void): void {
+  #renewAsLeader(id: bigint, done: (result: RenewOutcome) => void, notLeading: (isConfirmed: boolean) => void): void {
     const ports = this.#ports;
     const { lessor, clock, expiryClock } = ports;
     let isRenewed = false;
@@ -137,7 +137,7 @@ export class Leases {
     if (!isRenewed) lessor.extend(id, clock.now(), expiryClock.now());
   }
 
-  #forwardRenew(id: bigint, done: (result: RenewAnswer) => void): void {
+  #forwardRenew(id: bigint, done: (result: RenewOutcome) => void): void {
     const { forward } = this.#ports;
     if (forward === undefined) return done({ refusal: "noLeader" });
     forward.renew(id, done);

@@ -10,12 +10,12 @@ export interface LoggingMember {
 }
 
 export function logMembership({ clusterId, memberId, logger }: LoggingMember, effect: MembershipEffect): void {
-  const [message, fields] = told(effect);
+  const [message, fields] = describe(effect);
   const ids = { "cluster-id": clusterId.toString(16), "local-member-id": memberId.toString(16) };
   logger.log("info", message, { ...ids, ...fields });
 }
 
-function told(effect: MembershipEffect): readonly [message: string, fields: Readonly<Record<string, unknown>>] {
+function describe(effect: MembershipEffect): readonly [message: string, fields: Readonly<Record<string, unknown>>] {
   if (effect.kind === "memberRemoved") return ["removed member", { "removed-remote-peer-id": effect.id.toString(16) }];
   const { kind, member } = effect;
   const id = member.id.toString(16);

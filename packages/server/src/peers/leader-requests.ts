@@ -25,15 +25,15 @@ export interface LeaderRequest {
   readonly pauseMs: number;
 }
 
-/** An answer that ends the search, or undefined: the next URL may know better. */
-type Verdict<Answer> = Answer | undefined;
+/** The final result, or undefined to try the next URL. */
+type Verdict<Result> = Result | undefined;
 
-/** Tries the leader's URLs in rounds until one answers or the request's time is over. Rejects with a `Refusal`. */
-export async function askLeader<Answer>(
+/** Tries the leader's URLs in rounds until one gives a result or the request times out. Rejects with a `Refusal`. */
+export async function askLeader<Result>(
   lookup: LeaderLookup,
   request: LeaderRequest,
-  judge: (response: PostResponse) => Verdict<Answer>,
-): Promise<Answer> {
+  judge: (response: PostResponse) => Verdict<Result>,
+): Promise<Result> {
   const { clock, network } = lookup;
   const deadline = clock.now() + lookup.requestTimeoutMs;
   for (;;) {
@@ -50,8 +50,8 @@ export async function askLeader<Answer>(
           responseBytesMax,
         })
         .catch(() => undefined);
-      const answer = response === undefined ? undefined : judged(response, judge);
-      if (answer !== undefined) return answer;
+      const result = response === undefined ? undefined : judged(response, judge);
+      if (result !== undefined) return result;
     }
     const pauseMs = urls.length === 0 ? leaderPollMs : Math.max(request.pauseMs, 1);
     if (clock.now() + pauseMs >= deadline) throw (urls.length === 0 ? "noLeader" : "timeout") satisfies Refusal;
@@ -59,8 +59,8 @@ export async function askLeader<Answer>(
   }
 }
 
-/** An answer that cannot be decoded is as good as none. */
-function judged<Answer>(response: PostResponse, judge: (response: PostResponse) => Verdict<Answer>): Verdict<Answer> {
+/** A response that cannot be decoded counts as no response. */
+function judged<Result>(response: PostResponse, judge: (response: PostResponse) => Verdict<Result>): Verdict<Result> {
   try {
     return judge(response);
   } catch (error) {

@@ -11,7 +11,7 @@ import {
   encodeLeaseInternalRequest,
   sizeLeaseInternalRequest,
 } from "@etcd-ts/api/leasepb";
-import type { LeaseForwarding, RenewAnswer, TimeToLiveAnswer } from "../member/leases.js";
+import type { LeaseForwarding, RenewOutcome, TimeToLiveOutcome } from "../member/leases.js";
 import type { Refusal } from "../refusal.js";
 import { askLeader, type LeaderLookup } from "./leader-requests.js";
 
@@ -22,14 +22,14 @@ export function forwardLeases(lookup: LeaderLookup): LeaseForwarding {
   return {
     renew(id, done) {
       const body = messageBytes(lease.leaseKeepAlive.request, { id });
-      askLeader<RenewAnswer>(
+      askLeader<RenewOutcome>(
         lookup,
         { path: "/leases", headers: protobuf, body, pauseMs: renewPauseMs },
         (response) => {
           if (response.status === 404) return { refusal: "leaseNotFound" };
           if (response.status !== 200) return undefined;
-          const answer = decodeLeaseKeepAliveResponse(response.body);
-          return answer.id === id ? { ttl: answer.ttl } : undefined;
+          const decoded = decodeLeaseKeepAliveResponse(response.body);
+          return decoded.id === id ? { ttl: decoded.ttl } : undefined;
         },
       ).then(done, (refusal: Refusal) => done({ refusal }));
     },
@@ -37,18 +37,18 @@ export function forwardLeases(lookup: LeaderLookup): LeaseForwarding {
     timeToLive(id, keys, done) {
       const request = { leaseTimeToLiveRequest: { id, keys } };
       const body = messageBytes({ size: sizeLeaseInternalRequest, encode: encodeLeaseInternalRequest }, request);
-      askLeader<TimeToLiveAnswer>(
+      askLeader<TimeToLiveOutcome>(
         lookup,
         { path: "/leases/internal", headers: protobuf, body, pauseMs: 0 },
         (response) => {
           if (response.status === 404) return { refusal: "leaseNotFound" };
           if (response.status !== 200) return undefined;
-          const answer = decodeLeaseInternalResponse(response.body).leaseTimeToLiveResponse;
-          if (answer === undefined || answer.id !== id) return undefined;
+          const decoded = decodeLeaseInternalResponse(response.body).leaseTimeToLiveResponse;
+          if (decoded === undefined || decoded.id !== id) return undefined;
           return {
-            ttl: answer.ttl,
-            grantedTtl: answer.grantedTtl,
-            keys: answer.keys.map((key) => latin1FromBytes(key)),
+            ttl: decoded.ttl,
+            grantedTtl: decoded.grantedTtl,
+            keys: decoded.keys.map((key) => latin1FromBytes(key)),
           };
         },
       ).then(done, (refusal: Refusal) => done({ refusal }));

@@ -45,7 +45,7 @@ export function corruptionOptions(
 
 /** A starting member waits for the hashes, so one peer whose name or host is silent must not keep it from the quorum. */
 const connectTimeoutMs = 1000;
-const answerBytesMax = 64 * 1024;
+const responseBytesMax = 64 * 1024;
 
 /** The answers of those members that could be asked for their hash at `revision`. */
 export async function askPeerHashes(
@@ -53,8 +53,8 @@ export async function askPeerHashes(
   peers: readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[],
   revision: number,
 ): Promise<readonly PeerHash[]> {
-  const answers = await Promise.all(peers.map(({ id, peerUrls }) => askOne(ports, id, peerUrls, revision)));
-  return answers.filter((answer) => answer !== undefined);
+  const results = await Promise.all(peers.map(({ id, peerUrls }) => askOne(ports, id, peerUrls, revision)));
+  return results.filter((result) => result !== undefined);
 }
 
 async function askOne(
@@ -72,11 +72,11 @@ async function askOne(
         body: encodeUtf8(revision === 0 ? "{}" : `{"revision":${revision}}`),
         timeoutMs,
         connectTimeoutMs,
-        responseBytesMax: answerBytesMax,
+        responseBytesMax: responseBytesMax,
       });
       const text = decodeUtf8(body, 0, body.length) ?? "";
-      const answer = status === 200 ? parse(id, text) : undefined;
-      if (answer !== undefined) return answer;
+      const result = status === 200 ? parse(id, text) : undefined;
+      if (result !== undefined) return result;
       failed(id, `${url}: ${status} ${text.trim()}`);
     } catch (error) {
       failed(id, `${url}: ${error instanceof Error ? error.message : String(error)}`);
@@ -88,15 +88,15 @@ async function askOne(
 /** Fields that are 0 are left out. */
 function parse(id: bigint, text: string): PeerHash | undefined {
   try {
-    const answer = JSON.parse(text) as {
+    const result = JSON.parse(text) as {
       readonly header?: { readonly revision?: unknown };
       readonly hash?: unknown;
       readonly compact_revision?: unknown;
     };
     const [revision, hash, compactRevision] = [
-      answer.header?.revision ?? 0,
-      answer.hash ?? 0,
-      answer.compact_revision ?? 0,
+      result.header?.revision ?? 0,
+      result.hash ?? 0,
+      result.compact_revision ?? 0,
     ];
     if (typeof revision !== "number" || typeof hash !== "number" || typeof compactRevision !== "number")
       return undefined;

@@ -96,8 +96,8 @@ export class PeerRoutes {
     return readBody(request, { clock: this.#member.clock, silenceMsMax: this.#silenceMsMax, bytesMax });
   }
 
-  #get(request: ServedRequest, answer: () => void): void {
-    if (request.method === "GET") answer();
+  #get(request: ServedRequest, response: () => void): void {
+    if (request.method === "GET") response();
     else request.respond(405, { ...plain, allow: "GET" }, "Method Not Allowed\n");
   }
 
@@ -193,8 +193,8 @@ export class PeerRoutes {
     const { id } = decodeLeaseKeepAliveRequest(body);
     this.#member.leases.renewHere(id, (result) => {
       if ("refusal" in result) return refuseLease(request, result.refusal, 400);
-      const answer = { id, ttl: result.ttl };
-      const bytes = messageBytes(lease.leaseKeepAlive.response, answer);
+      const response = { id, ttl: result.ttl };
+      const bytes = messageBytes(lease.leaseKeepAlive.response, response);
       request.respond(200, protobuf, bytes);
     });
   }
@@ -205,7 +205,7 @@ export class PeerRoutes {
     const { id, keys } = inner;
     this.#member.leases.timeToLiveHere(id, keys, (result) => {
       if ("refusal" in result) return refuseLease(request, result.refusal, 500);
-      const answer = {
+      const response = {
         leaseTimeToLiveResponse: {
           header: {},
           id,
@@ -214,7 +214,7 @@ export class PeerRoutes {
           keys: result.keys.map(bytesFromLatin1),
         },
       };
-      const bytes = messageBytes({ size: sizeLeaseInternalResponse, encode: encodeLeaseInternalResponse }, answer);
+      const bytes = messageBytes({ size: sizeLeaseInternalResponse, encode: encodeLeaseInternalResponse }, response);
       request.respond(200, protobuf, bytes);
     });
   }

@@ -36,13 +36,13 @@ function setup() {
 test("a message is one post, and a good answer makes the peer active", async () => {
   const { network, pipeline, status, reports } = setup();
   expect(pipeline.send(message(7))).toBe(true);
-  const { request, answer } = network.posts[0]!;
+  const { request, respond } = network.posts[0]!;
   expect(request).toMatchObject({ url: "http://two-a/raft", method: "POST" });
   expect(request.timeoutMs).toBeCloseTo(5000, -1);
   expect(request.headers).toMatchObject({ "content-type": "application/protobuf", "x-server-from": "1" });
   expect(decodeRaftMessage(request.body as Uint8Array)).toMatchObject({ index: 7, term: 3 });
   expect(status.activeSince).toBeUndefined();
-  answer(204);
+  respond(204);
   await settle();
   expect(status.activeSince).toBe(0);
   const { length } = request.body as Uint8Array;
@@ -55,7 +55,7 @@ test("four posts are under way, 64 messages wait, the next is refused", async ()
   for (let index = 0; index < 68; index++) expect(pipeline.send(message(index))).toBe(true);
   expect(pipeline.send(message(68))).toBe(false);
   expect(network.posts.length).toBe(4);
-  network.posts[1]?.answer(204);
+  network.posts[1]?.respond(204);
   await settle();
   expect(network.posts.length).toBe(5);
   expect(decodeRaftMessage(network.posts[4]?.request.body as Uint8Array).index).toBe(4);
@@ -73,7 +73,7 @@ test("a failure is reported, and the peer's other URL is used", async () => {
   expect(logger.at("warn").join()).toContain("connection refused");
   pipeline.send(message(2));
   expect(network.posts[1]?.request.url).toBe("http://two-b/raft");
-  network.posts[1]?.answer(500);
+  network.posts[1]?.respond(500);
   await settle();
   expect(reports).toEqual(["unreachable", "unreachable"]);
   expect(status.metrics).toMatchObject({ active: 0, disconnections: 1, sentBytes: 0, sentFailures: 2 });
@@ -84,7 +84,7 @@ test("a failure is reported, and the peer's other URL is used", async () => {
 test("403 means that this member was removed", async () => {
   const { network, pipeline, reports } = setup();
   pipeline.send(message(1));
-  network.posts[0]?.answer(403);
+  network.posts[0]?.respond(403);
   await settle();
   expect(reports).toEqual(["removed"]);
 });
@@ -92,7 +92,7 @@ test("403 means that this member was removed", async () => {
 test("403 from a member that has replaced the recipient does not", async () => {
   const { network, pipeline, reports } = setup();
   pipeline.send(message(1));
-  network.posts[0]?.answer(403, Buffer.from('{"message":"cannot process message to mismatch member"}'));
+  network.posts[0]?.respond(403, Buffer.from('{"message":"cannot process message to mismatch member"}'));
   await settle();
   expect(reports).toEqual(["unreachable"]);
 });
@@ -102,7 +102,7 @@ test("after a stop nothing is sent and nothing reported", async () => {
   for (let index = 0; index < 6; index++) pipeline.send(message(index));
   pipeline.stop();
   network.posts[0]?.fail(new Error("x"));
-  network.posts[1]?.answer(403);
+  network.posts[1]?.respond(403);
   await settle();
   expect(pipeline.send(message(9))).toBe(false);
   expect(network.posts.length).toBe(4);

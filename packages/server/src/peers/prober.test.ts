@@ -36,7 +36,7 @@ test("a peer is asked every four seconds, and the round trip is observed", async
   respond(200, answer(clock.wallTime() - 10));
   await settle();
   expect(metrics.roundTripSeconds).toMatchObject({ count: 1, sum: 0.0025 });
-  (await probed()).answer(200, answer(clock.wallTime()));
+  (await probed()).respond(200, answer(clock.wallTime()));
   await settle();
   expect(metrics.roundTripSeconds.count).toBe(2);
   expect(logger.at("warn")).toEqual([]);
@@ -47,9 +47,9 @@ test("a peer is asked every four seconds, and the round trip is observed", async
 
 test.each<[string, RegExp, (post: FakeNetwork["posts"][number], now: number) => void]>([
   ["does not answer", /unhealthy status: .*refused/, (post) => post.fail(new Error("connection refused"))],
-  ["answers with an error", /unhealthy status: .*http status 500/, (post) => post.answer(500)],
-  ["has a clock behind", /high clock drift/, (post, now) => post.answer(200, answer(now - 1100))],
-  ["has a clock ahead", /high clock drift/, (post, now) => post.answer(200, answer(now + 1100))],
+  ["answers with an error", /unhealthy status: .*http status 500/, (post) => post.respond(500)],
+  ["has a clock behind", /high clock drift/, (post, now) => post.respond(200, answer(now - 1100))],
+  ["has a clock ahead", /high clock drift/, (post, now) => post.respond(200, answer(now + 1100))],
 ])("a peer that %s is logged, and again when that lasts", async (_name, text, react) => {
   const { clock, logger, probed } = setup();
   const rounds = 9;
@@ -72,7 +72,7 @@ test("while nothing is applied and all is well, a peer is asked every fourth tim
     await settle();
   };
   const well = (post: FakeNetwork["posts"][number]): void =>
-    post.answer(200, new TextEncoder().encode(probeResponse(clock.wallTime(), applied.index)));
+    post.respond(200, new TextEncoder().encode(probeResponse(clock.wallTime(), applied.index)));
   for (let i = 0; i < 6; i++) await round(well);
   expect(asked.splice(0)).toEqual([1, 0, 0, 0, 1, 0]);
   applied.index++;
@@ -81,7 +81,9 @@ test("while nothing is applied and all is well, a peer is asked every fourth tim
   applied.index++;
   for (let i = 0; i < 3; i++) await round((post) => post.fail(new Error("connection refused")));
   expect(asked.splice(0)).toEqual([1, 1, 1]);
-  await round((post) => post.answer(200, new TextEncoder().encode(probeResponse(clock.wallTime(), applied.index - 1))));
+  await round((post) =>
+    post.respond(200, new TextEncoder().encode(probeResponse(clock.wallTime(), applied.index - 1))),
+  );
   await round(well);
   expect(asked).toEqual([1, 1]);
 });
@@ -91,7 +93,7 @@ test("a peer that says what it has applied is known to be behind; Go's do not sa
   const answers = [probeResponse(clock.wallTime(), 93), probeResponse(clock.wallTime(), 103), `{"OK":true}`];
   const behind: (number | null)[] = [];
   for (const text of answers) {
-    (await probed()).answer(200, new TextEncoder().encode(text));
+    (await probed()).respond(200, new TextEncoder().encode(text));
     await settle();
     behind.push(metrics.entriesBehind);
   }
@@ -100,7 +102,7 @@ test("a peer that says what it has applied is known to be behind; Go's do not sa
 
 test("an answer without a time is a round trip all the same", async () => {
   const { logger, metrics, probed } = setup();
-  (await probed()).answer(200, new TextEncoder().encode("{}"));
+  (await probed()).respond(200, new TextEncoder().encode("{}"));
   await settle();
   expect(metrics.roundTripSeconds.count).toBe(1);
   expect(logger.at("warn")).toEqual([]);

@@ -1,6 +1,6 @@
 /**
  * Asks a peer for its time every four seconds, for the round trip and for clocks that drift apart; every sixteen while
- * nothing is written and all is well, as the asking takes a quarter of an idle member's processor time. Members of ours also
+ * nothing is written and all is well, as the asking takes a quarter of an idle member's CPU time. Members of ours also
  * say what they have applied, so that each member can tell who is behind, and not the leader alone. Nothing depends on
  * the answer: it is there for logs, metrics and the console.
  *
@@ -90,7 +90,7 @@ export class Prober {
     const roundTripMs = clock.now() - startedAt;
     this.#smoothedMs += (roundTripMs - this.#smoothedMs) * newestWeight;
     metrics.roundTripSeconds.observe(this.#smoothedMs / 1000);
-    const { time: theirTime, applied } = readAnswer(response.body);
+    const { time: theirTime, applied } = readResponse(response.body);
     metrics.entriesBehind = applied === undefined ? null : appliedIndex() - applied;
     const driftMs = theirTime === undefined ? 0 : clock.wallTime() - theirTime - roundTripMs / 2;
     if (Math.abs(driftMs) <= clockDriftMsMax) {
@@ -118,7 +118,7 @@ interface ProbeResponse {
 }
 
 /** What `probeResponse` of another member wrote, or Go's, which knows of the time only. */
-function readAnswer(body: Uint8Array): ProbeResponse {
+function readResponse(body: Uint8Array): ProbeResponse {
   const text = new TextDecoder().decode(body);
   const time = Date.parse(/"Now"\s*:\s*"([^"]+)"/.exec(text)?.[1] ?? "");
   const applied = /"Applied"\s*:\s*(\d{1,15})\b/.exec(text)?.[1];

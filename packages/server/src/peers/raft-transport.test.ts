@@ -7,7 +7,7 @@ import { type LocalIdentity, requestHeaders } from "./identity.js";
 import { RaftTransport } from "./raft-transport.js";
 import { encodeMessageFrame, MessageStreamDecoder } from "./stream-codec.js";
 import { FakeClock, settle } from "./testing/fake-clock.js";
-import { type Answered, FakeLogger, FakeNetwork, FakeRequest } from "./testing/fake-network.js";
+import { FakeLogger, FakeNetwork, FakeRequest, type RecordedResponse } from "./testing/fake-network.js";
 
 const clusterId = 0xc1n;
 const removedId = 0xdeadn;
@@ -45,10 +45,10 @@ function setup() {
     target: string,
     headers: Record<string, string>,
     body?: Uint8Array | Error,
-  ): Promise<Answered> => {
+  ): Promise<RecordedResponse> => {
     const request = new FakeRequest(method, target, headers, body);
     expect(transport.handle(request)).toBe(true);
-    return request.answered;
+    return request.response;
   };
   return { clock, network, logger, metrics, received, events, transport, ask };
 }
@@ -127,11 +127,11 @@ describe("a posted message", () => {
   ];
   test.each(refused)("%s is refused", async (_name, method, headers, body, status, text) => {
     const { ask, received, logger } = setup();
-    const answered = await ask(method, "/raft", headers, body);
-    expect({ status: answered.status, body: answered.body }).toEqual({ status, body: text });
+    const response = await ask(method, "/raft", headers, body);
+    expect({ status: response.status, body: response.body }).toEqual({ status, body: text });
     expect(received).toEqual([]);
-    expect(answered.headers["x-etcd-cluster-id"]).toBe(status === 405 ? undefined : "c1");
-    if (status === 405) expect(answered.headers["allow"]).toBe("POST");
+    expect(response.headers["x-etcd-cluster-id"]).toBe(status === 405 ? undefined : "c1");
+    if (status === 405) expect(response.headers["allow"]).toBe("POST");
     // An operator finds the reason in the log.
     else expect(logger.at("warn").join()).toContain(text.replace(/^{"message":"|"}$|\n/g, ""));
   });
@@ -171,8 +171,8 @@ describe("a dialled stream", () => {
   test.each(refused)("%s %s with %o is refused", async (method, target, headers, status, text) => {
     const { ask, transport, logger } = setup();
     transport.addPeer(2n, ["http://two:2380"]);
-    const answered = await ask(method, target, headers);
-    expect({ status: answered.status, body: answered.body }).toEqual({ status, body: text });
+    const response = await ask(method, target, headers);
+    expect({ status: response.status, body: response.body }).toEqual({ status, body: text });
     expect(transport.activeSince(2n)).toBeUndefined();
     if (status !== 405) expect(logger.at("warn").join()).toContain(text.trim());
   });

@@ -94,8 +94,8 @@ async function transfer(alter: Alter) {
       { clock: env.clock, logger: receiverLog, silenceMsMax: 5000, metricsOf: () => receiverMetrics },
       served,
     );
-    const answered = await served.answered;
-    return { status: answered.status, headers: {}, body: text(answered.body) };
+    const response = await served.response;
+    return { status: response.status, headers: {}, body: text(response.body) };
   };
   const senderLog = new FakeLogger();
   const sender = new SnapshotSender({
@@ -191,14 +191,14 @@ test("an upload that falls silent is refused in time, and leaves nothing behind"
   };
   receiveSnapshot(receiver, { clock, logger, silenceMsMax: 5000, metricsOf: () => metrics }, request);
   let status: number | undefined;
-  void request.answered.then((answered) => {
-    status = answered.status;
+  void request.response.then((response) => {
+    status = response.status;
   });
   while (metrics.receivedBytes < 1000) await settle();
   await clock.advance(4999);
   expect({ status, signs: request.signs }).toEqual({ status: undefined, signs: 3 });
   await clock.advance(1);
-  expect((await request.answered).body).toContain("nothing moved for 5000 ms");
+  expect((await request.response).body).toContain("nothing moved for 5000 ms");
   expect(logger.at("warn")).toEqual([expect.stringContaining("nothing moved for 5000 ms")]);
   expect(metrics.snapshotReceived).toMatchObject({ failures: 1, inflight: 0 });
   expect(await env.disk.list("member")).toEqual(before);

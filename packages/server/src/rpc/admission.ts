@@ -78,9 +78,9 @@ export class Admission {
         handle: (call, request) => {
           const context = this.#contextOf(call, rule);
           if (rule === undefined || rule.access === "anybody" || context.identify()) {
-            this.#answer(context, handler, rule, request);
+            this.#handle(context, handler, rule, request);
           } else {
-            this.#answerOnceKnown(context, handler, rule, new Uint8Array(request));
+            this.#handleOnceIdentified(context, handler, rule, new Uint8Array(request));
           }
         },
       };
@@ -105,11 +105,11 @@ export class Admission {
   }
 
   /** Apart, so that the calls of known requesters make no closure. */
-  #answerOnceKnown(context: Context, handler: RequestHandler, rule: Rule | undefined, kept: Uint8Array): void {
-    this.#member.authentication.learn(context.call, () => this.#answer(context, handler, rule, kept));
+  #handleOnceIdentified(context: Context, handler: RequestHandler, rule: Rule | undefined, kept: Uint8Array): void {
+    this.#member.authentication.learn(context.call, () => this.#handle(context, handler, rule, kept));
   }
 
-  #answer(context: Context, handler: RequestHandler, rule: Rule | undefined, request: Uint8Array): void {
+  #handle(context: Context, handler: RequestHandler, rule: Rule | undefined, request: Uint8Array): void {
     try {
       const refusal = this.#refusal(context, rule, request);
       if (refusal === undefined) handler.handle(context, request);

@@ -33,21 +33,21 @@ export function authServices(member: AuthMember): Handlers {
     proposing(member, auth.roleGrantPermission, InternalField.authRoleGrantPermission),
     proposing(member, auth.roleRevokePermission, InternalField.authRoleRevokePermission),
     unary(auth.authenticate, (context, { name, password }, respond) => {
-      answerWith(context, member.authentication.login(name, password, context), ({ token, revision }) => {
+      respondWith(context, member.authentication.login(name, password, context), ({ token, revision }) => {
         respond({ header: member.headers.fields(revision), token });
       });
     }),
     unary(auth.userAdd, (context, request, _respond, bytes) => {
       const field = InternalField.authUserAdd;
       if (request.options?.noPassword) return propose(member, context, field, bytes);
-      answerWith(context, member.authentication.hashPassword(request.name, request.password), (hashed) => {
+      respondWith(context, member.authentication.hashPassword(request.name, request.password), (hashed) => {
         propose(member, context, field, messageBytes(auth.userAdd.request, { ...request, ...hashed }));
       });
     }),
     unary(auth.userChangePassword, (context, request, _respond, bytes) => {
       const field = InternalField.authUserChangePassword;
       if (request.password === "") return propose(member, context, field, bytes);
-      answerWith(context, member.authentication.hashPassword(request.name, request.password), (hashed) => {
+      respondWith(context, member.authentication.hashPassword(request.name, request.password), (hashed) => {
         propose(member, context, field, messageBytes(auth.userChangePassword.request, { ...request, ...hashed }));
       });
     }),
@@ -74,15 +74,15 @@ function propose(member: AuthMember, context: Context, field: InternalField, byt
 }
 
 /** Goes on with what is found out off the loop, unless that is a refusal. */
-function answerWith<Found extends object>(
+function respondWith<Found extends object>(
   context: Context,
   finding: Promise<Found | Refused>,
-  answer: (found: Found) => void,
+  onFound: (found: Found) => void,
 ): void {
   finding
     .then((found) => {
       if (isRefused(found)) context.refuse(found.refusal);
-      else answer(found);
+      else onFound(found);
     })
     .catch((error: unknown) => context.failed(error));
 }

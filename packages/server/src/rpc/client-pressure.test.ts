@@ -54,7 +54,7 @@ test("answers that a client leaves unread are told at a scrape", () => {
   const clock = { now: () => 0 } as Clock;
   const pressure = new ClientPressure({ clock, logger: new LogLines() }, metrics, 1 << 30);
   const call = Object.assign(new FakeCall(), { unsentBytes: 1000, connectionUnsentBytes: 1000 });
-  pressure.answers.admits(call);
+  pressure.responseGate.admits(call);
   pressure.refreshMetrics();
-  expect(metrics.answerBytesHeld).toBe(pressure.answers.heldBytes);
+  expect(metrics.answerBytesHeld).toBe(pressure.responseGate.heldBytes);
 });

@@ -68,7 +68,7 @@ export function createPressureMetrics(): PressureMetrics {
 
 export class ClientPressure implements PlacesObserver, ResponseBudget {
   /** Counts the responses that are held for clients. */
-  readonly answers: ResponseGate;
+  readonly responseGate: ResponseGate;
   readonly #env: Pick<Env, "clock" | "logger">;
   readonly #metrics: PressureMetrics;
   /** By message: when it was logged last, and how often it would have been since. */
@@ -85,7 +85,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
       defer: (callback) => queue.defer(callback),
     };
-    this.answers = new ResponseGate(gateClock, responseBudget(memoryBytes), this.onError);
+    this.responseGate = new ResponseGate(gateClock, responseBudget(memoryBytes), this.onError);
     // A series that begins at 1 shows no increase.
     for (const limit of Object.keys(limitMessages)) metrics.clientLimitsReached.with(limit);
   }
@@ -97,7 +97,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
   }
 
   hasRoomFor(call: ServerCall): boolean {
-    return this.answers.admits(call);
+    return this.responseGate.admits(call);
   }
 
   waitForRoom(
@@ -105,12 +105,12 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
     keptBytes: number,
     { goOn, refuse }: Parameters<ResponseBudget["waitForRoom"]>[2],
   ): void {
-    this.answers.wait(call, keptBytes, {
+    this.responseGate.wait(call, keptBytes, {
       read: goOn,
       refuse: () => {
         this.#reached("response-budget", {
           "remote-addr": call.peer.address,
-          "held-bytes": this.answers.heldBytes,
+          "held-bytes": this.responseGate.heldBytes,
         });
         refuse();
       },
@@ -135,7 +135,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
 
   /** For a scrape. */
   refreshMetrics(): void {
-    this.#metrics.answerBytesHeld = this.answers.heldBytes;
+    this.#metrics.answerBytesHeld = this.responseGate.heldBytes;
   }
 
   /** An exception that ended a call or a connection, and nothing else. */

@@ -50,9 +50,9 @@ export function clusterServices(member: ClusterMemberPorts, options: ClusterServ
 
   return new Map([
     unary(cluster.memberList, (context, request, respond) => {
-      const answer = (): void => respond({ header: member.headerFields(0), members: allMembers() });
-      if (request.linearizable) member.requests.confirm(context, answer);
-      else answer();
+      const respondWithList = (): void => respond({ header: member.headerFields(0), members: allMembers() });
+      if (request.linearizable) member.requests.confirm(context, respondWithList);
+      else respondWithList();
     }),
 
     unary(cluster.memberAdd, (context, request, respond) => {

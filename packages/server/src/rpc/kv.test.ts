@@ -56,7 +56,7 @@ test("a put is proposed as it came, and answered with its revision", () => {
   const call = ask(kv.put, request);
   expect(proposed).toMatchObject([{ field: 4, request }]);
   proposed[0]?.done({ kind: "put", revision: 5, prevKv: undefined });
-  expect(kv.put.response.decode(call.answers[0]!)).toMatchObject({ header: { ...header, revision: 5 } });
+  expect(kv.put.response.decode(call.responses[0]!)).toMatchObject({ header: { ...header, revision: 5 } });
 });
 
 test("what Go's encoder would not have written is encoded again: Go members must be able to read the log", () => {
@@ -100,7 +100,7 @@ test("a physical compaction is answered once its work is done and in the databas
   expect(call.ended).toBe(false);
   for (const flushed of flushes) flushed();
   await Promise.resolve();
-  expect(kv.compact.response.decode(call.answers[0]!)).toMatchObject({ header: { ...header, revision: 9 } });
+  expect(kv.compact.response.decode(call.responses[0]!)).toMatchObject({ header: { ...header, revision: 9 } });
 });
 
 test("a transaction's answer that no message can hold is refused, whatever carries the call", () => {

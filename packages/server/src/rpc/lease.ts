@@ -3,7 +3,7 @@
 import { bytesFromLatin1, InternalField, lease, messageBytes } from "@etcd-ts/api";
 import type { StreamReceiver } from "@etcd-ts/grpc";
 import { type Budget, costOfLeaseGrant, type Task } from "@etcd-ts/store";
-import type { RenewAnswer } from "../member/leases.js";
+import type { RenewOutcome } from "../member/leases.js";
 import type { Member } from "../member/member.js";
 import { deadlineExceeded } from "../refusal.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
@@ -101,7 +101,7 @@ function keepAlive(member: LeaseMember, context: Context): StreamReceiver {
       const { id } = request;
       const header = member.headerFields(member.mvcc.currentRevision());
       if (++pending >= waitLimits.keepAlivesPerStream) call.pauseReceiving();
-      const answer = (result: RenewAnswer): void => {
+      const onRenewed = (result: RenewOutcome): void => {
         if (pending-- === waitLimits.keepAlivesPerStream) call.resumeReceiving();
         if (call.ended) return;
         if ("refusal" in result && result.refusal !== "leaseNotFound") {
@@ -111,7 +111,7 @@ function keepAlive(member: LeaseMember, context: Context): StreamReceiver {
         if (!sendWith(call, lease.leaseKeepAlive.response, { header, id, ttl })) call.pauseReceiving();
         finish();
       };
-      member.requests.whenKeysAllowed(context, "write", { lease: id }, () => member.leases.renew(id, answer));
+      member.requests.whenKeysAllowed(context, "write", { lease: id }, () => member.leases.renew(id, onRenewed));
     },
     onHalfClose() {
       halfClosed = true;

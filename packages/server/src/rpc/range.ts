@@ -50,7 +50,7 @@ export function range(member: KvMember, context: Context, bytes: Uint8Array): vo
       auth.refuseRange(caller, latin1FromBytes(request.key), latin1FromBytes(request.rangeEnd)),
     start: () => member.mvcc.startRange(request),
   };
-  member.requests.readLong(context, read, (result) => answerRange(member, context, result));
+  member.requests.readLong(context, read, (result) => respondToRange(member, context, result));
 }
 
 /** A get of one key, its record whole. */
@@ -91,12 +91,12 @@ class Get implements ShortRead<RangeResult> {
   }
 
   answer(result: RangeResult): void {
-    answerRange(this.#member, this.#context, result);
+    respondToRange(this.#member, this.#context, result);
   }
 }
 
 /** The result is encoded before this returns. */
-function answerRange(member: KvMember, { call }: Context, result: RangeResult): void {
+function respondToRange(member: KvMember, { call }: Context, result: RangeResult): void {
   const header = member.headers.parts;
   respondResult(call, result, sizeRangeResponse(header, result), (target, offset, splices) => {
     encodeRangeResponse(header, result, target, offset, splices);

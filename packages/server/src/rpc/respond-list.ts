@@ -21,13 +21,13 @@ export interface ListResponse<Init, Item> {
 }
 
 export function respondList<M, Init, Item>(
-  turns: Turns,
+  loop: Turns,
   call: ServerCall,
   codec: MessageCodec<M, Init>,
-  answer: ListResponse<Init, Item>,
+  list: ListResponse<Init, Item>,
 ): void {
-  const encode = unitSlices((budget) => encodeTask(codec, answer, budget));
-  call.onCancel(runSlices(turns, encode, (pieces) => call.respondPieces(pieces)));
+  const encode = unitSlices((budget) => encodeTask(codec, list, budget));
+  call.onCancel(runSlices(loop, encode, (pieces) => call.respondPieces(pieces)));
 }
 
 function* encodeTask<M, Init, Item>(

@@ -48,7 +48,7 @@ export function checkGrants(timelines: readonly Timeline[], grants: readonly Gra
   const wrong = grants.find(({ queue, key, revision, applied }) =>
     applied.every((last, i) => !timelines[i]?.slice(revision, last + 1).some((state) => headOf(state, queue) === key)),
   );
-  return wrong && `${wrong.key} was told that it holds ${wrong.queue}, but had never been first`;
+  return wrong && `${wrong.key} was granted ${wrong.queue}, but had never been first`;
 }
 
 /**

@@ -178,7 +178,7 @@ export class Stage {
     return new Cluster(this.world, this.#random.split(`cluster ${this.#applied.length} ${this.world.now}`), options, {
       metrics: () => new MemberMetrics({ extensive: false }),
       violation: this.#violation,
-      turned: (node) => this.#noteApplied(node),
+      iterationEnded: (node) => this.#noteApplied(node),
       log: () => {},
     });
   }

@@ -37,7 +37,7 @@ export class Scenario {
     this.cluster = new Cluster(this.world, random.split("cluster"), options, {
       metrics: () => new MemberMetrics({ extensive: false }),
       violation: (reason) => this.#violations.push(reason),
-      turned: () => {},
+      iterationEnded: () => {},
       log: (_node, _level, message) => void this.logged.add(message),
     });
     this.#caller = new Caller(this.world, random.split("caller"), 0.3);

@@ -201,7 +201,7 @@ export class AuthTable implements AuthPort {
       case InternalField.authDisable:
         return this.#asAdmin(entry, () => this.#disable());
       case InternalField.authStatus:
-        return answer(auth.authStatus.response, { enabled: this.#isEnabled, authRevision: this.#revision });
+        return encodedResult(auth.authStatus.response, { enabled: this.#isEnabled, authRevision: this.#revision });
       case InternalField.authenticate:
         return this.#authenticate(entry);
       case InternalField.authUserGet:
@@ -209,9 +209,13 @@ export class AuthTable implements AuthPort {
       case InternalField.authRoleGet:
         return this.#getRole(entry);
       case InternalField.authUserList:
-        return this.#asAdmin(entry, () => answer(auth.userList.response, { users: this.#rows.users().map(nameOf) }));
+        return this.#asAdmin(entry, () =>
+          encodedResult(auth.userList.response, { users: this.#rows.users().map(nameOf) }),
+        );
       case InternalField.authRoleList:
-        return this.#asAdmin(entry, () => answer(auth.roleList.response, { roles: this.#rows.roles().map(nameOf) }));
+        return this.#asAdmin(entry, () =>
+          encodedResult(auth.roleList.response, { roles: this.#rows.roles().map(nameOf) }),
+        );
       default:
         throw new Error(`assertion failed: request ${entry.field} is one of authentication`);
     }
@@ -262,7 +266,7 @@ export class AuthTable implements AuthPort {
     // The index is that of the entry before, as in etcd: a mixed cluster depends on the same texts.
     const token = `${simpleToken}.${index - 1}`;
     this.#tokens.assign(token, name);
-    return answer(auth.authenticate.response, { token });
+    return encodedResult(auth.authenticate.response, { token });
   }
 
   #getUser({ bytes, start, end, sender }: AuthEntry): AuthResult {
@@ -270,7 +274,7 @@ export class AuthTable implements AuthPort {
     const reason = this.refuseAdmin(sender);
     if (reason !== undefined && name !== sender.username) return refused(reason);
     const user = this.#rows.user(name);
-    return user === undefined ? refused("userNotFound") : answer(auth.userGet.response, { roles: user.roles });
+    return user === undefined ? refused("userNotFound") : encodedResult(auth.userGet.response, { roles: user.roles });
   }
 
   #getRole({ bytes, start, end, sender }: AuthEntry): AuthResult {
@@ -280,7 +284,7 @@ export class AuthTable implements AuthPort {
     if (reason !== undefined && !holds()) return refused(reason);
     const role = this.#rows.role(name);
     if (role === undefined) return refused("roleNotFound");
-    return answer(auth.roleGet.response, { perm: name === root ? everything : role.keyPermission });
+    return encodedResult(auth.roleGet.response, { perm: name === root ? everything : role.keyPermission });
   }
 
   #standingOf({ username, authRevision }: Sender): Standing {
@@ -313,7 +317,7 @@ function refused(reason: Reason): AuthResult {
   return { kind: "refused", reason };
 }
 
-function answer<Init>(codec: Pick<MessageCodec<unknown, Init>, "size" | "encode">, response: Init): AuthResult {
+function encodedResult<Init>(codec: Pick<MessageCodec<unknown, Init>, "size" | "encode">, response: Init): AuthResult {
   return { kind: "done", response: messageBytes(codec, response) };
 }
 

@@ -11,7 +11,7 @@ import type { Pieces } from "../records/pieces.js";
 import { decodeRecord } from "../records/record.js";
 import { checkTxn } from "../txn/check-request.js";
 import type { OpResult } from "../txn/outcome.js";
-import { answer, describe, Model, type ModelOp, type ModelRange, type ModelTxn, type Row } from "./model.js";
+import { describe, describeRange, Model, type ModelOp, type ModelRange, type ModelTxn, type Row } from "./model.js";
 import { RandomRequests } from "./random-requests.js";
 import { bytes, encodeEntry, StoreFixture, text, whole } from "./store-fixture.js";
 
@@ -139,7 +139,7 @@ class Run {
     const actual =
       typeof response === "string"
         ? response
-        : answer(
+        : describeRange(
             response.header?.revision ?? 0,
             response.count,
             response.more,
@@ -310,7 +310,7 @@ function describeOutcome(outcome: Outcome): string {
 function describeResult(result: OpResult): string {
   switch (result.kind) {
     case "range":
-      return answer(result.revision, result.count, result.more, recordsIn(result.kvs));
+      return describeRange(result.revision, result.count, result.more, recordsIn(result.kvs));
     case "put":
       return `put ${result.revision} prev ${result.prevKv === undefined ? "none" : recordsIn(result.prevKv).map(describe).join(";")}`;
     case "deleteRange":

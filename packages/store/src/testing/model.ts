@@ -66,8 +66,8 @@ export interface ModelTxn {
   readonly failure: readonly ModelOp[];
 }
 
-/** An answer as text: comparing texts is comparing answers. */
-export type Answer = string;
+/** A response as text, so that responses are compared as strings. */
+export type ModelResponse = string;
 
 export class Model {
   rows: Row[] = [];
@@ -88,34 +88,34 @@ export class Model {
     return copy;
   }
 
-  range(range: ModelRange): Answer {
+  range(range: ModelRange): ModelResponse {
     return this.#range(range, this.current);
   }
 
-  put(put: ModelPut): Answer {
+  put(put: ModelPut): ModelResponse {
     const refusal = this.#refusePut(put, []);
     if (refusal !== undefined) return refusal;
     return this.#transact(() => this.#put(put));
   }
 
-  delete(request: ModelDelete): Answer {
+  delete(request: ModelDelete): ModelResponse {
     return this.#transact(() => this.#delete(request));
   }
 
-  txn(txn: ModelTxn): Answer {
+  txn(txn: ModelTxn): ModelResponse {
     const path = this.#choose(txn);
     const refusal = this.#refuse(path, []);
     if (refusal !== undefined) return refusal;
     return this.#transact(() => this.#execute(path, true));
   }
 
-  grant(id: bigint): Answer {
+  grant(id: bigint): ModelResponse {
     if (this.leases.has(id)) return "leaseExist";
     this.leases.add(id);
     return "granted";
   }
 
-  revoke(id: bigint): Answer {
+  revoke(id: bigint): ModelResponse {
     if (!this.leases.has(id)) return "leaseNotFound";
     return this.#transact(() => {
       const keys = [...this.attached].filter(([, lease]) => lease === id).map(([key]) => key);
@@ -125,7 +125,7 @@ export class Model {
     });
   }
 
-  compact(revision: number): Answer {
+  compact(revision: number): ModelResponse {
     if (revision <= this.compacted) return "compacted";
     if (revision > this.current) return "futureRev";
     this.compacted = revision;
@@ -177,13 +177,13 @@ export class Model {
     return [key, end === "\0" ? undefined : end];
   }
 
-  #range(range: ModelRange, current: number): Answer {
+  #range(range: ModelRange, current: number): ModelResponse {
     if (range.revision > current) return "futureRev";
     const at = range.revision <= 0 ? current : range.revision;
     if (at < this.compacted) return "compacted";
     const [lo, hi] = this.#interval(range.key, range.end);
     const live = this.#live(lo, hi, at);
-    if (range.countOnly) return answer(current, live.length, false, []);
+    if (range.countOnly) return describeRange(current, live.length, false, []);
     const filtered = [range.minMod, range.maxMod, range.minCreate, range.maxCreate].some((bound) => bound !== 0);
     const isDefault = range.order === 0 || (range.target === 0 && range.order === 1);
     let rows = isDefault && !filtered && range.limit > 0 ? live.slice(0, range.limit + 1) : live;
@@ -198,7 +198,7 @@ export class Model {
       if (!range.keysOnly) return row;
       return { ...row, value: "" };
     });
-    return answer(current, live.length, more, shown);
+    return describeRange(current, live.length, more, shown);
   }
 
   /** The revision that reads inside the running transaction see. */
@@ -206,7 +206,7 @@ export class Model {
     return this.current + (this.#changes > 0 ? 1 : 0);
   }
 
-  #transact(run: () => Answer): Answer {
+  #transact(run: () => ModelResponse): ModelResponse {
     this.#changes = 0;
     const result = run();
     this.current = this.#visible;
@@ -225,7 +225,7 @@ export class Model {
     return row === undefined || row.tombstone || gone ? "keyNotFound" : undefined;
   }
 
-  #put(put: ModelPut): Answer {
+  #put(put: ModelPut): ModelResponse {
     const main = this.current + 1;
     const found = this.#at(put.key, main);
     const previous = found?.tombstone === false ? found : undefined;
@@ -239,7 +239,7 @@ export class Model {
     return `put ${main} prev ${put.prevKv && previous !== undefined ? describe(previous) : "none"}`;
   }
 
-  #delete(request: ModelDelete): Answer {
+  #delete(request: ModelDelete): ModelResponse {
     const [lo, hi] = this.#interval(request.key, request.end);
     const live = this.#live(lo, hi, this.#visible);
     for (const row of live) this.#deleteKey(row.key);
@@ -287,14 +287,14 @@ export class Model {
     return undefined;
   }
 
-  #execute(path: Path, outer: boolean): Answer {
-    const answers = path.ops.map((op) => {
+  #execute(path: Path, outer: boolean): ModelResponse {
+    const responses = path.ops.map((op) => {
       if ("ops" in op) return this.#execute(op, false);
       if (op.kind === "put") return this.#put(op.put);
       if (op.kind === "delete") return this.#delete(op.delete);
       return op.kind === "range" ? this.#range(op.range, this.#visible) : "";
     });
-    return `txn ${outer ? this.#visible : 0} ${path.succeeded} [${answers.join(" | ")}]`;
+    return `txn ${outer ? this.#visible : 0} ${path.succeeded} [${responses.join(" | ")}]`;
   }
 }
 
@@ -307,12 +307,12 @@ export function describe(row: Pick<Row, "key" | "created" | "main" | "version" |
   return `${JSON.stringify(row.key)} c${row.created} m${row.main} v${row.version} ${JSON.stringify(row.value)} l${row.lease}`;
 }
 
-export function answer(
+export function describeRange(
   revision: number,
   count: number,
   more: boolean,
   rows: readonly Parameters<typeof describe>[0][],
-): Answer {
+): ModelResponse {
   return `range ${revision} count ${count} more ${more} ${rows.map(describe).join(";")}`;
 }
 

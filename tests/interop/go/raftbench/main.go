@@ -102,7 +102,7 @@ func settle(members []*member) {
 	}
 }
 
-// cpuTime is the processor time of all threads so far.
+// cpuTime is the CPU time of all threads so far.
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
 	must(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))

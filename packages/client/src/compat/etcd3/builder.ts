@@ -261,8 +261,8 @@ export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
 
   /** The whole answer, its keys as they are named within the namespace. */
   async exec(): Promise<IRangeResponse> {
-    const answer = await this.kv.range(this.namespace.request(this.request), this.callOptions);
-    return { ...answer, kvs: answer.kvs.map((kv) => ({ ...kv, key: this.namespace.strip(kv.key) })) };
+    const response = await this.kv.range(this.namespace.request(this.request), this.callOptions);
+    return { ...response, kvs: response.kvs.map((kv) => ({ ...kv, key: this.namespace.strip(kv.key) })) };
   }
 
   protected run(): Promise<{ [key: string]: string }> {

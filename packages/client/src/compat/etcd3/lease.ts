@@ -27,7 +27,7 @@ interface LeaseEvents {
   lost: (error: EtcdError) => void;
   /** A renewal was sent. */
   keepaliveFired: () => void;
-  keepaliveSucceeded: (answer: ILeaseKeepAliveResponse) => void;
+  keepaliveSucceeded: (response: ILeaseKeepAliveResponse) => void;
   /** The connection for renewals is lost, and is made again; the lease may still be there. */
   keepaliveFailed: (error: Error) => void;
   /** The connection for renewals is there. */
@@ -98,8 +98,8 @@ export class Lease extends EventEmitter {
   async keepaliveOnce(options: CallOptions = this.#options): Promise<ILeaseKeepAliveResponse> {
     const id = await this.grant();
     const stream = await this.#client.leaseKeepAlive(options);
-    const answer = await firstAnswer(stream, id);
-    if (answer.TTL !== "0") return answer;
+    const response = await firstResponse(stream, id);
+    if (response.TTL !== "0") return response;
     return this.#watched(Promise.reject(new EtcdLeaseInvalidError(id)));
   }
 
@@ -142,8 +142,8 @@ export class Lease extends EventEmitter {
 
   async #follow(renewal: KeepAlive): Promise<void> {
     try {
-      for await (const answer of renewal)
-        emit(this, "keepaliveSucceeded", fromMessage("etcdserverpb.LeaseKeepAliveResponse", answer));
+      for await (const response of renewal)
+        emit(this, "keepaliveSucceeded", fromMessage("etcdserverpb.LeaseKeepAliveResponse", response));
     } catch (error) {
       // With the client closed nobody wants the lease any more.
       if (this.#pool.caller.closing.aborted) return this.release();
@@ -171,10 +171,10 @@ export class Lease extends EventEmitter {
 
 type RenewalStream = IDuplexStream<ILeaseKeepAliveRequest, ILeaseKeepAliveResponse>;
 
-function firstAnswer(stream: RenewalStream, id: string): Promise<ILeaseKeepAliveResponse> {
+function firstResponse(stream: RenewalStream, id: string): Promise<ILeaseKeepAliveResponse> {
   return new Promise((resolve, reject) => {
-    stream.on("data", (answer) => {
-      resolve(answer);
+    stream.on("data", (response) => {
+      resolve(response);
       stream.end();
     });
     stream.on("error", reject);

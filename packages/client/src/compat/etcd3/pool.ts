@@ -59,7 +59,7 @@ export class ConnectionPool implements ICallable {
   readonly #options: IOptions;
   /** Only where the user has brought policies for them. */
   readonly #hosts: readonly Host[];
-  #turn = 0;
+  #nextHost = 0;
   #mock: Partial<ICallable> | undefined;
 
   constructor(options: IOptions) {
@@ -147,8 +147,10 @@ export class ConnectionPool implements ICallable {
     this.#assertOpen(service);
     const method = methodOf(service, name);
     try {
-      const answer = await this.caller.unary(method, toMessage(method.request.typeName, params), rules, { timeoutMs });
-      return fromMessage(method.response.typeName, answer) as T;
+      const response = await this.caller.unary(method, toMessage(method.request.typeName, params), rules, {
+        timeoutMs,
+      });
+      return fromMessage(method.response.typeName, response) as T;
     } catch (error) {
       if (this.caller.closing.aborted) throw new ClientClosedError(service, error);
       throw error instanceof Error ? castGrpcError(error) : error;
@@ -159,7 +161,7 @@ export class ConnectionPool implements ICallable {
   async #throughHosts<T>(call: (endpoint: string) => Promise<T>): Promise<T> {
     let refusal: unknown;
     for (let i = 0; i < this.#hosts.length; i++) {
-      const host = this.#hosts[this.#turn++ % this.#hosts.length] as Host;
+      const host = this.#hosts[this.#nextHost++ % this.#hosts.length] as Host;
       let isThrough = false;
       try {
         return await host.policy.execute(() => {
@@ -206,7 +208,7 @@ function impatient(transport: SocketTransport): Transport {
     return connection.catch((error: unknown) => {
       const isLate = error instanceof ClientError && error.code === Code.deadlineExceeded;
       if (!isLate || timeoutMs <= connectPatienceMs) throw error;
-      if (transport.mayStillAnswer) return connect(timeoutMs - connectPatienceMs, signal);
+      if (transport.mayStillConnect) return connect(timeoutMs - connectPatienceMs, signal);
       const message = error.message.replace("context deadline exceeded", "No connection established");
       throw new ClientError({ code: Code.unavailable, message, unprocessed: true }, error);
     });

@@ -115,7 +115,7 @@ class Attempt implements KeyValueService {
   readonly #kv: KVClient;
   readonly #isolation: Isolation;
   /** By the key as latin1. */
-  readonly #reads: Map<string, { readonly key: Buffer; readonly answer: Promise<IRangeResponse> }> = new Map();
+  readonly #reads: Map<string, { readonly key: Buffer; readonly response: Promise<IRangeResponse> }> = new Map();
   #writes: Write[] = [];
   /** The first read, whose revision is that of all others where they must be of one. */
   #first: Promise<IRangeResponse> | undefined;
@@ -129,12 +129,12 @@ class Attempt implements KeyValueService {
     refuse("read", request, readOptions);
     const { key = Buffer.alloc(0) } = request;
     const write = this.#writes.findLast((one) => covers(one, key));
-    if (write !== undefined && !isTouch(write)) return Promise.resolve(answerOf(write, key));
+    if (write !== undefined && !isTouch(write)) return Promise.resolve(responseOf(write, key));
     if (this.#isolation === Isolation.ReadCommitted) return this.#read(key);
     const name = key.toString("latin1");
-    const answer = this.#reads.get(name)?.answer ?? this.#read(key);
-    this.#reads.set(name, { key, answer });
-    return answer;
+    const response = this.#reads.get(name)?.response ?? this.#read(key);
+    this.#reads.set(name, { key, response });
+    return response;
   }
 
   /** The answer says nothing: the write is yet to be done. */
@@ -159,8 +159,8 @@ class Attempt implements KeyValueService {
   async commit(options: CallOptions | undefined): Promise<boolean> {
     const transaction = new ComparatorBuilder(this.#kv, noPrefix).options(options);
     if (this.#isolation !== Isolation.ReadCommitted) {
-      for (const { key, answer } of this.#reads.values())
-        transaction.and(key, "Mod", "==", (await answer).kvs[0]?.mod_revision ?? 0);
+      for (const { key, response } of this.#reads.values())
+        transaction.and(key, "Mod", "==", (await response).kvs[0]?.mod_revision ?? 0);
     }
     // Who has read nothing cannot conflict.
     if (this.#isolation === Isolation.SerializableSnapshot && this.#first !== undefined) {
@@ -209,8 +209,8 @@ function isTouch({ op }: Write): boolean {
   return op.request_put?.ignore_value === true;
 }
 
-/** As much of an answer as there is to a write that has not been done. */
-function answerOf({ value }: Write, key: Buffer): IRangeResponse {
+/** The response to a read of a key whose write is still buffered. */
+function responseOf({ value }: Write, key: Buffer): IRangeResponse {
   const kvs = value === undefined ? [] : [{ key, value }];
   return { kvs, more: false, count: String(kvs.length) } as unknown as IRangeResponse;
 }

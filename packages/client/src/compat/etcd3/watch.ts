@@ -174,7 +174,7 @@ export class Watcher extends EventEmitter {
 
   async #follow(): Promise<void> {
     try {
-      for await (const response of this.#loop) this.#tell(this.#response(response, {}));
+      for await (const response of this.#loop) this.#dispatch(this.#response(response, {}));
       emit(this, "end");
     } catch (error) {
       if (error instanceof ClientClosedError) return emit(this, "end");
@@ -185,7 +185,7 @@ export class Watcher extends EventEmitter {
     }
   }
 
-  #tell(response: IWatchResponse): void {
+  #dispatch(response: IWatchResponse): void {
     this.#sawUpTo();
     for (const { type, kv, prev_kv: previous } of response.events) emit(this, type.toLowerCase(), kv, previous);
     emit(this, "data", response);

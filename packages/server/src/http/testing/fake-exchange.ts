@@ -16,7 +16,7 @@ export class FakeExchange implements HttpExchange {
   readonly peer: PeerInfo;
   ended = false;
   status = 0;
-  answerHeaders: HttpHeaders = {};
+  responseHeaders: HttpHeaders = {};
   body = "";
   /** The body as it was passed to `send`. */
   readonly chunks: string[] = [];
@@ -61,7 +61,7 @@ export class FakeExchange implements HttpExchange {
 
   open(status: number, headers: HttpHeaders): void {
     this.status = status;
-    this.answerHeaders = headers;
+    this.responseHeaders = headers;
   }
 
   send(bytes: Uint8Array): boolean {

@@ -29,8 +29,8 @@ export function countCalls(
     }
     const observer = new CallCounts(metrics, counts, now);
     const listening = listeners.filter((listener) => listener.hears(method));
-    const told = listening.length === 0 ? observer : new CallListeners(observer, method, listening);
-    counted.set(path, { ...handler, observer: told });
+    const combined = listening.length === 0 ? observer : new CallListeners(observer, method, listening);
+    counted.set(path, { ...handler, observer: combined });
   }
   return counted;
 }

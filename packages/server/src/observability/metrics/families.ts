@@ -224,8 +224,8 @@ export const families: readonly Family[] = [
   ),
 
   // Health.
-  counter("etcd_server_health_success", "Answers of /health that were good.", (m) => m.healthSuccesses),
-  counter("etcd_server_health_failures", "Answers of /health that were bad.", (m) => m.healthFailures),
+  counter("etcd_server_health_success", "Successful /health checks.", (m) => m.healthSuccesses),
+  counter("etcd_server_health_failures", "Failed /health checks.", (m) => m.healthFailures),
   gauges("etcd_server_healthcheck", ["name", "type"], "Whether a check's last run was good.", (m) => m.healthCheck),
   counters("etcd_server_healthchecks_total", ["name", "status", "type"], "Runs of a check.", (m) => m.healthChecks),
   gauges("etcd_debugging_server_alarms", ["alarm_type", "server_id"], "Whether an alarm is on.", (m) => m.alarms),
@@ -359,7 +359,7 @@ export const families: readonly Family[] = [
     "Unix time when the prefixes were measured last, 0 without --metrics-largest-prefixes.",
     (m) => m.prefixes.measuredSeconds,
   ),
-  gauge("etcd_ts_client_answer_bytes", "Answers that clients have not taken yet.", (m) => m.answerBytesHeld),
+  gauge("etcd_ts_client_answer_bytes", "Bytes of responses that clients have not read yet.", (m) => m.answerBytesHeld),
 
   counter(
     "etcd_ts_audit_lines_dropped_total",

@@ -15,7 +15,7 @@ import type {
 
 export interface AskedPost {
   readonly request: PostRequest;
-  answer(status: number, body?: Uint8Array): void;
+  respond(status: number, body?: Uint8Array): void;
   fail(error: Error): void;
 }
 
@@ -72,7 +72,7 @@ export class FakeNetwork implements Network {
     return new Promise((resolve, reject) => {
       this.posts.push({
         request,
-        answer: (status, body = new Uint8Array(0)) => resolve({ status, headers: {}, body }),
+        respond: (status, body = new Uint8Array(0)) => resolve({ status, headers: {}, body }),
         fail: reject,
       });
     });
@@ -122,7 +122,7 @@ export class FakeBody implements ServedBody {
   }
 }
 
-export interface Answered {
+export interface RecordedResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
@@ -136,12 +136,12 @@ export class FakeRequest implements ServedRequest {
   readonly target: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly remoteAddress = "192.0.2.1";
-  readonly answered: Promise<Answered>;
+  readonly response: Promise<RecordedResponse>;
   /** Signs of life that were shown. */
   signs = 0;
   readonly #body: Uint8Array | Error;
   readonly #trailers: Readonly<Record<string, string>>;
-  #resolve: (answered: Answered) => void = () => undefined;
+  #resolve: (response: RecordedResponse) => void = () => undefined;
 
   constructor(
     method: string,
@@ -155,7 +155,7 @@ export class FakeRequest implements ServedRequest {
     this.headers = headers;
     this.#body = body;
     this.#trailers = trailers;
-    this.answered = new Promise((resolve) => {
+    this.response = new Promise((resolve) => {
       this.#resolve = resolve;
     });
   }

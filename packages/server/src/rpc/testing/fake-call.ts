@@ -13,7 +13,7 @@ export class FakeCall implements ServerCall {
   readonly timeoutMs: undefined = undefined;
   readonly arrivedMs: number = 0;
   readonly unsentBytes: number = 0;
-  readonly answers: Uint8Array[] = [];
+  readonly responses: Uint8Array[] = [];
   status: Status | undefined;
   #cancelled: (status: Status) => void = () => {};
 
@@ -37,7 +37,7 @@ export class FakeCall implements ServerCall {
   }
 
   sendPieces(pieces: readonly Uint8Array[]): boolean {
-    if (!this.ended) this.answers.push(concatBytes(pieces));
+    if (!this.ended) this.responses.push(concatBytes(pieces));
     return true;
   }
 

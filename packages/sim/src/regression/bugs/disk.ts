@@ -14,7 +14,7 @@ export const diskBugs: readonly Bug[] = [
   },
   {
     name: "write-finished-early",
-    history: "etcd 14370: the answers of a write leave when it begins instead of when it is synced",
+    history: "etcd 14370: the responses to a write are sent when it begins instead of when it is synced",
     file: "server/src/consensus/raft-loop.ts",
     find: "this.#write(work).then(",
     replace: "this.#finishWrite(work); this.#write(work).then(",

@@ -44,7 +44,7 @@ export const leasesBugs: readonly Bug[] = [
   },
   {
     name: "stale-leader-renews",
-    history: "etcd 15247: a stalled leader that was replaced answers keepalives of leases that are gone",
+    history: "etcd 15247: a stalled leader that was replaced accepts keepalives of leases that are gone",
     file: "server/src/member/wiring.ts",
     find: "confirmLeadership: (done) => leadership.confirm(done),",
     replace: "confirmLeadership: (done) => done(leadership.isLeader),",

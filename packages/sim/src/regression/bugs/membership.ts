@@ -44,7 +44,7 @@ export const membershipBugs: readonly Bug[] = [
     },
   },
   {
-    name: "joins-by-first-answer",
+    name: "joins-by-first-response",
     history:
       "our own, etcd's as well: a joining member goes by the first member table it gets, of a learner that is behind",
     file: "server/src/bootstrap/join.ts",

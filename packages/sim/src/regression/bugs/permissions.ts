@@ -51,7 +51,7 @@ export const permissionsBugs: readonly Bug[] = [
   },
   {
     name: "watch-outlives-permission",
-    history: "etcd 3.7 goes on telling who watches, though he may not read the keys any more",
+    history: "etcd 3.7 goes on sending events to a watcher that may not read the keys any more",
     file: "server/src/rpc/watch.ts",
     find: "if (permissions === member.auth.permissions) return;",
     replace: "return;",

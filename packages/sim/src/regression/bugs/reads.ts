@@ -6,7 +6,7 @@ import { small } from "../recorded-runs.js";
 export const readsBugs: readonly Bug[] = [
   {
     name: "read-index-reused",
-    history: "etcd 20418: the answer to an old ReadIndex request confirms readers that came after it",
+    history: "etcd 20418: the response to an old ReadIndex request confirms readers that came after it",
     file: "server/src/consensus/read-index.ts",
     find: "if (!round.ids.has(new DataView(context.buffer, context.byteOffset, 8).getBigUint64(0))) {",
     replace: "if (false) {",
@@ -28,7 +28,7 @@ export const readsBugs: readonly Bug[] = [
   },
   {
     name: "reads-without-quorum",
-    history: "etcd 741: a member that believes to lead answers linearizable reads from its own state",
+    history: "etcd 741: a member that believes to lead serves linearizable reads from its own state",
     file: "server/src/consensus/consensus.ts",
     find: "this.#reads.read(done); this.#loop.poke();",
     replace: "if (this.leadership.isLeader) return done(undefined); this.#reads.read(done); this.#loop.poke();",
@@ -36,7 +36,7 @@ export const readsBugs: readonly Bug[] = [
   },
   {
     name: "reads-before-own-term",
-    history: "etcd PR 14258: a new leader answers ReadIndex before it has committed in its term",
+    history: "etcd PR 14258: a new leader responds to ReadIndex before it has committed in its term",
     file: "raft/src/step-leader.ts",
     find: "if (!raft.committedInOwnTerm()) raft.readsBeforeFirstCommit.push(message); else ",
     replace: "",

@@ -30,7 +30,7 @@ export const watchBugs: readonly Bug[] = [
   },
   {
     name: "compacted-watcher-silent",
-    history: "etcd 17529: a watcher that compaction has passed is not told",
+    history: "etcd 17529: a watcher that compaction has passed is not notified",
     file: "store/src/watch/watch-hub.ts",
     find: "if (watcher.minRevision < compacted) {",
     replace: "if (watcher.minRevision < compacted && ((watcher.minRevision = compacted), false)) {",

@@ -1,6 +1,6 @@
 /**
- * Asks when a component appears and whenever what it asks for changes; drops answers that come too late. While no member
- * can answer, it asks again by itself.
+ * Sends a request when a component mounts and whenever its inputs change, and drops outdated responses. It retries while
+ * no member can respond.
  */
 
 import { useCallback, useEffect, useState } from "preact/hooks";
@@ -8,7 +8,7 @@ import { pause } from "../basics/pause.js";
 import { isTemporary } from "../gateway/failure-cause.js";
 import { retryMs } from "../gateway/watch.js";
 
-export interface Answer<Value> {
+export interface RequestState<Value> {
   /** The last one, also while another is on its way. */
   readonly value: Value | undefined;
   readonly error: unknown;
@@ -17,11 +17,11 @@ export interface Answer<Value> {
 }
 
 /** `inputs` are what `ask` depends on, as for `useEffect`. */
-export function useAnswer<Value>(
+export function useRequest<Value>(
   ask: (signal: AbortSignal) => Promise<Value>,
   inputs: readonly unknown[],
-): Answer<Value> {
-  const [state, setState] = useState<Omit<Answer<Value>, "again">>({
+): RequestState<Value> {
+  const [state, setState] = useState<Omit<RequestState<Value>, "again">>({
     value: undefined,
     error: undefined,
     isWaiting: true,
