@@ -1,7 +1,7 @@
 /**
  * The next segment, made ahead of need and no faster than that, so that its zeros do not hold up the syncs of the log:
- * `0.tmp` and `1.tmp` in turn, zeroed and synced. A zero length field is the end of
- * the log, so a leftover of an earlier run is never reused but removed.
+ * `0.tmp` and `1.tmp` alternately, zeroed and synced. A zero length field is the end of the log, so a leftover of an
+ * earlier run is never reused but removed.
  */
 
 import type { Disk, DiskFile } from "../../env.js";
@@ -12,6 +12,8 @@ const zeroPieceBytes = 1 << 20;
 export interface PreallocatedSegment {
   readonly path: string;
   readonly file: DiskFile;
+  /** Its length; all of it is zeros. */
+  readonly filled: number;
 }
 
 export class SegmentPreallocator {
@@ -21,6 +23,8 @@ export class SegmentPreallocator {
   #made = 0;
   #next: Promise<PreallocatedSegment> | undefined;
   #closed = false;
+  /** The one being made is needed now, with the zeros that it has. */
+  #isCutShort = false;
   /** How much of the one being made may be written by now. */
   #dueBytes = 0;
   #whenDue: (() => void) | undefined;
@@ -44,35 +48,41 @@ export class SegmentPreallocator {
     this.#next.catch(() => undefined);
   }
 
-  /** The next one, which then belongs to the caller. */
-  async take(): Promise<PreallocatedSegment> {
+  /** The next one, which then belongs to the caller. Unless it has to be filled, it gets no further zeros. */
+  async take({ mustBeFilled }: { readonly mustBeFilled: boolean }): Promise<PreallocatedSegment> {
+    this.#isCutShort = !mustBeFilled;
     this.prepare(this.#sizeBytes);
-    const next = this.#next ?? this.#make();
-    const spare = await next;
+    const segment = await (this.#next ?? this.#make());
     this.#next = undefined;
-    return spare;
+    this.#isCutShort = false;
+    return segment;
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     this.#whenDue?.();
-    const spare = await this.#next?.catch(() => undefined);
+    const unused = await this.#next?.catch(() => undefined);
     this.#next = undefined;
-    if (spare === undefined) return;
-    await spare.file.close();
-    await this.#disk.remove(spare.path);
+    if (unused === undefined) return;
+    await unused.file.close();
+    await this.#disk.remove(unused.path);
   }
 
   async #make(): Promise<PreallocatedSegment> {
     const path = joinPath(this.#directory, `${this.#made++ % 2}.tmp`);
     await this.#disk.remove(path);
     const file = await this.#disk.open(path, "write");
-    for (let at = 0; at < this.#sizeBytes && !this.#closed; at += zeroPieceBytes) {
-      while (this.#dueBytes <= at && !this.#closed) await this.#untilDue();
-      await file.zero(at, Math.min(zeroPieceBytes, this.#sizeBytes - at));
+    let filled = 0;
+    while (filled < this.#sizeBytes && !this.#closed && !this.#isCutShort) {
+      if (this.#dueBytes <= filled) await this.#untilDue();
+      else {
+        const length = Math.min(zeroPieceBytes, this.#sizeBytes - filled);
+        await file.zero(filled, length);
+        filled += length;
+      }
     }
     await file.syncData();
-    return { path, file };
+    return { path, file, filled };
   }
 
   #untilDue(): Promise<void> {

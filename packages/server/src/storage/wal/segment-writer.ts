@@ -2,7 +2,8 @@
  * The segment that is being written. Its blocks are filled with zeros ahead of the log, off the loop and a piece at a
  * time, because a sync that must also record new blocks or a new length takes nearly twice as long; a write waits for
  * the piece being filled only if it would run into it. No more is filled than will be written soon: a sync of the log
- * must also wait for the zeros that are on their way to the disk.
+ * must also wait for the zeros that are on their way to the disk. While batches are large nothing is filled, because their
+ * time goes into the bytes, which zeros would double.
  */
 
 import type { DiskFile, DiskLock, FileState } from "../../env.js";
@@ -15,6 +16,9 @@ const zeroPieceBytes = 1 << 20;
  */
 const aheadBytesMin = 1 << 20;
 const aheadBytesMax = 8 << 20;
+/** Batches count as large from this average size on, in which each new batch has the weight `batchWeight`. */
+const largeBatchBytes = 192 << 10;
+const batchWeight = 1 / 16;
 
 export class SegmentWriter {
   readonly name: SegmentName;
@@ -27,22 +31,30 @@ export class SegmentWriter {
   #filling: Promise<void> | undefined;
   /** Where the zeros are to end; 0 until `startFilling`. */
   #fillTo = 0;
+  #meanBatchBytes: number;
   #failure: unknown;
   #stopped = false;
 
-  /** The file's bytes from `offset` on are zeros or do not exist. */
+  /** The file's bytes from `offset` on are zeros, at least up to `filled`, or do not exist. */
   constructor(options: {
     readonly name: SegmentName;
     readonly file: DiskFile;
     readonly lock: DiskLock;
     readonly offset: number;
+    readonly filled?: number;
+    readonly previous?: SegmentWriter;
   }) {
     this.name = options.name;
     this.#file = options.file;
     this.#lock = options.lock;
     this.#openedAt = options.offset;
     this.#offset = options.offset;
-    this.#filled = options.offset;
+    this.#filled = Math.max(options.offset, options.filled ?? 0);
+    this.#meanBatchBytes = options.previous === undefined ? 0 : options.previous.#meanBatchBytes;
+  }
+
+  get hasLargeBatches(): boolean {
+    return this.#meanBatchBytes >= largeBatchBytes;
   }
 
   /** Where the log ends in this file. */
@@ -99,6 +111,7 @@ export class SegmentWriter {
 
   #advance(size: number): void {
     this.#offset += size;
+    this.#meanBatchBytes += (size - this.#meanBatchBytes) * batchWeight;
     this.#filled = Math.max(this.#filled, this.#offset);
     if (this.#filling === undefined) this.#fillNext();
   }
@@ -110,7 +123,7 @@ export class SegmentWriter {
   #fillNext(): void {
     const aheadBytes = Math.min(Math.max(this.#offset - this.#openedAt, aheadBytesMin), aheadBytesMax);
     const due = Math.min(this.#fillTo, this.#offset + aheadBytes);
-    if (this.#stopped || this.#failure !== undefined || this.#filled >= due) return;
+    if (this.#stopped || this.#failure !== undefined || this.#filled >= due || this.hasLargeBatches) return;
     const length = Math.min(zeroPieceBytes, this.#fillTo - this.#filled);
     const end = this.#filled + length;
     this.#filling = this.#file.zero(this.#filled, length).then(

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import type { Entry, HardState } from "@etcd-ts/raft";
 import { describe, expect, test } from "vitest";
 import type { Disk, DiskFile } from "../../env.js";
@@ -48,6 +48,28 @@ describe("a log", () => {
       const { wal: second, entries } = await Wal.open(env, `${root}/wal`, beginning);
       expect(entries).toEqual([entry(1), entry(2, 2)]);
       await second.close();
+    }));
+
+  test("fills segments with zeros ahead of small batches, but not ahead of large ones", () =>
+    withDirectory(async (root) => {
+      const directory = `${root}/wal`;
+      const env = testEnv();
+      const segmentSizeBytes = 8 << 20;
+      const wal = await Wal.create(env, directory, metadata, { segmentSizeBytes });
+      const sizes = [...Array(12).fill(1 << 20), ...Array(80).fill(10)];
+      const zerosAhead = async () => {
+        const { name } = (await listSegments(env.disk, directory)).at(-1);
+        return statSync(`${directory}/${name}`).size - wal.syncedEnd.offset;
+      };
+      for (const [i, size] of sizes.entries()) {
+        await wal.save(state(i), [entry(i + 1, 1, size)]);
+        if (i === 11) expect([wal.syncedEnd.sequence, await zerosAhead()]).toEqual([1, 0]);
+      }
+      await expect.poll(zerosAhead).toBeGreaterThan(0);
+      await wal.close();
+      const opened = await Wal.open(env, directory, beginning, { segmentSizeBytes });
+      expect(opened.entries.map(({ data }) => data.length)).toEqual(sizes);
+      await opened.wal.close();
     }));
 
   test("cuts segments at their size, and opens at a mark in a later one", () =>

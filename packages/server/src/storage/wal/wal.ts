@@ -5,7 +5,7 @@
  *   alone changed needs no sync and is written with the next thing that does.
  * - Each of these batches begins with a checksum record (tail.ts says why).
  * - A segment that has reached its size is ended before the next save: it is cut behind its last record and synced; the
- *   next one is written and synced under a spare name, then renamed, then the directory is synced. So only the newest
+ *   next one is written and synced under a temporary name, then renamed, then the directory is synced. So only the newest
  *   segment can end in a torn write.
  * - After a failed write or sync the state of the file is unknown: every later call fails with the same error, and the
  *   member must stop. Whoever opens the log again writes its last batch anew before relying on it, since the page cache
@@ -88,7 +88,7 @@ export class Wal {
   readonly #directory: string;
   readonly #segmentSizeBytes: number;
   readonly #framer: Framer;
-  readonly #spares: SegmentPreallocator;
+  readonly #preallocator: SegmentPreallocator;
   readonly #purger: Purger;
   readonly #metadata: Uint8Array;
   /** Older segments whose locks are held, oldest first. */
@@ -126,7 +126,7 @@ export class Wal {
     this.#directory = options.directory;
     this.#segmentSizeBytes = options.segmentSizeBytes;
     this.#framer = new Framer(options.env.digest, options.crc);
-    this.#spares = new SegmentPreallocator(options.env.disk, options.directory, options.segmentSizeBytes);
+    this.#preallocator = new SegmentPreallocator(options.env.disk, options.directory, options.segmentSizeBytes);
     this.#purger = new Purger(options.env.disk, options.directory, options.segmentSizeBytes);
     this.history = new WalHistory({
       disk: options.env.disk,
@@ -394,7 +394,7 @@ export class Wal {
       this.#closed = true;
       // Only the locks keep a purge from the segments that the next start needs.
       await this.#purger.close();
-      await this.#spares.close();
+      await this.#preallocator.close();
       await this.#segment.close();
       await this.#segment.handOverLock().release();
       for (const segment of this.#older.splice(0)) await segment.lock.release();
@@ -510,23 +510,24 @@ export class Wal {
   }
 
   #preallocateSegment(): void {
-    // Three bytes for each of the log's last half: the spare is ready well before the segment is full.
+    // Three bytes for each of the log's last half: the next segment is ready well before this one is full.
     const behindHalf = this.#segment.offset - this.#segmentSizeBytes / 2;
-    if (behindHalf > 0) this.#spares.prepare(behindHalf * 3);
+    if (behindHalf > 0) this.#preallocator.prepare(this.#segment.hasLargeBatches ? 0 : behindHalf * 3);
   }
 
   async #startSegment(name: SegmentName, parts: readonly Uint8Array[]): Promise<void> {
     const previous = this.#segment;
     await previous.finish();
-    const spare = await this.#spares.take();
-    await spare.file.writeAndSync(0, parts);
-    await this.#disk.rename(spare.path, joinPath(this.#directory, name.name));
+    const { path, file, filled } = await this.#preallocator.take({ mustBeFilled: !previous.hasLargeBatches });
+    await file.writeAndSync(0, parts);
+    await this.#disk.rename(path, joinPath(this.#directory, name.name));
     await this.#disk.syncDirectory(this.#directory);
     const lock = await lockSegment(this.#disk, this.#directory, name);
     this.#older.push({ name: previous.name, lock: previous.handOverLock(), sizeBytes: previous.offset });
     await previous.close();
     const offset = parts.reduce((sum, part) => sum + part.length, 0);
-    this.#segment = new SegmentWriter({ name, file: spare.file, lock, offset });
+    this.#segment = new SegmentWriter({ name, file, lock, offset, filled, previous });
+    this.#segment.startFilling(this.#segmentSizeBytes);
   }
 
   #check(): void {
