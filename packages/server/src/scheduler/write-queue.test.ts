@@ -86,6 +86,19 @@ test("large writes keep their throughput although they take much longer than the
   expect(log.bytesOf["greedy"]).toBeGreaterThan(0.7 * 3000 * 1e5);
 });
 
+test("the slow first write of a burst does not count as the latency of an unloaded cluster", () => {
+  const log = new Log(100);
+  for (let burst = 0; burst < 50; burst++) {
+    for (let i = 0; i < 1000; i++) log.write("greedy", 1300);
+    log.advance(200);
+  }
+  log.roundTripMs = 2;
+  log.write("careful", 1300);
+  log.callers("greedy", 2000, 5000);
+  log.careful(1);
+  expect(Math.max(...log.careful(1))).toBeLessThan(12);
+});
+
 test("a flow that writes alone fills the largest window, unless another member's clients write", () => {
   const log = new Log();
   log.callers("greedy", 256, 100_000);

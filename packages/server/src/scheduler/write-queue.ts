@@ -90,7 +90,7 @@ export class WriteQueue {
     else this.#inFlightBytes -= ticket.bytes;
     if (appliedAtMs !== undefined) {
       this.#appliedAtMs = appliedAtMs;
-      if (!ticket.isExpress) this.#window.applied(ticket, appliedAtMs);
+      if (!ticket.isExpress) this.#window.applied(ticket, appliedAtMs, this.#inFlightBytes);
     }
     if (this.#waiting.depth === 0) return;
     this.#waiting.charge(ticket.flow, applyMs);

@@ -32,12 +32,14 @@ export class WriteWindow {
     this.#sharedUntilMs = Math.max(this.#sharedUntilMs, atMs + sharedForMs);
   }
 
-  applied(write: AppliedWrite, nowMs: number): void {
+  /** `behindBytes`: what is still in flight. */
+  applied(write: AppliedWrite, nowMs: number, behindBytes: number): void {
     const { inFlightBytes, proposedMs } = write;
     // One sample per round trip: earlier writes do not show the effect of the last adjustment.
     if (proposedMs < this.#adjustedAtMs) return;
     const latencyMs = Math.max(nowMs - proposedMs, 0.01);
-    const isUnloaded = inFlightBytes <= windowBytesMin;
+    // The first write of a burst finds nothing ahead of it, but shares its batch with all the others.
+    const isUnloaded = Math.max(inFlightBytes, behindBytes) <= windowBytesMin;
     // An election or a stalled disk must not count as typical.
     if (isUnloaded) this.#unloadedMs += (Math.min(latencyMs, 2 * this.#unloadedMs) - this.#unloadedMs) / 8;
     const leastMs = targetMsMin + (largeTargetMsMin - targetMsMin) * Math.min(1, write.bytes / largeBytes);
