@@ -15,6 +15,11 @@ export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsa
 
 /** How long a peer may take to close its side after we have said that it is over. */
 const goodbyeMs = 1000;
+/**
+ * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. After a chunk of this size that
+ * took this long, the socket waits for the next event-loop iteration.
+ */
+const heavyChunk = { bytes: 32 * 1024, ms: 1 } as const;
 
 export class SocketDriver {
   readonly #socket: Socket;
@@ -25,7 +30,7 @@ export class SocketDriver {
   #hasRoom = false;
   #flushScheduled = false;
   #paused = false;
-  /** Reading is suspended for the connection's `readDelayMs`. */
+  /** Reading is suspended for the connection's `readDelayMs`, or after a heavy chunk. */
   #throttled = false;
   #ending = false;
   readonly #onError: OnError | undefined;
@@ -63,22 +68,26 @@ export class SocketDriver {
     this.#receiving = true;
     // A plain view: what handlers are shown must not be a Buffer, whose `slice` would share its bytes.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
+    const beganMs = this.#timers.now();
     try {
-      this.#connection.receive(bytes, this.#timers.now());
+      this.#connection.receive(bytes, beganMs);
     } catch (error) {
       this.#onBroken(error);
     }
     this.#receiving = false;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
+    else if (bytes.length >= heavyChunk.bytes && this.#timers.now() - beganMs >= heavyChunk.ms) this.#throttle(0);
     this.flush();
   }
 
   #throttle(delayMs: number): void {
     this.#throttled = true;
-    setTimeout(() => {
+    const resume = (): void => {
       this.#throttled = false;
       if (!this.#ending) this.#control();
-    }, delayMs).unref();
+    };
+    if (delayMs > 0) setTimeout(resume, delayMs).unref();
+    else setImmediate(resume);
   }
 
   /** Writes what the connection has. */
