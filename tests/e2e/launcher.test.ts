@@ -81,7 +81,7 @@ test("a bundle starts with the code that was kept of it, and without when that i
   }
 });
 
-test("a member runs at the priority and with the V8 flags that it was started with", () => {
+test("the launcher changes neither the priority nor a V8 flag", () => {
   const report = `require("node:os").getPriority() + " " + require("node:v8").cachedDataVersionTag()`;
   file("server/bundle/etcd.cjs", `(function (exports, require) {process.stdout.write(${report})\n})`, 1000);
   const plain = spawnSync(process.execPath, ["-p", report], { encoding: "utf8" }).stdout.trim();

@@ -10,7 +10,9 @@ import type { Etcd } from "./embed/embed.js";
 import type { Env } from "./env.js";
 import type { NodeEnv } from "./platform/env.js";
 import { blockingCalls, pooledCalls } from "./platform/file-calls.js";
+import { setHeapGrowth } from "./platform/heap-growth.js";
 import { defaultHost } from "./platform/host.js";
+import { memoryLimits } from "./platform/memory-limits.js";
 import { serverVersion } from "./version.js";
 
 /** A function of its own, since what is bundled for `require` cannot wait at its top level. */
@@ -117,6 +119,7 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
   env.process.onSignal("SIGINT", () => stop("SIGINT"));
   try {
     const { startMember } = await import("./embed/embed.js");
+    setHeapGrowth(config.memoryLimitBytes || memoryLimits().totalBytes);
     env.disk.calls = blockingCalls;
     const onOpened = (): void => {
       env.disk.calls = pooledCalls;
