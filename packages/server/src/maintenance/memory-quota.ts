@@ -22,7 +22,7 @@ export interface LimitedProcess extends ProcessPort {
 
 export interface MemoryQuotaParts {
   readonly logger: Logger;
-  readonly mvcc: Pick<Mvcc, "compactedShare" | "counts" | "indexBytes">;
+  readonly mvcc: Pick<Mvcc, "compactedShare" | "indexBytes">;
   readonly lessor: Pick<Lessor, "sizeBytes">;
   readonly quota: Pick<Quota, "isOutOfMemory">;
 }
@@ -35,10 +35,6 @@ const stateShare = 0.6;
 const readShare = 0.75;
 /** Leases and their keys live on the heap. */
 const heapShare = 0.4;
-/** What a put adds to the index besides its key, at most. */
-const putBytesMax = 128;
-/** Measuring adds up the whole index, so far from the quota it is done only after so many calls. */
-const updatesPerMeasure = 50;
 
 /** `configuredBytes`: `--memory-limit-bytes`. */
 export function memoryLimitsOf(process: LimitedProcess, configuredBytes = 0): MemoryLimits | undefined {
@@ -55,8 +51,6 @@ export class MemoryQuota {
   readonly #parts: MemoryQuotaParts;
   readonly #limits: MemoryLimits;
   #indexBytes = 0;
-  #growthAtMeasure = 0;
-  #updatesLeft = 0;
   /** The size up to which writes go on above the quota; see `#fits`. */
   #graceBytes: number | undefined;
 
@@ -77,13 +71,8 @@ export class MemoryQuota {
     const { logger, mvcc, lessor, quota } = this.#parts;
     const { totalBytes, heapBytes } = this.#limits;
     const quotaBytes = memoryQuotaBytes(totalBytes);
-    const growth = mvcc.counts.putBytes + mvcc.counts.puts * putBytesMax;
     const leaseBytes = lessor.sizeBytes;
-    if (this.#updatesLeft-- === 0 || this.#indexBytes + growth - this.#growthAtMeasure + leaseBytes >= quotaBytes) {
-      this.#indexBytes = mvcc.indexBytes;
-      this.#growthAtMeasure = growth;
-      this.#updatesLeft = updatesPerMeasure;
-    }
+    this.#indexBytes = mvcc.indexBytes;
     const leaseQuotaBytes = Math.floor(heapBytes * heapShare);
     const isExceeded = !this.#fits(leaseBytes, quotaBytes) || leaseBytes >= leaseQuotaBytes;
     if (isExceeded === quota.isOutOfMemory) return;

@@ -30,6 +30,7 @@ export interface KeyRun {
 export class KeyChunk {
   readonly id: number;
   readonly #rows: SlotRows;
+  readonly #resized: (growthBytes: number) => void;
   #bytes: Uint8Array = emptyBytes;
   #usedBytes = 0;
   /** The part of `#usedBytes` that belonged to removed keys. */
@@ -38,14 +39,16 @@ export class KeyChunk {
   /** Slot and offset of each key. */
   #entries: Uint32Array = noEntries;
   #length = 0;
-  /** Keys whose newest revision is not a tombstone. The index counts changes. */
+  /** Keys whose newest revision is not a tombstone. The set counts changes. */
   live = 0;
   /** No key of the chunk has a newer revision than this main. */
   newestMain = 0;
 
-  constructor(id: number, rows: SlotRows) {
+  /** `resized` is called with each change of `sizeBytes`. */
+  constructor(id: number, rows: SlotRows, resized: (growthBytes: number) => void) {
     this.id = id;
     this.#rows = rows;
+    this.#resized = resized;
   }
 
   /** How many keys there are. */
@@ -177,10 +180,9 @@ export class KeyChunk {
    * returns the key's slot, whose revision is set.
    */
   load(bytes: Uint8Array, prefixLength: number, count: number, addKey: (lo: number, hi: number) => number): void {
-    this.#bytes = bytes;
+    this.#setArrays(bytes, new Uint32Array(count * 2));
     this.#usedBytes = bytes.length;
     this.#prefixLength = prefixLength;
-    this.#entries = new Uint32Array(count * 2);
     this.#length = count;
     let offset = prefixLength;
     for (let at = 0; at < count; at++) {
@@ -191,6 +193,12 @@ export class KeyChunk {
       offset = end;
     }
     assert(offset === bytes.length, "a saved chunk holds only its keys");
+  }
+
+  #setArrays(bytes: Uint8Array, entries: Uint32Array): void {
+    this.#resized(bytes.length + entries.byteLength - this.sizeBytes);
+    this.#bytes = bytes;
+    this.#entries = entries;
   }
 
   #offset(at: number): number {
@@ -235,7 +243,7 @@ export class KeyChunk {
 
   #beginWith(key: string): void {
     const prefixLength = Math.min(key.length, prefixLengthMax);
-    this.#bytes = new Uint8Array(prefixLength);
+    this.#setArrays(new Uint8Array(prefixLength), this.#entries);
     for (let at = 0; at < prefixLength; at++) this.#bytes[at] = key.charCodeAt(at);
     this.#prefixLength = prefixLength;
     this.#usedBytes = prefixLength;
@@ -247,16 +255,16 @@ export class KeyChunk {
     if (needed > this.#bytes.length) {
       const grown = new Uint8Array(needed + Math.max(256, needed >>> 3));
       grown.set(this.#bytes);
-      this.#bytes = grown;
+      this.#setArrays(grown, this.#entries);
     }
     if (this.#length * 2 === this.#entries.length) {
       const grown = new Uint32Array((this.#length + Math.max(32, this.#length >>> 3)) * 2);
       grown.set(this.#entries);
-      this.#entries = grown;
+      this.#setArrays(this.#bytes, grown);
     }
   }
 
-  /** Lays the keys of `runs` out anew, without spare room. They all share `prefixLength` bytes. */
+  /** Lays the keys of `runs` out anew, without free space. They all share `prefixLength` bytes. */
   #pack(runs: readonly KeyRun[], prefixLength: number): void {
     let size = prefixLength;
     let count = 0;
@@ -276,11 +284,10 @@ export class KeyChunk {
     const prefix = first.chunk.key(first.lo, prefixLength);
     const target = new Uint8Array(size);
     for (let at = 0; at < prefixLength; at++) target[at] = prefix.charCodeAt(at);
-    this.#bytes = target;
+    this.#setArrays(target, new Uint32Array(count * 2));
     this.#usedBytes = size;
     this.#removedBytes = 0;
     this.#prefixLength = prefixLength;
-    this.#entries = new Uint32Array(count * 2);
     this.#length = 0;
     this.live = 0;
     this.newestMain = 0;

@@ -88,9 +88,9 @@ export class KeyIndex {
     return this.#keys.size;
   }
 
-  /** How many keys are not deleted; adds up the chunks' counters. */
+  /** How many keys are not deleted. */
   get liveCount(): number {
-    return this.#keys.chunks.reduce((sum, { live }) => sum + live, 0);
+    return this.#keys.liveCount;
   }
 
   /** About as many as the database has rows of keys. */
@@ -103,7 +103,7 @@ export class KeyIndex {
     return Math.min(1, Math.max(0, this.#compactedId - this.#history.firstId) / Math.max(1, this.#keys.size));
   }
 
-  /** The memory in use, without what is allocated for keys that were removed; adds up the chunks. */
+  /** The memory in use, without what is allocated for keys that were removed. */
   get sizeBytes(): number {
     return this.#rows.sizeBytes - this.#rows.freeBytes + this.#keys.sizeBytes + this.#history.sizeBytes;
   }
@@ -315,9 +315,7 @@ export class KeyIndex {
     page[row + columnSub] = sub;
     page[row + columnVersion] = tombstone ? 0 : version + 1;
     if (version === 0) page[row + columnCreated] = main;
-    const chunk = this.#keys.chunkOf(slot);
-    chunk.live += (tombstone ? 0 : 1) - (version === 0 ? 0 : 1);
-    if (chunk.newestMain < main) chunk.newestMain = main;
+    this.#keys.changed(slot, main, (tombstone ? 0 : 1) - (version === 0 ? 0 : 1));
   }
 
   #insert(key: string, main: number, sub: number, created: number, version: number): number {

@@ -26,6 +26,9 @@ export class KeySet implements KeySource {
   readonly #freeChunkIds: number[] = [];
   readonly #table: SlotTable = new SlotTable(this);
   #size = 0;
+  /** Sums over all chunks. Adding up those of 50 million keys would stall the event loop. */
+  #liveCount = 0;
+  #chunkBytes = 0;
   /** The last key that was looked up in vain. It is usually inserted next. */
   #missingKey = "";
   #missingHash = hashOf("");
@@ -39,9 +42,20 @@ export class KeySet implements KeySource {
     return this.#size;
   }
 
-  /** Adds up all chunks. */
+  get liveCount(): number {
+    return this.#liveCount;
+  }
+
   get sizeBytes(): number {
-    return this.#chunks.reduce((sum, chunk) => sum + chunk.sizeBytes + chunkOverheadBytes, this.#table.sizeBytes);
+    return this.#chunkBytes + this.#chunks.length * chunkOverheadBytes + this.#table.sizeBytes;
+  }
+
+  /** The slot's key has a new revision; `liveChange` is −1 if that deleted it and 1 if it brought it back. */
+  changed(slot: number, main: number, liveChange: number): void {
+    const chunk = this.chunkOf(slot);
+    chunk.live += liveChange;
+    this.#liveCount += liveChange;
+    if (chunk.newestMain < main) chunk.newestMain = main;
   }
 
   get chunks(): readonly KeyChunk[] {
@@ -113,6 +127,7 @@ export class KeySet implements KeySource {
     if (keyAt === 0) this.#setBound(chunkAt);
     this.#table.add(key === this.#missingKey ? this.#missingHash : hashOf(key), slot);
     this.#size++;
+    if (this.#rows.get(slot, columnVersion) !== 0) this.#liveCount++;
   }
 
   /** Removes a deleted key. */
@@ -139,13 +154,15 @@ export class KeySet implements KeySource {
   load(bytes: Uint8Array, prefixLength: number, count: number, nextSlot: () => number): void {
     const chunkAt = this.#chunks.length;
     const afterPrefix = continueHash(hashStart, bytes, 0, prefixLength);
-    this.#addChunk(chunkAt).load(bytes, prefixLength, count, (lo, hi) => {
+    const chunk = this.#addChunk(chunkAt);
+    chunk.load(bytes, prefixLength, count, (lo, hi) => {
       const slot = nextSlot();
       this.#table.add(finishHash(continueHash(afterPrefix, bytes, lo, hi)), slot);
       return slot;
     });
     this.#setBound(chunkAt);
     this.#size += count;
+    this.#liveCount += chunk.live;
   }
 
   /** Throws unless the invariants above hold; for tests. */
@@ -170,6 +187,10 @@ export class KeySet implements KeySource {
       keyCount += chunk.length;
     }
     assert(keyCount === this.#size, "every key is in one chunk");
+    const sum = (of: (chunk: KeyChunk) => number): number =>
+      this.#chunks.reduce((total, chunk) => total + of(chunk), 0);
+    assert(sum(({ live }) => live) === this.#liveCount, "the set counts its live keys");
+    assert(sum(({ sizeBytes }) => sizeBytes) === this.#chunkBytes, "the set counts the bytes of its chunks");
   }
 
   /** Splits a full chunk and returns how many keys stayed in it. */
@@ -205,15 +226,20 @@ export class KeySet implements KeySource {
   }
 
   #addChunk(chunkAt: number): KeyChunk {
-    const chunk = new KeyChunk(this.#freeChunkIds.pop() ?? this.#chunkById.length, this.#rows);
+    const chunk = new KeyChunk(this.#freeChunkIds.pop() ?? this.#chunkById.length, this.#rows, this.#resized);
     this.#chunkById[chunk.id] = chunk;
     this.#chunks.splice(chunkAt, 0, chunk);
     this.#bounds.splice(chunkAt, 0, "");
     return chunk;
   }
 
+  readonly #resized = (growthBytes: number): void => {
+    this.#chunkBytes += growthBytes;
+  };
+
   #dropChunk(chunkAt: number): void {
-    const { id } = this.#chunks[chunkAt] as KeyChunk;
+    const { id, sizeBytes } = this.#chunks[chunkAt] as KeyChunk;
+    this.#chunkBytes -= sizeBytes;
     this.#chunks.splice(chunkAt, 1);
     this.#bounds.splice(chunkAt, 1);
     this.#chunkById[id] = undefined;

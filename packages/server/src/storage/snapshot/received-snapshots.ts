@@ -28,7 +28,7 @@ import { type ImportedFacts, importImage, importRowStream } from "./import-image
 import { Reception } from "./reception.js";
 import { BodyReader } from "./row-stream.js";
 
-/** An image may be this long, unless told otherwise. A database of etcd has 8 GiB at most, by its documentation. */
+/** An image may be this long, by default: eight times the largest database that is advised. */
 const defaultImageBytesMax = 2 ** 38;
 const writeBytes = 4 * blockBytes;
 
