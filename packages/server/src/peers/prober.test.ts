@@ -30,7 +30,7 @@ function answer(time: number): Uint8Array {
 test("a peer is asked every four seconds, and the round trip is observed", async () => {
   const { clock, network, logger, metrics, prober, probed } = setup();
   expect(network.posts).toEqual([]);
-  const { request, answer: respond } = await probed();
+  const { request, respond } = await probed();
   expect(request).toMatchObject({ url: "http://two/raft/probing", method: "GET", timeoutMs: probeIntervalMs });
   await clock.advance(20);
   respond(200, answer(clock.wallTime() - 10));
