@@ -97,8 +97,8 @@ export const diskBugs: readonly Bug[] = [
     name: "segment-name-not-synced",
     history: "etcd 6368: a renamed segment whose directory was not synced is gone after a power cut",
     file: "server/src/storage/wal/wal.ts",
-    find: "await this.#disk.rename(spare.path, joinPath(this.#directory, name.name)); await this.#disk.syncDirectory(this.#directory);",
-    replace: "await this.#disk.rename(spare.path, joinPath(this.#directory, name.name));",
+    find: "await this.#disk.rename(path, joinPath(this.#directory, name.name)); await this.#disk.syncDirectory(this.#directory);",
+    replace: "await this.#disk.rename(path, joinPath(this.#directory, name.name));",
     replay: {
       seed: 1,
       overrides: { ...alone, faults: ["power-loss"], segmentSizeBytes: 4096, clients: 8, requestsPerSecond: 20 },
