@@ -19,12 +19,14 @@ const codeNames: Readonly<Record<number, string>> = {
 
 const introduction = `# Errors
 
-This page lists every error that a member returns. \`npm run generate\` generates it from \`packages/api/src/errors.ts\`.
+This page lists the errors that a member returns. \`npm run generate\` generates it from \`packages/api/src/errors.ts\`.
 Codes and messages are those of etcd 3.7, so every etcd client recognizes them. *Reason* is the value of
 \`EtcdError.reason\` in the SDK. *Retry* marks transient errors, after which an idempotent request can be sent again.
 
 Go etcd returns \`memberNotEnoughStarted\` and \`requestTooManyRequests\` with code Unknown, although its own error table
 lists other codes. etcd-ts does the same.
+
+Beyond these, a [quota](../operations/quotas.md) or a [limit](limits.md) refuses a request with RESOURCE_EXHAUSTED and a text of its own.
 
 | Reason | Code | Message | Retry | Name in etcd's Go client |
 |---|---|---|---|---|

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { messageBytes, watch } from "@etcd-ts/api";
-import { EtcdClient, op } from "@etcd-ts/client";
+import { compare, EtcdClient, op } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Member } from "../../harness/member.js";
@@ -29,7 +29,7 @@ const audit = () =>
     .slice(0, -1)
     .map((line) => JSON.parse(line));
 const quota = async (name) => (await root.quota.list()).find((each) => each.name === name);
-const exceeded = (name) => ({ code: 8, message: expect.stringContaining(`quota "${name}" exceeded`) });
+const exceeded = (name) => ({ code: 8, quota: name, outcome: "notDone" });
 const firstOf = (watcher) => watcher[Symbol.asyncIterator]().next();
 
 beforeAll(async () => {
@@ -73,6 +73,21 @@ test("a full prefix refuses growth only, also of concurrent writes, and nobody e
   expect(metrics).toMatch(/^etcd_ts_quota_used\{quota="q",resource="keys"\} [1-9]/m);
 });
 
+test("writes that race for one key need room for one key, and that key cannot outgrow the quota", async () => {
+  await root.quota.set("race", { prefix: "/a/e/", keys: 1, bytes: 1000 });
+  const create = (i) => {
+    return alice.kv.txn({
+      compare: [compare.version("/a/e/leader", "=", 0)],
+      success: [op.put("/a/e/leader", "x".repeat(600 + i))],
+    });
+  };
+  const results = await Promise.all(Array.from({ length: 8 }, (_, i) => create(i)));
+  expect(results.filter(({ succeeded }) => succeeded)).toHaveLength(1);
+  await expect(alice.kv.put("/a/e/second", "")).rejects.toMatchObject(exceeded("race"));
+  await alice.kv.put("/a/e/leader", "x".repeat(900));
+  await expect(alice.kv.put("/a/e/leader", "x".repeat(1100))).rejects.toMatchObject(exceeded("race"));
+});
+
 test("a transaction that is checked in slices meets the same rules, and all its keys are audited", async () => {
   const nested = (prefix) => ({
     success: Array.from({ length: 40 }, (_, i) =>
@@ -110,7 +125,7 @@ test("a user's leases and watchers are limited until some are given up", async (
   const ending = new AbortController();
   firstOf(alice.watch("/a/w", { signal: ending.signal })).catch(() => {});
   await expect.poll(async () => (await quota("u")).watchers, patience).toBe(1);
-  await expect(firstOf(alice.watch("/a/w2"))).rejects.toThrow('quota "u" exceeded');
+  await expect(firstOf(alice.watch("/a/w2"))).rejects.toMatchObject(exceeded("u"));
   ending.abort();
   await expect.poll(async () => (await quota("u")).watchers, patience).toBe(0);
   expect(await root.quota.delete("u")).toBe(true);
@@ -191,7 +206,7 @@ test("the audit log has the verdict on a watch, the branch of a transaction, and
   await alice.kv.put("/a/expiring", "", { lease: id });
   await alice.lease.grant(2);
   const expired = () => audit().filter(({ event }) => event === "lease_expired");
-  await expect.poll(expired, patience).toMatchObject([{ deleted_keys: ["/a/expiring"] }]);
+  await expect.poll(expired, patience).toMatchObject([{ lease_id: String(id), deleted_keys: ["/a/expiring"] }]);
   const watchOf = (key) => audit().find(({ request }) => request?.create_request?.key === key);
   expect(watchOf("/a/w")).toMatchObject({ allowed: true });
   expect(watchOf("/b/x")).toMatchObject({ allowed: false, reason: expect.stringContaining("permission denied") });

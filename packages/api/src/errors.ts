@@ -232,6 +232,11 @@ export function reasonOfMessage(message: string): Reason | undefined {
   return reasonsByMessage.get(message);
 }
 
+/** The rule that the message of a quota's refusal names. */
+export function quotaOfMessage(message: string): string | undefined {
+  return /^etcdserver: quota "([^"]*)" exceeded: /.exec(message)?.[1];
+}
+
 /** What is known of a write that failed: it has surely not been done, or it may have been, or may still be. */
 export type Outcome = "notDone" | "unknown";
 
@@ -252,6 +257,8 @@ export class EtcdError extends Error {
   readonly reason: Reason | undefined;
   /** Whether a write that ended with this may have happened. */
   readonly outcome: Outcome;
+  /** The name of the quota rule or rate limit that refused the request, if one did. */
+  declare readonly quota?: string;
 
   /** `unprocessed`: the server has surely not looked at the request. `outcome` where more is known than this error tells. */
   constructor(
@@ -266,7 +273,9 @@ export class EtcdError extends Error {
     super(status.message, cause === undefined ? undefined : { cause });
     this.code = status.code;
     this.reason = reasonOfMessage(status.message);
-    const isRefused = this.reason !== undefined && !openCodes.has(status.code);
+    const quota = quotaOfMessage(status.message);
+    if (quota !== undefined) this.quota = quota;
+    const isRefused = quota !== undefined || (this.reason !== undefined && !openCodes.has(status.code));
     this.outcome = status.outcome ?? (status.unprocessed === true || isRefused ? "notDone" : "unknown");
   }
 }

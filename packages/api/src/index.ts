@@ -27,6 +27,7 @@ export {
   isEtcdError,
   isRetryable,
   type Outcome,
+  quotaOfMessage,
   type Reason,
   reasonOfMessage,
   reasons,

@@ -1,6 +1,6 @@
 /** What the client throws: `EtcdError` for every failed call, with etcd's code and text. */
 
-import { brand, EtcdError, errorSpecs, reasonOfMessage } from "@etcd-ts/api";
+import { brand, EtcdError, errorSpecs, quotaOfMessage, reasonOfMessage } from "@etcd-ts/api";
 import { markAsCanceled } from "./deprecated.js";
 import type { CancelSignal } from "./transport.js";
 
@@ -9,6 +9,7 @@ export const Code = {
   canceled: 1,
   unknown: 2,
   deadlineExceeded: 4,
+  resourceExhausted: 8,
   internal: 13,
   unavailable: 14,
 } as const;
@@ -69,5 +70,6 @@ export function deadlineError(why = "", cause?: Error): EtcdError {
 export function errorOfText(text: string): EtcdError {
   const message = text.replace(/^rpc error: code = \w+ desc = /, "");
   const reason = reasonOfMessage(message);
-  return new EtcdError({ code: reason === undefined ? Code.unknown : errorSpecs[reason].code, message });
+  const otherCode = quotaOfMessage(message) === undefined ? Code.unknown : Code.resourceExhausted;
+  return new EtcdError({ code: reason === undefined ? otherCode : errorSpecs[reason].code, message });
 }

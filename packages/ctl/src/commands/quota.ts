@@ -64,6 +64,14 @@ async function set({ args, flags, connect, io }: Context): Promise<void> {
   const { client, clientOf, timed } = await connect();
   await client.quota.set(name, rule as QuotaRule, timed).catch(explainUnimplemented);
   io.out(`Quota ${name} set\n`);
+  const user = flags.string("for-user");
+  // Only root may look, and the rule is set either way.
+  const known = user === "" ? undefined : await client.auth.userList(timed).catch(() => undefined);
+  if (known?.users.includes(user) === false) {
+    io.error(
+      `Warning: there is no user ${JSON.stringify(user)}; the rule applies to a client certificate of that name\n`,
+    );
+  }
   const { members } = await client.cluster.memberList(timed);
   const checks = members.map(async ({ name: member, isLearner, clientUrls: [url] }) => {
     if (isLearner || url === undefined) return;
@@ -136,5 +144,8 @@ export function isUnimplemented(error: unknown): boolean {
 
 function explainUnimplemented(error: unknown): never {
   if (!isUnimplemented(error)) throw error;
-  throw new ExitError(ExitCode.error, "this endpoint has no quotas: it is Go etcd, an older release or a proxy");
+  throw new ExitError(
+    ExitCode.error,
+    "this endpoint has no quotas: it is Go etcd, an older release or a proxy; list only members of this release in --endpoints",
+  );
 }

@@ -2,7 +2,7 @@
 
 import { limits as apiLimits } from "@etcd-ts/api";
 import type { ClusterReport } from "@etcd-ts/api/internal";
-import { GrpcServer, type PortService, type ServiceTable, type TlsSource } from "@etcd-ts/grpc";
+import { GrpcServer, type PortService, type ServiceTable, serverLimits, type TlsSource } from "@etcd-ts/grpc";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { AccessOptions } from "../http/access.js";
@@ -12,6 +12,7 @@ import { createGateway } from "../http/gateway.js";
 import { hostRule } from "../http/hosts.js";
 import { scheduled } from "../http/scheduled.js";
 import { withWebSockets } from "../http/websocket.js";
+import { memoryPlan } from "../maintenance/memory-plan.js";
 import type { Member } from "../member/member.js";
 import { memberProbe } from "../member/probe.js";
 import { clusterSurvey } from "../observability/cluster-report/survey.js";
@@ -256,6 +257,8 @@ function clientServer(
   const limits = {
     streamsMax: config.maxConcurrentStreams,
     receiveMessageBytesMax: requestBytesMax,
+    // A client sends its concurrent requests interleaved, so as many may be incomplete as the write queue holds.
+    partialMessageBytesMax: Math.max(serverLimits.partialMessageBytesMax, memoryPlan(memoryLimitOf(config)).queueBytes),
     unsentConnectionBytesMax: connectionBacklogBytesMax(memoryLimitOf(config)),
     keepalive: {
       intervalMs: config.grpcKeepaliveIntervalMs,

@@ -47,6 +47,10 @@ export class LongReads {
     this.#waiting = waiting;
   }
 
+  get isBusy(): boolean {
+    return this.#running.length > 0;
+  }
+
   /**
    * Carries a read to its end; `done` gets undefined, at once, when too many wait, and "corrupt" when the read meets a
    * damaged row. With a `budget`, it does not begin while the responses before it have used that up. Returns a function

@@ -136,6 +136,11 @@ export class Requests {
     );
   }
 
+  /** Whether writes or long reads may be waiting. */
+  get hasBacklog(): boolean {
+    return this.#ports.writes.isLoaded || this.#longReads.isBusy;
+  }
+
   /** When the read that was timed last began, its confirmation behind it. */
   get readBeganMs(): number {
     return this.#ports.times.beganMs;

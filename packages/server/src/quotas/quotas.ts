@@ -29,7 +29,7 @@ export interface QuotaMember {
 const ruleCheckIntervalMs = 10;
 /** Pauses of the background work: while counts are behind, while there are prefix rules, and without them. */
 const pauseMs = { behind: 2, following: 100, idle: 1000 } as const;
-/** Of a request that would be refused, for bringing the counts up to date first. */
+/** What a write may spend on bringing the counts up to date, and as much again before it is refused. */
 const recheckUnits = 1000;
 /** A request that is checked in slices may do that so many times. */
 const catchUpRoundsMax = 500;
@@ -86,9 +86,10 @@ export class Quotas {
   *admitWrite(call: OpenCall, op: RequestOp, budget: Budget): Task<PlainStatus | undefined> {
     const usage = this.#usage;
     const growths = yield* growthTask([op], usage, () => this.#member.mvcc.currentRevision(), budget);
-    // Until the counts include an earlier write, both they and its reservation hold a part of it.
-    const rounds = Number.isFinite(budget.left) && growths.size > 0 ? catchUpRoundsMax : 0;
-    for (let round = 0; round < rounds && !usage.follow(recheckUnits); round++) yield;
+    if (growths.size === 0) return undefined;
+    // The counts must include other members' writes, and all of this member's that they include in part.
+    const rounds = Number.isFinite(budget.left) ? catchUpRoundsMax : 0;
+    for (let round = 0; !usage.follow(recheckUnits) && round < rounds; round++) yield;
     const checks = [...growths].flatMap(([prefix, growth]) =>
       (this.#byPrefix.get(prefix) ?? []).map((quota) => ({ quota, growth })),
     );

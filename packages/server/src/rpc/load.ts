@@ -38,12 +38,12 @@ export function loadServices(
       if (Math.min(durationMs, depth, limit) < 0 || durationMs > durationMsMax || limit > limitMax) {
         return context.refuse(outOfRange);
       }
-      if (meter.measurements.size >= waitLimits.measurements) return context.refuse("requestTooManyRequests");
+      if (meter.measurementCount >= waitLimits.measurements) return context.refuse("requestTooManyRequests");
       const measurement = new Measurement({ depth, limit });
-      meter.measurements.add(measurement);
+      meter.start(measurement);
       const beganMs = clock.now();
       const timer = clock.setTimer(durationMs, () => {
-        meter.measurements.delete(measurement);
+        meter.end(measurement);
         const revision = mvcc.currentRevision();
         const measured = { durationMs: Math.max(1, Math.round(clock.now() - beganMs)), ...measurement.result() };
         const lagging = unitSlices((budget) => quotas.watchStreams.laggingTask(revision, limit, budget));
@@ -53,7 +53,7 @@ export function loadServices(
       });
       context.onCancel(() => {
         timer.cancel();
-        meter.measurements.delete(measurement);
+        meter.end(measurement);
       });
     }),
   ]);

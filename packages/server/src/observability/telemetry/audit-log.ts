@@ -68,7 +68,7 @@ export class AuditLog implements CallListener {
     const head = `{"ts":"${timeText(this.#ports.clock.wallTime())}","event":"lease_expired"`;
     const hexId = BigInt.asUintN(64, id).toString(16).padStart(16, "0");
     this.#ports.lines.write(
-      `${head},"lease":"${hexId}","revision":${revision},"deleted_keys":${JSON.stringify(keys)}}\n`,
+      `${head},"lease":"${hexId}","lease_id":"${id}","revision":${revision},"deleted_keys":${JSON.stringify(keys)}}\n`,
     );
   }
 }

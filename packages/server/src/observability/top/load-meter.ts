@@ -1,4 +1,7 @@
-/** Measures who loads the member. It records only while somebody asks, so requests pay nothing for it otherwise. */
+/**
+ * Measures who loads the member. It records calls only while somebody asks or the member has a backlog, so that
+ * requests pay nothing for it otherwise. Under a backlog, a call may take longer than a whole measurement.
+ */
 
 import { type AnyMethod, bytesFromLatin1, encodeUtf8, keyPrefix, kv, latin1FromBytes, load, watch } from "@etcd-ts/api";
 import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
@@ -13,6 +16,7 @@ import { addTraffic, type Counts, HeavyHitters, noTraffic } from "./heavy-hitter
 export interface LoadMeterPorts {
   readonly clock: Clock;
   readonly authentication: Pick<Authentication, "callerOf">;
+  readonly requests: { readonly hasBacklog: boolean };
 }
 
 interface Source {
@@ -23,6 +27,8 @@ interface Source {
 }
 
 const keyBytesMax = 256;
+/** The methods that wait for the member. A lock waits for its holder, which is no load. */
+const queuedPaths: ReadonlySet<string> = new Set([kv.range, kv.put, kv.deleteRange, kv.txn].map(({ path }) => path));
 
 export class Measurement {
   readonly #depth: number;
@@ -63,13 +69,35 @@ export class Measurement {
   }
 }
 
+/** What a meter shares with its calls. */
+interface Underway {
+  readonly measurements: Set<Measurement>;
+  /** The recorded unary calls of the KV service. */
+  readonly calls: Set<MeteredCall>;
+}
+
 export class LoadMeter implements CallListener {
-  /** Those under way. */
-  readonly measurements: Set<Measurement> = new Set();
+  readonly #underway: Underway = { measurements: new Set(), calls: new Set() };
   readonly #ports: LoadMeterPorts;
 
   constructor(ports: LoadMeterPorts) {
     this.#ports = ports;
+  }
+
+  get measurementCount(): number {
+    return this.#underway.measurements.size;
+  }
+
+  /** Calls that are waiting count as if they arrived now. */
+  start(measurement: Measurement): void {
+    this.#underway.measurements.add(measurement);
+    for (const call of this.#underway.calls) call.addRequestTo(measurement);
+  }
+
+  /** Calls that are still waiting count with their latency so far. */
+  end(measurement: Measurement): void {
+    this.#underway.measurements.delete(measurement);
+    for (const call of this.#underway.calls) call.addLatencyTo(measurement);
   }
 
   hears({ path }: AnyMethod): boolean {
@@ -78,21 +106,24 @@ export class LoadMeter implements CallListener {
 
   /** A stream may live to see a measurement that begins later. */
   begin(call: ServerCall, method: AnyMethod): CallRecord | undefined {
-    if (this.measurements.size === 0 && !method.serverStreaming) return undefined;
-    return new MeteredCall(this.#ports, this.measurements, call, method);
+    if (this.measurementCount === 0 && !method.serverStreaming && !this.#ports.requests.hasBacklog) return undefined;
+    return new MeteredCall(this.#ports, this.#underway, call, method);
   }
 }
 
 class MeteredCall implements CallRecord {
   readonly #ports: LoadMeterPorts;
   readonly #measurements: ReadonlySet<Measurement>;
+  readonly #openCalls: Set<MeteredCall>;
   readonly #call: ServerCall;
   readonly #method: AnyMethod;
   #key: string | undefined;
+  #requestBytes = 0;
 
-  constructor(ports: LoadMeterPorts, measurements: ReadonlySet<Measurement>, call: ServerCall, method: AnyMethod) {
+  constructor(ports: LoadMeterPorts, { measurements, calls }: Underway, call: ServerCall, method: AnyMethod) {
     this.#ports = ports;
     this.#measurements = measurements;
+    this.#openCalls = calls;
     this.#call = call;
     this.#method = method;
   }
@@ -100,6 +131,8 @@ class MeteredCall implements CallRecord {
   /** A watch stream's events count towards the key of its first watcher. */
   received(message: Uint8Array): void {
     this.#key ??= firstKey(this.#method.path, message);
+    this.#requestBytes = message.length;
+    if (queuedPaths.has(this.#method.path)) this.#openCalls.add(this);
     this.#add(1, message.length, 0, 0);
   }
 
@@ -108,10 +141,19 @@ class MeteredCall implements CallRecord {
   }
 
   ended(code: StatusCode): void {
+    this.#openCalls.delete(this);
     if (this.#measurements.size === 0 || this.#method.serverStreaming) return;
     if (code !== 0) this.#add(0, 0, 0, 1);
+    for (const measurement of this.#measurements) this.addLatencyTo(measurement);
+  }
+
+  addRequestTo(measurement: Measurement): void {
+    measurement.add(this.#source, { requests: 1, receivedBytes: this.#requestBytes, sentBytes: 0, errors: 0 });
+  }
+
+  addLatencyTo(measurement: Measurement): void {
     const microseconds = Math.round((this.#ports.clock.now() - this.#call.arrivedMs) * 1000);
-    for (const measurement of this.#measurements) measurement.addLatency(this.#method.path, this.#source, microseconds);
+    measurement.addLatency(this.#method.path, this.#source, microseconds);
   }
 
   #add(requests: number, receivedBytes: number, sentBytes: number, errors: number): void {
