@@ -9,7 +9,7 @@
  *   --tokens KIND  the calls are a user's, with authentication on and tokens of this kind: simple or jwt; each row is
  *                  measured in turns with the same calls of a member whose authentication is off
  *
- * Prints, for each kind of call, the processor time of the loop's thread (the least and the median of batches, because
+ * Prints, for each kind of call, the CPU time of the loop's thread (the least and the median of batches, because
  * other programs make it more and never less) and, with `--expose-gc`, the bytes of heap it allocates.
  */
 
@@ -207,7 +207,7 @@ interface Row {
   readonly round: () => Promise<number>;
 }
 
-function turn(): Promise<void> {
+function nextIteration(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });
@@ -226,7 +226,7 @@ function unaryRow(clients: readonly MemoryClient[], name: string, prepare: (call
       }
       client.flush();
     }
-    while (total() < before + caller) await turn();
+    while (total() < before + caller) await nextIteration();
     return caller;
   };
   return { name, round };
@@ -273,7 +273,7 @@ function watchRow(makeClient: () => MemoryClient, member: Member, options: { str
       writer.open(path, message, size);
     }
     writer.flush();
-    while (writer.ended < ended + putsPerRound || member.watchHub.pendingEvents() > 0) await turn();
+    while (writer.ended < ended + putsPerRound || member.watchHub.pendingEvents() > 0) await nextIteration();
     return member.watchHub.eventsTotal - events;
   };
   return { name, round };
@@ -303,7 +303,7 @@ function keepAliveRow(clients: readonly MemoryClient[], member: Member): Row {
       for (let i = 0; i < streamsPerConnection; i++) client.open(LeasePath.grant, grant);
       client.flush();
     }
-    while (member.lessor.count < clients.length * streamsPerConnection) await turn();
+    while (member.lessor.count < clients.length * streamsPerConnection) await nextIteration();
     const leases = runToEnd(member.lessor.listTask(new Budget(Number.POSITIVE_INFINITY)));
     for (const client of clients) {
       for (let i = 0; i < streamsPerConnection; i++) {
@@ -319,7 +319,7 @@ function keepAliveRow(clients: readonly MemoryClient[], member: Member): Row {
     const expected = total() + calls.length;
     for (const { client, id, request } of calls) client.write(id, request);
     for (const client of clients) client.flush();
-    while (total() < expected) await turn();
+    while (total() < expected) await nextIteration();
     return calls.length;
   };
   return { name: "lease keepalive", round };
@@ -367,7 +367,7 @@ async function measure(row: Row, other: Row | undefined): Promise<Cost> {
   };
 }
 
-/** Processor time of an operation, in microseconds. */
+/** CPU time of an operation, in microseconds. */
 async function batchUs(row: Row): Promise<number> {
   const endMs = performance.now() + batchMs;
   const startNs = threadTimeNs();

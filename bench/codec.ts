@@ -1,5 +1,5 @@
 /**
- * The generated codecs beside protobufjs, in one run: a put of a 16-byte key and a 256-byte value, and the answer to a
+ * The generated codecs beside protobufjs, in one run: a put of a 16-byte key and a 256-byte value, and the response to a
  * range of one key. Prints nanoseconds of CPU time for one message and the ratio.
  *
  *   node build/bench/codec.js [--rounds N]
@@ -35,7 +35,7 @@ const key = new Uint8Array(16).fill(107);
 const value = new Uint8Array(256).fill(118);
 const put = { key, value, lease: 0n, prevKv: false };
 const putBytes = bytesOf(sizePutRequest(put), (target) => encodePutRequest(put, target, 0));
-const answer = createRangeResponse({
+const response = createRangeResponse({
   header: {
     clusterId: 14_841_639_068_965_178_418n,
     memberId: 10_276_657_743_932_975_437n,
@@ -45,7 +45,7 @@ const answer = createRangeResponse({
   kvs: [{ key, value, createRevision: 123_456, modRevision: 234_567, version: 3, lease: 0n }],
   count: 1,
 });
-const answerBytes = bytesOf(sizeRangeResponse(answer), (target) => encodeRangeResponse(answer, target, 0));
+const responseBytes = bytesOf(sizeRangeResponse(response), (target) => encodeRangeResponse(response, target, 0));
 const output = new Uint8Array(1 << 20);
 
 export function run(args: readonly string[]): void {
@@ -71,9 +71,9 @@ export function run(args: readonly string[]): void {
 
 function comparisons(): readonly Comparison[] {
   const putType = theirType("PutRequest");
-  const answerType = theirType("RangeResponse");
+  const responseType = theirType("RangeResponse");
   const theirPut = putType.decode(putBytes);
-  const theirAnswer = answerType.decode(answerBytes);
+  const theirResponse = responseType.decode(responseBytes);
   const spans = new PutRequestSpans();
   return [
     {
@@ -96,17 +96,17 @@ function comparisons(): readonly Comparison[] {
       },
     },
     {
-      work: "encode the answer to a range",
+      work: "encode the response to a range",
       ways: {
-        protobufjs: () => answerType.encode(theirAnswer).finish().length,
-        "into the output buffer": () => encodeRangeResponse(answer, output, room(sizeRangeResponse(answer))),
+        protobufjs: () => responseType.encode(theirResponse).finish().length,
+        "into the output buffer": () => encodeRangeResponse(response, output, room(sizeRangeResponse(response))),
       },
     },
     {
-      work: "decode the answer to a range",
+      work: "decode the response to a range",
       ways: {
-        protobufjs: () => (answerType.decode(answerBytes) as unknown as { kvs: unknown[] }).kvs.length,
-        "to a message with views": () => decodeRangeResponse(answerBytes).kvs.length,
+        protobufjs: () => (responseType.decode(responseBytes) as unknown as { kvs: unknown[] }).kvs.length,
+        "to a message with views": () => decodeRangeResponse(responseBytes).kvs.length,
       },
     },
   ];

@@ -1,5 +1,5 @@
 /**
- * What one `etcdctl get` costs: `node build/bench/etcdctl.js [--rounds N]`. Prints the processor time, user and system, of
+ * What one `etcdctl get` costs: `node build/bench/etcdctl.js [--rounds N]`. Prints the CPU time, user and system, of
  * our etcdctl, of Go's, and of Node with nothing to do. Taken in turns, some calls at a time, because the system counts the
  * time of ended processes in hundredths of a second.
  */
@@ -28,7 +28,7 @@ const programs: Readonly<Record<string, readonly string[]>> = {
 /** Further certificates to trust take each Node 45 ms. */
 const { NODE_EXTRA_CA_CERTS: _, ...environment } = process.env;
 
-/** Milliseconds of processor time of all children that have ended. */
+/** Milliseconds of CPU time of all children that have ended. */
 function childrenMs(): number {
   // Source: proc_pid_stat(5); the program's name may hold blanks, the fields behind it do not.
   const fields = readFileSync("/proc/self/stat", "utf8")
@@ -54,6 +54,6 @@ try {
   await member.close();
 }
 for (const [name, figures] of costs)
-  console.log(`${name.padEnd(20)} ${median(figures).toFixed(1)} ms of processor time`);
+  console.log(`${name.padEnd(20)} ${median(figures).toFixed(1)} ms of CPU time`);
 const [idle = 0, ours = 0] = [...costs.values()].map(median);
 console.log(`etcdctl get costs ${(ours - idle).toFixed(1)} ms more than Node alone`);

@@ -160,9 +160,9 @@ async function startCpu(options: Parameters<Run>[0]): Promise<readonly number[]>
     if (piece.includes("ready to serve client requests")) readyMs = threadsCpuMs(pid);
   };
   const member = await Member.start({ ...options, flags: ["--log-level", "info"], onLog });
-  const answeredMs = threadsCpuMs(member.pid);
+  const respondedMs = threadsCpuMs(member.pid);
   await member.close();
-  return [readyMs, answeredMs];
+  return [readyMs, respondedMs];
 }
 
 /** Of the threads that live; finer than `Member.cpuSeconds`, which counts in hundredths. */

@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- raft` or `node build/bench/raft.js`: committed entries a second of three nodes in memory, on one
- * core, beside Go's library on the same schedule (see raft/cluster.ts). Seconds are of processor time. Runs alternate;
+ * core, beside Go's library on the same schedule (see raft/cluster.ts). Seconds are of CPU time. Runs alternate;
  * medians are printed.
  *
  * The Go program is built from tests/interop/go/raftbench if Go is there; without it only our figures are printed.
@@ -43,7 +43,7 @@ function median(values: readonly number[]): number {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
 
-/** The processor time of this process, all its threads: what an unshared core would take, whoever else is busy. */
+/** The CPU time of this process, all its threads: what an unshared core would take, whoever else is busy. */
 function cpuMilliseconds(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

@@ -1,6 +1,6 @@
 /**
  * Our client beside the npm package `etcd3`, and beside `@grpc/grpc-js` without a client, in turn, against one member of
- * ours. What is measured is what a client does in a second of its own processor time: how fast the member is, and what
+ * ours. What is measured is what a client does in a second of its own CPU time: how fast the member is, and what
  * else runs on the machine, does not count.
  */
 
@@ -54,7 +54,7 @@ export async function measureSdk(name: string, options: SdkOptions): Promise<Lin
   }
 }
 
-/** Returns how often the row was done in a second of processor time. */
+/** Returns how often the row was done in a second of CPU time. */
 async function runIn(child: ChildProcess, order: Order, signal: AbortSignal): Promise<number> {
   child.send(order);
   const [rate] = await once(child, "message", { signal });

@@ -7,7 +7,7 @@ export interface Figures {
   readonly p50Ms?: number;
   readonly p99Ms?: number;
   readonly rssBytes?: number;
-  /** Processor time of the load generator a call. */
+  /** CPU time of the load generator a call. */
   readonly generatorCpuUs?: number;
 }
 

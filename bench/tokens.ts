@@ -19,7 +19,7 @@ export interface TokenOptions {
   readonly directory: string;
 }
 
-/** Processor time of a call in each turn, in milliseconds. */
+/** CPU time of a call in each round, in milliseconds. */
 interface Costs {
   readonly on: number[];
   readonly off: number[];
@@ -46,13 +46,13 @@ export async function measureTokens(tokens: "simple" | "jwt", options: TokenOpti
     const side = new Side(member);
     await side.fill(keyCount);
     await addUsers([member.endpoint]);
-    // The first turn is for the compiler.
-    for (let turn = -1; turn < runs; turn++) {
+    // The first round is for the compiler.
+    for (let round = -1; round < runs; round++) {
       for (const state of ["off", "on"] as const) {
         if (state === "on") await enter(side, member.endpoint);
         for (const name of loadNames) {
           const ms = await costOf(name, { side, member, seconds });
-          if (turn >= 0) costs[name][state].push(ms);
+          if (round >= 0) costs[name][state].push(ms);
         }
       }
       await leave(side, member.endpoint);
@@ -88,7 +88,7 @@ function lineOf(name: string, { on, off }: Costs): Line {
     unit: "ms",
     ours: { value: median(on) },
     peer: { value: median(off) },
-    ratio: median(on.map((ms, turn) => ms / (off[turn] ?? Number.NaN))),
+    ratio: median(on.map((ms, round) => ms / (off[round] ?? Number.NaN))),
     target: 1.05,
     lessIsBetter: true,
   };

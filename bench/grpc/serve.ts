@@ -1,5 +1,5 @@
 /**
- * One of the servers that `bench/grpc.ts` compares: `node serve.js ours|grpc-js|node-http2|null BYTES`. Each answers
+ * One of the servers that `bench/grpc.ts` compares: `node serve.js ours|grpc-js|node-http2|null BYTES`. Each responds to
  * every unary call of `/bench.Bench/Get` with the same bytes and does nothing else. Prints its port to the parent by
  * message, and its CPU time at each message from it.
  */
@@ -8,9 +8,9 @@ import { createServer, type Socket } from "node:net";
 import { GrpcServer, type ServerCall, type ServiceTable } from "@etcd-ts/grpc";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 
-const answer = Buffer.alloc(Number(process.argv[3] ?? 320), 0x61);
+const response = Buffer.alloc(Number(process.argv[3] ?? 320), 0x61);
 const prefix = Buffer.alloc(5);
-prefix.writeUInt32BE(answer.length, 1);
+prefix.writeUInt32BE(response.length, 1);
 const path = "/bench.Bench/Get";
 
 async function serveOurs(): Promise<number> {
@@ -19,7 +19,7 @@ async function serveOurs(): Promise<number> {
       path,
       {
         kind: "request",
-        handle: (call: ServerCall) => call.respond(answer.length, (target, at) => target.set(answer, at)),
+        handle: (call: ServerCall) => call.respond(response.length, (target, at) => target.set(response, at)),
       },
     ],
   ]);
@@ -42,7 +42,7 @@ function serveGrpcJs(): Promise<number> {
   };
   server.addService(
     { get },
-    { get: (_call: unknown, callback: (error: null, value: Buffer) => void) => callback(null, answer) },
+    { get: (_call: unknown, callback: (error: null, value: Buffer) => void) => callback(null, response) },
   );
   return new Promise((resolve, reject) => {
     server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, port) => {
@@ -53,7 +53,7 @@ function serveGrpcJs(): Promise<number> {
 }
 
 function serveNodeHttp2(): Promise<number> {
-  const message = Buffer.concat([prefix, answer]);
+  const message = Buffer.concat([prefix, response]);
   const server = createHttp2Server();
   server.on("stream", (stream) => {
     stream.on("data", () => undefined);
@@ -85,7 +85,7 @@ function serveNull(): Promise<number> {
     0,
   ];
   const frames = [Buffer.from([...head(block.length, 1, 4), ...block])];
-  const message = Buffer.concat([prefix, answer]);
+  const message = Buffer.concat([prefix, response]);
   for (let at = 0; at < message.length; at += 16_384) {
     const part = message.subarray(at, at + 16_384);
     frames.push(Buffer.concat([Buffer.from(head(part.length, 0, 0)), part]));

@@ -60,16 +60,16 @@ export function openEtcd3(endpoint: string): SdkClient {
   };
 }
 
-interface RangeAnswer {
+interface RangeReply {
   readonly kvs: readonly { readonly value: Buffer }[];
 }
 
-interface WatchAnswer {
+interface WatchReply {
   readonly created: boolean;
   readonly events: readonly object[];
 }
 
-type Answered = (error: ServiceError | null, answer: RangeAnswer) => void;
+type Responded = (error: ServiceError | null, response: RangeReply) => void;
 
 /** `@grpc/grpc-js` with the messages of `@grpc/proto-loader`. */
 export function openGrpcJs(endpoint: string): SdkClient {
@@ -82,13 +82,13 @@ export function openGrpcJs(endpoint: string): SdkClient {
   const open = (name: string): InstanceType<ServiceClientConstructor> =>
     new (services[name] as ServiceClientConstructor)(endpoint, credentials.createInsecure());
   const [kv, watch] = [open("KV"), open("Watch")];
-  const range = kv["Range"]?.bind(kv) as (request: object, answered: Answered) => void;
-  const openWatch = watch["Watch"]?.bind(watch) as () => ClientDuplexStream<object, WatchAnswer>;
-  const streams: ClientDuplexStream<object, WatchAnswer>[] = [];
-  const watchAll = (requests: readonly object[], onAnswer: (answer: WatchAnswer) => void): void => {
+  const range = kv["Range"]?.bind(kv) as (request: object, responded: Responded) => void;
+  const openWatch = watch["Watch"]?.bind(watch) as () => ClientDuplexStream<object, WatchReply>;
+  const streams: ClientDuplexStream<object, WatchReply>[] = [];
+  const watchAll = (requests: readonly object[], onResponse: (response: WatchReply) => void): void => {
     const stream = openWatch();
     streams.push(stream);
-    stream.on("data", onAnswer);
+    stream.on("data", onResponse);
     // It is cancelled at the end.
     stream.on("error", () => {});
     for (const request of requests) stream.write({ create_request: request });
@@ -96,8 +96,8 @@ export function openGrpcJs(endpoint: string): SdkClient {
   return {
     get: (key) =>
       new Promise((resolve, reject) => {
-        range({ key: Buffer.from(key) }, (error, answer) =>
-          error === null ? resolve(answer.kvs[0]?.value.toString()) : reject(error),
+        range({ key: Buffer.from(key) }, (error, response) =>
+          error === null ? resolve(response.kvs[0]?.value.toString()) : reject(error),
         );
       }),
     watch: (prefix, revision, watches, onEvent) => {

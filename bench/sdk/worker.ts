@@ -49,7 +49,7 @@ export const rows: Readonly<Record<string, (subject: Subject) => Promise<number>
   },
 };
 
-/** Returns how often it was done in a second of processor time. */
+/** Returns how often it was done in a second of CPU time. */
 async function measureRun({ client: name, row, endpoint, ...subject }: Order): Promise<number> {
   const work = rows[row];
   if (work === undefined) throw new TypeError(`there is no row ${row}`);

@@ -278,7 +278,7 @@ export class Consensus {
         holdsProposals: () => this.#campaigns.failover.holdsProposals,
         proposalDropped: (key, reason) => this.#proposals.dropped(key, reason),
         failed: (error) => ports.failed(error),
-        beforeTurn: () => this.#reads.startRound(),
+        beforeIteration: () => this.#reads.startRound(),
         wantsIteration: () => this.#reads.wantsRound,
         otherWork: () => this.#newEvents() / eventsPerRead,
         afterIteration: () => ports.afterIteration(),

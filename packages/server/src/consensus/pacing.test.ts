@@ -1,7 +1,7 @@
 import { createMessage, MemoryStorage, type Message, MessageType, noLimit, RawNode } from "@etcd-ts/raft";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { nodeClock } from "../platform/clock.js";
-import { ClientActivity, noPacing, Pacing, pacingLimits, quietAnswer } from "./pacing.js";
+import { ClientActivity, noPacing, Pacing, pacingLimits, quietResponse } from "./pacing.js";
 
 const { heldMsMax, quietAfterMs } = pacingLimits;
 const clock = { setTimer: nodeClock.setTimer, now: () => Date.now() };
@@ -30,7 +30,7 @@ class Leader {
     this.raft.campaign();
     this.step({ type: MessageType.voteResp, from: 2n });
     this.acknowledge([2n, 3n]);
-    for (const from of quiet) this.pacing.heard(quietAnswer(createMessage({ type: MessageType.heartbeatResp, from })));
+    for (const from of quiet) this.pacing.heard(quietResponse(createMessage({ type: MessageType.heartbeatResp, from })));
   }
 
   /** Appends since the last call: to whom, and how many entries. */

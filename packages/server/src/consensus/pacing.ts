@@ -25,12 +25,12 @@ export const pacingLimits: PacingLimits = { heldMsMax: 10, quietAfterMs: 1000 };
 /** As leader the member paces nobody, and as follower it never reports that it has no clients. */
 export const noPacing: PacingLimits = { heldMsMax: 0, quietAfterMs: Number.POSITIVE_INFINITY };
 
-/** `index` of an answer to a heartbeat, which raft neither sets nor reads: nobody waits for what this member applies. */
+/** `index` of a response to a heartbeat, which raft neither sets nor reads: nobody waits for what this member applies. */
 const quietSign = 1;
 
-/** The answer to a heartbeat, of a member for which nobody waits. */
-export function quietAnswer(answer: Message): Message {
-  return { ...answer, index: quietSign };
+/** The response to a heartbeat, of a member for which nobody waits. */
+export function quietResponse(response: Message): Message {
+  return { ...response, index: quietSign };
 }
 
 /** Whether clients wait for what this member applies. */
@@ -88,7 +88,7 @@ export class Pacing {
     this.#heldMsMax = heldMsMax;
   }
 
-  /** A message of a follower: its answer to a heartbeat, or something that it asks for. */
+  /** A message of a follower: its response to a heartbeat, or something that it asks for. */
   heard({ type, from, index }: Message): void {
     if (type !== MessageType.heartbeatResp || index !== quietSign) {
       if (this.#quiet.delete(from)) this.release();

@@ -50,7 +50,7 @@ const unheard = {
   readConfirmed: none,
   snapshotPersisted: none,
   failed: none,
-  beforeTurn: () => 0,
+  beforeIteration: () => 0,
   afterIteration: none,
   flushResponses: none,
   written: none,

@@ -42,7 +42,7 @@ import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./appen
 import { DiskStall } from "./disk-stall.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
 import { LogLostError } from "./log-lost-error.js";
-import { Pacing, type PacingLimits, quietAnswer } from "./pacing.js";
+import { Pacing, type PacingLimits, quietResponse } from "./pacing.js";
 import { WritePlace } from "./write-place.js";
 
 /** The log as raft reads it; the loop appends to it what the WAL has made durable. */
@@ -86,7 +86,7 @@ export interface RaftLoopEvents {
   /** Whether proposals should wait although a leader is known. `poke` must follow when that ends. */
   holdsProposals?(): boolean;
   /** Before each turn's decisions: reads that wait for a round ask for it here; returns how many. */
-  beforeTurn(): number;
+  beforeIteration(): number;
   /** Whether reads wait for a round that could be asked for now. */
   wantsIteration(): boolean;
   /** What else the loop did for clients since it was asked last, counted in reads. */
@@ -308,7 +308,7 @@ export class RaftLoop {
   poke(): void {
     if (this.#isIterationPending || this.#stopped) return;
     this.#isIterationPending = true;
-    this.#clock.defer(() => this.#turn());
+    this.#clock.defer(() => this.#iterate());
   }
 
   /** Most ticks, and most acknowledgements beyond a quorum's, leave nothing to decide. */
@@ -329,10 +329,10 @@ export class RaftLoop {
     this.#pacing.end();
   }
 
-  #turn(): void {
+  #iterate(): void {
     if (this.#stopped) return;
     try {
-      this.#reads = this.#events.beforeTurn();
+      this.#reads = this.#events.beforeIteration();
       this.#hasNewProposals = false;
       this.#flushProposals();
       do {
@@ -397,7 +397,7 @@ export class RaftLoop {
   }
 
   #withSign(message: Message): Message {
-    return message.type === MessageType.heartbeatResp && !this.hasClients ? quietAnswer(message) : message;
+    return message.type === MessageType.heartbeatResp && !this.hasClients ? quietResponse(message) : message;
   }
 
   /** A suspended leader says nothing, so that the others look for another one. */

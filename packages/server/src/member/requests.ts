@@ -194,7 +194,7 @@ export class Requests {
   ): void {
     const { propose, appliedAtMs, applyMs, slow, writes } = this.#ports;
     const { arrivedMs, caller } = requester;
-    const answer: ProposalDone = (outcome) => {
+    const respond: ProposalDone = (outcome) => {
       try {
         const ms = appliedAtMs() - arrivedMs;
         if (ms > slow.msMax && outcome.kind !== "failed") slow.write(requester.call, ms);
@@ -207,8 +207,8 @@ export class Requests {
       else writes.finished(ticket, appliedAtMs(), applyMs());
     };
     // The token may have been revoked while the write waited.
-    if (caller === undefined) answer({ kind: "failed", refusal: "invalidAuthToken" });
-    else propose(field, bytes, caller, answer, ticket.timeoutFromMs);
+    if (caller === undefined) respond({ kind: "failed", refusal: "invalidAuthToken" });
+    else propose(field, bytes, caller, respond, ticket.timeoutFromMs);
   }
 
   /** `answer` is called at once, or when the read is confirmed; the requester hears of refusals. */

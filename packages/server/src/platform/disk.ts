@@ -35,11 +35,11 @@ export class NodeDisk implements Disk {
   /** Only for names and directories: they do not change where an open file is read, written and synced. */
   calls: FileCalls = pooledCalls;
   readonly #syncWorker = new SyncWorker();
-  readonly #told: OnSynced = (bytes, writeMs, syncMs) => this.onSynced(bytes, writeMs, syncMs);
+  readonly #reportSync: OnSynced = (bytes, writeMs, syncMs) => this.onSynced(bytes, writeMs, syncMs);
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const fd = await attempt("open", path, () => this.calls.open(path, openFlags[mode], fileMode));
-    return new NodeDiskFile(fd, path, mode === "read" ? undefined : this.#syncWorker, this.#told);
+    return new NodeDiskFile(fd, path, mode === "read" ? undefined : this.#syncWorker, this.#reportSync);
   }
 
   async readFile(path: string): Promise<Uint8Array | undefined> {

@@ -2,7 +2,7 @@
  * The raw database port over LMDB, with the tables of either format. Reads are made here, on the loop, from one read transaction. Batches are carried out each
  * in one `transactionSync` with default flags, which alone returns only when the transaction is on disk: by a worker
  * thread once one would hold the loop up for long. Until then the loop does it, as the thread takes 8 MB, and to start as
- * much processor time as a hundred puts.
+ * much CPU time as a hundred puts.
  *
  * lmdb-js keeps the read transaction until a timer turn; `refresh` resets it, so that what was just committed is seen.
  * No iterator outlives `scan`, as an open one would keep its own.
@@ -55,8 +55,8 @@ const maxDbs = 16;
  */
 const freeBytesMin = 4 << 20;
 /** Buffers that go to the worker and come back, and how many are kept. */
-const spareBytes = 1 << 20;
-const sparesMax = 8;
+const pooledBytes = 1 << 20;
+const pooledCountMax = 8;
 const copiedBytesPerIteration = 4 << 20;
 /** What the loop commits at most: more than a thousand puts a second, which take it 2 to 7 ms. */
 const loopBytesMax = 512 << 10;
@@ -205,7 +205,7 @@ class LmdbDatabase implements RawLmdb {
   /** In the loop, in a row; see `loopShareMax`. */
   #greedyCommits = 0;
   #committedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #spares = new BufferPool<ArrayBuffer>(sparesMax);
+  readonly #pool = new BufferPool<ArrayBuffer>(pooledCountMax);
 
   constructor(
     directory: string,
@@ -294,7 +294,7 @@ class LmdbDatabase implements RawLmdb {
       root,
       batch: returned,
     } = await this.#request({ kind: "commit", batch: copies, root: before, isStaged }, buffersOf(copies));
-    for (const buffer of buffersOf(returned)) if (buffer.byteLength === spareBytes) this.#spares.give(buffer);
+    for (const buffer of buffersOf(returned)) if (buffer.byteLength === pooledBytes) this.#pool.give(buffer);
     this.#guard.checkNow();
     return { ...databaseSize(stats), took, ...(root === undefined ? {} : { root }) };
   }
@@ -352,8 +352,8 @@ class LmdbDatabase implements RawLmdb {
 
   /** A copy for the worker. Reads go on from the original, and LMDB does not take values that lie in shared memory. */
   #copy(block: Uint8Array): Uint8Array {
-    if (block.length > spareBytes || block.length < spareBytes / 16) return block.slice();
-    const copy = new Uint8Array(this.#spares.take() ?? new ArrayBuffer(spareBytes), 0, block.length);
+    if (block.length > pooledBytes || block.length < pooledBytes / 16) return block.slice();
+    const copy = new Uint8Array(this.#pool.take() ?? new ArrayBuffer(pooledBytes), 0, block.length);
     copy.set(block);
     return copy;
   }

@@ -84,11 +84,11 @@ function latestMeta(fd: number, sizeBytes: number): Meta {
   const second = readMeta(fd, 1, first.pageSize, sizeBytes);
   const latest = first.transaction >= second.transaction ? first : second;
   // Commits alternate between the two pages.
-  const isInTurn = latest.transaction % 2 === (latest === first ? 0 : 1);
+  const isAlternating = latest.transaction % 2 === (latest === first ? 0 : 1);
   // In the middle of page 0 lmdb-js keeps a copy of a meta page, which it prefers if that claims to be later.
   const copy = read(fd, first.pageSize / 2, Buffer.alloc(metaField.bytes));
   const agree = second.pageSize === first.pageSize && Math.abs(first.transaction - second.transaction) <= 1;
-  if (!isInTurn || !agree || word(copy, metaField.transaction) > latest.transaction) {
+  if (!isAlternating || !agree || word(copy, metaField.transaction) > latest.transaction) {
     throw new Damage("its meta pages contradict each other");
   }
   return latest;

@@ -117,7 +117,7 @@ function request(options: Pick<PostRequest, "url" | "method" | "headers">, agent
   return outgoing;
 }
 
-async function answer(outgoing: http.ClientRequest): Promise<http.IncomingMessage> {
+async function responseTo(outgoing: http.ClientRequest): Promise<http.IncomingMessage> {
   const [incoming] = (await once(outgoing, "response")) as [http.IncomingMessage];
   return incoming;
 }
@@ -298,14 +298,14 @@ async function sendPost(options: PostRequest, agents: Agents): Promise<PostRespo
   // Behind an early answer the connection may break while the body is still being sent.
   outgoing.on("error", () => outgoing.destroy());
   if (options.onSign !== undefined) outgoing.on("information", options.onSign);
-  const answered = answer(outgoing);
+  const responded = responseTo(outgoing);
   const sent = sendBody(outgoing, options).catch((error: unknown) => {
     // The peer must not wait for the rest.
     outgoing.destroy();
     throw error;
   });
   try {
-    const [incoming] = await Promise.all([answered, sent]);
+    const [incoming] = await Promise.all([responded, sent]);
     const body = await collect(incoming, options.responseBytesMax);
     return { status: incoming.statusCode ?? 0, headers: flatten(incoming.headers), body };
   } finally {

@@ -1,7 +1,7 @@
 /**
  * Writes and syncs files on a thread of its own, which waits on an atomic: a job is put into shared memory and takes no
  * message there, and needs one turn of the thread where Node's pool needs two. That saves a tenth under full load, but
- * the thread takes 60 ms of processor time to begin, so it begins when syncs have become frequent.
+ * the thread takes 60 ms of CPU time to begin, so it begins when syncs have become frequent.
  */
 
 import { Worker } from "node:worker_threads";

@@ -94,7 +94,7 @@ export function kvServices(member: KvMember, options: KvServiceOptions): Handler
     unary(kv.compact, (context, _request, _respond, bytes) => {
       const write = { field: InternalField.compaction, bytes, costBytes: 0, refusal: undefined };
       member.requests.write(context, { ...write, result: "compaction" }, (outcome) => {
-        answerCompaction(member, context, outcome);
+        respondToCompaction(member, context, outcome);
       });
     }),
   ]);
@@ -208,7 +208,7 @@ function respondTxn(member: KvMember, { call }: Context, result: TxnResult): voi
 }
 
 /** A physical compaction is answered when its work is done and committed. */
-function answerCompaction(member: KvMember, context: Context, outcome: CompactionOutcome): void {
+function respondToCompaction(member: KvMember, context: Context, outcome: CompactionOutcome): void {
   const respond = (): void => {
     const header = member.headers.parts;
     const revision = member.mvcc.currentRevision();

@@ -6,7 +6,7 @@
 import { type MessageCodec, messageBytes } from "@etcd-ts/api";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { Budget, Task } from "@etcd-ts/store";
-import { runSlices, type Turns, unitSlices } from "../scheduler/slices.js";
+import { runSlices, type Deferrer, unitSlices } from "../scheduler/slices.js";
 
 /** Items of one part: less than a millisecond of work. */
 const partItems = 1024;
@@ -21,7 +21,7 @@ export interface ListResponse<Init, Item> {
 }
 
 export function respondList<M, Init, Item>(
-  loop: Turns,
+  loop: Deferrer,
   call: ServerCall,
   codec: MessageCodec<M, Init>,
   list: ListResponse<Init, Item>,

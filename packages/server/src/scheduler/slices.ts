@@ -13,15 +13,15 @@ import { schedulerOf } from "./scheduler.js";
 export type Slice<Result> = () => Result | undefined;
 
 /** What postpones a slice: a clock, or a queue of the scheduler. */
-export type Turns = Pick<Clock, "defer">;
+export type Deferrer = Pick<Clock, "defer">;
 
 /** Carries work to its end, its first slice at once. Returns a function that gives it up; `slice` must not throw. */
-export function runSlices<Result>(turns: Turns, slice: Slice<Result>, done: (result: Result) => void): () => void {
+export function runSlices<Result>(deferrer: Deferrer, slice: Slice<Result>, done: (result: Result) => void): () => void {
   let isGivenUp = false;
   const step = (): void => {
     if (isGivenUp) return;
     const result = slice();
-    if (result === undefined) postpone(turns, step);
+    if (result === undefined) postpone(deferrer, step);
     else done(result);
   };
   step();
@@ -89,10 +89,10 @@ export class Slices {
 }
 
 /** Resolves in a later iteration. */
-export function deferred(turns: Turns): Promise<void> {
-  return new Promise((resolve) => postpone(turns, resolve));
+export function deferred(deferrer: Deferrer): Promise<void> {
+  return new Promise((resolve) => postpone(deferrer, resolve));
 }
 
-function postpone(turns: Turns, work: () => void): void {
-  (schedulerOf(turns)?.queues.background ?? turns).defer(work);
+function postpone(deferrer: Deferrer, work: () => void): void {
+  (schedulerOf(deferrer)?.queues.background ?? deferrer).defer(work);
 }

@@ -32,7 +32,7 @@ function within(success: readonly RequestOpInit[]): RequestOpInit {
   return { request: { kind: "requestTxn", value: { success: [...success] } } };
 }
 
-/** Microseconds of processor time, the least of three runs. */
+/** Microseconds of CPU time, the least of three runs. */
 function costUs(run: () => void): number {
   const costs = numbers(3).map(() => {
     const before = process.cpuUsage();

@@ -35,12 +35,12 @@ export class BatchWriter {
   #block: Uint8Array = new Uint8Array(0);
   #used = 0;
   readonly #usedSizes: number[] = [];
-  readonly #spares: BufferPool<Uint8Array>;
+  readonly #pool: BufferPool<Uint8Array>;
   #operations = 0;
 
-  /** `spares` are blocks of the largest size that are used first. */
-  constructor(spares: BufferPool<Uint8Array> = new BufferPool(0)) {
-    this.#spares = spares;
+  /** `pool` has blocks of the largest size, which are used first. */
+  constructor(pool: BufferPool<Uint8Array> = new BufferPool(0)) {
+    this.#pool = pool;
   }
 
   /** Operations so far. */
@@ -104,7 +104,7 @@ export class BatchWriter {
 
   /** Gives the blocks up, when nobody reads them any more; nothing else may be called afterwards. */
   release(): void {
-    for (const block of this.#blocks) if (block.length === blockSizeBytesMax) this.#spares.give(block);
+    for (const block of this.#blocks) if (block.length === blockSizeBytesMax) this.#pool.give(block);
     this.#blocks.length = 0;
   }
 
@@ -112,8 +112,8 @@ export class BatchWriter {
     if (this.#blocks.length > 0) this.#usedSizes.push(this.#used);
     this.#fullBytes += this.#used;
     const usual = Math.min(firstBlockSizeBytes * blockGrowth ** this.#blocks.length, blockSizeBytesMax);
-    const spare = size <= blockSizeBytesMax ? this.#spares.take() : undefined;
-    this.#block = spare ?? new Uint8Array(Math.max(usual, size));
+    const pooled = size <= blockSizeBytesMax ? this.#pool.take() : undefined;
+    this.#block = pooled ?? new Uint8Array(Math.max(usual, size));
     this.#blocks.push(this.#block);
     this.#used = 0;
   }

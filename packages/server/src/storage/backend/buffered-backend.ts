@@ -71,8 +71,8 @@ export class BufferedBackend implements Backend {
   readonly #onFailure: (error: Error) => void;
   readonly #longRows: LongRows;
   readonly #scratch = new Uint8Array(18);
-  readonly #spares = makePools();
-  #current = new Generation(keyTable, this.#spares);
+  readonly #pools = makePools();
+  #current = new Generation(keyTable, this.#pools);
   /** What the commit under way will make durable, unless it was begun within an entry. */
   #committing: Generation | undefined;
   #isCommitting = false;
@@ -386,7 +386,7 @@ export class BufferedBackend implements Backend {
     this.#takenOperations = isWithinEntry ? generation.sealedOperations : 0;
     if (!isWithinEntry) {
       this.#committing = generation;
-      this.#current = new Generation(keyTable, this.#spares);
+      this.#current = new Generation(keyTable, this.#pools);
     }
     this.#track(this.#database.commit(batch), index);
   }
@@ -400,7 +400,7 @@ export class BufferedBackend implements Backend {
     generation.seal();
     this.#takenOperations = 0;
     this.#committing = generation;
-    this.#current = new Generation(keyTable, this.#spares);
+    this.#current = new Generation(keyTable, this.#pools);
     this.#current.continueEntry();
     this.#track(stage(generation.encodeSealed([])), this.#takenIndex);
   }

@@ -50,11 +50,11 @@ export class Generation {
   #sealedPlace: BatchPlace = batchStart;
   #continuesEntry = false;
 
-  constructor(keyTable: number, spares: GenerationPools = makePools()) {
+  constructor(keyTable: number, pools: GenerationPools = makePools()) {
     this.#keyTable = keyTable;
-    this.#batch = new BatchWriter(spares.blocks);
-    this.#ascending = new RecordLane(spares.pages);
-    this.#others = new RecordLane(spares.pages);
+    this.#batch = new BatchWriter(pools.blocks);
+    this.#ascending = new RecordLane(pools.pages);
+    this.#others = new RecordLane(pools.pages);
   }
 
   /** Operations buffered; a measure of work. */

@@ -104,7 +104,7 @@ export class LiveDatabase implements Database {
   /** Why nothing may be committed any more. */
   #failure: unknown;
   /** Settles when the last turn asked for so far has ended; never rejects. */
-  #turns: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
 
   constructor(database: Database) {
     this.keySizeMax = database.keySizeMax;
@@ -141,12 +141,12 @@ export class LiveDatabase implements Database {
   }
 
   commit(batch: Batch): Promise<Committed> {
-    return this.#inTurn(() => this.#commit(batch, { isStaged: false }));
+    return this.#enqueue(() => this.#commit(batch, { isStaged: false }));
   }
 
   get stage(): Database["stage"] {
     if (this.#place.database.stage === undefined) return undefined;
-    return (batch) => this.#inTurn(() => this.#commit(batch, { isStaged: true }));
+    return (batch) => this.#enqueue(() => this.#commit(batch, { isStaged: true }));
   }
 
   refresh(): void {
@@ -168,7 +168,7 @@ export class LiveDatabase implements Database {
 
   /** No move may be under way. */
   close(): Promise<void> {
-    return this.#inTurn(() => this.#place.database.close());
+    return this.#enqueue(() => this.#place.database.close());
   }
 
   /**
@@ -179,7 +179,7 @@ export class LiveDatabase implements Database {
   async moveTo(copy: Database, options: MoveOptions): Promise<FormerDatabase> {
     assert(this.#copy === undefined, "one move at a time");
     assert(copy.keySizeMax === this.keySizeMax, "both databases take the same keys");
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       this.#copy = copy;
       this.#copyFailure = undefined;
     });
@@ -187,13 +187,13 @@ export class LiveDatabase implements Database {
       for (const table of tableNames.keys()) {
         for (let last: Uint8Array | undefined = emptyBytes; last !== undefined; ) {
           const from: Uint8Array = last;
-          last = await this.#inTurn(() => this.#copyChunk(copy, table, from, options.pace));
+          last = await this.#enqueue(() => this.#copyChunk(copy, table, from, options.pace));
           options.checkpoint();
         }
       }
       await readBack(copy, options);
       for (;;) {
-        const former = await this.#inTurn(async () => (this.#hasStaged ? undefined : this.#switch(copy, options)));
+        const former = await this.#enqueue(async () => (this.#hasStaged ? undefined : this.#switch(copy, options)));
         if (former !== undefined) return former;
         await options.pace.next();
         options.checkpoint();
@@ -274,9 +274,9 @@ export class LiveDatabase implements Database {
     return new Place(database);
   }
 
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = this.#turns.then(work);
-    this.#turns = result.then(
+  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(work);
+    this.#queue = result.then(
       () => undefined,
       () => undefined,
     );

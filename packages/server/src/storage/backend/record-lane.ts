@@ -68,11 +68,11 @@ export class Page {
 export class RecordLane {
   #count = 0;
   readonly #pages: Page[] = [];
-  readonly #spares: BufferPool<Page>;
+  readonly #pool: BufferPool<Page>;
 
-  /** `spares` are full pages that are used first. */
-  constructor(spares: BufferPool<Page> = new BufferPool(0)) {
-    this.#spares = spares;
+  /** `pool` has full pages, which are used first. */
+  constructor(pool: BufferPool<Page> = new BufferPool(0)) {
+    this.#pool = pool;
   }
 
   get count(): number {
@@ -147,7 +147,7 @@ export class RecordLane {
 
   /** Gives the pages up; nothing else may be called afterwards. */
   release(): void {
-    for (const page of this.#pages) if (page.capacity === rowsPerPage) this.#spares.give(page);
+    for (const page of this.#pages) if (page.capacity === rowsPerPage) this.#pool.give(page);
     this.#pages.length = 0;
     this.#count = 0;
   }
@@ -161,7 +161,7 @@ export class RecordLane {
     const number = this.#count >>> pageShift;
     const page = this.#pages[number];
     if (page === undefined) {
-      this.#pages.push(this.#spares.take() ?? new Page(number === 0 ? capacityMin : rowsPerPage));
+      this.#pages.push(this.#pool.take() ?? new Page(number === 0 ? capacityMin : rowsPerPage));
     } else if ((this.#count & pageMask) === page.capacity) this.#pages[number] = page.grown();
   }
 
