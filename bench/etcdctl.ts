@@ -53,7 +53,6 @@ try {
 } finally {
   await member.close();
 }
-for (const [name, figures] of costs)
-  console.log(`${name.padEnd(20)} ${median(figures).toFixed(1)} ms of CPU time`);
+for (const [name, figures] of costs) console.log(`${name.padEnd(20)} ${median(figures).toFixed(1)} ms of CPU time`);
 const [idle = 0, ours = 0] = [...costs.values()].map(median);
 console.log(`etcdctl get costs ${(ours - idle).toFixed(1)} ms more than Node alone`);

@@ -41,6 +41,11 @@ spec:
           for: 10m
           labels: { severity: warning }
           annotations: { summary: An etcd database uses over 80% of its quota. }
+        - alert: etcdNearMemoryQuota
+          expr: etcd_ts_memory_quota_used_bytes{{ $of }} / etcd_ts_memory_quota_bytes{{ $of }} > 0.8
+          for: 10m
+          labels: { severity: warning }
+          annotations: { summary: The keys and leases of an etcd member use over 80% of its memory quota. }
         - alert: etcdSlowDisk
           expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{{ $of }}[5m])) > 0.1
           for: 10m

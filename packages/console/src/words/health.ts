@@ -173,7 +173,8 @@ export const healthWords = {
   checkLink: both(english.checkLink, (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`),
   steps: both(english.steps, {
     checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
-    reclaim: "删除不需要的键，或调大 --quota-backend-bytes。然后清除全部历史并回收空间：",
+    reclaim:
+      "删除不需要的键，或调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。然后清除全部历史并回收空间：",
     disarm: "解除警报：",
     repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
     repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",

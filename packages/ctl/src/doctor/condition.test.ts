@@ -46,6 +46,8 @@ test.each([
   // Only Go etcd counts free pages.
   ["quota", sizes, "warning"],
   ["quota", { ...sizes, etcd_ts_quarantined: 0 }, "ok"],
+  ["quota", { ...sizes, etcd_ts_memory_quota_bytes: 100, etcd_ts_memory_quota_used_bytes: 70 }, "ok"],
+  ["quota", { ...sizes, etcd_ts_memory_quota_bytes: 100, etcd_ts_memory_quota_used_bytes: 90 }, "ok warning"],
   ["compaction", history(-1, 100), "warning"],
   ["compaction", history(-1, 100, 45_000), "ok"],
   ["compaction", history(5, 0.5), "ok"],

@@ -1,4 +1,4 @@
-/** The checks for what will become a problem: disk latency, quota, compaction, certificates, backups and versions. */
+/** The checks for what will become a problem: disk latency, quota, memory, compaction, certificates, backups and versions. */
 
 import {
   etcdctl,
@@ -37,7 +37,7 @@ const backupLagSecondsMax = 60;
 export function checkMetrics(all: readonly Measured[], context: RemedyContext, nowMs: number): readonly CheckResult[] {
   const checks = {
     disk: checkDisk(all),
-    quota: checkQuota(all, context),
+    quota: [...checkQuota(all, context), ...all.flatMap(checkMemory)],
     compaction: checkCompaction(all, context, nowMs),
     backup: checkBackup(all, nowMs),
   };
@@ -108,6 +108,20 @@ function checkQuota(all: readonly Measured[], context: RemedyContext): readonly 
         step,
       );
     }),
+  ];
+}
+
+/** A member at its memory quota raises the same alarm as one whose database is full. */
+function checkMemory({ member, metrics }: Measured): readonly CheckResult[] {
+  const quota = gauge(metrics, "etcd_ts_memory_quota_bytes") ?? 0;
+  const used = gauge(metrics, "etcd_ts_memory_quota_used_bytes") ?? 0;
+  if (quota === 0 || used < quota * quotaShareMax) return [];
+  const share = `${Math.round((100 * used) / quota)}% of its memory quota of ${humanBytes(quota)}`;
+  const text =
+    "At that quota it raises NOSPACE, and --quota-backend-bytes does not help. Give all members more memory " +
+    "(the container's limit, or --memory-limit-bytes), or delete keys and compact.";
+  return [
+    result("quota", "warning", `The keys and leases of ${nameOf(member)} take ${share}.`, { text, commands: [] }),
   ];
 }
 

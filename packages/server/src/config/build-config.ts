@@ -308,6 +308,10 @@ function checkFeatures(values: FlagValues): void {
       "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint",
     );
   }
+  const memoryLimit = values.get("memory-limit-bytes");
+  if (memoryLimit !== 0 && memoryLimit < 16 * 2 ** 20) {
+    throw new InvalidConfig(`--memory-limit-bytes counts bytes and must be 0 or at least 16 MiB, not ${memoryLimit}`);
+  }
   if (values.get("max-learners") < 0) throw new InvalidConfig("--max-learners must be >=0");
   if (values.get("memory") && values.get("force-new-cluster")) {
     throw new InvalidConfig("--force-new-cluster needs data, which --memory does not keep");

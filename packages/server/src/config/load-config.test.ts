@@ -344,6 +344,10 @@ describe("environment", () => {
     expect(load([flag]).kind).toBe("run");
   });
 
+  test.each(["512", "-1"])("a memory limit of %s bytes is refused", (bytes) => {
+    expect(error([`--memory-limit-bytes=${bytes}`])).toMatch(/^1: .*counts bytes and must be 0 or at least 16 MiB/);
+  });
+
   test("notes", () => {
     const environment = { ETCD_FOO: "1", ETCD_VERSION: "3", ETCD_NAME: "n", ETCD_UNSUPPORTED_ARCH: "arm" };
     const result = load([], { environment });

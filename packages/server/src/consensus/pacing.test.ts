@@ -30,7 +30,8 @@ class Leader {
     this.raft.campaign();
     this.step({ type: MessageType.voteResp, from: 2n });
     this.acknowledge([2n, 3n]);
-    for (const from of quiet) this.pacing.heard(quietResponse(createMessage({ type: MessageType.heartbeatResp, from })));
+    for (const from of quiet)
+      this.pacing.heard(quietResponse(createMessage({ type: MessageType.heartbeatResp, from })));
   }
 
   /** Appends since the last call: to whom, and how many entries. */

@@ -8,13 +8,18 @@ import { type MemoryLimits, MemoryQuota } from "./memory-quota.js";
 function fill(limits: MemoryLimits, lease: bigint, release: (store: StoreFixture) => void): [number, boolean] {
   const store = new StoreFixture();
   const quota = new Quota(-1);
-  const memory = new MemoryQuota({ logger: { log() {} }, mvcc: store.mvcc, lessor: store.leases, quota }, limits);
+  const metrics = {};
+  const memory = new MemoryQuota(
+    { logger: { log() {} }, mvcc: store.mvcc, lessor: store.leases, quota, metrics },
+    limits,
+  );
   store.apply({ leaseGrant: { id: 1n, ttl: 60 } });
   let count = 0;
   for (; count < 3000 && quota.allows(store.backend, 1); count++) {
     store.apply({ put: { key: bytesFromLatin1(`${count}`.padEnd(1000, "x")), lease } });
     memory.update();
   }
+  expect(metrics.memoryQuotaUsedBytes / metrics.memoryQuotaBytes).toBeCloseTo(1, 1);
   // A deletion costs nothing.
   expect(quota.allows(store.backend, 0)).toBe(true);
   release(store);
@@ -43,7 +48,7 @@ test.each([false, true])(
     store.compact(store.mvcc.currentRevision());
     if (restarts) store.restart();
     const quota = new Quota(-1);
-    const parts = { logger: { log() {} }, mvcc: store.mvcc, lessor: store.leases, quota };
+    const parts = { logger: { log() {} }, mvcc: store.mvcc, lessor: store.leases, quota, metrics: {} };
     const memory = new MemoryQuota(parts, { totalBytes: 8 << 20, heapBytes: 1 << 30 });
     let count = 0;
     for (memory.update(); count < 1000 && !quota.isOutOfMemory; memory.update())

@@ -25,6 +25,7 @@ export interface MemoryQuotaParts {
   readonly mvcc: Pick<Mvcc, "compactedShare" | "indexBytes">;
   readonly lessor: Pick<Lessor, "sizeBytes">;
   readonly quota: Pick<Quota, "isOutOfMemory">;
+  readonly metrics: { memoryQuotaBytes: number; memoryQuotaUsedBytes: number };
 }
 
 /** The program itself, the Raft log, caches and requests in flight. */
@@ -68,12 +69,14 @@ export class MemoryQuota {
 
   /** To be called at the start and at every tick. */
   update(): void {
-    const { logger, mvcc, lessor, quota } = this.#parts;
+    const { logger, mvcc, lessor, quota, metrics } = this.#parts;
     const { totalBytes, heapBytes } = this.#limits;
     const quotaBytes = memoryQuotaBytes(totalBytes);
     const leaseBytes = lessor.sizeBytes;
     this.#indexBytes = mvcc.indexBytes;
     const leaseQuotaBytes = Math.floor(heapBytes * heapShare);
+    metrics.memoryQuotaUsedBytes = this.#indexBytes + leaseBytes;
+    metrics.memoryQuotaBytes = Math.min(quotaBytes, this.#indexBytes + leaseQuotaBytes);
     const isExceeded = !this.#fits(leaseBytes, quotaBytes) || leaseBytes >= leaseQuotaBytes;
     if (isExceeded === quota.isOutOfMemory) return;
     quota.isOutOfMemory = isExceeded;

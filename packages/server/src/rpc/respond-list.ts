@@ -6,7 +6,7 @@
 import { type MessageCodec, messageBytes } from "@etcd-ts/api";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { Budget, Task } from "@etcd-ts/store";
-import { runSlices, type Deferrer, unitSlices } from "../scheduler/slices.js";
+import { type Deferrer, runSlices, unitSlices } from "../scheduler/slices.js";
 
 /** Items of one part: less than a millisecond of work. */
 const partItems = 1024;

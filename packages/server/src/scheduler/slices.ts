@@ -16,7 +16,11 @@ export type Slice<Result> = () => Result | undefined;
 export type Deferrer = Pick<Clock, "defer">;
 
 /** Carries work to its end, its first slice at once. Returns a function that gives it up; `slice` must not throw. */
-export function runSlices<Result>(deferrer: Deferrer, slice: Slice<Result>, done: (result: Result) => void): () => void {
+export function runSlices<Result>(
+  deferrer: Deferrer,
+  slice: Slice<Result>,
+  done: (result: Result) => void,
+): () => void {
   let isGivenUp = false;
   const step = (): void => {
     if (isGivenUp) return;

@@ -405,6 +405,16 @@ export const families: readonly Family[] = [
   gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes allocated to the database.", (m) => m.dbSizeBytes),
   gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes in use of the database.", (m) => m.dbSizeInUseBytes),
   gauge("etcd_mvcc_db_open_read_transactions", "Open read transactions.", (m) => m.dbOpenReadTransactions),
+  gauge(
+    "etcd_ts_memory_quota_bytes",
+    "What the key index and the leases may take in memory.",
+    (m) => m.memoryQuotaBytes,
+  ),
+  gauge(
+    "etcd_ts_memory_quota_used_bytes",
+    "What the key index and the leases take in memory.",
+    (m) => m.memoryQuotaUsedBytes,
+  ),
   gauge("etcd_server_quota_backend_bytes", "Quota of the database.", (m) => m.quotaBackendBytes),
   histogram("etcd_disk_backend_commit_duration_seconds", "Time taken by commits.", (m) => m.backendCommitSeconds),
   histogram(

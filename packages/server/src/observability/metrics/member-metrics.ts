@@ -213,6 +213,8 @@ export class MemberMetrics {
   dbSizeInUseBytes = 0;
   dbOpenReadTransactions = 0;
   quotaBackendBytes = 0;
+  memoryQuotaBytes = 0;
+  memoryQuotaUsedBytes = 0;
   readonly backendCommitSeconds: Histogram = new Histogram(diskBounds);
   /** The database does this while its tables are changed: a 0 for each commit. */
   readonly backendCommitRebalanceSeconds: Histogram = new Histogram(diskBounds);
