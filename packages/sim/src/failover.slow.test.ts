@@ -175,6 +175,26 @@ describe.each([1, 2, 3])("the leader is alive behind a rejecting firewall, seed 
 });
 
 test.each([1, 2, 3])(
+  "a write that a follower forwards late is passed on by the resigned leader, seed %i",
+  async (seed) => {
+    const { scenario, fabric, leader, followers } = await started(seed, { members: 5 });
+    for (const follower of followers) expect(await scenario.put(follower)).toMatchObject({ kind: "ok" });
+    const outcomes: string[] = [];
+    leader.running?.incarnation.schedule(0, () => {
+      void leader.member?.resign().then(() => scenario.cluster.crash(leader, forGood));
+    });
+    const late = followers.at(-1) as Node;
+    fabric.cut(late.machine.host, leader.machine.host);
+    scenario.begin(late, kv.put, { key: bytesOf("late") }, ({ kind }) => outcomes.push(kind));
+    await scenario.run(electionMs / 3);
+    expect(scenario.cluster.leader).not.toBe(leader);
+    fabric.heal();
+    await scenario.until("the write ends", 2 * electionMs, () => outcomes.length > 0);
+    expect(outcomes).toEqual(["ok"]);
+  },
+);
+
+test.each([1, 2, 3])(
   "no write or read fails or is repeated while the leader resigns and stops, seed %i",
   async (seed) => {
     const { scenario, nodes, leader, followers } = await started(seed);

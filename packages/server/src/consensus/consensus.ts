@@ -181,6 +181,7 @@ export class Consensus {
     // Raft would take it for an answer of this member's own storage.
     if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
     if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
+    else if (message.type === MessageType.prop) this.leadership.proposalForwarded();
     this.#loop.step(message);
     if (message.type === MessageType.preVote) this.#campaigns.preVoteRequested(message);
   }

@@ -54,6 +54,7 @@ export class Leadership {
   readonly #leaderListeners = new Set<() => void>();
   readonly #termListeners = new Set<() => void>();
   #softState: SoftState = { lead: 0n, raftState: 0 };
+  #forwardedAtMs = Number.NEGATIVE_INFINITY;
   /** When this member last became leader. */
   #ledSince: number | undefined;
   /** The term of the last leader that this member knew, and when it lost that leader. */
@@ -179,12 +180,22 @@ export class Leadership {
     }
   }
 
-  /** The first step of a shutdown. A leader hands over, and passes on what followers sent before they learnt of that. */
+  /**
+   * The first step of a shutdown. A leader hands over, and passes on what followers sent before they learnt of that. A
+   * busy follower may learn of it late, so the leader stays longer if followers have been forwarding writes.
+   */
   async resign(): Promise<void> {
-    const { clock, heartbeatMs } = this.#ports;
+    const { clock, heartbeatMs, electionTimeoutMs } = this.#ports;
     if (!this.isLeader) return;
     await this.transferBeforeStop();
-    if (!this.isLeader) await new Promise<void>((resolve) => void clock.setTimer(heartbeatMs, resolve));
+    if (this.isLeader) return;
+    const hasWriters = clock.now() - this.#forwardedAtMs < electionTimeoutMs;
+    await new Promise<void>((resolve) => void clock.setTimer(hasWriters ? electionTimeoutMs : heartbeatMs, resolve));
+  }
+
+  /** Another member has forwarded a proposal. */
+  proposalForwarded(): void {
+    this.#forwardedAtMs = this.#ports.clock.now();
   }
 
   #connectedLongest(except: ReadonlySet<bigint>): bigint | undefined {
