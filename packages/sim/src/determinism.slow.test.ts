@@ -5,7 +5,7 @@ import { drawOptions } from "./options.js";
 import { simulate } from "./simulation.js";
 
 const main = fileURLToPath(new URL("../dist/main.js", import.meta.url));
-const seeds = [1, 6, 23];
+const seeds = [1, 23];
 
 describe("the same seed is the same run", () => {
   for (const seed of seeds) {

@@ -64,11 +64,12 @@ test("a bug that does not parse is an error", () => {
   expect(() => compileModule("const = 1;", { path: "raft/src/x.ts" })).toThrow("raft/src/x.ts does not parse");
 });
 
-/** That what is found is the bug and nothing else, `npm run regressions` sees to. */
+/** A sample. `npm run regressions -- --recorded` replays all, and checks that each run passes without its bug. */
 describe("past bugs", () => {
-  for (const bug of bugs) {
+  const replayed = bugs.filter(({ unitTest }) => unitTest === undefined);
+  for (const bug of replayed.filter((_, position) => position % 4 === 0)) {
     const { replay } = bug;
-    if (replay === undefined || bug.unitTest !== undefined) continue;
+    if (replay === undefined) continue;
     test(`${bug.name} is found again`, async () => {
       const { seed, overrides } = replay;
       const { found } = await hunt(bug, { firstSeed: seed, seedsMax, overrides, skipsCleanRun: true });
