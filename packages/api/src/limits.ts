@@ -19,7 +19,7 @@ export const maxConcurrentStreams: number = 2 ** 32 - 1;
 /** `--quota-backend-bytes` 0: the database may grow to this. */
 export const defaultQuotaBytes: number = 2 * 1024 ** 3;
 
-/** Above this Go etcd warns of a quota: 8 GiB. */
+/** Above this a quota is warned of: 8 GiB. */
 export const maxQuotaBytes: number = 8 * 1024 ** 3;
 
 /** `--max-learners`. */

@@ -123,13 +123,10 @@ function buildBackupSettings(
   };
 }
 
-/** The largest database that has been measured; see docs/operations/tuning.md. etcd warns from 8 GiB on. */
-const quotaBytesAdvised = 32 * 2 ** 30;
-
 function buildQuota(values: FlagValues, notes: Note[]): number {
   const bytes = values.get("quota-backend-bytes");
-  if (bytes > quotaBytesAdvised) {
-    const fields = { "quota-size-bytes": bytes, "quota-maximum-size-bytes": quotaBytesAdvised };
+  if (bytes > limits.maxQuotaBytes) {
+    const fields = { "quota-size-bytes": bytes, "quota-maximum-size-bytes": limits.maxQuotaBytes };
     notes.push({ level: "warn", message: "quota exceeds the maximum value", fields });
   }
   return bytes === 0 ? limits.defaultQuotaBytes : bytes;

@@ -28,7 +28,7 @@ import { type ImportedFacts, importImage, importRowStream } from "./import-image
 import { Reception } from "./reception.js";
 import { BodyReader } from "./row-stream.js";
 
-/** An image may be this long, by default: eight times the largest database that is advised. */
+/** An image may be this long, by default: far more than any database that is advised. */
 const defaultImageBytesMax = 2 ** 38;
 const writeBytes = 4 * blockBytes;
 
