@@ -14,8 +14,8 @@ test("this version of Node knows the flag, if it is given one", () => {
 test.each([
   ["a small container", gibibyte / 2, node20],
   ["the operator's own value", gibibyte, { ...node20, execArgv: ["--heap_growing_percent=20"] }],
-  ["a later V8", gibibyte, { ...node20, versions: { v8: "14.1.0" } }],
-  ["Bun", gibibyte, { ...node20, versions: { v8: "12.6.228", bun: "1.3.0" } }],
+  ["a later V8", gibibyte, { ...node20, versions: { v8: "13.6.233" } }],
+  ["Bun", gibibyte, { ...node20, versions: { v8: "11.3.244", bun: "1.3.0" } }],
 ])("no flag is set for %s", (_, memoryBytes, runtime) => {
   expect(heapGrowthFlag(memoryBytes, runtime)).toBeUndefined();
 });

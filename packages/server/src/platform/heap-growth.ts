@@ -1,7 +1,7 @@
 /**
  * The one V8 flag that the `etcd` program sets. V8 counts buffers against the limit of its heap, but derives that limit
  * from the heap's own growth, which is slow in a member. It then marks the whole heap after every few megabytes of values.
- * docs/internals/startup.md has the measurement.
+ * docs/performance.md has the measurement.
  */
 
 import { setFlagsFromString } from "node:v8";
@@ -11,8 +11,8 @@ const flag = "heap-growing-percent";
 const growthPercent = 300;
 /** With less memory the collections are worth their time. */
 const memoryBytesMin = 2 ** 30;
-/** An unknown flag is reported on standard error, so it is set only for versions that are known to have it. */
-const v8MajorMax = 13;
+/** That of Node 20. No gain has been measured with later versions. */
+const v8MajorMax = 11;
 
 export interface Runtime {
   readonly versions: Readonly<Record<string, string | undefined>>;
