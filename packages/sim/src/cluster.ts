@@ -313,6 +313,7 @@ export class Cluster {
         appendBytes: 512,
         appendValueBytes: 1 << 20,
         changesBytesMin: 1024,
+        compactionWaitMs: 0,
         pieceBytes: 128,
         retryMs: 1000,
       },

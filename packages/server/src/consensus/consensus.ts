@@ -282,6 +282,7 @@ export class Consensus {
         beforeIteration: () => this.#reads.startRound(),
         wantsIteration: () => this.#reads.wantsRound,
         otherWork: () => this.#newEvents() / eventsPerRead,
+        isDiskBusy: () => ports.isDiskBusy(),
         afterIteration: () => ports.afterIteration(),
         flushResponses: () => ports.flushResponses(),
       },

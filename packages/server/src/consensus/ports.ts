@@ -77,6 +77,8 @@ export interface ConsensusPorts {
   /** Watch events since the start, one for each watcher that got it. */
   eventsTotal(): number;
   watcherCount(): number;
+  /** See `RaftLoopEvents.isDiskBusy`. */
+  isDiskBusy(): boolean;
   /** The member cannot go on. */
   failed(error: Error): void;
 }

@@ -60,7 +60,7 @@ const unheard = {
  * A follower of member 2 in a cluster of three. Turns run when `turn` is called. `work`: writes may be done in the loop, and
  * this is what else it does, in reads. `readsWait`: whether some could ask for a round.
  */
-function follower(work?: () => number, readsWait = () => false) {
+function follower(work?: () => number, readsWait = () => false, isDiskBusy = () => false) {
   const storage = logOfThree();
   const raft = memberOf(storage);
   const deferred: (() => void)[] = [];
@@ -99,6 +99,7 @@ function follower(work?: () => number, readsWait = () => false) {
         applied();
       },
       wantsIteration: readsWait,
+      isDiskBusy,
       otherWork: () => work?.() ?? 0,
       send: (messages) => {
         for (const { type, index } of messages) {
@@ -231,6 +232,25 @@ test.each([
   work = 1000;
   for (let index = 12; index < 22; index++) await write(index);
   expect([inLoop(), writes.length]).toEqual(whenBusy);
+});
+
+test.each([
+  ["a small entry on the event loop", 100, false, [1, 0]],
+  ["a large entry on the thread", 8000, false, [0, 1]],
+  ["a small entry on the thread while it writes a large file", 100, true, [0, 1]],
+])("a member without peers syncs %s", (_name, size, isDiskBusy, expected) => {
+  const { loop, turn, heartbeat, writes, inLoop } = follower(
+    () => 0,
+    undefined,
+    () => isDiskBusy,
+  );
+  loop.hasPeers = false;
+  heartbeat();
+  const before = inLoop();
+  const entries = [{ type: EntryType.normal, term: 1, index: 2, data: new Uint8Array(size) }];
+  loop.step(createMessage({ type: MessageType.app, from: 2n, to: 1n, term: 1, logTerm: 1, index: 1, entries }));
+  turn();
+  expect([inLoop() - before, writes.length]).toEqual(expected);
 });
 
 test("a follower without clients starts its write before it applies", async () => {

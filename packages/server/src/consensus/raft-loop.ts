@@ -91,6 +91,8 @@ export interface RaftLoopEvents {
   wantsIteration(): boolean;
   /** What else the loop did for clients since it was asked last, counted in reads. */
   otherWork(): number;
+  /** Whether the member writes a large file, for whose syncs a sync of the log may have to wait. */
+  isDiskBusy?(): boolean;
   /** After them: what the turn made ready for clients leaves now. */
   afterIteration(): void;
   /** What is ready for clients is to leave now, and not wait for the rest of the turn. */
@@ -472,7 +474,8 @@ export class RaftLoop {
     }
     if (bytes > inLoopBytesMax) return false;
     const reads = count === 0 ? 0 : this.#reads + this.#events.otherWork();
-    return this.#place.isLoop({ entries: count, reads });
+    if (count > 0 && this.#events.isDiskBusy?.() === true) return false;
+    return this.#place.isLoop({ entries: count, bytes, reads });
   }
 
   #startWrite(): void {

@@ -14,7 +14,7 @@ interface Load {
 function after(place: WritePlace, { writeMs, handOverMs = 0.1, ...load }: Load): boolean {
   let inLoop = 0;
   for (let turn = 0; turn < 2000; turn++) {
-    const isLoop = place.isLoop(load);
+    const isLoop = place.isLoop({ ...load, bytes: load.entries * 300 });
     if (isLoop) place.tookInLoop(writeMs);
     else place.tookOnThread(writeMs + handOverMs);
     if (isLoop && turn >= 1900) inLoop++;
@@ -59,5 +59,5 @@ test("when the way to the thread takes longer than the disk, the loop is the pla
 test("a commit index alone is no write of the disk", () => {
   const place = new WritePlace();
   after(place, { entries: 20, reads: 80, writeMs: 5 });
-  expect(place.isLoop({ entries: 0, reads: 80 })).toBe(true);
+  expect(place.isLoop({ entries: 0, bytes: 0, reads: 80 })).toBe(true);
 });

@@ -5,7 +5,7 @@
  * A write on the loop saves the hand-over to the thread and back, but nothing is read from clients while it lasts. The
  * loop is used while the disk is fast, or faster than the hand-over, as it may be on a busy machine, and for the few
  * entries of clients that wait for each other anyway. It is not used when the reads served beside the writes would
- * together wait longer than the hand-over takes.
+ * together wait longer than the hand-over takes, nor for large entries, beside whose work the hand-over is small.
  *
  * The disk's own latency is visible only on the loop, so an occasional write is done there to measure it.
  */
@@ -13,11 +13,13 @@
 /** What one event-loop iteration has to write, and what else it does. */
 export interface IterationLoad {
   readonly entries: number;
+  readonly bytes: number;
   /** Reads that are served in the iteration. Other work for clients is counted as reads too. */
   readonly reads: number;
 }
 
 const fewEntries = 4;
+const largeEntryBytes = 4096;
 /** A disk that takes longer for a write is slow. */
 const fastWriteMs = 0.8;
 /** The way to the thread and back on an idle machine. */
@@ -38,9 +40,10 @@ export class WritePlace {
   #sinceLoop = 0;
 
   /** To be called once for the writes of each iteration. */
-  isLoop({ entries, reads }: IterationLoad): boolean {
+  isLoop({ entries, bytes, reads }: IterationLoad): boolean {
     // A commit index alone is not written to the disk.
     if (entries === 0) return true;
+    if (bytes >= entries * largeEntryBytes) return false;
     this.#entries += (entries - this.#entries) * averageWeight;
     this.#reads += (reads - this.#reads) * averageWeight;
     if (this.#isLoopBetter(entries) || ++this.#sinceLoop >= probeInterval) {

@@ -65,6 +65,11 @@ export class MemberDatabase {
     return this.#live.database;
   }
 
+  /** True during a defragmentation, and while the whole key index is written. */
+  get isWritingLargeFile(): boolean {
+    return this.#parts.defragmentation.isRunning || this.#checkpointer?.isWritingBase === true;
+  }
+
   /** See `Member.storageVersion`. */
   get storageVersion(): string {
     try {

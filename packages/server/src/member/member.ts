@@ -547,6 +547,7 @@ export class Member {
       },
       eventsTotal: () => this.watchHub.eventsTotal,
       watcherCount: () => this.watchHub.watcherCount,
+      isDiskBusy: () => this.#database.isWritingLargeFile,
       failed,
     };
   }

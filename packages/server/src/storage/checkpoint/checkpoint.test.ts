@@ -9,7 +9,14 @@ import { MemoryDisk } from "../memory/memory-disk.js";
 import { Checkpointer, checkpointLimits } from "./checkpointer.js";
 import { loadCheckpoint } from "./load-checkpoint.js";
 
-const limits = { ...checkpointLimits, revisionsMin: 10, appendMs: 0, changesBytesMin: 300, pieceBytes: 40 };
+const limits = {
+  ...checkpointLimits,
+  revisionsMin: 10,
+  appendMs: 0,
+  changesBytesMin: 300,
+  compactionWaitMs: 0,
+  pieceBytes: 40,
+};
 const clock: Clock = {
   now: () => 0,
   wallTime: () => 0,
@@ -154,6 +161,27 @@ test("a compaction waits until the checkpoint covers it", async () => {
   await subject.settle();
   store.compactAll();
   expect([store.mvcc.counts.compactedRows, await subject.restart()]).toEqual([3, 0]);
+});
+
+test.each([
+  ["that can wait gives way to a compaction", 70, 1],
+  ["that is overdue is finished before a compaction", 200, 2],
+])("a new base %s", async (_name, puts, basesBefore) => {
+  const subject = await Subject.filled();
+  const { store, checkpointer } = subject;
+  const bases = () => subject.logs.filter((line) => line.startsWith("wrote")).length;
+  for (let at = 0; at < puts; at++) store.put(`k${at % 20}`, "w");
+  // The first update appends the changes, and the second begins a base.
+  checkpointer.update();
+  await new Promise(setImmediate);
+  checkpointer.update();
+  expect(checkpointer.isWritingBase).toBe(true);
+  store.compact(store.mvcc.currentRevision(), { work: false });
+  await subject.settle();
+  store.compactAll();
+  expect([store.mvcc.counts.compactedRows, bases()]).toEqual([puts, basesBefore]);
+  await subject.settle();
+  expect([bases(), await subject.restart()]).toEqual([2, 0]);
 });
 
 test("a checkpoint that cannot be written holds up no compaction", async () => {

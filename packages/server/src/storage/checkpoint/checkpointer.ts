@@ -4,7 +4,8 @@
  * share of its size, and sooner when writes pause. A small database has no checkpoint.
  *
  * Nothing counts before the database durably has it. A compaction deletes no rows until the checkpoint covers its
- * revision; if the checkpoint cannot be written it is given up, and compactions go on. No failure stops the member.
+ * revision, and none while a base is written, so a base that can wait gives way to it. If the checkpoint cannot be written
+ * it is given up, and compactions go on. No failure stops the member.
  */
 
 import type { Backend, Mvcc, StateMachine } from "@etcd-ts/store";
@@ -35,6 +36,8 @@ export interface CheckpointLimits {
   readonly changesShare?: number;
   /** After this long without a put, an eighth of those bytes is enough. Default: never. */
   readonly pauseMs?: number;
+  /** How long a base that is not overdue may hold up a compaction. Default: to its end. */
+  readonly compactionWaitMs?: number;
   readonly pieceBytes: number;
   /** The pause after a failure. */
   readonly retryMs: number;
@@ -49,6 +52,7 @@ export const checkpointLimits: CheckpointLimits = {
   changesBytesMin: 4 << 20,
   changesShare: 1 / 4,
   pauseMs: 500,
+  compactionWaitMs: 250,
   pieceBytes: 64 << 10,
   retryMs: 60_000,
 };
@@ -58,7 +62,7 @@ export const changeLogBytesMax: number = 32 << 20;
 /** Every start begins a file of changes. */
 const changesFilesMax = 64;
 /** A base is synced in parts, because one large sync would delay those of the WAL. */
-const syncBytes = 16 << 20;
+const syncBytes = 2 << 20;
 /** How long a stop waits for the first base. */
 const stopMsMax = 5000;
 const pollMs = 5;
@@ -99,6 +103,9 @@ interface Current extends CheckpointFacts {
 /** The checkpoint that a task was writing has no use any more. */
 class Obsolete extends Error {}
 
+/** A new base gives way to a compaction. The old one and its changes stay. */
+class Postponed extends Error {}
+
 export class Checkpointer {
   readonly #options: CheckpointerOptions;
   readonly #ports: CheckpointerPorts;
@@ -125,6 +132,10 @@ export class Checkpointer {
       this.#current = { ...loaded, log, changes: undefined, isWritingBase: false };
     this.#hasLeftovers = this.#current === undefined;
     this.#appendedAt = options.env.clock.now();
+  }
+
+  get isWritingBase(): boolean {
+    return this.#current?.isWritingBase === true;
   }
 
   /** Begins what is due. To be called at every tick, and when a compaction was accepted. */
@@ -159,11 +170,13 @@ export class Checkpointer {
     const { baseBytes, changesBytes, changesFiles, log } = current;
     const { changesBytesMin, changesShare = 1 } = this.#limits;
     const { compactionPending } = this.#ports.mvcc;
-    // A new base holds up compactions, so it waits for a moment without one, but not for ever.
-    const bytesMax = Math.max(baseBytes * changesShare, changesBytesMin) * (compactionPending ? 2 : 1);
-    if (changesBytes > bytesMax || changesFiles > changesFilesMax) return () => this.#writeBase(current);
+    const bytesMax = Math.max(baseBytes * changesShare, changesBytesMin);
+    // A new base holds up compactions, so it waits for a time without one, but not for ever.
+    if (changesBytes > 2 * bytesMax || changesFiles > changesFilesMax) return () => this.#writeBase(current);
+    const writeBase = (): Promise<void> => this.#writeBase(current, this.#limits.compactionWaitMs);
+    if (changesBytes > bytesMax && !compactionPending) return writeBase;
     if (this.#havePutsPaused() && !compactionPending && changesBytes + log.publishedBytes > bytesMax / 8) {
-      return () => this.#append(current).then(() => this.#writeBase(current));
+      return () => this.#append(current).then(writeBase);
     }
     return this.#isAppendDue(current) ? () => this.#append(current) : undefined;
   }
@@ -263,7 +276,7 @@ export class Checkpointer {
     if (!current.isWritingBase) current.log.compactableRevision = changes.toRevision;
   }
 
-  async #writeBase(current: Current): Promise<void> {
+  async #writeBase(current: Current, compactionWaitMs: number = Number.POSITIVE_INFINITY): Promise<void> {
     const { clock, disk, logger } = this.#options.env;
     const { log } = current;
     const startedAt = clock.now();
@@ -271,21 +284,24 @@ export class Checkpointer {
     const revision = log.fromRevision ?? 0;
     current.isWritingBase = true;
     log.compactableRevision = 0;
-    const previous = current.changes;
+    const { changes: previous, changesBytes, changesFiles } = current;
     Object.assign(current, { changes: undefined, changesBytes: 0, changesFiles: 1 });
     await previous?.close();
     const file = await this.#create(`${baseName}.tmp`, current);
     const path = `${this.#directory}/${baseName}`;
     try {
-      await this.#fillBase(file, current, revision).finally(() => file.close());
+      await this.#fillBase(file, current, { revision, compactionWaitMs }).finally(() => file.close());
     } catch (error) {
       await disk.remove(`${path}.tmp`);
-      throw error;
+      if (!(error instanceof Postponed)) throw error;
+      current.changesBytes += changesBytes;
+      current.changesFiles += changesFiles;
+      return this.#endBase(current);
     }
     await disk.rename(`${path}.tmp`, path);
     await disk.syncDirectory(this.#directory);
-    Object.assign(current, { baseBytes: file.offset, isWritingBase: false });
-    log.compactableRevision = log.fromRevision ?? 0;
+    current.baseBytes = file.offset;
+    this.#endBase(current);
     for (const name of await disk.list(this.#directory)) {
       if ((changesStart(name) ?? revision) < revision) await disk.remove(`${this.#directory}/${name}`);
     }
@@ -293,12 +309,23 @@ export class Checkpointer {
     logger.log("info", "wrote the index checkpoint", { revision, "size-bytes": file.offset, took });
   }
 
-  async #fillBase(file: FrameFile, current: Current, revision: number): Promise<void> {
+  #endBase(current: Current): void {
+    current.isWritingBase = false;
+    current.log.compactableRevision = current.log.fromRevision ?? 0;
+  }
+
+  async #fillBase(
+    file: FrameFile,
+    current: Current,
+    { revision, compactionWaitMs }: { readonly revision: number; readonly compactionWaitMs: number },
+  ): Promise<void> {
     const { mvcc, machine, backend } = this.#ports;
+    const { clock } = this.#options.env;
     this.#checkBase(current);
     await file.append([baseFrame.head, revision, compactedRevisionOf(backend())]);
     this.#checkBase(current);
     let syncedBytes = 0;
+    let compactionSeenAt: number | undefined;
     for (const piece of mvcc.indexPieces(revision, this.#limits.pieceBytes)) {
       await file.append([baseFrame.piece, 0, 0], piece);
       if (file.offset - syncedBytes >= syncBytes) {
@@ -307,6 +334,9 @@ export class Checkpointer {
       }
       if (this.#isAppendDue(current)) await this.#append(current);
       this.#checkBase(current);
+      if (!mvcc.compactionPending) continue;
+      compactionSeenAt ??= clock.now();
+      if (clock.now() - compactionSeenAt >= compactionWaitMs) throw new Postponed();
     }
     // The base has the leases of the entry that is under way, and lacks the rows that a compaction has deleted.
     const began = machine.applied.index;
