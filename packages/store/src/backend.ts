@@ -74,4 +74,6 @@ export interface Backend {
   sizeInUseBytes(): number;
   /** What rows take; 0 or little for an empty database. Default: `sizeInUseBytes`. */
   dataBytes?(): number;
+  /** How many blocks `getRecord` has read and decoded so far, each of which may have waited for the disk. */
+  blockReads?(): number;
 }

@@ -3,14 +3,18 @@ import { encodeEntry, StoreFixture } from "@etcd-ts/store/testing";
 import { expect, test } from "vitest";
 import { Applier, type ApplierPorts } from "./applier.js";
 
-test("entries that each fit into a turn share its budget", () => {
+test.each([
+  ["its budget", 0, [3, 6, 8]],
+  ["its time", 6, [2, 4, 6, 8]],
+])("entries that each fit into a turn share %s", (_name, entryMs, expected) => {
   const store = new StoreFixture();
   for (let i = 0; i < 300; i++) store.put(`k${i}`, "");
   const deferred: (() => void)[] = [];
   let count = 0;
+  let nowMs = 0;
   const ports = {
     unitsPerIteration: 1000,
-    clock: { now: () => 0, defer: (callback: () => void) => deferred.push(callback) },
+    clock: { now: () => (nowMs += entryMs), defer: (callback: () => void) => deferred.push(callback) },
     machine: store.machine,
     backend: () => store.backend,
     wantsResult: () => false,
@@ -34,5 +38,5 @@ test("entries that each fit into a turn share its budget", () => {
     turn();
     afterEachTurn.push(count);
   }
-  expect(afterEachTurn).toEqual([3, 6, 8]);
+  expect(afterEachTurn).toEqual(expected);
 });

@@ -66,6 +66,8 @@ interface CommittedEntries {
 
 /** Work of one loop turn, in units of a microsecond or a few: what comes from clients and peers waits for that long. */
 export const applyUnitsPerTurn = 3000;
+/** A turn also ends after this long, since a unit takes much longer in a large index, or when it waits for the disk. */
+const turnMsMax = 10;
 const entryUnits = 3;
 
 export class Applier {
@@ -187,7 +189,7 @@ export class Applier {
     for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
       while (batch.next < batch.entries.length) {
         if (this.#stopped || this.#paused) return;
-        if (units <= 0) return this.#schedule();
+        if (units <= 0 || this.#lookedAtMs - this.#options.nowMs >= turnMsMax) return this.#schedule();
         const backend = this.#ports.backend();
         if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;

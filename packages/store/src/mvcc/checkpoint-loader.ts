@@ -25,6 +25,7 @@ export class CheckpointLoader {
   readonly #compactedRevision: number;
   #revision: number;
   #lastKey: string | undefined;
+  #hasBaseEnded = false;
 
   /** `revision` and `compactedRevision` are the base's. */
   constructor(backend: Backend, base: { readonly revision: number; readonly compactedRevision: number }) {
@@ -45,6 +46,7 @@ export class CheckpointLoader {
 
   addChanges({ fromRevision, toRevision, bytes }: Changes): void {
     if (fromRevision !== this.#revision) throw new Error(`its changes do not continue revision ${this.#revision}`);
+    this.#endBase();
     // Now and not only at the end, so that loading takes no more memory than the member had.
     this.#forgetCompacted();
     const index = this.#index;
@@ -62,14 +64,20 @@ export class CheckpointLoader {
     const scheduled = storedRevision(this.#backend, scheduledCompactKey) ?? 0;
     if (Math.max(scheduled, this.#compactedRevision) > revision)
       throw new Error("the database was compacted beyond it");
+    this.#endBase();
     this.#forgetCompacted();
-    const { chunks } = KeyIndex.partsOf(this.#index).keys;
-    const stride = Math.ceil(chunks.length / sampledKeys);
-    for (const [at, chunk] of chunks.entries()) if (at % stride === 0) this.#compareWithRow(chunk.key(0));
+    const { keys } = KeyIndex.partsOf(this.#index);
+    const stride = Math.ceil(keys.chunkCount / sampledKeys);
+    for (let at = 0; at < keys.chunkCount; at += stride) this.#compareWithRow(keys.chunk(at).key(0));
     if (this.#lastKey !== undefined) this.#compareWithRow(this.#lastKey);
     this.#index.changes = new ChangeLog(revision, logBytesMax);
     this.#index.changes.compactableRevision = revision;
     return new RestoringIndex(this.#index, revision);
+  }
+
+  #endBase(): void {
+    if (!this.#hasBaseEnded) KeyIndex.partsOf(this.#index).keys.endLoad();
+    this.#hasBaseEnded = true;
   }
 
   /** The rows of finished compactions are gone from the database already. */

@@ -31,15 +31,17 @@ export function* indexPieces(index: KeyIndex, revision: number, pieceBytes: numb
   writer.number(keys.size);
   yield writer.take();
   // A later chunk keeps its first key through inserts and splits, so the next piece finds its place by that key.
-  for (let from = keys.chunks[0]?.key(0); from !== undefined; ) {
+  const firstKeyOf = (chunkAt: number): string | undefined =>
+    chunkAt < keys.chunkCount ? keys.chunk(chunkAt).key(0) : undefined;
+  for (let from = firstKeyOf(0); from !== undefined; ) {
     let chunkAt = keys.chunkIndexOf(from);
     writer.number(keysPiece);
-    for (let visited = 0; chunkAt < keys.chunks.length && Math.max(writer.length, visited) < pieceBytes; chunkAt++) {
-      const chunk = keys.chunks[chunkAt] as KeyChunk;
+    for (let visited = 0; chunkAt < keys.chunkCount && Math.max(writer.length, visited) < pieceBytes; chunkAt++) {
+      const chunk = keys.chunk(chunkAt);
       writeChunk(writer, parts, chunk, revision, numbers);
       visited += chunk.length * 8;
     }
-    from = keys.chunks[chunkAt]?.key(0);
+    from = firstKeyOf(chunkAt);
     yield writer.take();
   }
   const isDue = (id: number): boolean => id < history.endId && history.read(id, entry).endMain <= revision;

@@ -261,3 +261,17 @@ test("a key of 45 bytes takes at most 80 bytes", () => {
   expect(index.keyOf(0)).toHaveLength(45);
   expect(index.sizeBytes / count).toBeLessThan(80);
 });
+
+test("keys that are spread evenly do not split all chunks at once", () => {
+  const index = new KeyIndex();
+  const { keys } = KeyIndex.partsOf(index);
+  let splitsMax = 0;
+  for (let batch = 0; batch < 400; batch++) {
+    const before = keys.chunkCount;
+    for (let at = batch * 400; at < (batch + 1) * 400; at++) {
+      index.put((Math.imul(at, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0"), at + 1, 0, notInRing);
+    }
+    splitsMax = Math.max(splitsMax, keys.chunkCount - before);
+  }
+  expect(splitsMax).toBeLessThan(20);
+});

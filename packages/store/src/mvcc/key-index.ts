@@ -163,13 +163,13 @@ export class KeyIndex {
 
   /** Visits keys in [lo, hi) ascending, deleted ones included; `hi` undefined = no upper bound. */
   visit(lo: string, hi: string | undefined, visitor: KeyVisitor): void {
-    const { chunks } = this.#keys;
-    if (chunks.length === 0 || (hi !== undefined && hi <= lo)) return;
-    let chunkAt = this.#keys.chunkIndexOf(lo);
+    const keys = this.#keys;
+    if (keys.chunkCount === 0 || (hi !== undefined && hi <= lo)) return;
+    let chunkAt = keys.chunkIndexOf(lo);
     const lastChunkAt = this.#lastChunkIndex(hi);
-    let keyAt = (chunks[chunkAt] as KeyChunk).lowerBound(lo);
+    let keyAt = keys.chunk(chunkAt).lowerBound(lo);
     for (; chunkAt <= lastChunkAt; chunkAt++, keyAt = 0) {
-      const chunk = chunks[chunkAt] as KeyChunk;
+      const chunk = keys.chunk(chunkAt);
       // Only the last chunk can reach beyond `hi`, so no key is compared on the way.
       const end = hi !== undefined && chunkAt === lastChunkAt ? chunk.lowerBound(hi) : chunk.length;
       for (; keyAt < end; keyAt++) {
@@ -183,15 +183,15 @@ export class KeyIndex {
    * their counters, so counting at the current revision costs a few microseconds for a million keys.
    */
   *countTask(lo: string, hi: string | undefined, atRevision: number, budget: Budget): Task<number> {
-    const { chunks } = this.#keys;
+    const keys = this.#keys;
     let count = 0;
     let from: string | undefined = lo;
-    while (from !== undefined && chunks.length > 0 && (hi === undefined || from < hi)) {
-      const firstChunkAt = this.#keys.chunkIndexOf(from);
+    while (from !== undefined && keys.chunkCount > 0 && (hi === undefined || from < hi)) {
+      const firstChunkAt = keys.chunkIndexOf(from);
       const lastChunkAt = this.#lastChunkIndex(hi);
       let chunkAt = firstChunkAt;
       do {
-        const chunk = chunks[chunkAt] as KeyChunk;
+        const chunk = keys.chunk(chunkAt);
         const whole = chunkAt > firstChunkAt && (chunkAt < lastChunkAt || hi === undefined);
         if (whole && chunk.newestMain <= atRevision) {
           count += chunk.live;
@@ -202,7 +202,7 @@ export class KeyIndex {
         }
         chunkAt++;
       } while (chunkAt <= lastChunkAt && !budget.spent);
-      from = chunkAt <= lastChunkAt ? (chunks[chunkAt] as KeyChunk).key(0) : undefined;
+      from = chunkAt <= lastChunkAt ? keys.chunk(chunkAt).key(0) : undefined;
       if (from !== undefined) yield;
     }
     return count;
@@ -221,12 +221,12 @@ export class KeyIndex {
 
   /** Whether a key in [lo, hi) has a revision at or above `revision`; `hi` undefined = no upper bound. */
   changedSince(lo: string, hi: string | undefined, revision: number): boolean {
-    const { chunks } = this.#keys;
-    if (chunks.length === 0 || (hi !== undefined && hi <= lo)) return false;
-    const firstChunkAt = this.#keys.chunkIndexOf(lo);
+    const keys = this.#keys;
+    if (keys.chunkCount === 0 || (hi !== undefined && hi <= lo)) return false;
+    const firstChunkAt = keys.chunkIndexOf(lo);
     const lastChunkAt = this.#lastChunkIndex(hi);
     for (let chunkAt = firstChunkAt; chunkAt <= lastChunkAt; chunkAt++) {
-      const chunk = chunks[chunkAt] as KeyChunk;
+      const chunk = keys.chunk(chunkAt);
       if (chunk.newestMain < revision) continue;
       const end = hi !== undefined && chunkAt === lastChunkAt ? chunk.lowerBound(hi) : chunk.length;
       for (let keyAt = chunkAt === firstChunkAt ? chunk.lowerBound(lo) : 0; keyAt < end; keyAt++) {
@@ -237,7 +237,7 @@ export class KeyIndex {
   }
 
   #lastChunkIndex(hi: string | undefined): number {
-    return hi === undefined ? this.#keys.chunks.length - 1 : this.#keys.chunkIndexOf(hi);
+    return hi === undefined ? this.#keys.chunkCount - 1 : this.#keys.chunkIndexOf(hi);
   }
 
   /** Whether the newest revision of the slot's key is a tombstone. */

@@ -19,8 +19,10 @@ const chunkOverheadBytes = 600;
 export class KeySet implements KeySource {
   readonly #rows: SlotRows;
   readonly #chunkKeysMax: number;
-  readonly #chunks: KeyChunk[] = [];
-  /** The beginning of each chunk's first key, for the search. */
+  /** The ids of the chunks in key order. Moving as many references would take milliseconds while the collector marks. */
+  #order = new Uint32Array(16);
+  #chunkCount = 0;
+  /** By id: the beginning of each chunk's first key, for the search. */
   readonly #bounds: string[] = [];
   readonly #chunkById: (KeyChunk | undefined)[] = [];
   readonly #freeChunkIds: number[] = [];
@@ -47,7 +49,7 @@ export class KeySet implements KeySource {
   }
 
   get sizeBytes(): number {
-    return this.#chunkBytes + this.#chunks.length * chunkOverheadBytes + this.#table.sizeBytes;
+    return this.#chunkBytes + this.#chunkCount * chunkOverheadBytes + this.#table.sizeBytes;
   }
 
   /** The slot's key has a new revision; `liveChange` is −1 if that deleted it and 1 if it brought it back. */
@@ -58,8 +60,13 @@ export class KeySet implements KeySource {
     if (chunk.newestMain < main) chunk.newestMain = main;
   }
 
-  get chunks(): readonly KeyChunk[] {
-    return this.#chunks;
+  get chunkCount(): number {
+    return this.#chunkCount;
+  }
+
+  /** The chunk at an index below `chunkCount`. */
+  chunk(chunkAt: number): KeyChunk {
+    return this.#chunkById[this.#order[chunkAt] as number] as KeyChunk;
   }
 
   /** The slot of a key, or −1. */
@@ -89,8 +96,8 @@ export class KeySet implements KeySource {
   }
 
   search(key: string): number {
-    const chunk = this.#chunks[this.chunkIndexOf(key)];
-    if (chunk === undefined) return -1;
+    if (this.#chunkCount === 0) return -1;
+    const chunk = this.chunk(this.chunkIndexOf(key));
     const at = chunk.lowerBound(key);
     return at < chunk.length && this.hasKey(chunk.slot(at), key) ? chunk.slot(at) : -1;
   }
@@ -98,13 +105,14 @@ export class KeySet implements KeySource {
   /** Index of the chunk where `key` is or would be; 0 when there is no chunk. */
   chunkIndexOf(key: string): number {
     const bounds = this.#bounds;
+    const order = this.#order;
     let lo = 1;
-    let hi = bounds.length;
+    let hi = this.#chunkCount;
     while (lo < hi) {
       const middle = (lo + hi) >>> 1;
-      const bound = bounds[middle] as string;
+      const bound = bounds[order[middle] as number] as string;
       const isUndecided = bound.length === boundLengthMax && key.startsWith(bound);
-      if (isUndecided ? (this.#chunks[middle] as KeyChunk).beginsAtOrBefore(key) : bound <= key) lo = middle + 1;
+      if (isUndecided ? this.chunk(middle).beginsAtOrBefore(key) : bound <= key) lo = middle + 1;
       else hi = middle;
     }
     return lo - 1;
@@ -112,14 +120,14 @@ export class KeySet implements KeySource {
 
   /** Adds a key that is not there. The revision of its slot is set. */
   insert(key: string, slot: number): void {
-    if (this.#chunks.length === 0) this.#addChunk(0);
+    if (this.#chunkCount === 0) this.#addChunk(0);
     let chunkAt = this.chunkIndexOf(key);
-    let chunk = this.#chunks[chunkAt] as KeyChunk;
+    let chunk = this.chunk(chunkAt);
     let keyAt = chunk.lowerBound(key);
-    if (chunk.length >= this.#chunkKeysMax || (chunk.keyBytes > chunkBytesMax && chunk.length > 1)) {
+    if (this.#isFull(chunk)) {
       const splitAt = this.#split(chunkAt, keyAt);
       if (keyAt >= splitAt) {
-        chunk = this.#chunks[++chunkAt] as KeyChunk;
+        chunk = this.chunk(++chunkAt);
         keyAt -= splitAt;
       }
     }
@@ -134,7 +142,7 @@ export class KeySet implements KeySource {
   remove(slot: number): void {
     const key = this.keyOf(slot);
     const chunkAt = this.chunkIndexOf(key);
-    const chunk = this.#chunks[chunkAt] as KeyChunk;
+    const chunk = this.chunk(chunkAt);
     const keyAt = chunk.lowerBound(key);
     assert(keyAt < chunk.length && chunk.slot(keyAt) === slot, "a key is in its chunk");
     this.#table.remove(hashOf(key), slot);
@@ -150,14 +158,17 @@ export class KeySet implements KeySource {
     this.#table.reserve(count);
   }
 
-  /** Appends a saved chunk whose keys follow all others; see `KeyChunk.load`. `nextSlot` makes the slot of each. */
+  /**
+   * Appends a saved chunk whose keys follow all others; see `KeyChunk.load`. `nextSlot` makes the slot of each. The set is
+   * not used otherwise before `endLoad`.
+   */
   load(bytes: Uint8Array, prefixLength: number, count: number, nextSlot: () => number): void {
-    const chunkAt = this.#chunks.length;
+    const chunkAt = this.#chunkCount;
     const afterPrefix = continueHash(hashStart, bytes, 0, prefixLength);
     const chunk = this.#addChunk(chunkAt);
     chunk.load(bytes, prefixLength, count, (lo, hi) => {
       const slot = nextSlot();
-      this.#table.add(finishHash(continueHash(afterPrefix, bytes, lo, hi)), slot);
+      this.#table.load(finishHash(continueHash(afterPrefix, bytes, lo, hi)), slot);
       return slot;
     });
     this.#setBound(chunkAt);
@@ -165,13 +176,19 @@ export class KeySet implements KeySource {
     this.#liveCount += chunk.live;
   }
 
+  /** To be called once, after the last `load`. */
+  endLoad(): void {
+    this.#table.endLoad();
+  }
+
   /** Throws unless the invariants above hold; for tests. */
   validate(): void {
     let previous: string | undefined;
     let keyCount = 0;
-    for (const [chunkAt, chunk] of this.#chunks.entries()) {
+    const chunks = Array.from({ length: this.#chunkCount }, (_, chunkAt) => this.chunk(chunkAt));
+    for (const chunk of chunks) {
       assert(chunk.length > 0, "a chunk is not empty");
-      assert(this.#bounds[chunkAt] === chunk.key(0, boundLengthMax), "the bounds are those of the chunks");
+      assert(this.#bounds[chunk.id] === chunk.key(0, boundLengthMax), "the bounds are those of the chunks");
       let live = 0;
       for (let keyAt = 0; keyAt < chunk.length; keyAt++) {
         const key = chunk.key(keyAt);
@@ -187,18 +204,23 @@ export class KeySet implements KeySource {
       keyCount += chunk.length;
     }
     assert(keyCount === this.#size, "every key is in one chunk");
-    const sum = (of: (chunk: KeyChunk) => number): number =>
-      this.#chunks.reduce((total, chunk) => total + of(chunk), 0);
+    const sum = (of: (chunk: KeyChunk) => number): number => chunks.reduce((total, chunk) => total + of(chunk), 0);
     assert(sum(({ live }) => live) === this.#liveCount, "the set counts its live keys");
     assert(sum(({ sizeBytes }) => sizeBytes) === this.#chunkBytes, "the set counts the bytes of its chunks");
   }
 
+  #isFull({ id, length, keyBytes }: KeyChunk): boolean {
+    // Evenly spread keys fill all chunks at the same rate. Limits that differ keep them from being split all at once.
+    const spread = ((Math.imul(id, 0x9e3779b1) >>> 16) * (this.#chunkKeysMax >>> 2)) >>> 16;
+    return length >= this.#chunkKeysMax - spread || (keyBytes > chunkBytesMax && length > 1);
+  }
+
   /** Splits a full chunk and returns how many keys stayed in it. */
   #split(chunkAt: number, insertAt: number): number {
-    const chunk = this.#chunks[chunkAt] as KeyChunk;
+    const chunk = this.chunk(chunkAt);
     const { length } = chunk;
     // Ascending inserts leave full chunks behind instead of half full ones.
-    const splitAt = chunkAt === this.#chunks.length - 1 && insertAt === length ? length : length >>> 1;
+    const splitAt = chunkAt === this.#chunkCount - 1 && insertAt === length ? length : length >>> 1;
     const right = this.#addChunk(chunkAt + 1);
     if (splitAt < length) {
       right.fill([{ chunk, lo: splitAt, hi: length }]);
@@ -210,8 +232,8 @@ export class KeySet implements KeySource {
 
   /** Merges a chunk with the next one if together they fill at most half a chunk. */
   #mergeIfSmall(chunkAt: number): boolean {
-    const left = this.#chunks[chunkAt] as KeyChunk;
-    const right = this.#chunks[chunkAt + 1];
+    const left = this.chunk(chunkAt);
+    const right = chunkAt + 1 < this.#chunkCount ? this.chunk(chunkAt + 1) : undefined;
     if (right === undefined || left.length + right.length > this.#chunkKeysMax / 2) return false;
     // Keys with different prefixes would take more room together than apart.
     const sharedBytes = left.length * left.prefix.length + right.length * right.prefix.length;
@@ -222,14 +244,21 @@ export class KeySet implements KeySource {
   }
 
   #setBound(chunkAt: number): void {
-    this.#bounds[chunkAt] = (this.#chunks[chunkAt] as KeyChunk).key(0, boundLengthMax);
+    const chunk = this.chunk(chunkAt);
+    this.#bounds[chunk.id] = chunk.key(0, boundLengthMax);
   }
 
   #addChunk(chunkAt: number): KeyChunk {
     const chunk = new KeyChunk(this.#freeChunkIds.pop() ?? this.#chunkById.length, this.#rows, this.#resized);
     this.#chunkById[chunk.id] = chunk;
-    this.#chunks.splice(chunkAt, 0, chunk);
-    this.#bounds.splice(chunkAt, 0, "");
+    this.#bounds[chunk.id] = "";
+    if (this.#chunkCount === this.#order.length) {
+      const grown = new Uint32Array(this.#chunkCount * 2);
+      grown.set(this.#order);
+      this.#order = grown;
+    }
+    this.#order.copyWithin(chunkAt + 1, chunkAt, this.#chunkCount++);
+    this.#order[chunkAt] = chunk.id;
     return chunk;
   }
 
@@ -238,10 +267,10 @@ export class KeySet implements KeySource {
   };
 
   #dropChunk(chunkAt: number): void {
-    const { id, sizeBytes } = this.#chunks[chunkAt] as KeyChunk;
+    const { id, sizeBytes } = this.chunk(chunkAt);
     this.#chunkBytes -= sizeBytes;
-    this.#chunks.splice(chunkAt, 1);
-    this.#bounds.splice(chunkAt, 1);
+    this.#order.copyWithin(chunkAt, chunkAt + 1, this.#chunkCount--);
+    this.#bounds[id] = "";
     this.#chunkById[id] = undefined;
     this.#freeChunkIds.push(id);
   }

@@ -234,7 +234,7 @@ function* readInKeyOrder(read: Read): Task<RangeResult> {
   let lastSlot = -1;
   yield* visitLive(index, interval, atRevision, budget, (slot) => {
     if (request.keysOnly) appendKeyOnly(read, slot, index.located);
-    else budget.keep(records.append(index.located, arena, recordChunkTag));
+    else budget.keep(records.append(index.located, arena, recordChunkTag, budget));
     lastSlot = slot;
     return ++kvCount < limit;
   });
@@ -279,7 +279,7 @@ function* readSelected(read: Read): Task<RangeResult> {
     lastSlot = slot;
     const { main, sub, created, version, position } = index.located;
     if (!passesFilters(request, main, created)) return true;
-    const chunk = byValue ? chunks.last(records.append(index.located, chunks, recordChunkTag)) : undefined;
+    const chunk = byValue ? chunks.last(records.append(index.located, chunks, recordChunkTag, budget)) : undefined;
     if (chunk !== undefined) budget.keep(chunk.length);
     const value = chunk === undefined ? emptyBytes : decodeRecord(recordOfChunk(chunk)).value;
     valueBytesMax = Math.max(valueBytesMax, value.length);
@@ -300,7 +300,7 @@ function* readSelected(read: Read): Task<RangeResult> {
   if (more) sorted.length = request.limit;
   for (const entry of sorted) {
     if (request.keysOnly) appendKeyOnly(read, entry.slot, entry);
-    else if (entry.chunk === undefined) budget.keep(records.append(entry, arena, recordChunkTag));
+    else if (entry.chunk === undefined) budget.keep(records.append(entry, arena, recordChunkTag, budget));
     else {
       arena.append(entry.chunk, 0, entry.chunk.length);
       budget.keep(entry.chunk.length);
@@ -370,7 +370,7 @@ function ascendingComparison(
 function appendKeyOnly({ arena, index, records, budget }: Read, slot: number, at: Located): void {
   let lease = index.leaseAt(slot, at);
   if (lease === undefined) {
-    const record = records.record(at);
+    const record = records.record(at, budget);
     budget.spendOnBytes(record.length);
     lease = decodeRecord(record).lease;
   }

@@ -1,6 +1,6 @@
 /** The two short ways of reading: one key without a request, and a range in a buffer that is used again. */
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { bytes, StoreFixture, text, whole } from "../testing/store-fixture.js";
 import type { RangeRequest } from "./range.js";
 
@@ -68,4 +68,18 @@ describe("ranges in slices", () => {
     given.cancel();
     expect(values(store.mvcc.startRange(rangeRequest("c", "d")))).toBe("C");
   });
+});
+
+test("a slice of a range reads few blocks, however small the values are", () => {
+  const store = new StoreFixture();
+  for (let at = 0; at < 500; at++) store.put(`k${at}`, "v");
+  store.backend.commit();
+  store.restart();
+  // As if each row were in a block of its own.
+  const getRecord = vi.spyOn(store.backend, "getRecord");
+  Object.assign(store.backend, { blockReads: () => getRecord.mock.calls.length });
+  const read = store.mvcc.startRange(rangeRequest("k", "l"));
+  expect(read.step(1000)).toBeUndefined();
+  expect(getRecord.mock.calls.length).toBeLessThan(20);
+  expect(read.finish()).toMatchObject({ kvCount: 500 });
 });

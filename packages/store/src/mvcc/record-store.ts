@@ -5,6 +5,7 @@
 
 import { assert, emptyBytes, sizeNumber, writeNumber } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
+import type { Budget } from "../budget.js";
 import { copyBytes } from "../records/copy-bytes.js";
 import {
   encodeChunk,
@@ -21,6 +22,9 @@ import { notInRing, type RecordRing } from "./record-ring.js";
 
 /** A tombstone holds its key only. */
 const noMeta: RecordMeta = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
+
+/** What reading and decoding a block costs, in units of a budget. */
+const blockReadUnits = 64;
 
 export class RecordStore {
   readonly backend: Backend;
@@ -59,8 +63,11 @@ export class RecordStore {
     this.backend.putRecord(main, sub, true, this.#tombstone.subarray(0, size));
   }
 
-  /** Appends the record chunk to `arena` under `tag` (a length-delimited field number below 16); returns its bytes. */
-  append(at: Located, arena: ByteArena, tag: number): number {
+  /**
+   * Appends the record chunk to `arena` under `tag` (a length-delimited field number below 16); returns its bytes.
+   * `budget` pays for the blocks that have to be read.
+   */
+  append(at: Located, arena: ByteArena, tag: number, budget?: Budget): number {
     if (this.#ring.holds(at.position)) {
       const buffer = this.#ring.bufferAt(at.position);
       const start = this.#ring.offsetAt(at.position);
@@ -70,7 +77,7 @@ export class RecordStore {
       arena.target[offset] = tag;
       return size;
     }
-    const record = this.#backendRecord(at.main, at.sub);
+    const record = this.#backendRecord(at.main, at.sub, budget);
     const size = sizeChunk(record.length);
     const offset = arena.reserve(size);
     const target = arena.target;
@@ -95,8 +102,8 @@ export class RecordStore {
   }
 
   /** The KeyValue bytes; a view that is valid until the next call on the backend or the next write. */
-  record(at: Located): Uint8Array {
-    if (!this.#ring.holds(at.position)) return this.#backendRecord(at.main, at.sub);
+  record(at: Located, budget?: Budget): Uint8Array {
+    if (!this.#ring.holds(at.position)) return this.#backendRecord(at.main, at.sub, budget);
     const buffer = this.#ring.bufferAt(at.position);
     const start = this.#ring.offsetAt(at.position);
     const end = chunkEnd(buffer, start);
@@ -105,8 +112,11 @@ export class RecordStore {
     return buffer.subarray(recordStart + 1, end);
   }
 
-  #backendRecord(main: number, sub: number): Uint8Array {
-    const record = this.backend.getRecord(main, sub);
+  #backendRecord(main: number, sub: number, budget?: Budget): Uint8Array {
+    const { backend } = this;
+    const readsBefore = backend.blockReads?.() ?? 0;
+    const record = backend.getRecord(main, sub);
+    if (budget !== undefined) budget.left -= ((backend.blockReads?.() ?? 0) - readsBefore) * blockReadUnits;
     assert(record !== undefined, `the row of revision ${main}/${sub} that the index names exists`);
     return record;
   }

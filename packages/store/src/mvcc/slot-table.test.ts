@@ -55,6 +55,25 @@ test("the table grows and shrinks, and ordinary keys need no search", () => {
   expect(checked.searches).toBe(0);
 });
 
+test.each([
+  ["as many keys as expected", 20_000, hashOf],
+  ["more keys than expected", 0, hashOf],
+  ["keys that crowd into one shard", 20_000, (key: string) => hashOf(key) & 0x00ff_ffff],
+])("a table that was loaded with %s finds them, and goes on", (_name, expected, hash) => {
+  const checked = new Checked(hash);
+  const keys = Array.from({ length: 30_000 }, (_, number) => `key ${number}`);
+  checked.table.reserve(expected);
+  for (const key of keys.slice(0, 20_000)) {
+    checked.map.set(key, checked.keys.length);
+    checked.table.load(hash(key), checked.keys.push(key) - 1);
+  }
+  checked.table.endLoad();
+  checked.check(keys);
+  for (const key of keys.slice(10_000)) checked.toggle(key);
+  checked.check(keys);
+  expect(checked.searches).toBe(0);
+});
+
 test("the hash of a key depends on each character", () => {
   const key = "/registry/pods/default/some-name";
   const hashes = new Set([hashOf(key)]);

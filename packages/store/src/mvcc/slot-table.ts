@@ -101,6 +101,41 @@ export class SlotTable {
     for (let number = 0; number < shardCount; number++) this.#resize(number, (count / shardCount) * 0.85);
   }
 
+  /**
+   * Adds a key to a table that is not used before `endLoad`. Until then the pairs of a shard lie one after the other:
+   * putting each in its place at once would miss the processor's caches for every key.
+   */
+  load(hash: number, slot: number): void {
+    const number = hash >>> placeBits;
+    const at = (this.#counts[number] as number)++ * pairLength;
+    let shard = this.#shards[number] as Int32Array;
+    if (at + pairLength >= shard.length) {
+      const grown = new Int32Array(shard.length * 2);
+      grown.set(shard);
+      shard = this.#shards[number] = grown;
+    }
+    shard[at] = hash;
+    shard[at + 1] = slot + 1;
+  }
+
+  /** Puts the loaded pairs in their places, one shard at a time. */
+  endLoad(): void {
+    let pairs = new Int32Array(0);
+    for (const [number, shard] of this.#shards.entries()) {
+      const count = this.#counts[number] as number;
+      if (count >= (this.#room[number] as number)) {
+        this.#resize(number, count);
+        continue;
+      }
+      const length = count * pairLength;
+      if (pairs.length < length) pairs = new Int32Array(shard.length);
+      pairs.set(shard.subarray(0, length));
+      shard.fill(free, 0, length);
+      this.#counts[number] = 0;
+      for (let at = 0; at < length; at += pairLength) this.#place(number, pairs[at] as number, pairs[at + 1] as number);
+    }
+  }
+
   #place(number: number, hash: number, value: number): void {
     const shard = this.#shards[number] as Int32Array;
     let at = placeOf(hash, shard);

@@ -197,7 +197,7 @@ export class WriteTxn {
     const prevKvs = new ByteArena();
     let deleted = 0;
     const deleteOne = (slot: number): boolean => {
-      if (options.prevKv) budget.spendOnBytes(this.#records.append(this.#index.located, prevKvs, prevKvsTag));
+      if (options.prevKv) budget.spendOnBytes(this.#records.append(this.#index.located, prevKvs, prevKvsTag, budget));
       budget.left -= tombstoneUnits;
       this.#tombstone(this.#index.keyOf(slot), slot);
       deleted++;
@@ -217,7 +217,7 @@ export class WriteTxn {
     let prevKvs: Pieces = emptyBytes;
     if (options.prevKv) {
       const arena = new ByteArena();
-      const sizeBytes = this.#records.append(this.#index.located, arena, prevKvsTag);
+      const sizeBytes = this.#records.append(this.#index.located, arena, prevKvsTag, budget);
       budget?.spendOnBytes(sizeBytes);
       prevKvs = arena.view();
     }

@@ -171,6 +171,10 @@ export class BufferedBackend implements Backend {
     return this.#getRecord(main, sub, false);
   }
 
+  blockReads(): number {
+    return this.#database.blockReads?.() ?? 0;
+  }
+
   putRecord(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     this.#current.setRecord(main, sub, tombstone, value);
   }

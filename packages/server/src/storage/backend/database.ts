@@ -150,6 +150,8 @@ export interface Database {
   pin(): PinnedDatabase;
   /** As of opening. */
   size(): DatabaseSize;
+  /** See `Backend.blockReads`. */
+  blockReads?(): number;
   /** Free bytes on the database's disk; undefined where that is unknown. */
   diskFreeBytes?(): number | undefined;
   /** False when the open file was deleted, moved or replaced. */

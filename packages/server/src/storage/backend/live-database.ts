@@ -136,6 +136,10 @@ export class LiveDatabase implements Database {
     return this.#place.database.isInPlace?.() ?? true;
   }
 
+  blockReads(): number {
+    return this.#place.database.blockReads?.() ?? 0;
+  }
+
   diskFreeBytes(): number | undefined {
     return this.#place.database.diskFreeBytes?.();
   }

@@ -17,6 +17,8 @@ interface Segment {
 export class BlockCache {
   /** May be changed at any time; it takes effect when the next segment is needed. */
   limitBytes: number;
+  /** How often `add` was called. */
+  misses = 0;
   readonly #blocks = new Map<number, Block>();
   /** Oldest first. */
   readonly #segments: Segment[] = [];
@@ -34,6 +36,7 @@ export class BlockCache {
 
   /** Decodes a stored block. One that is larger than a segment is not kept. */
   add(id: number, stored: Block, codec: Codec): Block {
+    this.misses++;
     const size = stored.decodedSize;
     if (size > segmentBytes) return stored.decodeInto(new Uint8Array(size), codec);
     if (this.#usedBytes + size > segmentBytes) this.#nextSegment();

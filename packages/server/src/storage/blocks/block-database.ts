@@ -175,6 +175,10 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     return this.#sizeOf(this.#read(() => this.#store.size()));
   }
 
+  blockReads(): number {
+    return this.#cache.misses;
+  }
+
   isInPlace(): boolean {
     return this.#store.isInPlace?.() ?? true;
   }
