@@ -19,6 +19,8 @@ export class Campaigns {
   readonly failover: FastFailover;
   readonly #parts: ConsensusParts;
   readonly #node: Node;
+  /** Whether a campaign that is under way began with this member as the only voter. */
+  #beganAlone = false;
 
   constructor(
     parts: ConsensusParts,
@@ -66,7 +68,12 @@ export class Campaigns {
   campaignIfAlone(): void {
     const { loop, applier, leadership } = this.#node;
     const { voters } = applier.confState;
-    if (leadership.leader === 0n && voters.length === 1 && voters[0] === this.#parts.memberId) loop.campaign();
+    const isDue = leadership.leader === 0n && voters.length === 1 && voters[0] === this.#parts.memberId;
+    // Its own vote may be waiting for the disk, and a new campaign would discard it.
+    const isUnderWay =
+      isDue && this.#beganAlone && this.#parts.raft.basicStatus().softState.raftState !== RaftState.follower;
+    this.#beganAlone = isDue;
+    if (isDue && !isUnderWay) loop.campaign();
   }
 
   /** A candidate with an older log cannot get this member's vote, so this member campaigns soon. */
