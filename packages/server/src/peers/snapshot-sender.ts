@@ -52,6 +52,8 @@ const releaseDelayMs = 30_000;
 
 export class SnapshotSender {
   readonly #ports: SnapshotSenderPorts;
+  /** By follower: until when another snapshot means that the last one did not catch it up. */
+  readonly #repeatsUntilMs = new Map<bigint, number>();
 
   constructor(ports: SnapshotSenderPorts) {
     this.#ports = ports;
@@ -64,6 +66,8 @@ export class SnapshotSender {
     const url = picker.pick();
     const to = hexId(message.to);
     const { metrics } = status;
+    const beganMs = clock.now();
+    this.#warnIfRepeated(message.to);
     const ended = beginSnapshot(metrics.snapshotSent, clock);
     const patience = new Patience(clock, { silenceMsMax: this.#ports.silenceMsMax, bytesPerMsMin });
     this.#withImage(member, url, async (image, type) => {
@@ -80,6 +84,8 @@ export class SnapshotSender {
           status.activate();
           ended("success");
           logger.log("info", "sent database snapshot", { "remote-peer-id": to });
+          // The follower may still be left behind while it gets what was written meanwhile.
+          this.#repeatsUntilMs.set(message.to, clock.now() + 2 * (clock.now() - beganMs) + releaseDelayMs);
           member.reportSnapshot(message.to, "finish");
           clock.setTimer(releaseDelayMs, release);
         },
@@ -94,6 +100,18 @@ export class SnapshotSender {
           release();
         },
       );
+  }
+
+  #warnIfRepeated(follower: bigint): void {
+    const { clock, logger } = this.#ports;
+    const untilMs = this.#repeatsUntilMs.get(follower);
+    this.#repeatsUntilMs.delete(follower);
+    if (untilMs === undefined || clock.now() > untilMs) return;
+    logger.log("warn", "a follower needs another snapshot right after the last one", {
+      "remote-peer-id": hexId(follower),
+      advice:
+        "if this repeats, more is written during a transfer than the WAL keeps; raise --max-wal-bytes or write less",
+    });
   }
 
   /** The receiver is asked each time: it may have been replaced by Go etcd or another release since the last one. */

@@ -3,7 +3,7 @@
 import { createMessage, MessageType } from "@etcd-ts/raft";
 import { Membership, RestoringIndex, stringifyMember } from "@etcd-ts/store";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Env, Network, PostResponse } from "../env.js";
+import type { Clock, Env, Network, PostResponse } from "../env.js";
 import { createPeerMetrics, MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { createNodeEnv } from "../platform/env.js";
 import { createNetwork } from "../platform/peer-http.js";
@@ -62,7 +62,7 @@ function unused(): never {
 }
 
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
-async function transfer(alter: Alter) {
+async function transfer(alter: Alter, clock: Clock = env.clock) {
   const membership = new Membership(source);
   const received = new ReceivedSnapshots(env, "member", imageBytesMax);
   const before = await env.disk.list("member");
@@ -99,7 +99,7 @@ async function transfer(alter: Alter) {
   };
   const senderLog = new FakeLogger();
   const sender = new SnapshotSender({
-    clock: env.clock,
+    clock,
     logger: senderLog,
     network: { post, openStream: unused, serve: unused },
     local: { memberId: 1n, clusterId, peerUrls: () => [] },
@@ -109,28 +109,30 @@ async function transfer(alter: Alter) {
   const reports: string[] = [];
   const status = new PeerStatus(env.clock, senderLog, 2n, createPeerMetrics());
   const message = createMessage({ type: MessageType.snap, from: 1n, to: 2n, term: 3 });
-  await new Promise<void>((resolve) => {
-    const sending = {
-      digest: env.digest,
-      membership,
-      holdLog: () => () => {},
-      images: new ImageMaker({
-        clock: env.clock,
-        ...{ digest: env.digest, counts: new MemberMetrics({ extensive: false }) },
-        backend: () => source,
-        appliedIndex: () => index,
-      }),
-      reportUnreachable: (id: bigint) => reports.push(`unreachable ${id}`),
-      reportSnapshot: (_id: bigint, outcome: string) => {
-        reports.push(outcome);
-        resolve();
-      },
-    };
-    sender.send(sending, message, new UrlPicker(["http://two:2380"]), status);
-  });
+  const send = () =>
+    new Promise<void>((resolve) => {
+      const sending = {
+        digest: env.digest,
+        membership,
+        holdLog: () => () => {},
+        images: new ImageMaker({
+          clock: env.clock,
+          ...{ digest: env.digest, counts: new MemberMetrics({ extensive: false }) },
+          backend: () => source,
+          appliedIndex: () => index,
+        }),
+        reportUnreachable: (id: bigint) => reports.push(`unreachable ${id}`),
+        reportSnapshot: (_id: bigint, outcome: string) => {
+          reports.push(outcome);
+          resolve();
+        },
+      };
+      sender.send(sending, message, new UrlPicker(["http://two:2380"]), status);
+    });
+  await send();
   const left = (await env.disk.list("member")).filter((name) => !before.includes(name));
   const counts = { sent: status.metrics, received: receiverMetrics };
-  return { reports, reachedRaft, left, receiverLog, senderLog, received, counts };
+  return { reports, reachedRaft, left, receiverLog, senderLog, received, counts, send };
 }
 
 /** The database becomes the live one when raft says so. */
@@ -146,6 +148,19 @@ function flipped(body: Uint8Array, at: number): Uint8Array {
   damaged[at] = (damaged[at] ?? 0) ^ 1;
   return damaged;
 }
+
+test.each([
+  [1000, 1],
+  [600_000, 0],
+])("another snapshot %i ms after the last one gives %i warnings", async (pauseMs, warnings) => {
+  const clock = new FakeClock();
+  const { senderLog, received, send } = await transfer((sent) => sent, clock);
+  await takes(received);
+  await clock.advance(pauseMs);
+  await send();
+  await takes(received);
+  expect(senderLog.lines.filter((line) => JSON.stringify(line).includes("--max-wal-bytes"))).toHaveLength(warnings);
+});
 
 test("a database arrives, with the digest of all that was sent", async () => {
   let size = 0;
