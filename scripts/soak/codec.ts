@@ -39,8 +39,10 @@ export async function run(args: readonly string[]): Promise<{ passed: number; fa
   const seed = numberArgument(args, "--seed", 1);
   const root = process.cwd();
   const program = join(root, "tests/interop/bin/codecheck");
-  execFileSync("go", ["build", "-o", program, "./codecheck"], {
+  // With the options of tests/interop/build.sh, so that Go reuses the packages that it has compiled.
+  execFileSync("go", ["build", "-mod=readonly", "-trimpath", "-o", program, "./codecheck"], {
     cwd: join(root, "tests/interop/go"),
+    env: { ...process.env, CGO_ENABLED: "0" },
     stdio: "inherit",
   });
 

@@ -5,7 +5,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { EtcdClient } from "@etcd-ts/client";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Authority } from "../../harness/authority.js";
 import { Member } from "../../harness/member.js";
 import { freePort } from "../../harness/ports.js";
@@ -55,6 +56,16 @@ async function expectReached(limit: string, count = 1): Promise<void> {
   await expect.poll(() => metric(`etcd_ts_client_limits_reached_total{limit="${limit}"}`), patiently).toBe(count);
   await expect.poll(() => readFileSync(member.logFile, "utf8"), patiently).toContain(`"limit":"${limit}"`);
 }
+
+test("puts that a client sends interleaved, 100 MB together, reach no limit", async () => {
+  const client = new EtcdClient({ endpoints: [member.endpoint] });
+  onTestFinished(() => client.close());
+  const value = new Uint8Array(1_000_000);
+  await Promise.all(
+    Array.from({ length: 100 }, (_, at) => client.kv.put(`upload/${at}`, value, { timeoutMs: 100_000 })),
+  );
+  expect(readFileSync(member.logFile, "utf8")).not.toContain('"limit":');
+});
 
 test("headers that are too large", async () => {
   const request = (bytes: number): string => `GET /version HTTP/1.1\r\nx: ${"x".repeat(bytes)}\r\n\r\n`;

@@ -19,10 +19,11 @@ let member: Member;
 let root: EtcdClient;
 let alice: EtcdClient;
 
-const ctl = async (...args) => {
+const runCtl = (...args) => {
   const common = [join(repository, "bin/etcdctl"), `--endpoints=${member.endpoint}`, "--user=root:pw"];
-  return (await promisify(execFile)(process.execPath, [...common, ...args])).stdout;
+  return promisify(execFile)(process.execPath, [...common, ...args]);
 };
+const ctl = async (...args) => (await runCtl(...args)).stdout;
 const audit = () =>
   readFileSync(auditFile, "utf8")
     .split("\n")
@@ -114,6 +115,14 @@ test("report-only refuses nothing, an invalid rule is ignored, and a stranger le
   await expect(alice.kv.put("/b/1", "")).rejects.toMatchObject(denied);
   await expect(alice.quota.list()).rejects.toMatchObject(denied);
   await expect(alice.maintenance.top()).rejects.toMatchObject(denied);
+});
+
+test("a rule for a user who does not exist is set, with a warning", async () => {
+  const warningFor = async (user) => (await runCtl("quota", "set", "typo", `--for-user=${user}`, "--leases=1")).stderr;
+  expect(await warningFor("alice")).toBe("");
+  expect(await warningFor("alise")).toContain('there is no user "alise"');
+  expect(await quota("typo")).toBeDefined();
+  await ctl("quota", "delete", "typo");
 });
 
 test("a user's leases and watchers are limited until some are given up", async () => {

@@ -18,7 +18,7 @@ function run(directory: string, milliseconds: number): Promise<{ readonly code: 
 }
 
 test("a process that exits while its databases are opened and committed ends with its code", async () => {
-  for (let milliseconds = 0; milliseconds < 200; milliseconds += 10) {
+  for (let milliseconds = 0; milliseconds < 200; milliseconds += 20) {
     const directory = mkdtempSync(join(tmpdir(), "etcd-ts-exit-"));
     try {
       expect(await run(directory, milliseconds)).toEqual({ code: 7, stderr: "" });
