@@ -51,6 +51,7 @@ let auth: { -readonly [Key in keyof AuthPort]: AuthPort[Key] };
 let requests: Requests;
 let reads: WorkQueue;
 let nowMs: number;
+let blockReads: number;
 let deferred: (() => void)[];
 
 beforeEach(() => {
@@ -60,6 +61,7 @@ beforeEach(() => {
   confirming = [];
   auth = { ...noAuth };
   nowMs = 0;
+  blockReads = 0;
   deferred = [];
   const clock = { now: () => nowMs, defer: (callback: () => void) => void deferred.push(callback) } as Clock;
   const scheduler = new Scheduler(clock);
@@ -67,7 +69,7 @@ beforeEach(() => {
   const ports: RequestPorts = {
     auth,
     quota: { allows: () => hasRoom } as unknown as Quota,
-    backend: () => ({}) as never,
+    backend: () => ({ blockReads: () => blockReads }) as never,
     clock,
     scheduler,
     ...unseen(clock),
@@ -129,6 +131,28 @@ describe("write", () => {
     proposed[0]?.done({ kind: "put", revision: 2, prevKv: undefined });
     expect(requester.told).toEqual(["Error: a bug"]);
   });
+});
+
+test.each([
+  ["from memory run at once", 0, 10],
+  ["that read blocks share the budget of an iteration", 1, 3],
+])("gets %s", (_name, blocks, atOnce) => {
+  const get = {
+    isSerializable: true,
+    keptBytes: 1,
+    refusal: () => undefined,
+    describe: () => "",
+    read: () => {
+      nowMs++;
+      blockReads += blocks;
+      return { kind: "range" };
+    },
+    answer: () => void requester.told.push("answered"),
+  };
+  for (let count = 0; count < 10; count++) requests.read(requester, get);
+  expect(requester.told).toHaveLength(atOnce);
+  for (const callback of deferred) callback();
+  expect(requester.told).toEqual(Array(10).fill("answered"));
 });
 
 describe("read", () => {

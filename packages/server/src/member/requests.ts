@@ -30,7 +30,7 @@ import type { ReadTimes, ReadType } from "../observability/metrics/read-times.js
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
 import { writes as writeLimits } from "../scheduler/limits.js";
-import type { Scheduler } from "../scheduler/scheduler.js";
+import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import type { WriteQueue, WriteTicket } from "../scheduler/write-queue.js";
 import { LongReads, responseTooLarge } from "./long-reads.js";
@@ -122,9 +122,14 @@ export interface RequestPorts {
   readonly quarantine?: { readonly refusesReads: boolean };
 }
 
+/** After a block of the database had to be read, so many gets are scheduled. */
+const scheduledGetsAfterBlockRead = 1000;
+
 export class Requests {
   readonly #ports: RequestPorts;
   readonly #longReads: LongReads;
+  #blockReads = 0;
+  #getsToSchedule = 0;
 
   constructor(ports: RequestPorts) {
     this.#ports = ports;
@@ -213,7 +218,7 @@ export class Requests {
 
   /** `answer` is called at once, or when the read is confirmed; the requester hears of refusals. */
   read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
-    if (read.isSerializable) this.#readNow(requester, read);
+    if (read.isSerializable) this.#readSoon(requester, read);
     // Not by `confirm`, which would cost the most frequent request a second closure.
     else this.#ports.linearizableRead((refusal) => this.#readConfirmed(requester, read, refusal));
   }
@@ -228,9 +233,12 @@ export class Requests {
 
   /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */
   withinShare(requester: RequestContext, keptBytes: number, begin: () => void): void {
-    const { reads } = this.#ports.scheduler.queues;
+    this.#schedule(this.#ports.scheduler.queues.reads, requester, keptBytes, begin);
+  }
+
+  #schedule(queue: WorkQueue, requester: RequestContext, keptBytes: number, begin: () => void): void {
     const { flow = memberFlow } = requester;
-    if (reads.rejects(flow)) return requester.refuse("requestTooManyRequests");
+    if (queue.rejects(flow)) return requester.refuse("requestTooManyRequests");
     const work = (): void => {
       try {
         if (!requester.ended) begin();
@@ -238,7 +246,7 @@ export class Requests {
         requester.failed(error);
       }
     };
-    reads.run(work, keptBytes, flow);
+    queue.run(work, keptBytes, flow);
   }
 
   /**
@@ -352,7 +360,7 @@ export class Requests {
   #readConfirmed<Result>(requester: RequestContext, read: ShortRead<Result>, refusal: Reason | undefined): void {
     if (requester.ended) return;
     try {
-      if (refusal === undefined) this.#readNow(requester, read);
+      if (refusal === undefined) this.#readSoon(requester, read);
       else this.#unconfirmed(requester, refusal, "Range");
     } catch (error) {
       requester.failed(error);
@@ -362,6 +370,16 @@ export class Requests {
   #unconfirmed(requester: RequestContext, refusal: Reason, type: ReadType | undefined): void {
     if (type !== undefined) this.#ports.times.refused(type, requester.arrivedMs);
     requester.refuse(refusal);
+  }
+
+  /** Gets from memory run at once. A thousand that each wait for the disk would stop the event loop for a second. */
+  #readSoon<Result>(requester: RequestContext, read: ShortRead<Result>): void {
+    const blockReads = this.#ports.backend().blockReads?.() ?? 0;
+    if (blockReads !== this.#blockReads) this.#getsToSchedule = scheduledGetsAfterBlockRead;
+    this.#blockReads = blockReads;
+    if (this.#getsToSchedule === 0) return this.#readNow(requester, read);
+    this.#getsToSchedule--;
+    this.#schedule(this.#ports.scheduler.queues.gets, requester, read.keptBytes, () => this.#readNow(requester, read));
   }
 
   #readNow<Result>(requester: RequestContext, read: ShortRead<Result>): void {

@@ -28,6 +28,7 @@ export interface WorkLimits extends QueueLimits {
 
 /** Queues whose requests wait for time on the event loop, in the order of priority. */
 export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
+  gets: { weight: 8, costMsMin: 0, depthMax: 100_000, bytesMax: 64 * mebibyte },
   reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
   json: { weight: 4, costMsMin: 0.01 },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
@@ -37,7 +38,16 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   console: { weight: 1, costMsMin: iterationBudgetMs, depthMax: 256 },
   background: { weight: 1, costMsMin: iterationBudgetMs },
 };
-export type WorkQueueName = "reads" | "json" | "locks" | "bulk" | "watch-sync" | "scrapes" | "console" | "background";
+export type WorkQueueName =
+  | "gets"
+  | "reads"
+  | "json"
+  | "locks"
+  | "bulk"
+  | "watch-sync"
+  | "scrapes"
+  | "console"
+  | "background";
 
 /** All queues. Those added here wait for something other than time: memory, a thread or room in the log. */
 export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {

@@ -2,7 +2,7 @@
  * Shares one time budget per event-loop iteration among all work that can be postponed. Queues get the budget by weight, so
  * none starves, and the flows of a queue get equal shares of it.
  *
- * Raft, apply, lease renewals and requests for single keys are not scheduled: they run as they arrive, ahead of the queues.
+ * Raft, apply, lease renewals and gets from memory are not scheduled: they run as they arrive, ahead of the queues.
  */
 
 import type { Clock } from "../env.js";
