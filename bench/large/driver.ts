@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { repository } from "../../harness/repository.js";
-import { type Pod, pod, podPrefix } from "./pods.js";
+import { type Pod, pod, podKey, podPrefix } from "./pods.js";
 
 export interface Dataset {
   readonly name: string;
@@ -17,6 +17,8 @@ export interface Dataset {
   /** Of key and value together. */
   readonly meanBytes: number;
   record(number: number, version: number): Pod;
+  /** Default: that of the record. */
+  key?(number: number): Buffer;
 }
 
 export interface Driven {
@@ -26,7 +28,7 @@ export interface Driven {
   readonly ms: number;
 }
 
-export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, record: pod };
+export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, record: pod, key: podKey };
 export const randomValues: Dataset = randomDataset("random 2 kB values", "/random/", 2048);
 export const smallWrites: Dataset = randomDataset("small writes", "/writes/", 224);
 export const smallKeys: Dataset = randomDataset("small keys", "/small/", 16);
@@ -74,20 +76,31 @@ export function fill(
   return drive([endpoint, "fill", String(txnPuts)], records());
 }
 
-/** 1,000 updates and 1,000 gets a second all over the keys, paged lists and a watch, while `goesOn` of the updates so far. */
+/** Updates and gets in turn, all over the keys. They are made beforehand, since making a pod costs as much as storing it. */
+export function loadRecords(data: Dataset, count: number, updates: number): readonly Pod[] {
+  return Array.from({ length: updates }, (_, i) => {
+    const read = (i * 7_368_787 + 1) % count;
+    return [
+      data.record((i * 1_000_003) % count, 2 + Math.floor(i / count)),
+      { key: data.key?.(read) ?? data.record(read, 1).key, value: Buffer.alloc(0) },
+    ];
+  }).flat();
+}
+
+/**
+ * Sends `records` at 1,000 updates and 1,000 gets a second, beside paged lists and a watch: once, or over and over while
+ * `goesOn`.
+ */
 export function load(
   endpoint: string,
   data: Dataset,
-  count: number,
-  goesOn: (updates: number) => boolean,
+  records: readonly Pod[],
+  goesOn?: () => boolean,
 ): Promise<Driven> {
-  function* records(): Generator<Pod> {
-    for (let i = 0; goesOn(i); i++) {
-      yield data.record((i * 1_000_003) % count, 2 + Math.floor(i / count));
-      yield { key: data.record((i * 7_368_787 + 1) % count, 1).key, value: Buffer.alloc(0) };
-    }
+  function* repeated(): Generator<Pod> {
+    for (let at = 0; goesOn?.() ?? at < records.length; at++) yield records[at % records.length] as Pod;
   }
-  return drive([endpoint, "load", data.prefix], records());
+  return drive([endpoint, "load", data.prefix], repeated());
 }
 
 export async function compact(endpoint: string): Promise<number> {

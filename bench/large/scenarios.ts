@@ -15,6 +15,7 @@ import {
   type Driven,
   fill,
   load,
+  loadRecords,
   pods,
   randomValues,
   smallKeys,
@@ -69,7 +70,7 @@ export async function oneMember(data: Dataset, run: Run): Promise<void> {
       report("largest WAL while filling", { unit: "MB", value: peak.walBytes / 1e6, valueMax: 1000 });
     }
     if (run.wants("load")) {
-      const loaded = await load(member.endpoint, data, count, (updates) => updates < run.loadSeconds * 1000);
+      const loaded = await load(member.endpoint, data, loadRecords(data, count, run.loadSeconds * 1000));
       report("update p99 under load", { unit: "ms", value: loaded.p99Ms });
       report("failed calls under load", { unit: "", value: failures(loaded), valueMax: 0 });
     }
@@ -83,7 +84,7 @@ export async function oneMember(data: Dataset, run: Run): Promise<void> {
     }
     if (run.wants("compaction")) {
       report("physical compaction of all history", { unit: "ms", value: await compact(member.endpoint) });
-      await load(member.endpoint, data, count, (updates) => updates < 3000);
+      await load(member.endpoint, data, loadRecords(data, count, 3000));
       const value = await compact(member.endpoint);
       report("physical compaction of 3,000 revisions", { unit: "ms", value, ratioMax: 0.1 });
     }
@@ -124,7 +125,7 @@ export async function manyKeys(run: Run): Promise<void> {
     report("restart after kill -9", { unit: "ms", value: await member.boot() });
     report("memory per key after the restart", { unit: "B", value: perKey(), valueMax: 80 });
     await reportStall("under load and in a compaction", async () => {
-      const loaded = await load(member.endpoint, smallKeys, count, (updates) => updates < run.loadSeconds * 1000);
+      const loaded = await load(member.endpoint, smallKeys, loadRecords(smallKeys, count, run.loadSeconds * 1000));
       report("update p99 under load", { unit: "ms", value: loaded.p99Ms });
       report("failed calls under load", { unit: "", value: failures(loaded), valueMax: 0 });
       report("physical compaction of all history", { unit: "ms", value: await compact(member.endpoint) });
@@ -167,7 +168,8 @@ export async function newMember(run: Run): Promise<void> {
     const { endpoint } = trio.leader;
     // Enough entries for both servers to cut their logs, so that the new member gets a snapshot.
     failures(await fill(endpoint, smallWrites, 11_000, { txnPuts: 1 }));
-    const usual = await load(endpoint, pods, count, (updates) => updates < run.loadSeconds * 1000);
+    const records = loadRecords(pods, count, run.loadSeconds * 1000);
+    const usual = await load(endpoint, pods, records);
     const joining = await addMember(trio, run.server);
     let isJoining = true;
     const startedMs = performance.now();
@@ -176,7 +178,7 @@ export async function newMember(run: Run): Promise<void> {
       .finally(() => {
         isJoining = false;
       });
-    const [{ member, ms }, during] = await Promise.all([joined, load(endpoint, pods, count, () => isJoining)]);
+    const [{ member, ms }, during] = await Promise.all([joined, load(endpoint, pods, records, () => isJoining)]);
     await member.close();
     const name = "a new member under load, pods";
     run.report({ name: `${name}: start until ready`, unit: "ms", value: ms, ratioMax: 1 });

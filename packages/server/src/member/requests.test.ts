@@ -143,7 +143,7 @@ test.each([
     refusal: () => undefined,
     describe: () => "",
     read: () => {
-      nowMs++;
+      nowMs += 10;
       blockReads += blocks;
       return { kind: "range" };
     },

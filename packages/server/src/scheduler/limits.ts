@@ -24,11 +24,14 @@ export interface WorkLimits extends QueueLimits {
   readonly weight: number;
   /** The least that one piece of work is charged. Work that is done in promises cannot be timed and is charged this. */
   readonly costMsMin: number;
+  /** The part of its time that counts towards the budget. Default: 1. */
+  readonly chargedShare?: number;
 }
 
 /** Queues whose requests wait for time on the event loop, in the order of priority. */
 export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
-  gets: { weight: 8, costMsMin: 0, depthMax: 100_000, bytesMax: 64 * mebibyte },
+  // Writes run as they arrive, and would leave gets a small part of a busy iteration.
+  gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, depthMax: 100_000, bytesMax: 64 * mebibyte },
   reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
   json: { weight: 4, costMsMin: 0.01 },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },

@@ -125,7 +125,7 @@ export class Scheduler {
     } finally {
       this.#isWorking = false;
     }
-    const costMs = Math.max(this.#clock.now() - beganMs, lane.costMsMin);
+    const costMs = Math.max((this.#clock.now() - beganMs) * (lane.chargedShare ?? 1), lane.costMsMin);
     this.#usedMs += costMs;
     return costMs;
   }

@@ -31,6 +31,7 @@ export function measuredDatabase(database: Database, metrics: MemberMetrics): Da
     get stage() {
       return database.stage;
     },
+    blockReads: () => database.blockReads?.() ?? 0,
     refresh: () => database.refresh(),
     pin: () => database.pin(),
     size: () => database.size(),
