@@ -77,6 +77,8 @@ export class Http2Connection {
   partialMessageBytes = 0;
   /** Set by `receive`: how long the socket should not be read, because the peer abandons streams too fast. */
   readDelayMs = 0;
+  /** Frames that were handled so far. */
+  frameCount = 0;
 
   readonly #role: ConnectionRole;
   readonly #isServer: boolean;
@@ -392,6 +394,7 @@ export class Http2Connection {
   // --- frames ---
 
   #onFrame(type: number, flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
+    this.frameCount++;
     if (!this.#connectionFrames.settingsSeen && (type !== FrameType.settings || (flags & Flag.ack) !== 0)) {
       this.fail(ErrorCode.protocolError, "the first frame is not SETTINGS");
       return false;

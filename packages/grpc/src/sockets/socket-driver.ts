@@ -16,10 +16,12 @@ export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsa
 /** How long a peer may take to close its side after we have said that it is over. */
 const goodbyeMs = 1000;
 /**
- * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. After a chunk of this size that
- * took this long, the socket waits for the next event-loop iteration.
+ * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. The socket waits for the next
+ * event-loop iteration after a large chunk with so many frames that took so long.
  */
-const heavyChunk = { bytes: 32 * 1024, ms: 1 } as const;
+const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
+/** Chunks with few frames are read for this long in a row. One per iteration would be four puts of a Kubernetes object. */
+const largeChunksMsMax = 20;
 
 export class SocketDriver {
   readonly #socket: Socket;
@@ -32,6 +34,8 @@ export class SocketDriver {
   #paused = false;
   /** Reading is suspended for the connection's `readDelayMs`, or after a heavy chunk. */
   #throttled = false;
+  /** What the large chunks have taken since a small one, or since the last wait. */
+  #largeChunksMs = 0;
   #ending = false;
   readonly #onError: OnError | undefined;
 
@@ -69,6 +73,7 @@ export class SocketDriver {
     // A plain view: what handlers are shown must not be a Buffer, whose `slice` would share its bytes.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     const beganMs = this.#timers.now();
+    const framesBefore = this.#connection.frameCount;
     try {
       this.#connection.receive(bytes, beganMs);
     } catch (error) {
@@ -76,11 +81,19 @@ export class SocketDriver {
     }
     this.#receiving = false;
     if (this.#connection.readDelayMs > 0) this.#throttle(this.#connection.readDelayMs);
-    else if (bytes.length >= heavyChunk.bytes && this.#timers.now() - beganMs >= heavyChunk.ms) this.#throttle(0);
+    else if (bytes.length < heavyChunk.bytes) this.#largeChunksMs = 0;
+    else this.#tookLargeChunk(this.#timers.now() - beganMs, this.#connection.frameCount - framesBefore);
     this.flush();
   }
 
+  #tookLargeChunk(ms: number, frames: number): void {
+    this.#largeChunksMs += ms;
+    const isHeavy = ms >= heavyChunk.ms && frames >= heavyChunk.frames;
+    if (isHeavy || this.#largeChunksMs >= largeChunksMsMax) this.#throttle(0);
+  }
+
   #throttle(delayMs: number): void {
+    this.#largeChunksMs = 0;
     this.#throttled = true;
     const resume = (): void => {
       this.#throttled = false;
