@@ -24,7 +24,7 @@ export interface WorkLimits extends QueueLimits {
   readonly weight: number;
   /** The least that one piece of work is charged. Work that is done in promises cannot be timed and is charged this. */
   readonly costMsMin: number;
-  /** The part of its time that counts towards the budget. Default: 1. */
+  /** The part of its time that counts towards the budget; all of it counts among the queues. Default: 1. */
   readonly chargedShare?: number;
 }
 

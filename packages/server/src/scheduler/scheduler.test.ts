@@ -58,6 +58,14 @@ describe("the scheduler", () => {
     expect(shares).toEqual([8, 4, 2, 1]);
   });
 
+  test("lets gets take more of an iteration, but not more than their weight beside a list", () => {
+    keepBusy("gets", "gets", 0.5);
+    expect(iterate()).toBeCloseTo(20, 0);
+    keepBusy("bulk", "bulk", 1);
+    while (nowMs < 5000) iterate();
+    expect((usedMs["bulk"] ?? 0) / nowMs).toBeCloseTo(0.2, 1);
+  });
+
   test("gives flows equal time, whatever the number and size of their requests", () => {
     for (let i = 0; i < 1000; i++) keepBusy("reads", "many", 0.125);
     keepBusy("reads", "large", 2);

@@ -125,8 +125,8 @@ export class Scheduler {
     } finally {
       this.#isWorking = false;
     }
-    const costMs = Math.max((this.#clock.now() - beganMs) * (lane.chargedShare ?? 1), lane.costMsMin);
-    this.#usedMs += costMs;
+    const costMs = Math.max(this.#clock.now() - beganMs, lane.costMsMin);
+    this.#usedMs += costMs * (lane.chargedShare ?? 1);
     return costMs;
   }
 }
