@@ -119,17 +119,8 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
     loop.step(heartbeatOfLeader);
     turn();
   };
-  return {
-    loop,
-    turn,
-    heartbeat,
-    sent,
-    dropped,
-    writes,
-    steps,
-    inLoop: () => inLoop,
-    turnsToCome: () => deferred.length,
-  };
+  const counts = { inLoop: () => inLoop, turnsToCome: () => deferred.length };
+  return { loop, turn, heartbeat, sent, dropped, writes, steps, ...counts };
 }
 
 test("a proposal of the turn in which a leader is given up waits for the next leader", () => {

@@ -61,6 +61,17 @@ function unused(): never {
   throw new Error("not used");
 }
 
+function sourceImages(): ImageMaker {
+  const counts = new MemberMetrics({ extensive: false });
+  return new ImageMaker({
+    clock: env.clock,
+    digest: env.digest,
+    counts,
+    backend: () => source,
+    appliedIndex: () => index,
+  });
+}
+
 /** Sends a snapshot from member 1 to member 2 over a network that delivers what `alter` makes of it. */
 async function transfer(alter: Alter, clock: Clock = env.clock) {
   const membership = new Membership(source);
@@ -115,12 +126,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock) {
         digest: env.digest,
         membership,
         holdLog: () => () => {},
-        images: new ImageMaker({
-          clock: env.clock,
-          ...{ digest: env.digest, counts: new MemberMetrics({ extensive: false }) },
-          backend: () => source,
-          appliedIndex: () => index,
-        }),
+        images: sourceImages(),
         reportUnreachable: (id: bigint) => reports.push(`unreachable ${id}`),
         reportSnapshot: (_id: bigint, outcome: string) => {
           reports.push(outcome);
