@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { repository } from "../../harness/repository.js";
-import { type Pod, pod, podKey, podPrefix } from "./pods.js";
+import { type Pod, pod, podPrefix } from "./pods.js";
 
 export interface Dataset {
   readonly name: string;
@@ -17,8 +17,6 @@ export interface Dataset {
   /** Of key and value together. */
   readonly meanBytes: number;
   record(number: number, version: number): Pod;
-  /** Default: that of the record. */
-  key?(number: number): Buffer;
 }
 
 export interface Driven {
@@ -28,7 +26,7 @@ export interface Driven {
   readonly ms: number;
 }
 
-export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, record: pod, key: podKey };
+export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, record: pod };
 export const randomValues: Dataset = randomDataset("random 2 kB values", "/random/", 2048);
 export const smallWrites: Dataset = randomDataset("small writes", "/writes/", 224);
 export const smallKeys: Dataset = randomDataset("small keys", "/small/", 16);
@@ -82,7 +80,7 @@ export function loadRecords(data: Dataset, count: number, updates: number): read
     const read = (i * 7_368_787 + 1) % count;
     return [
       data.record((i * 1_000_003) % count, 2 + Math.floor(i / count)),
-      { key: data.key?.(read) ?? data.record(read, 1).key, value: Buffer.alloc(0) },
+      { key: data.record(read, 1).key, value: Buffer.alloc(0) },
     ];
   }).flat();
 }

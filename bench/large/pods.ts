@@ -20,17 +20,8 @@ export const podPrefix = "/registry/pods/";
 /** Pod `number` after `version` updates. An update keeps the key and changes the status, as a restart of a container does. */
 export function pod(number: number, version = 0): Pod {
   const dice = new Dice(number, 1);
-  return podOf(drawWorkload(dice), { number, version, dice });
-}
-
-/** The key of `pod(number)`, at a fraction of the cost. */
-export function podKey(number: number): Buffer {
-  const { namespace, replicaSet } = drawWorkload(new Dice(number, 1));
-  return Buffer.from(`${podPrefix}${namespace}/${replicaSet}-${suffixOf(number)}`);
-}
-
-function drawWorkload(dice: Dice): Workload {
-  return workloadOf(Math.floor(dice.fraction() ** 2 * workloadCount));
+  const workload = workloadOf(Math.floor(dice.fraction() ** 2 * workloadCount));
+  return podOf(workload, { number, version, dice });
 }
 
 const workloadCount = 4000;
