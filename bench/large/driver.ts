@@ -86,19 +86,19 @@ export function loadRecords(data: Dataset, count: number, updates: number): read
 }
 
 /**
- * Sends `records` at 1,000 updates and 1,000 gets a second, beside paged lists and a watch: once, or over and over while
- * `goesOn`.
+ * Sends `records` at `rate` updates and as many gets a second, beside paged lists and a watch: once, or over and over
+ * while `goesOn`.
  */
 export function load(
   endpoint: string,
   data: Dataset,
   records: readonly Pod[],
-  goesOn?: () => boolean,
+  { rate = 1000, goesOn }: { readonly rate?: number; readonly goesOn?: () => boolean } = {},
 ): Promise<Driven> {
   function* repeated(): Generator<Pod> {
     for (let at = 0; goesOn?.() ?? at < records.length; at++) yield records[at % records.length] as Pod;
   }
-  return drive([endpoint, "load", data.prefix], repeated());
+  return drive([endpoint, "load", data.prefix, String(2 * rate)], repeated());
 }
 
 export async function compact(endpoint: string): Promise<number> {

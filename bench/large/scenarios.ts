@@ -45,6 +45,8 @@ export interface Run {
 }
 
 const missedWrites = 30_000;
+/** Updates a second where four members share the machine, each of which stores them all. */
+const sharedRate = 250;
 /** Both servers have committed their databases by then. */
 const settleMs = 2000;
 
@@ -168,8 +170,8 @@ export async function newMember(run: Run): Promise<void> {
     const { endpoint } = trio.leader;
     // Enough entries for both servers to cut their logs, so that the new member gets a snapshot.
     failures(await fill(endpoint, smallWrites, 11_000, { txnPuts: 1 }));
-    const records = loadRecords(pods, count, run.loadSeconds * 1000);
-    const usual = await load(endpoint, pods, records);
+    const records = loadRecords(pods, count, run.loadSeconds * sharedRate);
+    const usual = await load(endpoint, pods, records, { rate: sharedRate });
     const joining = await addMember(trio, run.server);
     let isJoining = true;
     const startedMs = performance.now();
@@ -178,7 +180,8 @@ export async function newMember(run: Run): Promise<void> {
       .finally(() => {
         isJoining = false;
       });
-    const [{ member, ms }, during] = await Promise.all([joined, load(endpoint, pods, records, () => isJoining)]);
+    const loaded = load(endpoint, pods, records, { rate: sharedRate, goesOn: () => isJoining });
+    const [{ member, ms }, during] = await Promise.all([joined, loaded]);
     await member.close();
     const name = "a new member under load, pods";
     run.report({ name: `${name}: start until ready`, unit: "ms", value: ms, ratioMax: 1 });

@@ -1,8 +1,8 @@
 // Drives the benchmark of large databases (bench/large) through etcd's own client, and prints a result as JSON.
 //
-//	largeload ENDPOINT fill PUTS    writes the records in transactions of up to PUTS puts
-//	largeload ENDPOINT load PREFIX  2,000 records a second as updates or gets, paged lists and a watch of PREFIX
-//	largeload ENDPOINT compact      compacts physically at the current revision
+//	largeload ENDPOINT fill PUTS         writes the records in transactions of up to PUTS puts
+//	largeload ENDPOINT load PREFIX RATE  RATE records a second as updates or gets, paged lists and a watch of PREFIX
+//	largeload ENDPOINT compact           compacts physically at the current revision
 //
 // Records come from standard input until it ends: two big-endian uint32 sizes, the key, the value. No value means a get.
 package main
@@ -26,8 +26,7 @@ import (
 )
 
 const (
-	recordInterval = 500 * time.Microsecond
-	pageInterval   = 500 * time.Millisecond
+	recordsPerPage = 1000
 	pageKeys       = 500
 	callTimeout    = 10 * time.Second
 	txnBytesMax    = 1 << 20
@@ -128,7 +127,9 @@ func fill(client *clientv3.Client, puts int, r *result) {
 }
 
 // Calls are sent on schedule, however slow the server is, and an update's latency counts from when it was due.
-func load(client *clientv3.Client, prefix string, r *result) {
+func load(client *clientv3.Client, prefix string, rate int, r *result) {
+	recordInterval := time.Second / time.Duration(rate)
+	pageInterval := recordsPerPage * recordInterval
 	ctx, stop := context.WithCancel(context.Background())
 	var calls sync.WaitGroup
 	calls.Go(func() {
@@ -175,8 +176,8 @@ func load(client *clientv3.Client, prefix string, r *result) {
 }
 
 func main() {
-	if len(os.Args) < 3 || (os.Args[2] != "compact" && len(os.Args) < 4) {
-		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX | compact")
+	if len(os.Args) < 3 || len(os.Args) != map[string]int{"fill": 4, "load": 5, "compact": 3}[os.Args[2]] {
+		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX RATE | compact")
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: os.Args[1:2], Logger: zap.NewNop()})
 	must(err)
@@ -190,12 +191,12 @@ func main() {
 		must(err)
 		fill(client, puts, r)
 	case "load":
-		load(client, os.Args[3], r)
+		rate, err := strconv.Atoi(os.Args[4])
+		must(err)
+		load(client, os.Args[3], rate, r)
 	case "compact":
 		_, err := client.Compact(context.Background(), status.Get().Header.Revision, clientv3.WithCompactPhysical())
 		r.record(err, began, true)
-	default:
-		log.Fatal("unknown command ", os.Args[2])
 	}
 	r.Ms = time.Since(began).Seconds() * 1000
 	if slices.Sort(r.latencies); len(r.latencies) > 0 {
