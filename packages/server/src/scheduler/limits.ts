@@ -4,6 +4,13 @@ const mebibyte = 1024 * 1024;
 
 /** Milliseconds of one event-loop iteration that all scheduled work may take together. */
 export const iterationBudgetMs = 2;
+/**
+ * Work that has waited for unscheduled work gets this part of that time, if that is more than the budget. Otherwise a
+ * stream of writes, which makes iterations long, would leave it almost nothing.
+ */
+export const busyShare = 0.5;
+/** No scheduled work begins once that of an iteration has taken this long. */
+export const iterationMsMax = 30;
 /** Milliseconds of work that a flow gets before the next flow of the same queue is served. */
 export const quantumMs = 0.25;
 
@@ -33,6 +40,8 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   // Writes run as they arrive, and would leave gets a small part of a busy iteration.
   gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, depthMax: 100_000, bytesMax: 64 * mebibyte },
   reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
+  // Until a follower has its snapshot, the cluster tolerates one failure less.
+  transfers: { weight: 8, costMsMin: iterationBudgetMs },
   json: { weight: 4, costMsMin: 0.01 },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
   bulk: { weight: 2, costMsMin: 0.5 },
@@ -44,6 +53,7 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
 export type WorkQueueName =
   | "gets"
   | "reads"
+  | "transfers"
   | "json"
   | "locks"
   | "bulk"

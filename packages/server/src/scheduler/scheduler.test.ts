@@ -1,9 +1,11 @@
+import { setImmediate } from "node:timers/promises";
 import { beforeEach, describe, expect, test } from "vitest";
+import type { Clock } from "../env.js";
 import { QueueMetrics } from "../observability/metrics/queue-metrics.js";
 import { FairQueue } from "./fair-queue.js";
 import type { WorkQueueName } from "./limits.js";
 import { Scheduler, type SchedulerClock } from "./scheduler.js";
-import { runSlices } from "./slices.js";
+import { runSlices, Slices, whenDone } from "./slices.js";
 
 let nowMs: number;
 let deferred: (() => void)[];
@@ -64,6 +66,47 @@ describe("the scheduler", () => {
     keepBusy("bulk", "bulk", 1);
     while (nowMs < 5000) iterate();
     expect((usedMs["bulk"] ?? 0) / nowMs).toBeCloseTo(0.2, 1);
+  });
+
+  test.each([
+    [0, 2],
+    [20, 10],
+    [1000, 30],
+  ])("after %i ms of unscheduled work gives the queues %i ms", (busyMs, expectedMs) => {
+    keepBusy("background", "background", 2);
+    spend("writes", busyMs);
+    expect(iterate()).toBe(expectedMs);
+    expect(iterate()).toBe(2);
+  });
+
+  test("limits gets too in a long iteration", () => {
+    keepBusy("gets", "gets", 1);
+    spend("writes", 1000);
+    expect(iterate()).toBe(30);
+  });
+
+  test("runs several slices of a promised task in a long iteration", () => {
+    void whenDone(clock, () => void spend("task", 2));
+    spend("writes", 20);
+    expect(iterate()).toBe(10);
+  });
+
+  test("leaves a snapshot a good part of a saturated loop, and no more than its weight", async () => {
+    keepBusy("reads", "reads", 1);
+    const slices = new Slices(clock as Clock, "transfers");
+    void (async () => {
+      for (;;) {
+        while (!slices.isOver) spend("snapshot", 1);
+        await slices.next();
+      }
+    })();
+    while (nowMs < 10_000) {
+      spend("writes", 40);
+      iterate();
+      await setImmediate();
+    }
+    expect((usedMs["snapshot"] ?? 0) / nowMs).toBeCloseTo(1 / 6, 1);
+    expect((usedMs["reads"] ?? 0) / nowMs).toBeCloseTo(1 / 6, 1);
   });
 
   test("gives flows equal time, whatever the number and size of their requests", () => {

@@ -8,7 +8,14 @@
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
 import { FairQueue, type Flow, memberFlow } from "./fair-queue.js";
-import { iterationBudgetMs, type WorkLimits, type WorkQueueName, workQueues } from "./limits.js";
+import {
+  busyShare,
+  iterationBudgetMs,
+  iterationMsMax,
+  type WorkLimits,
+  type WorkQueueName,
+  workQueues,
+} from "./limits.js";
 
 /** Work should take about a millisecond at most. If it throws, the member fails. */
 export interface WorkQueue {
@@ -45,6 +52,11 @@ export class Scheduler {
   /** Since the queues were last served, which may be many iterations ago: a callback for each would slow short reads. */
   #usedMs = 0;
   #virtualMs = 0;
+  /** Of the queues' current or last turn. */
+  #budgetMs: number = iterationBudgetMs;
+  /** What the running work has reserved with `reserveSlice`. */
+  #reservedMs = 0;
+  #wokenAtMs = 0;
   #isWorking = false;
   #isDue = false;
 
@@ -57,6 +69,12 @@ export class Scheduler {
     ]);
     this.queues = Object.fromEntries(queues);
     schedulers.set(clock, this);
+  }
+
+  /** For queued work that continues in a promise, where it cannot be timed: how long it may take. It is charged that. */
+  reserveSlice(): number {
+    this.#reservedMs = Math.max(iterationBudgetMs, this.#budgetMs - this.#usedMs);
+    return this.#reservedMs;
   }
 
   #addQueue(name: WorkQueueName, waiting: FairQueue<() => void>): WorkQueue {
@@ -88,18 +106,25 @@ export class Scheduler {
   #wake(): void {
     if (this.#isDue) return;
     this.#isDue = true;
+    this.#wokenAtMs = this.#clock.now();
     if (this.#clock.deferLast === undefined) this.#clock.defer(this.#serve);
     else this.#clock.deferLast(this.#serve);
   }
 
   readonly #serve = (): void => {
+    // The event loop does not idle while a callback is deferred, so all of the wait was other work.
+    const waitedMs = this.#clock.now() - this.#wokenAtMs;
+    this.#budgetMs = Math.min(Math.max(iterationBudgetMs, busyShare * waitedMs), iterationMsMax);
     this.#usedMs = 0;
+    let takenMs = 0;
     try {
-      for (let lane = this.#next(); lane !== undefined && this.#usedMs < iterationBudgetMs; lane = this.#next()) {
+      for (let lane = this.#next(); lane !== undefined; lane = this.#next()) {
+        if (this.#usedMs >= this.#budgetMs || takenMs >= iterationMsMax) break;
         const queued = lane.waiting.shift();
         if (queued === undefined) break;
         this.#virtualMs = lane.virtualMs;
         const costMs = this.#timed(lane, queued.item);
+        takenMs += costMs;
         lane.waiting.charge(queued.flow, costMs);
         lane.virtualMs += costMs / lane.weight;
       }
@@ -120,12 +145,13 @@ export class Scheduler {
   #timed(lane: Lane, work: () => void): number {
     const beganMs = this.#clock.now();
     this.#isWorking = true;
+    this.#reservedMs = 0;
     try {
       work();
     } finally {
       this.#isWorking = false;
     }
-    const costMs = Math.max(this.#clock.now() - beganMs, lane.costMsMin);
+    const costMs = Math.max(this.#clock.now() - beganMs, lane.costMsMin, this.#reservedMs);
     this.#usedMs += costMs * (lane.chargedShare ?? 1);
     return costMs;
   }

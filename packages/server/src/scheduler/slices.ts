@@ -6,7 +6,7 @@
 
 import { Budget, type Task } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
-import { iterationBudgetMs, sliceUnits } from "./limits.js";
+import { iterationBudgetMs, sliceUnits, type WorkQueueName } from "./limits.js";
 import { schedulerOf } from "./scheduler.js";
 
 /** Works for one slice: the result, once there is one, undefined before. Not called after that. */
@@ -35,12 +35,24 @@ export function runSlices<Result>(
 }
 
 /** As `runSlices`; rejects with what a slice throws to give up. */
-export async function whenDone<Result>(clock: Clock, slice: Slice<Result>): Promise<Result> {
-  for (;;) {
-    const result = slice();
-    if (result !== undefined) return result;
-    await deferred(clock);
-  }
+export function whenDone<Result>(deferrer: Deferrer, slice: Slice<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const step = (): void => {
+      try {
+        const result = slice();
+        if (result === undefined) postpone(deferrer, step);
+        else resolve(result);
+      } catch (error) {
+        reject(error);
+      }
+    };
+    step();
+  });
+}
+
+/** That queue of the clock's scheduler, or the clock if it has none. */
+export function queueOf(clock: Deferrer, queue: WorkQueueName): Deferrer {
+  return schedulerOf(clock)?.queues[queue] ?? clock;
 }
 
 /** Slices of a task of the store. */
@@ -69,26 +81,34 @@ export function timeSlices<Result>(clock: Clock, task: Generator<undefined, Resu
 /** For a loop that awaits other things too: tells when to stop for the other work of the loop. */
 export class Slices {
   readonly #clock: Clock;
+  readonly #queue: WorkQueueName;
   #startedAt: number;
+  #lengthMs: number = iterationBudgetMs;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, queue: WorkQueueName = "background") {
     this.#clock = clock;
+    this.#queue = queue;
     this.#startedAt = clock.now();
   }
 
   get isOver(): boolean {
-    return this.#clock.now() - this.#startedAt >= iterationBudgetMs;
+    return this.#clock.now() - this.#startedAt >= this.#lengthMs;
   }
 
   /** Resolves in a later iteration, when the next slice begins. */
   async next(): Promise<void> {
-    await deferred(this.#clock);
+    const clock = this.#clock;
+    const lengthMs = await new Promise<number>((resolve) =>
+      queueOf(clock, this.#queue).defer(() => resolve(schedulerOf(clock)?.reserveSlice() ?? iterationBudgetMs)),
+    );
     this.begin();
+    this.#lengthMs = lengthMs;
   }
 
   /** A slice begins now: the caller has been away on its own. */
   begin(): void {
     this.#startedAt = this.#clock.now();
+    this.#lengthMs = iterationBudgetMs;
   }
 }
 
@@ -98,5 +118,5 @@ export function deferred(deferrer: Deferrer): Promise<void> {
 }
 
 function postpone(deferrer: Deferrer, work: () => void): void {
-  (schedulerOf(deferrer)?.queues.background ?? deferrer).defer(work);
+  queueOf(deferrer, "background").defer(work);
 }

@@ -56,7 +56,12 @@ export class ImageMaker {
       const aborted = this.#aborted.signal;
       const pinned = await backend().pinDurable(appliedIndex());
       const startedAt = clock.now();
-      const image = await DatabaseImage.open(clock, pinned, aborted);
+      const image = await DatabaseImage.open(
+        clock,
+        pinned,
+        aborted,
+        consumer === "member" ? "transfers" : "background",
+      );
       try {
         const givenUp = new Promise<never>((_resolve, reject) => {
           image.onGivenUp(reject);
@@ -86,7 +91,7 @@ export class ImageMaker {
         pin.check();
         pin.allow(graceMs + (sizeBytes / bytesPerSecondMin) * 1000);
         const rows = new PinnedRows(pinned);
-        const pace = { slices: new Slices(clock), check: () => pin.check() };
+        const pace = { slices: new Slices(clock, "transfers"), check: () => pin.check() };
         const image = { ...readFacts(rows), pieces: () => writeRowStream({ digest, compression }, rows, pace) };
         return await Promise.race([use(image), new Promise<never>((_resolve, reject) => pin.onGivenUp(reject))]);
       } finally {

@@ -21,7 +21,8 @@ export const rowStreamType = "application/vnd.etcd-ts.rows.v1";
 const magic = bytesFromLatin1("etcdrow1");
 const blockHeaderBytes = 12;
 const rowHeaderBytes = 9;
-const blockBytes = 1 << 20;
+/** Each block takes a few event-loop iterations, which are long on a busy leader. */
+const blockBytes = 4 << 20;
 /** A block holds at least one row, of any size that a Raft message can have. */
 const blockBytesMax = 1 << 30;
 /** After a block that hardly shrank, as with encrypted values, so many are sent as they are. */
