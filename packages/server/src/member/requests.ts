@@ -70,6 +70,8 @@ export interface Read {
   readonly keptBytes: number;
   /** Why the caller may not see what is read; asked only while authentication is on. */
   refusal(auth: AuthPort, caller: Caller): Reason | undefined;
+  /** Has what it will read brought into memory; see `Backend.prefetch`. */
+  prefetch?(): Promise<void> | undefined;
   /** What is read, for the log. */
   describe(): string;
 }
@@ -225,8 +227,13 @@ export class Requests {
 
   /** As `read`, in slices; given up when the requester is gone. */
   readLong<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
+    const readInSlices = (): void => this.#readInSlices(requester, read, done);
     const begin = (): void =>
-      this.withinShare(requester, read.keptBytes, () => this.#readInSlices(requester, read, done));
+      this.withinShare(requester, read.keptBytes, () => {
+        const fetching = this.#prefetch(requester, read);
+        if (fetching === undefined) readInSlices();
+        else void fetching.then(() => this.withinShare(requester, read.keptBytes, readInSlices));
+      });
     if (read.isSerializable) begin();
     else this.confirm(requester, begin, read.type);
   }
@@ -379,7 +386,19 @@ export class Requests {
     this.#blockReads = blockReads;
     if (this.#getsToSchedule === 0) return this.#readNow(requester, read);
     this.#getsToSchedule--;
-    this.#schedule(this.#ports.scheduler.queues.gets, requester, read.keptBytes, () => this.#readNow(requester, read));
+    const schedule = (): void =>
+      this.#schedule(this.#ports.scheduler.queues.gets, requester, read.keptBytes, () =>
+        this.#readNow(requester, read),
+      );
+    const fetching = this.#prefetch(requester, read);
+    if (fetching === undefined) schedule();
+    else void fetching.then(schedule);
+  }
+
+  /** While the database is read from the disk, another thread does the waiting. */
+  #prefetch(requester: RequestContext, read: Read): Promise<void> | undefined {
+    if (this.#ports.backend().isCold?.() !== true || this.refusal(requester, read) !== undefined) return undefined;
+    return read.prefetch?.();
   }
 
   #readNow<Result>(requester: RequestContext, read: ShortRead<Result>): void {
@@ -400,7 +419,7 @@ export class Requests {
     const ms = times.endGet();
     if (ms > slow.msMax) {
       const { beganMs } = times;
-      slow.read(requester.call, { operation: "range", request: read.describe(), arrivedMs, beganMs, ms });
+      slow.read(requester.call, { operation: "range", request: () => read.describe(), arrivedMs, beganMs, ms });
     }
     read.answer(result);
   }
@@ -453,7 +472,7 @@ export class Requests {
     // A stream takes as long as its client does.
     if (ms <= slow.msMax || type === "RangeStream") return;
     const operation = type === "Range" ? "range" : "transaction";
-    slow.read(requester.call, { operation, request: read.describe(), arrivedMs, beganMs, ms });
+    slow.read(requester.call, { operation, request: () => read.describe(), arrivedMs, beganMs, ms });
   }
 }
 

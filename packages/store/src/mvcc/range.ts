@@ -164,8 +164,11 @@ export function* rangeTask(
       lastKey: undefined,
     };
   }
-  const ordered = request.sortTarget === sortTarget.key && request.sortOrder !== sortOrder.descend;
-  return ordered && !hasFilters(request) ? yield* readInKeyOrder(read) : yield* readSelected(read);
+  return isInKeyOrder(request) && !hasFilters(request) ? yield* readInKeyOrder(read) : yield* readSelected(read);
+}
+
+export function isInKeyOrder(request: RangeRequest): boolean {
+  return request.sortTarget === sortTarget.key && request.sortOrder !== sortOrder.descend;
 }
 
 interface Read {

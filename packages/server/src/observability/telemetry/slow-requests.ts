@@ -42,7 +42,7 @@ export interface SlowRead {
   /** Go's name of the operation: `range` or `transaction`. */
   readonly operation: "range" | "transaction";
   /** The request as text, without values. */
-  readonly request: string;
+  readonly request: string | (() => string);
   readonly arrivedMs: number;
   /** When it was confirmed and the reading itself began. */
   readonly beganMs: number;
@@ -108,8 +108,9 @@ export class SlowRequests {
   read(call: SlowCall | undefined, { operation, request, arrivedMs, beganMs, ms }: SlowRead): void {
     if (ms > this.#ports.applyMsMax) {
       if (this.#countSlowApply())
-        this.#logApply(ms, operation === "range" ? "read-only range " : "read-only txn ", request, undefined);
-      if (this.#mayLog("steps")) this.#logSteps(operation, request, arrivedMs, readSteps(beganMs, arrivedMs + ms));
+        this.#logApply(ms, operation === "range" ? "read-only range " : "read-only txn ", textOf(request), undefined);
+      if (this.#mayLog("steps"))
+        this.#logSteps(operation, textOf(request), arrivedMs, readSteps(beganMs, arrivedMs + ms));
     }
     this.call(call, ms, request);
   }
@@ -123,7 +124,7 @@ export class SlowRequests {
       "time spent": formatDuration(ms),
       remote: call.peer.address,
       "response type": call.path,
-      "request content": typeof request === "string" ? request : request(),
+      "request content": textOf(request),
     });
   }
 
@@ -230,4 +231,8 @@ function requestOf({ data }: Entry): ShownRequest {
 
 function refusalOf(outcome: Outcome): string | undefined {
   return outcome.kind === "refused" ? errorSpecs[outcome.reason].message : undefined;
+}
+
+function textOf(request: string | (() => string)): string {
+  return typeof request === "string" ? request : request();
 }

@@ -8,6 +8,8 @@ import type { Block, Codec } from "./block.js";
 const segmentBytes = 512 << 10;
 /** What a block is charged at least, which limits the number of objects. */
 const blockBytesMin = 1024;
+/** For the smallest rows. With values of some kilobytes it is a thousand. */
+const dataBytesPerBranchByte = 128;
 
 interface Segment {
   readonly bytes: Uint8Array;
@@ -57,5 +59,21 @@ export class BlockCache {
     }
     this.#segments.push({ bytes: bytes ?? new Uint8Array(segmentBytes), ids: [] });
     this.#usedBytes = 0;
+  }
+}
+
+/** Branches are kept apart: random reads replace the leaves within a second, and each would read its branch again. */
+export class TreeCache {
+  readonly branches: BlockCache = new BlockCache(0);
+  readonly leaves: BlockCache = new BlockCache(0);
+
+  get misses(): number {
+    return this.branches.misses + this.leaves.misses;
+  }
+
+  /** Blocks that were replaced stay until their turn, so a small database would fill a large cache. */
+  resize(limitBytes: number, dataBytes: number): void {
+    this.branches.limitBytes = Math.min(limitBytes / 2, dataBytes / dataBytesPerBranchByte + segmentBytes);
+    this.leaves.limitBytes = Math.min(limitBytes - this.branches.limitBytes, 2 * dataBytes + segmentBytes);
   }
 }

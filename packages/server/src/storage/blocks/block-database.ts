@@ -27,9 +27,10 @@ import {
 import { DatabaseDamagedError, isDamage, isStructureError } from "../checksums/damage.js";
 import { describeCopyDifference, TableDigest } from "../checksums/table-digest.js";
 import { BlockDamage, type Codec } from "./block.js";
-import { BlockCache } from "./block-cache.js";
+import { TreeCache } from "./block-cache.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { portableLz4 } from "./lz4.js";
+import { prefetchRows } from "./prefetch-rows.js";
 import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, rootTable } from "./root.js";
 import { type ScrubReport, scrubBlocks } from "./scrub.js";
 import type { BlockLimits } from "./tree-builder.js";
@@ -47,6 +48,8 @@ export interface BlockStore extends Database {
     batch: Batch,
     options?: StageOption,
   ): Promise<Committed & { readonly root: Root }> | undefined;
+  /** As `Database.prefetch`, by the keys of blocks. */
+  prefetchBlocks?(keys: readonly Uint8Array[]): Promise<void> | undefined;
   /** `scrubBlocks`. */
   scrubOffLoop?(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined;
 }
@@ -98,7 +101,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   readonly #store: BlockStore;
   readonly #source: BlockSource;
   readonly #options: BlockDatabaseOptions;
-  readonly #cache = new BlockCache(0);
+  readonly #cache = new TreeCache();
   /** The stored one. */
   #root: Root;
   /** The same with the staged batches; `#reader` reads this one. */
@@ -179,6 +182,15 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     return this.#cache.misses;
   }
 
+  isCold(): boolean {
+    return this.#store.isCold?.() ?? false;
+  }
+
+  prefetch(table: number, keys: readonly Uint8Array[]): Promise<void> | undefined {
+    const reader = (): TreeReader | undefined => (this.#isClosed ? undefined : this.#reader);
+    return prefetchRows({ store: this.#store, reader, table }, keys);
+  }
+
   isInPlace(): boolean {
     return this.#store.isInPlace?.() ?? true;
   }
@@ -256,11 +268,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   }
 
   #readerOf(root: Root): TreeReader {
-    // Blocks that were replaced stay in the cache until their turn, so a small database would fill a large one.
-    this.#cache.limitBytes = Math.min(
-      this.#options.cacheBytes ?? defaultCacheBytes,
-      2 * dataBytes(root.trees) + (1 << 20),
-    );
+    this.#cache.resize(this.#options.cacheBytes ?? defaultCacheBytes, dataBytes(root.trees));
     return new TreeReader(this.#source, root, this.#cache);
   }
 

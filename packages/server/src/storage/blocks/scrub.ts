@@ -5,7 +5,7 @@ import type { ScrubPosition } from "../backend/database.js";
 import { describeRow } from "../checksums/damage.js";
 import { BlockDamage } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
-import { BlockCache } from "./block-cache.js";
+import { TreeCache } from "./block-cache.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { isDeleted, type Reference } from "./reference.js";
 import { emptyRoot, encodeRoot, type Root, rootKey, rootTable } from "./root.js";
@@ -37,7 +37,7 @@ export function scrubBlocks(
   from: ScrubPosition | undefined,
   bytesMax: number,
 ): ScrubReport {
-  const reader = new TreeReader(source, root, new BlockCache(0));
+  const reader = new TreeReader(source, root, new TreeCache());
   const findings: ScrubFinding[] = [];
   if (from === undefined && !isStored(source, root))
     findings.push({ text: "its root is not the one that was written" });

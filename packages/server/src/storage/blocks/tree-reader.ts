@@ -10,7 +10,7 @@ import { describeRow } from "../checksums/damage.js";
 import { TableDigest } from "../checksums/table-digest.js";
 import { type Block, BlockDamage } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
-import type { BlockCache } from "./block-cache.js";
+import type { BlockCache, TreeCache } from "./block-cache.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { isDeleted, type Reference } from "./reference.js";
 import type { Root, Tree } from "./root.js";
@@ -21,15 +21,20 @@ export interface Cursor {
   next: Uint8Array | undefined;
 }
 
+export interface UnfetchedBlock {
+  readonly id: number;
+  readonly isLeaf: boolean;
+}
+
 /** A visitor may read, too, so each scan that is under way has a buffer of its own. */
 const scanBuffers = new BufferPool<BlockBuffer>(2);
 
 export class TreeReader {
   readonly #source: BlockSource;
   readonly #root: Root;
-  readonly #cache: BlockCache;
+  readonly #cache: TreeCache;
 
-  constructor(source: BlockSource, root: Root, cache: BlockCache) {
+  constructor(source: BlockSource, root: Root, cache: TreeCache) {
     this.#source = source;
     this.#root = root;
     this.#cache = cache;
@@ -40,7 +45,7 @@ export class TreeReader {
     const tree = this.#root.trees[table];
     if (tree === undefined) return undefined;
     const reference = this.findLeaf(table, tree, key);
-    const leaf = this.#cached(table, reference);
+    const leaf = this.#cached(this.#cache.leaves, table, reference);
     const position = leaf.find(key);
     return position < 0 || isDeleted(reference, position) ? undefined : this.#checkedValue(table, leaf, position);
   }
@@ -87,7 +92,7 @@ export class TreeReader {
     if (cursor !== undefined) cursor.next = undefined;
     let reference = tree.top;
     for (let height = tree.height; height > 1; height--) {
-      const branch = this.#cached(table, reference);
+      const branch = this.#cached(this.#cache.branches, table, reference);
       const position = branch.childFor(key);
       if (cursor !== undefined && position + 1 < branch.count) cursor.next = branch.key(position + 1).slice();
       reference = branch.reference(position);
@@ -95,11 +100,27 @@ export class TreeReader {
     return reference;
   }
 
+  /** The first block on the path to `key` that is neither cached nor among `fetched`. Reads only those that are. */
+  firstUnfetched(table: number, key: Uint8Array, fetched: ReadonlySet<number>): UnfetchedBlock | undefined {
+    const tree = this.#root.trees[table];
+    if (tree === undefined) return undefined;
+    const { branches, leaves } = this.#cache;
+    let reference = tree.top;
+    for (let height = tree.height; ; height--) {
+      const { id } = reference;
+      const isLeaf = height === 1;
+      if ((isLeaf ? leaves : branches).get(id) === undefined && !fetched.has(id)) return { id, isLeaf };
+      if (isLeaf) return undefined;
+      const branch = this.#cached(branches, table, reference);
+      reference = branch.reference(branch.childFor(key));
+    }
+  }
+
   #digestBelow(table: number, tree: Tree, key: Uint8Array): RowDigest {
     const digest = new TableDigest();
     let reference = tree.top;
     for (let height = tree.height; height > 1; height--) {
-      const branch = this.#cached(table, reference);
+      const branch = this.#cached(this.#cache.branches, table, reference);
       const child = branch.childFor(key);
       for (let position = 0; position < child; position++) digest.addAll(branch.reference(position));
       reference = branch.reference(child);
@@ -112,11 +133,9 @@ export class TreeReader {
     return digest;
   }
 
-  #cached(table: number, reference: Reference): Block {
-    return (
-      this.#cache.get(reference.id) ??
-      this.#cache.add(reference.id, readBlock(this.#source, table, reference), this.#source.codec)
-    );
+  #cached(cache: BlockCache, table: number, reference: Reference): Block {
+    const { id } = reference;
+    return cache.get(id) ?? cache.add(id, readBlock(this.#source, table, reference), this.#source.codec);
   }
 
   #checkedValue(table: number, leaf: Block, position: number): Uint8Array {
