@@ -7,6 +7,7 @@ import { InternalField, messageBytes } from "@etcd-ts/api";
 import { encodeClusterMemberAttrSetRequest, sizeClusterMemberAttrSetRequest } from "@etcd-ts/api/membershippb";
 import type { ProposalOutcome } from "../consensus/proposals.js";
 import type { Member } from "../member/member.js";
+import { plainStatusOf } from "../refusal.js";
 
 const retryMs = 100;
 
@@ -31,7 +32,7 @@ export async function publishAttributes(
     }
     if (isStopped()) return;
     member.logger.log("warn", "failed to publish local member to cluster through raft", {
-      error: JSON.stringify(refusal),
+      error: refusal.kind === "failed" ? plainStatusOf(refusal.refusal).message : JSON.stringify(refusal),
     });
     await new Promise<void>((resolve) => void member.clock.setTimer(retryMs, resolve));
   }

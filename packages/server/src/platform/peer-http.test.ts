@@ -39,7 +39,7 @@ function post(network: Network, url: string): Promise<{ status: number }> {
   return network.post({ url, method: "POST", headers: {}, body, timeoutMs: 2000, responseBytesMax: 10 });
 }
 
-test("a post ends when the peer refuses it and closes the connection between two pieces of the body", async () => {
+test("a post ends with the reason when the peer refuses it and closes the connection between two pieces of the body", async () => {
   const refusal = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno";
   await withPeer(refusal, async (url, sockets) => {
     let isBodyEnded = false;
@@ -56,7 +56,7 @@ test("a post ends when the peer refuses it and closes the connection between two
       }
     }
     const request = { url, method: "POST", headers: {}, body: body(), timeoutMs: 0, responseBytesMax: 10 } as const;
-    expect(await createNetwork().post(request)).toMatchObject({ status: 500 });
+    expect(await createNetwork().post(request)).toMatchObject({ status: 500, body: Buffer.from("no") });
     expect(isBodyEnded).toBe(true);
   });
 });

@@ -298,16 +298,20 @@ async function sendPost(options: PostRequest, agents: Agents): Promise<PostRespo
   // Behind an early answer the connection may break while the body is still being sent.
   outgoing.on("error", () => outgoing.destroy());
   if (options.onSign !== undefined) outgoing.on("information", options.onSign);
-  const responded = responseTo(outgoing);
+  // Read at once: Node discards an unread response when the connection closes.
+  const responded = responseTo(outgoing).then(async (incoming) => ({
+    status: incoming.statusCode ?? 0,
+    headers: flatten(incoming.headers),
+    body: await collect(incoming, options.responseBytesMax),
+  }));
   const sent = sendBody(outgoing, options).catch((error: unknown) => {
     // The peer must not wait for the rest.
     outgoing.destroy();
     throw error;
   });
   try {
-    const [incoming] = await Promise.all([responded, sent]);
-    const body = await collect(incoming, options.responseBytesMax);
-    return { status: incoming.statusCode ?? 0, headers: flatten(incoming.headers), body };
+    const [response] = await Promise.all([responded, sent]);
+    return response;
   } finally {
     letGo();
   }

@@ -25,6 +25,7 @@ export function snapshotService(
       kind: "request",
       handle: ({ call }, bytes) => {
         if (decodeRequest(call, maintenance.snapshot.request, bytes) === undefined) return;
+        member.logger.log("info", "preparing a database snapshot for a client");
         member.images
           .withImage("client", (image) => sendAndLog(member, call, image))
           .catch((error: unknown) => call.end(failure(error)));

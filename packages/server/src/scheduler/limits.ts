@@ -40,7 +40,7 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   // Writes run as they arrive, and would leave gets a small part of a busy iteration.
   gets: { weight: 8, costMsMin: 0, chargedShare: 0.1, depthMax: 100_000, bytesMax: 64 * mebibyte },
   reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
-  // Until a follower has its snapshot, the cluster tolerates one failure less.
+  // Copies of the whole database. A follower or an operator waits for each, and few run at a time.
   transfers: { weight: 8, costMsMin: iterationBudgetMs },
   json: { weight: 4, costMsMin: 0.01 },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },

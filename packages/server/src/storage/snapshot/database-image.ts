@@ -12,7 +12,6 @@ import { assert, bytesFromLatin1, decodeUtf8 } from "@etcd-ts/api";
 import { type ImageLayout, layOutImage, writeImage } from "@etcd-ts/bbolt";
 import { type ConfState, confStateOf, type Member, memberFromJson, parseExact } from "@etcd-ts/store";
 import type { Clock } from "../../env.js";
-import type { WorkQueueName } from "../../scheduler/limits.js";
 import { queueOf, Slices, timeSlices, whenDone } from "../../scheduler/slices.js";
 import { readUint64 } from "../../uint64.js";
 import type { PinnedDatabase } from "../backend/database.js";
@@ -39,19 +38,19 @@ export class DatabaseImage implements ImageFacts {
   readonly confState: ConfState;
   readonly storageVersion: string;
   readonly sizeBytes: number;
-  readonly #slices: Slices;
+  readonly #clock: Clock;
   readonly #layout: ImageLayout;
   readonly #rows: PinnedRows;
   readonly #pin: Pin;
 
-  private constructor(slices: Slices, pin: Pin, rows: PinnedRows, layout: ImageLayout) {
+  private constructor(clock: Clock, pin: Pin, rows: PinnedRows, layout: ImageLayout) {
     const facts = readFacts(rows);
     this.index = facts.index;
     this.term = facts.term;
     this.confState = facts.confState;
     this.storageVersion = facts.storageVersion;
     this.sizeBytes = layout.sizeBytes;
-    this.#slices = slices;
+    this.#clock = clock;
     this.#pin = pin;
     this.#rows = rows;
     this.#layout = layout;
@@ -61,12 +60,7 @@ export class DatabaseImage implements ImageFacts {
    * Lays the image out. Takes over `pinned`, and releases it when the image is closed, aborted, or too slow.
    * Rejects with `ImageAbortedError`.
    */
-  static async open(
-    clock: Clock,
-    pinned: PinnedDatabase,
-    aborted: AbortSignal,
-    queue: WorkQueueName = "background",
-  ): Promise<DatabaseImage> {
+  static async open(clock: Clock, pinned: PinnedDatabase, aborted: AbortSignal): Promise<DatabaseImage> {
     const pin = new Pin(clock, pinned, aborted);
     try {
       const rows = new PinnedRows(pinned);
@@ -74,12 +68,12 @@ export class DatabaseImage implements ImageFacts {
         clock,
         layOutImage(rows.names, (bucket, visitor) => rows.visit(bucket, visitor)),
       );
-      const layout = await whenDone(queueOf(clock, queue), () => {
+      const layout = await whenDone(queueOf(clock, "transfers"), () => {
         pin.check();
         return layOut();
       });
       pin.allow(graceMs + (layout.sizeBytes / bytesPerSecondMin) * 1000);
-      return new DatabaseImage(new Slices(clock, queue), pin, rows, layout);
+      return new DatabaseImage(clock, pin, rows, layout);
     } catch (error) {
       pin.release();
       throw error;
@@ -88,8 +82,7 @@ export class DatabaseImage implements ImageFacts {
 
   /** The bytes of the file, in order, once. Pieces are the caller's. Throws `ImageAbortedError`. */
   async *pieces(): AsyncGenerator<Uint8Array> {
-    const slices = this.#slices;
-    slices.begin();
+    const slices = new Slices(this.#clock, "transfers");
     let pages: Uint8Array[] = [];
     let bytes = 0;
     this.#pin.check();

@@ -78,7 +78,7 @@ export class Defragmentation {
     let former: FormerDatabase;
     try {
       former = await live.moveTo(copy, {
-        pace: new Slices(clock),
+        pace: new Slices(clock, "transfers"),
         checkpoint: () => {
           this.#checkRunning();
           if (isMigration && (live.diskFreeBytes() ?? migrationReserveBytes) < migrationReserveBytes) {

@@ -56,12 +56,7 @@ export class ImageMaker {
       const aborted = this.#aborted.signal;
       const pinned = await backend().pinDurable(appliedIndex());
       const startedAt = clock.now();
-      const image = await DatabaseImage.open(
-        clock,
-        pinned,
-        aborted,
-        consumer === "member" ? "transfers" : "background",
-      );
+      const image = await DatabaseImage.open(clock, pinned, aborted);
       try {
         const givenUp = new Promise<never>((_resolve, reject) => {
           image.onGivenUp(reject);
