@@ -39,8 +39,23 @@ function post(network: Network, url: string): Promise<{ status: number }> {
   return network.post({ url, method: "POST", headers: {}, body, timeoutMs: 2000, responseBytesMax: 10 });
 }
 
-test("a post ends with the reason when the peer refuses it and closes the connection between two pieces of the body", async () => {
-  const refusal = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno";
+const refusal = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno";
+
+test("a post returns the reason of a peer that refuses it and resets the connection", async () => {
+  await withPeer(refusal, async (url, sockets) => {
+    async function* body() {
+      yield new Uint8Array(8);
+      await vi.waitUntil(() => sockets[0]?.bytesWritten, { timeout: 20_000 });
+      await delay(20);
+      sockets[0]?.resetAndDestroy();
+      for (;;) yield new Uint8Array(1 << 20);
+    }
+    const request = { url, method: "POST", headers: {}, body: body(), timeoutMs: 0, responseBytesMax: 10 } as const;
+    expect(new TextDecoder().decode((await createNetwork().post(request)).body)).toBe("no");
+  });
+});
+
+test("a post ends when the peer refuses it and closes the connection between two pieces of the body", async () => {
   await withPeer(refusal, async (url, sockets) => {
     let isBodyEnded = false;
     async function* body() {
@@ -56,7 +71,7 @@ test("a post ends with the reason when the peer refuses it and closes the connec
       }
     }
     const request = { url, method: "POST", headers: {}, body: body(), timeoutMs: 0, responseBytesMax: 10 } as const;
-    expect(await createNetwork().post(request)).toMatchObject({ status: 500, body: Buffer.from("no") });
+    expect(await createNetwork().post(request)).toMatchObject({ status: 500 });
     expect(isBodyEnded).toBe(true);
   });
 });

@@ -298,7 +298,7 @@ async function sendPost(options: PostRequest, agents: Agents): Promise<PostRespo
   // Behind an early answer the connection may break while the body is still being sent.
   outgoing.on("error", () => outgoing.destroy());
   if (options.onSign !== undefined) outgoing.on("information", options.onSign);
-  // Read at once: Node discards an unread response when the connection closes.
+  // Read at once: Node discards an unread response when the request is destroyed.
   const responded = responseTo(outgoing).then(async (incoming) => ({
     status: incoming.statusCode ?? 0,
     headers: flatten(incoming.headers),
