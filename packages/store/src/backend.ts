@@ -76,11 +76,4 @@ export interface Backend {
   dataBytes?(): number;
   /** How many blocks `getRecord` has read and decoded so far, each of which may have waited for the disk. */
   blockReads?(): number;
-  /** Whether reads have had to wait for the disk lately. */
-  isCold?(): boolean;
-  /**
-   * Has these records brought into memory by another thread. Only a hint: the promise never rejects, and there is none when
-   * nothing is to be done or too many wait.
-   */
-  prefetch?(revisions: readonly { readonly main: number; readonly sub: number }[]): Promise<void> | undefined;
 }

@@ -6,7 +6,7 @@ import { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { createNodeEnv } from "../platform/env.js";
 import { liveDatabase } from "./open-database.js";
 
-test("the backend of a member prefetches and counts the blocks that it reads, and not those in its cache", async () => {
+test("the backend of a member counts the blocks that it reads, and not those in its cache", async () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-block-reads-"));
   const env = createNodeEnv();
   const ports = { metrics: new MemberMetrics({ extensive: false }), failed: expect.unreachable };
@@ -18,9 +18,6 @@ test("the backend of a member prefetches and counts the blocks that it reads, an
   backend.putRecord(2, 0, false, Uint8Array.of(1));
   backend.sealEntry(1, 1);
   await backend.whenDurable(1);
-  const prefetching = backend.prefetch([{ main: 2, sub: 0 }]);
-  expect(prefetching).toBeInstanceOf(Promise);
-  await prefetching;
   const counts = [0, 1].map(() => {
     const before = backend.blockReads();
     backend.getRecord(2, 0);

@@ -1,6 +1,6 @@
 import { InternalField, type Reason } from "@etcd-ts/api";
 import type { AuthPort, Lessor, Quota, SlicedRead } from "@etcd-ts/store";
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
@@ -52,7 +52,6 @@ let requests: Requests;
 let reads: WorkQueue;
 let nowMs: number;
 let blockReads: number;
-let isCold: boolean;
 let deferred: (() => void)[];
 
 beforeEach(() => {
@@ -63,7 +62,6 @@ beforeEach(() => {
   auth = { ...noAuth };
   nowMs = 0;
   blockReads = 0;
-  isCold = false;
   deferred = [];
   const clock = { now: () => nowMs, defer: (callback: () => void) => void deferred.push(callback) } as Clock;
   const scheduler = new Scheduler(clock);
@@ -71,7 +69,7 @@ beforeEach(() => {
   const ports: RequestPorts = {
     auth,
     quota: { allows: () => hasRoom } as unknown as Quota,
-    backend: () => ({ blockReads: () => blockReads, isCold: () => isCold }) as never,
+    backend: () => ({ blockReads: () => blockReads }) as never,
     clock,
     scheduler,
     ...unseen(clock),
@@ -157,49 +155,16 @@ test.each([
   expect(requester.told).toEqual(Array(10).fill("answered"));
 });
 
-describe("while the database is read from its file", () => {
-  const get = {
-    isSerializable: true,
-    keptBytes: 1,
-    refusal: () => undefined,
-    describe: () => "",
-    read: () => "value",
-    answer: (value: string) => void requester.told.push(value),
-  };
-
-  test("gets and ranges wait for their prefetch, unless the page cache has served all reads", async () => {
-    auth.revision = requester.caller.authRevision;
-    const prefetch = vi.fn(async () => {});
-    const start = () => ({ step: () => "range", cancel() {} }) as never;
+test("a get is refused when 100,000 wait for the database's file", () => {
+  const about = { isSerializable: true, keptBytes: 1, refusal: () => undefined, describe: () => "" };
+  reads.run(() => {
+    nowMs += 10;
+  });
+  for (let count = 0; count <= 100_000; count++) {
     blockReads++;
-    requests.read(requester, { ...get, prefetch });
-    expect([requester.told.splice(0), prefetch.mock.calls.length]).toEqual([["value"], 0]);
-    isCold = true;
-    requests.read(requester, { ...get, prefetch });
-    requests.readLong(requester, { ...get, type: "Range", prefetch, start }, get.answer);
-    expect(requester.told).toEqual([]);
-    await Promise.resolve();
-    expect(requester.told).toEqual(["value", "range"]);
-  });
-
-  test("a caller without permission causes no prefetch", () => {
-    blockReads++;
-    isCold = true;
-    auth.isEnabled = true;
-    requests.read(requester, { ...get, refusal: () => "permissionDenied", prefetch: expect.unreachable });
-    expect(requester.told).toEqual(["permissionDenied"]);
-  });
-
-  test("a get is refused when 100,000 wait", () => {
-    reads.run(() => {
-      nowMs += 10;
-    });
-    for (let count = 0; count <= 100_000; count++) {
-      blockReads++;
-      requests.read(requester, get);
-    }
-    expect(requester.told).toEqual(["requestTooManyRequests"]);
-  });
+    requests.read(requester, { ...about, read: () => "value", answer: expect.unreachable });
+  }
+  expect(requester.told).toEqual(["requestTooManyRequests"]);
 });
 
 describe("read", () => {

@@ -70,8 +70,6 @@ export interface Read {
   readonly keptBytes: number;
   /** Why the caller may not see what is read; asked only while authentication is on. */
   refusal(auth: AuthPort, caller: Caller): Reason | undefined;
-  /** Has what it will read brought into memory; see `Backend.prefetch`. */
-  prefetch?(): Promise<void> | undefined;
   /** What is read, for the log. */
   describe(): string;
 }
@@ -227,13 +225,8 @@ export class Requests {
 
   /** As `read`, in slices; given up when the requester is gone. */
   readLong<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
-    const readInSlices = (): void => this.#readInSlices(requester, read, done);
     const begin = (): void =>
-      this.withinShare(requester, read.keptBytes, () => {
-        const fetching = this.#prefetch(requester, read);
-        if (fetching === undefined) readInSlices();
-        else void fetching.then(() => this.withinShare(requester, read.keptBytes, readInSlices));
-      });
+      this.withinShare(requester, read.keptBytes, () => this.#readInSlices(requester, read, done));
     if (read.isSerializable) begin();
     else this.confirm(requester, begin, read.type);
   }
@@ -386,19 +379,7 @@ export class Requests {
     this.#blockReads = blockReads;
     if (this.#getsToSchedule === 0) return this.#readNow(requester, read);
     this.#getsToSchedule--;
-    const schedule = (): void =>
-      this.#schedule(this.#ports.scheduler.queues.gets, requester, read.keptBytes, () =>
-        this.#readNow(requester, read),
-      );
-    const fetching = this.#prefetch(requester, read);
-    if (fetching === undefined) schedule();
-    else void fetching.then(schedule);
-  }
-
-  /** While the database is read from the disk, another thread does the waiting. */
-  #prefetch(requester: RequestContext, read: Read): Promise<void> | undefined {
-    if (this.#ports.backend().isCold?.() !== true || this.refusal(requester, read) !== undefined) return undefined;
-    return read.prefetch?.();
+    this.#schedule(this.#ports.scheduler.queues.gets, requester, read.keptBytes, () => this.#readNow(requester, read));
   }
 
   #readNow<Result>(requester: RequestContext, read: ShortRead<Result>): void {

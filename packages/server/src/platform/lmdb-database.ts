@@ -31,7 +31,7 @@ import {
 import { BlockDamage } from "../storage/blocks/block.js";
 import type { BlockStore, StageOption } from "../storage/blocks/block-database.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
-import { blocksTable, blockTableNames, type Root } from "../storage/blocks/root.js";
+import { blockTableNames, type Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
 import { keyTable, type StampedDatabase } from "../storage/checksums/verify-tables.js";
 import {
@@ -45,7 +45,6 @@ import { pooledCalls, unlessMissing } from "./file-calls.js";
 import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-commit.js";
 import { checkLmdbFiles, dataFile } from "./lmdb-files.js";
 import { availableAddressSpace, checkAddressSpace, initialMapSize } from "./lmdb-map-size.js";
-import { ColdFiles, Prefetcher } from "./prefetcher.js";
 import { TruncationGuard } from "./truncation-guard.js";
 
 /** lmdb-js's limit for 4 KiB pages. */
@@ -207,11 +206,6 @@ class LmdbDatabase implements RawLmdb {
   #greedyCommits = 0;
   #committedAtMs = Number.NEGATIVE_INFINITY;
   readonly #pool = new BufferPool<ArrayBuffer>(pooledCountMax);
-  readonly #files = new ColdFiles();
-  readonly #prefetcher = new Prefetcher((keys) => {
-    this.#guard.check();
-    return this.#table(blocksTable).prefetch(keys);
-  });
 
   constructor(
     directory: string,
@@ -238,14 +232,6 @@ class LmdbDatabase implements RawLmdb {
     } catch (error) {
       throw databaseError("read", this.#directory, error);
     }
-  }
-
-  isCold(): boolean {
-    return this.#files.isCold;
-  }
-
-  prefetchBlocks(keys: readonly Uint8Array[]): Promise<void> | undefined {
-    return this.#prefetcher.prefetch(keys);
   }
 
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
@@ -420,7 +406,6 @@ class LmdbDatabase implements RawLmdb {
 
   async close(): Promise<void> {
     this.#worker?.postMessage(undefined);
-    await this.#prefetcher.close();
     await this.#workerExited;
     await this.#root.close();
     this.#guard.close();

@@ -48,7 +48,6 @@ export function range(member: KvMember, context: Context, bytes: Uint8Array): vo
     keptBytes: bytes.length,
     refusal: (auth, caller) =>
       auth.refuseRange(caller, latin1FromBytes(request.key), latin1FromBytes(request.rangeEnd)),
-    prefetch: () => member.mvcc.prefetchRange(request),
     start: () => member.mvcc.startRange(request),
   };
   member.requests.readLong(context, read, (result) => respondToRange(member, context, result));
@@ -81,10 +80,6 @@ class Get implements ShortRead<RangeResult> {
 
   refusal(auth: AuthPort, caller: Caller): Reason | undefined {
     return auth.refuseRange(caller, this.#key, "");
-  }
-
-  prefetch(): Promise<void> | undefined {
-    return this.#member.mvcc.prefetchKey(this.#key, this.#revision);
   }
 
   read(): RangeResult | Refused {

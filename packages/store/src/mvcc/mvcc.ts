@@ -18,12 +18,8 @@ import { indexPieces } from "./index-image.js";
 import { KeyIndex } from "./key-index.js";
 import { OperationCounts } from "./operation-counts.js";
 import { Pins } from "./pins.js";
-import { firstStoredRevisions } from "./prefetch.js";
 import { type PrefixUsage, prefixUsageTask } from "./prefix-usage.js";
 import {
-  intervalOf,
-  isInKeyOrder,
-  type KeyInterval,
   type PointResult,
   type RangeRefusal,
   type RangeRequest,
@@ -33,8 +29,6 @@ import {
   rangeTask,
   readPoint,
   readRange,
-  resolveRevision,
-  wantsWholeRecords,
 } from "./range.js";
 import { ReadView } from "./read-view.js";
 import { RecordRing } from "./record-ring.js";
@@ -248,24 +242,6 @@ export class Mvcc implements WatchSource {
   get(key: string, revision: number): PointResult | RefusedRange {
     this.counts.ranges++;
     return readPoint(this.#index, this.#records, this.#bounds, { key, revision });
-  }
-
-  /** For a `get` that is to follow; see `Backend.prefetch`. */
-  prefetchKey(key: string, revision: number): Promise<void> | undefined {
-    return this.#prefetch({ lo: key, hi: undefined, point: true }, revision, 1);
-  }
-
-  /** The same for a range, if it returns its first records. */
-  prefetchRange(request: RangeRequest): Promise<void> | undefined {
-    if (!wantsWholeRecords(request) || !isInKeyOrder(request)) return undefined;
-    return this.#prefetch(intervalOf(request.key, request.rangeEnd), request.revision, request.limit);
-  }
-
-  #prefetch(interval: KeyInterval, revision: number, limit: number): Promise<void> | undefined {
-    const atRevision = resolveRevision(this.#bounds, revision);
-    if (typeof atRevision === "string") return undefined;
-    const revisions = firstStoredRevisions(this.#index, this.#ring, { interval, atRevision, limit });
-    return revisions.length === 0 ? undefined : this.#backend.prefetch?.(revisions);
   }
 
   /** Reads a range at once. `kvs` is valid until the next call. For ranges that may be large use `startRange`. */

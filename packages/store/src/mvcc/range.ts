@@ -164,11 +164,8 @@ export function* rangeTask(
       lastKey: undefined,
     };
   }
-  return isInKeyOrder(request) && !hasFilters(request) ? yield* readInKeyOrder(read) : yield* readSelected(read);
-}
-
-export function isInKeyOrder(request: RangeRequest): boolean {
-  return request.sortTarget === sortTarget.key && request.sortOrder !== sortOrder.descend;
+  const ordered = request.sortTarget === sortTarget.key && request.sortOrder !== sortOrder.descend;
+  return ordered && !hasFilters(request) ? yield* readInKeyOrder(read) : yield* readSelected(read);
 }
 
 interface Read {

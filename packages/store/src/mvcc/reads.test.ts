@@ -83,21 +83,3 @@ test("a slice of a range reads few blocks, however small the values are", () => 
   expect(getRecord.mock.calls.length).toBeLessThan(20);
   expect(read.finish()).toMatchObject({ kvCount: 500 });
 });
-
-test("the records that a read will return are prefetched, but for those in memory", () => {
-  const store = new StoreFixture();
-  for (const key of ["a", "b", "c", "d", "a"]) store.put(key, "v");
-  store.backend.commit();
-  store.restart();
-  store.put("b", "recent");
-  const asked: number[][] = [];
-  const prefetch = (revisions: readonly { main: number }[]) => void asked.push(revisions.map(({ main }) => main));
-  Object.assign(store.backend, { prefetch });
-  void store.mvcc.prefetchRange({ ...rangeRequest("a", "z"), limit: 3 });
-  void store.mvcc.prefetchKey("a", 5);
-  void store.mvcc.prefetchKey("b", 0);
-  void store.mvcc.prefetchKey("missing", 0);
-  void store.mvcc.prefetchKey("a", 99);
-  void store.mvcc.prefetchRange({ ...rangeRequest("a", "z"), keysOnly: true });
-  expect(asked).toEqual([[6, 4], [2]]);
-});

@@ -32,8 +32,6 @@ export function measuredDatabase(database: Database, metrics: MemberMetrics): Da
       return database.stage;
     },
     blockReads: () => database.blockReads?.() ?? 0,
-    isCold: () => database.isCold?.() ?? false,
-    prefetch: (table, keys) => database.prefetch?.(table, keys),
     refresh: () => database.refresh(),
     pin: () => database.pin(),
     size: () => database.size(),

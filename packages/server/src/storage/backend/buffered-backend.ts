@@ -175,17 +175,6 @@ export class BufferedBackend implements Backend {
     return this.#database.blockReads?.() ?? 0;
   }
 
-  isCold(): boolean {
-    return this.#database.isCold?.() ?? false;
-  }
-
-  prefetch(revisions: readonly { readonly main: number; readonly sub: number }[]): Promise<void> | undefined {
-    const keys = revisions.map(({ main, sub }) =>
-      this.#scratch.slice(0, writeRevisionKey(this.#scratch, main, sub, false)),
-    );
-    return this.#database.prefetch?.(keyTable, keys);
-  }
-
   putRecord(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     this.#current.setRecord(main, sub, tombstone, value);
   }

@@ -152,10 +152,6 @@ export interface Database {
   size(): DatabaseSize;
   /** See `Backend.blockReads`. */
   blockReads?(): number;
-  /** See `Backend.isCold`. */
-  isCold?(): boolean;
-  /** See `Backend.prefetch`. The keys must not change. */
-  prefetch?(table: number, keys: readonly Uint8Array[]): Promise<void> | undefined;
   /** Free bytes on the database's disk; undefined where that is unknown. */
   diskFreeBytes?(): number | undefined;
   /** False when the open file was deleted, moved or replaced. */

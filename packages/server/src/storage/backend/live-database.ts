@@ -140,14 +140,6 @@ export class LiveDatabase implements Database {
     return this.#place.database.blockReads?.() ?? 0;
   }
 
-  isCold(): boolean {
-    return this.#place.database.isCold?.() ?? false;
-  }
-
-  prefetch(table: number, keys: readonly Uint8Array[]): Promise<void> | undefined {
-    return this.#place.database.prefetch?.(table, keys);
-  }
-
   diskFreeBytes(): number | undefined {
     return this.#place.database.diskFreeBytes?.();
   }

@@ -281,43 +281,6 @@ test("a defragmentation does not switch to its copy while an entry is staged", a
   expect(pauses).toBe(5);
 });
 
-async function deepTree() {
-  const store = new Store();
-  const rows = Array.from({ length: 400 }, (_, number): Change => [keyOf(number), "v".repeat(10)]);
-  await commit(await open(store), rows);
-  return { store, database: await open(store) };
-}
-
-test("a prefetch reads only blocks that were fetched, and leaves no other for the gets", async () => {
-  const { store, database } = await deepTree();
-  const fetched = new Set<string>();
-  const cold: string[] = [];
-  const get = store.get.bind(store);
-  Object.assign(store, {
-    get(number: number, key: Uint8Array) {
-      if (!fetched.has(latin1FromBytes(key))) cold.push(latin1FromBytes(key));
-      return get(number, key);
-    },
-    async prefetchBlocks(keys: Uint8Array[]) {
-      await Promise.resolve();
-      for (const key of keys) fetched.add(latin1FromBytes(key));
-    },
-  });
-  const keys = [3, 4, 200, 399].map(keyOf);
-  await database.prefetch(table, keys.map(bytesFromLatin1));
-  expect(keys.map((key) => lookUp(database, key))).toEqual(Array(4).fill("vvvvvvvvvv"));
-  expect(cold).toEqual([]);
-  expect(database.prefetch(table, keys.map(bytesFromLatin1))).toBeUndefined();
-});
-
-test("a prefetch leaves damage to the read that follows", async () => {
-  const { store, database } = await deepTree();
-  Object.assign(store, { prefetchBlocks: async () => {} });
-  for (const rows of store.tables) rows.clear();
-  await database.prefetch(table, [bytesFromLatin1(keyOf(7))]);
-  expect(() => lookUp(database, keyOf(7))).toThrow("is missing");
-});
-
 test("random reads do not displace the branches", async () => {
   const store = new Store();
   const rows = Array.from({ length: 300 }, (_, number): Change => [keyOf(number), "v".repeat(20_000)]);

@@ -30,7 +30,6 @@ import { BlockDamage, type Codec } from "./block.js";
 import { TreeCache } from "./block-cache.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { portableLz4 } from "./lz4.js";
-import { prefetchRows } from "./prefetch-rows.js";
 import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, rootTable } from "./root.js";
 import { type ScrubReport, scrubBlocks } from "./scrub.js";
 import type { BlockLimits } from "./tree-builder.js";
@@ -48,8 +47,6 @@ export interface BlockStore extends Database {
     batch: Batch,
     options?: StageOption,
   ): Promise<Committed & { readonly root: Root }> | undefined;
-  /** As `Database.prefetch`, by the keys of blocks. */
-  prefetchBlocks?(keys: readonly Uint8Array[]): Promise<void> | undefined;
   /** `scrubBlocks`. */
   scrubOffLoop?(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined;
 }
@@ -180,15 +177,6 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
 
   blockReads(): number {
     return this.#cache.misses;
-  }
-
-  isCold(): boolean {
-    return this.#store.isCold?.() ?? false;
-  }
-
-  prefetch(table: number, keys: readonly Uint8Array[]): Promise<void> | undefined {
-    const reader = (): TreeReader | undefined => (this.#isClosed ? undefined : this.#reader);
-    return prefetchRows({ store: this.#store, reader, table }, keys);
   }
 
   isInPlace(): boolean {

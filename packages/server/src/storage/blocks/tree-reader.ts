@@ -21,11 +21,6 @@ export interface Cursor {
   next: Uint8Array | undefined;
 }
 
-export interface UnfetchedBlock {
-  readonly id: number;
-  readonly isLeaf: boolean;
-}
-
 /** A visitor may read, too, so each scan that is under way has a buffer of its own. */
 const scanBuffers = new BufferPool<BlockBuffer>(2);
 
@@ -98,22 +93,6 @@ export class TreeReader {
       reference = branch.reference(position);
     }
     return reference;
-  }
-
-  /** The first block on the path to `key` that is neither cached nor among `fetched`. Reads only those that are. */
-  firstUnfetched(table: number, key: Uint8Array, fetched: ReadonlySet<number>): UnfetchedBlock | undefined {
-    const tree = this.#root.trees[table];
-    if (tree === undefined) return undefined;
-    const { branches, leaves } = this.#cache;
-    let reference = tree.top;
-    for (let height = tree.height; ; height--) {
-      const { id } = reference;
-      const isLeaf = height === 1;
-      if ((isLeaf ? leaves : branches).get(id) === undefined && !fetched.has(id)) return { id, isLeaf };
-      if (isLeaf) return undefined;
-      const branch = this.#cached(branches, table, reference);
-      reference = branch.reference(branch.childFor(key));
-    }
   }
 
   #digestBelow(table: number, tree: Tree, key: Uint8Array): RowDigest {
