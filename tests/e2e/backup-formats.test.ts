@@ -41,8 +41,8 @@ test("format 2 restores every revision exactly", async () => {
   expect(await verifyBackups(directory)).toMatchObject([{ problems: [], ranges: [{ format: 2 }, { format: 2 }] }]);
 });
 
-test("format 2, compressed, encrypted and merged, restores every revision exactly", async () => {
-  const { identity, states } = unpack("format-2-encoded");
+test.each(["format-2-encoded", "format-2-85653a8c"])("%s, encrypted and merged, restores exactly", async (fixture) => {
+  const { identity, states } = unpack(fixture);
   const identityFile = join(root, "key");
   writeFileSync(identityFile, identity);
   const extensions = new Set(readdirSync(directory).map((name) => /\.[dp]b.*/.exec(name)[0]));
