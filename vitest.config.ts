@@ -10,6 +10,8 @@ const foreign = [
   "tests/contract/{codec-go,grpc-oracle,http-oracle}.test.ts",
   "tests/robustness/{power-loss,member}.test.ts",
 ];
+/** Tests that take long or hold a bound on real time. `.ci/full` runs them; `npm test` does not. */
+const long = ["tests/long/**/*.test.ts"];
 /**
  * Contracts that our member meets in `npm test` and Go etcd in the foreign tests: they hold what we think of etcd to
  * it.
@@ -54,11 +56,12 @@ export default defineConfig({
         test: {
           name: "system",
           include: ["tests/**/*.test.ts"],
-          exclude: foreign,
+          exclude: [...foreign, ...long],
           testTimeout: 120_000,
           hookTimeout: 120_000,
         },
       },
+      { resolve, ssr, test: { name: "long", include: long, testTimeout: 300_000, hookTimeout: 300_000 } },
       {
         resolve: { conditions, alias: ourEtcd3 },
         ssr,
