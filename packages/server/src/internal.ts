@@ -90,6 +90,7 @@ export { isTombstoneKey, readMain, readSub } from "./storage/backend/revision-ke
 export { openBlocks } from "./storage/blocks/block-database.js";
 export { openChecked } from "./storage/checksums/checked-database.js";
 export { isDamage } from "./storage/checksums/damage.js";
+export { acceptRecordedDamage, recordedDamage } from "./storage/data-record.js";
 export { MemoryDatabase } from "./storage/memory/memory-database.js";
 export { DatabaseImage } from "./storage/snapshot/database-image.js";
 export { Defragmentation } from "./storage/snapshot/defragmentation.js";

@@ -1,6 +1,6 @@
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { badArguments, type Command, ExitCode, ExitError, flag, type Invocation, stringFlag } from "@etcd-ts/cli";
-import type { createNodeEnv } from "@etcd-ts/server/internal";
+import { acceptRecordedDamage, type createNodeEnv, recordedDamage } from "@etcd-ts/server/internal";
 import { DataDirectory } from "./data-directory.js";
 
 type NodeEnv = ReturnType<typeof createNodeEnv>;
@@ -23,14 +23,24 @@ export function verifyCommand(env: NodeEnv): Command<Invocation> {
     run: async ({ args, flags, io }) => {
       if (args.length > 0) throw badArguments("verify takes no arguments");
       const directory = new DataDirectory(env, flags.string("data-dir"), flags.durationMs("timeout"));
-      const report = await directory.withDatabase((path) =>
-        env.verifyDatabase(path, { accepts: flags.bool("accept-damage") }),
-      );
+      const accepts = flags.bool("accept-damage");
+      const { report, recorded } = await directory.withDatabase(async (path) => {
+        const recorded = await recordedDamage(env.disk, path);
+        // Rows with new checksums must not count as confirmed, even after a crash.
+        if (accepts && recorded === undefined) await acceptRecordedDamage(env.disk, path);
+        const report = await env.verifyDatabase(path, { accepts });
+        const passes = report.findings.length === 0 || report.isAccepted;
+        if (accepts && passes && recorded !== undefined) await acceptRecordedDamage(env.disk, path);
+        return { report, recorded };
+      });
+      if (recorded !== undefined) io.out(`the member has recorded damage: ${recorded.text}\n`);
       for (const { text, record } of report.findings) io.out(`damaged: ${text}${keyOf(record)}\n`);
-      if (report.findings.length > 0 && !report.isAccepted) {
+      if ((report.findings.length > 0 && !report.isAccepted) || (recorded !== undefined && !accepts)) {
         throw new ExitError(ExitCode.error, `database file ${report.path} is damaged; see ${guide}`);
       }
       io.out(`${report.path}: ${conclusion(report)}\n`);
+      if (recorded !== undefined)
+        io.out("the recorded damage is accepted; the next start compares the data with the peers'\n");
     },
   };
 }
