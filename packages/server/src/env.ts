@@ -61,7 +61,7 @@ export interface DiskFile {
 /** `removed`: its path leads to no file or to another one. `truncated`: it is shorter than at an earlier check. */
 export type FileState = "in place" | "removed" | "truncated";
 
-/** An exclusive advisory lock on a file; released by `release` or by the end of the process, however it ends. */
+/** An advisory lock on a file; released by `release` or by the end of the process, however it ends. */
 export interface DiskLock {
   /**
    * What others have done to the locked file. "in place" may be reused for `maxAgeMs`. `keptBytes`: the length to which
@@ -99,8 +99,11 @@ export interface Disk {
   remove(path: string): Promise<void>;
   /** Makes created, renamed and removed names of a directory durable. */
   syncDirectory(path: string): Promise<void>;
-  /** Takes the lock without waiting; undefined when another process holds it. */
-  lock(path: string): Promise<DiskLock | undefined>;
+  /**
+   * Takes the lock without waiting; undefined when another process holds it. A shared lock excludes only the others, and
+   * needs no permission to write: its file must exist.
+   */
+  lock(path: string, options?: { readonly isShared: boolean }): Promise<DiskLock | undefined>;
 }
 
 /** What the codes mean that an operator may meet. */

@@ -76,4 +76,6 @@ export interface Backend {
   dataBytes?(): number;
   /** How many blocks `getRecord` has read and decoded so far, each of which may have waited for the disk. */
   blockReads?(): number;
+  /** @internal Reports a row that contradicts the index, and returns the error to throw. `finding` names no key. */
+  damaged?(finding: string): Error;
 }

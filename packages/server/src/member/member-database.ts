@@ -139,11 +139,12 @@ export class MemberDatabase {
   }
 
   #makeImages(): ImageMaker {
-    const { clock, digest, machine, metrics } = this.#parts;
+    const { clock, digest, machine, metrics, mvcc } = this.#parts;
     return new ImageMaker({
       clock,
       digest,
       counts: metrics,
+      mvcc,
       backend: () => this.backend,
       appliedIndex: () => machine.applied.index,
       quarantine: this.#ports.quarantine,

@@ -112,13 +112,18 @@ export class NodeDisk implements Disk {
     }
   }
 
-  async lock(path: string): Promise<DiskLock | undefined> {
+  async lock(
+    path: string,
+    { isShared }: { readonly isShared: boolean } = { isShared: false },
+  ): Promise<DiskLock | undefined> {
     // Bun ends the process at the native call (oven-sh/bun#18546).
     if (process.versions["bun"] !== undefined)
       throw new Error("a data directory needs Node: Bun cannot lock it; a member with `memory` runs on both");
-    const fd = await attempt("open", path, () => this.calls.open(path, openFlags.write, fileMode));
+    const fd = await attempt("open", path, () =>
+      this.calls.open(path, isShared ? openFlags.read : openFlags.write, fileMode),
+    );
     // An open file description lock: held against other opens of the file, even by this process, and gone with it.
-    if (!tryLock(fd)) {
+    if (!tryLock(fd, { shared: isShared })) {
       await close(fd);
       return undefined;
     }

@@ -9,6 +9,7 @@ import { recordKey } from "../records/record.js";
 import type { KeyIndex } from "./key-index.js";
 import type { RangeRefusal, ReadBounds } from "./range.js";
 import { tombstoneKeySize, writeRevisionKey } from "./revision-key.js";
+import { RowCheck } from "./row-check.js";
 
 /** CRC-32C of `bytes`, continued from the finished value `crc` (0 to start). */
 export type Crc32c = (crc: number, bytes: Uint8Array) => number;
@@ -89,16 +90,16 @@ export function* hashRowsTask(
   { compactRevision, hashRevision, keepsAny }: Omit<KeyValueHash, "hash"> & { readonly keepsAny: boolean },
   budget: Budget,
 ): Task<KeyValueHash> {
-  const isKept = (key: string, main: number, sub: number): boolean => {
-    const slot = index.slotOf(key);
-    return slot >= 0 && index.isKept(slot, main, sub, hashRevision);
-  };
+  const check = new RowCheck(backend, index, () => compactRevision);
+  const isKept = (_key: string, main: number, sub: number): boolean =>
+    check.slot >= 0 && index.isKept(check.slot, main, sub, hashRevision);
   const hasher = new KeyValueHasher(crc32c, { compactRevision, revision: hashRevision }, keepsAny ? isKept : undefined);
   let next: { main: number; sub: number } | undefined = { main: 0, sub: 0 };
   while (next !== undefined) {
     const from: { main: number; sub: number } = next;
     next = undefined;
     backend.scanRecords(from.main, from.sub, hashRevision + 1, (main, sub, tombstone, value) => {
+      check.add(main, sub, tombstone, value);
       hasher.write(main, sub, tombstone, value);
       budget.left -= 1 + value.length / bytesPerUnit;
       if (!budget.spent) return true;
@@ -106,6 +107,9 @@ export function* hashRowsTask(
       return false;
     });
     if (next !== undefined) yield;
+  }
+  if (compactRevision > 0 && hashRevision >= compactRevision) {
+    check.finish(yield* index.countTask("", undefined, compactRevision, budget));
   }
   return { hash: hasher.hash, compactRevision, hashRevision };
 }

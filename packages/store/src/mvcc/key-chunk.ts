@@ -102,6 +102,18 @@ export class KeyChunk {
     return true;
   }
 
+  /** The same for the key in key[start, end). */
+  hasKeyBytesAtOffset(offset: number, key: Uint8Array, start: number, end: number): boolean {
+    const bytes = this.#bytes;
+    const prefixLength = this.#prefixLength;
+    const length = end - start;
+    if (length !== prefixLength + suffixLength(bytes, offset)) return false;
+    const shift = suffixStart(bytes, offset) - prefixLength;
+    for (let at = 0; at < prefixLength; at++) if (key[start + at] !== bytes[at]) return false;
+    for (let at = prefixLength; at < length; at++) if (key[start + at] !== bytes[at + shift]) return false;
+    return true;
+  }
+
   /** Position of the first key that is ≥ `key`. */
   lowerBound(key: string): number {
     const shared = this.#sharedLength(key);

@@ -37,6 +37,8 @@ const chunkKeysMaxDefault = 512;
 
 /** A key's revision as a read at some revision finds it. */
 export interface Located {
+  /** @internal The key's slot; without it, the row is not compared with the index. */
+  slot?: number;
   main: number;
   sub: number;
   created: number;
@@ -70,7 +72,7 @@ export class KeyIndex {
   /** The entries of the history before this one have been compacted, though some may be left for their tombstones. */
   #compactedId = 0;
   /** What the last successful `locate` found; overwritten by the next. */
-  readonly located: Located = { main: 0, sub: 0, created: 0, version: 0, position: notInRing };
+  readonly located: Located = { slot: -1, main: 0, sub: 0, created: 0, version: 0, position: notInRing };
   /** Set while the index has a checkpoint. Whoever adds a revision adds it here too. */
   changes: ChangeLog | undefined;
 
@@ -118,6 +120,11 @@ export class KeyIndex {
     return this.#keys.keyOf(slot);
   }
 
+  /** @internal Whether the slot's key is key[start, end). */
+  hasKeyBytes(slot: number, key: Uint8Array, start: number, end: number): boolean {
+    return this.#keys.hasKeyBytes(slot, key, start, end);
+  }
+
   // --- reading ---
 
   /** Finds the revision of the slot's key that is live at `atRevision` and puts it in `located`; false when none is. */
@@ -125,6 +132,7 @@ export class KeyIndex {
     const page = this.#rows.page(slot);
     const row = rowOf(slot);
     const main = page[row + columnMain] as number;
+    this.located.slot = slot;
     if (main > atRevision) return this.#locateOlder(page[row + columnHistory] as number, atRevision);
     const version = page[row + columnVersion] as number;
     if (version === 0) return false;
@@ -346,7 +354,21 @@ export class KeyIndex {
     version: number,
     lease = 0n,
   ): void {
-    let slot = this.slotOf(key);
+    this.restoreAt(this.slotOf(key), key, main, sub, tombstone, created, version, lease);
+  }
+
+  /** @internal `restore` for a caller that knows the key's slot already: −1 when it has none. */
+  restoreAt(
+    knownSlot: number,
+    key: string,
+    main: number,
+    sub: number,
+    tombstone: boolean,
+    created: number,
+    version: number,
+    lease: bigint,
+  ): void {
+    let slot = knownSlot;
     if (slot < 0 && !tombstone) slot = this.#insert(key, main, sub, created, Math.max(1, version));
     else {
       // A compaction may have removed the put before a tombstone.

@@ -95,6 +95,13 @@ export class KeySet implements KeySource {
     return chunk.hasKeyAtOffset(page[row + columnOffset] as number, key);
   }
 
+  hasKeyBytes(slot: number, key: Uint8Array, start: number, end: number): boolean {
+    const page = this.#rows.page(slot);
+    const row = rowOf(slot);
+    const chunk = this.#chunkById[page[row + columnChunk] as number] as KeyChunk;
+    return chunk.hasKeyBytesAtOffset(page[row + columnOffset] as number, key, start, end);
+  }
+
   search(key: string): number {
     if (this.#chunkCount === 0) return -1;
     const chunk = this.chunk(this.chunkIndexOf(key));

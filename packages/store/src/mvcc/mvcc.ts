@@ -35,6 +35,7 @@ import { RecordRing } from "./record-ring.js";
 import { RecordStore } from "./record-store.js";
 import { RestoringIndex, restoreTask, storedRevision } from "./restore.js";
 import { encodeRevisionKey } from "./revision-key.js";
+import { RowCheck } from "./row-check.js";
 import { type ReadHold, SlicedRead } from "./sliced-read.js";
 import { type LeaseAttachments, WriteTxn } from "./write-txn.js";
 
@@ -102,7 +103,7 @@ export class Mvcc implements WatchSource {
     });
     this.#backend = options.backend;
     this.#index = new KeyIndex(options.indexChunkKeys);
-    this.#records = new RecordStore(options.backend, this.#ring);
+    this.#records = new RecordStore(options.backend, this.#ring, this.#index);
     this.#pins = new Pins();
     this.#compactor = this.#newCompactor();
   }
@@ -184,7 +185,7 @@ export class Mvcc implements WatchSource {
     this.#generation++;
     this.#backend = backend;
     this.#index = restored.index;
-    this.#records = new RecordStore(backend, this.#ring);
+    this.#records = new RecordStore(backend, this.#ring, this.#index);
     this.#pins = new Pins();
     this.#compactor = this.#newCompactor();
     this.#currentRevision = restored.currentRevision;
@@ -327,6 +328,25 @@ export class Mvcc implements WatchSource {
     return !this.#compactor.pending || this.#hashes.at(revision) !== undefined;
   }
 
+  /**
+   * @internal Prepares to compare all rows with the index, as they are now or later. The reader holds back no compaction;
+   * one that comes meanwhile ends the comparison of the rows that it concerns.
+   */
+  *rowCheckTask(budget: Budget): Task<Pick<RowCheck, "add"> & { finish(): void }> {
+    const index = this.#index;
+    const revision = this.#compactRevision;
+    const check = new RowCheck(this.#backend, index, () => this.#compactRevision);
+    const liveKeys = revision > 0 ? yield* index.countTask("", undefined, revision, budget) : 0;
+    return {
+      add: (main, sub, tombstone, record) => {
+        if (index === this.#index) check.add(main, sub, tombstone, record);
+      },
+      finish: () => {
+        if (index === this.#index && revision === this.#compactRevision) check.finish(liveKeys);
+      },
+    };
+  }
+
   /** The hashes that compactions left behind, newest revision first. */
   compactionHashes(): readonly KeyValueHash[] {
     return this.#hashes.list();
@@ -336,7 +356,12 @@ export class Mvcc implements WatchSource {
 
   /** Rows from (loMain, loSub) on with main < hiMainExclusive that are published; see `Backend.scanRecords`. */
   scanRecords(loMain: number, loSub: number, hiMainExclusive: number, visit: RecordVisitor): void {
-    this.#backend.scanRecords(loMain, loSub, Math.min(hiMainExclusive, this.#currentRevision + 1), visit);
+    const check = new RowCheck(this.#backend, this.#index, () => this.#compactRevision);
+    const hiMain = Math.min(hiMainExclusive, this.#currentRevision + 1);
+    this.#backend.scanRecords(loMain, loSub, hiMain, (main, sub, tombstone, value) => {
+      check.add(main, sub, tombstone, value);
+      return visit(main, sub, tombstone, value);
+    });
   }
 
   /** Whether a key in [lo, hi) has changed at `revision` or since; `hi` undefined = no upper bound. */

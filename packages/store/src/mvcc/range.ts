@@ -135,7 +135,7 @@ export function readPoint(
     return { kind: "range", revision, count: 0, more: false, kvs: emptyBytes, kvCount: 0, lastKey: undefined };
   }
   const { main, sub, position } = index.located;
-  const kvs = records.chunk(main, sub, position);
+  const kvs = records.chunk(main, sub, position, slot);
   return { kind: "range", revision, count: 1, more: false, kvs, kvCount: 1, lastKey: key };
 }
 

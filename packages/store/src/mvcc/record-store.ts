@@ -17,8 +17,9 @@ import {
   writeRecord,
 } from "../records/record.js";
 import type { ByteArena } from "./byte-arena.js";
-import type { Located } from "./key-index.js";
+import type { KeyIndex, Located } from "./key-index.js";
 import { notInRing, type RecordRing } from "./record-ring.js";
+import { checkRecord } from "./row-check.js";
 
 /** A tombstone holds its key only. */
 const noMeta: RecordMeta = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
@@ -29,11 +30,13 @@ const blockReadUnits = 64;
 export class RecordStore {
   readonly backend: Backend;
   readonly #ring: RecordRing;
+  readonly #index: KeyIndex;
   #tombstone: Uint8Array = new Uint8Array(256);
 
-  constructor(backend: Backend, ring: RecordRing) {
+  constructor(backend: Backend, ring: RecordRing, index: KeyIndex) {
     this.backend = backend;
     this.#ring = ring;
+    this.#index = index;
   }
 
   /** Writes the row (main, sub) of a put; returns its position in the ring. `value` is copied. */
@@ -77,7 +80,7 @@ export class RecordStore {
       arena.target[offset] = tag;
       return size;
     }
-    const record = this.#backendRecord(at.main, at.sub, budget);
+    const record = this.#backendRecord(at.slot, at.main, at.sub, budget);
     const size = sizeChunk(record.length);
     const offset = arena.reserve(size);
     const target = arena.target;
@@ -86,14 +89,14 @@ export class RecordStore {
     return size;
   }
 
-  /** The record chunk; a view that is valid until the next write, or a fresh copy. */
-  chunk(main: number, sub: number, position: number): Uint8Array {
+  /** The record chunk; a view that is valid until the next write, or a fresh copy. `slot`: the key's, if it is known. */
+  chunk(main: number, sub: number, position: number, slot?: number): Uint8Array {
     if (this.#ring.holds(position)) {
       const buffer = this.#ring.bufferAt(position);
       const start = this.#ring.offsetAt(position);
       return buffer.subarray(start, chunkEnd(buffer, start));
     }
-    const record = this.#backendRecord(main, sub);
+    const record = this.#backendRecord(slot, main, sub);
     const chunk = new Uint8Array(sizeChunk(record.length));
     chunk[0] = recordChunkTag;
     chunk.set(record, 1 + sizeNumber(record.length));
@@ -103,7 +106,7 @@ export class RecordStore {
 
   /** The KeyValue bytes; a view that is valid until the next call on the backend or the next write. */
   record(at: Located, budget?: Budget): Uint8Array {
-    if (!this.#ring.holds(at.position)) return this.#backendRecord(at.main, at.sub, budget);
+    if (!this.#ring.holds(at.position)) return this.#backendRecord(at.slot, at.main, at.sub, budget);
     const buffer = this.#ring.bufferAt(at.position);
     const start = this.#ring.offsetAt(at.position);
     const end = chunkEnd(buffer, start);
@@ -112,12 +115,12 @@ export class RecordStore {
     return buffer.subarray(recordStart + 1, end);
   }
 
-  #backendRecord(main: number, sub: number, budget?: Budget): Uint8Array {
+  #backendRecord(slot: number | undefined, main: number, sub: number, budget?: Budget): Uint8Array {
     const { backend } = this;
     const readsBefore = backend.blockReads?.() ?? 0;
     const record = backend.getRecord(main, sub);
     if (budget !== undefined) budget.left -= ((backend.blockReads?.() ?? 0) - readsBefore) * blockReadUnits;
-    assert(record !== undefined, `the row of revision ${main}/${sub} that the index names exists`);
+    checkRecord(backend, this.#index, { slot, main, sub }, record);
     return record;
   }
 }

@@ -5,10 +5,11 @@
 import { latin1FromBytes } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
 import type { Budget, Task } from "../budget.js";
-import { decodeRecord } from "../records/record.js";
+import { decodeRecord, type StoredRecord } from "../records/record.js";
 import { finishedCompactKey, scheduledCompactKey } from "./compactor.js";
 import { KeyIndex } from "./key-index.js";
 import { decodeRevisionKey } from "./revision-key.js";
+import { damage } from "./row-check.js";
 
 export interface Restored {
   readonly index: KeyIndex;
@@ -53,13 +54,25 @@ export class RestoringIndex {
     return this.#isComplete;
   }
 
-  /** Takes the next row. `value` is not kept. Throws when it is no record. */
+  /** Takes the next row. `value` is not kept. Throws when it is no record, or contradicts the rows before it. */
   add(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
-    const record = decodeRecord(value);
+    const record = decodeRow(main, sub, value);
     const key = latin1FromBytes(record.key);
-    this.index.restore(key, main, sub, tombstone, record.createRevision, record.version, record.lease);
+    const slot = this.index.slotOf(key);
+    // A restore that bumps the revision writes an empty record.
+    if (!tombstone && value.length > 0) this.#checkPut(slot, main, sub, record);
+    this.index.restoreAt(slot, key, main, sub, tombstone, record.createRevision, record.version, record.lease);
     this.index.changes?.add(key, main, sub, tombstone, record.lease);
     this.#newestMain = main;
+  }
+
+  /** A compaction removes the oldest rows of a key, so the put before this one need not be there. */
+  #checkPut(slot: number, main: number, sub: number, { createRevision, modRevision, version }: StoredRecord): void {
+    if (modRevision !== main) throw new RowError(main, sub, "names another revision");
+    if (slot < 0 || !this.index.locate(slot, main)) return;
+    const before = this.index.located;
+    if (createRevision === before.created && version > before.version) return;
+    throw new RowError(main, sub, `does not continue revision ${before.main}.${before.sub}, which has the same key`);
   }
 
   /** There are no more rows. Once. */
@@ -70,10 +83,28 @@ export class RestoringIndex {
   }
 }
 
+class RowError extends Error {
+  constructor(main: number, sub: number, fault: string, options?: ErrorOptions) {
+    super(`the row of revision ${main}.${sub} ${fault}`, options);
+  }
+}
+
+function decodeRow(main: number, sub: number, value: Uint8Array): StoredRecord {
+  try {
+    return decodeRecord(value);
+  } catch (error) {
+    throw new RowError(main, sub, "cannot be decoded", { cause: error });
+  }
+}
+
 /** Reads what `rows` does not have yet. If it is complete, its rows are those of `backend`. */
 export function* restoreTask(backend: Backend, rows: RestoringIndex, budget: Budget): Task<Restored> {
   if (!rows.isComplete) {
-    yield* readRows(backend, rows, budget);
+    try {
+      yield* readRows(backend, rows, budget);
+    } catch (error) {
+      throw error instanceof RowError ? damage(backend, error.message) : error;
+    }
     yield* rows.finishTask(budget);
   }
   const compactRevision = storedRevision(backend, finishedCompactKey) ?? -1;

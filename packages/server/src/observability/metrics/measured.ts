@@ -32,6 +32,7 @@ export function measuredDatabase(database: Database, metrics: MemberMetrics): Da
       return database.stage;
     },
     blockReads: () => database.blockReads?.() ?? 0,
+    damaged: (finding) => database.damaged?.(finding),
     refresh: () => database.refresh(),
     pin: () => database.pin(),
     size: () => database.size(),

@@ -175,6 +175,10 @@ export class BufferedBackend implements Backend {
     return this.#database.blockReads?.() ?? 0;
   }
 
+  damaged(finding: string): Error {
+    return this.#database.damaged?.(finding) ?? new Error(finding);
+  }
+
   putRecord(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     this.#current.setRecord(main, sub, tombstone, value);
   }

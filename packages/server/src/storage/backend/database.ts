@@ -152,6 +152,8 @@ export interface Database {
   size(): DatabaseSize;
   /** See `Backend.blockReads`. */
   blockReads?(): number;
+  /** Reports damage that a reader has found in rows that match their checksums, and returns the error to throw. */
+  damaged?(finding: string): Error | undefined;
   /** Free bytes on the database's disk; undefined where that is unknown. */
   diskFreeBytes?(): number | undefined;
   /** False when the open file was deleted, moved or replaced. */
@@ -164,6 +166,8 @@ export interface DatabaseOptions {
   readonly format?: DataFormat | undefined;
   /** The database was created earlier: if its file is gone, that is an error, and no empty one is made. */
   readonly mustExist?: boolean;
+  /** No file is created or changed: commits stay in memory. The database must exist. */
+  readonly isReadOnly?: boolean;
   /** Address space that the file is mapped into at first; the map grows with the file. */
   readonly mapSizeBytes?: number;
   /** What a commit must leave free on the disk at least; a commit that may not is refused. */

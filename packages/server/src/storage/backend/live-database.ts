@@ -140,6 +140,10 @@ export class LiveDatabase implements Database {
     return this.#place.database.blockReads?.() ?? 0;
   }
 
+  damaged(finding: string): Error | undefined {
+    return this.#place.database.damaged?.(finding);
+  }
+
   diskFreeBytes(): number | undefined {
     return this.#place.database.diskFreeBytes?.();
   }

@@ -179,6 +179,10 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     return this.#cache.misses;
   }
 
+  damaged(finding: string): Error {
+    return this.#reported(new BlockDamage(finding)) as Error;
+  }
+
   isInPlace(): boolean {
     return this.#store.isInPlace?.() ?? true;
   }

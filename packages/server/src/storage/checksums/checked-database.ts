@@ -174,6 +174,10 @@ export class CheckedDatabase implements Database, DatabaseIntegrity {
     return this.#database.close();
   }
 
+  damaged(finding: string): Error {
+    return this.#damaged(finding);
+  }
+
   isInPlace(): boolean {
     return this.#database.isInPlace?.() ?? true;
   }

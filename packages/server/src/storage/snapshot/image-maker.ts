@@ -4,10 +4,13 @@
  * `waitingMax`.
  */
 
+import type { Mvcc } from "@etcd-ts/store";
 import type { Clock, Compression, Digest } from "../../env.js";
 import type { MemberMetrics } from "../../observability/metrics/member-metrics.js";
 import { Slices } from "../../scheduler/slices.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
+import type { PinnedDatabase } from "../backend/database.js";
+import { pinCompared } from "./compared-rows.js";
 import { hashDatabase } from "./database-hash.js";
 import { bytesPerSecondMin, DatabaseImage, type ImageFacts, readFacts } from "./database-image.js";
 import { graceMs, ImageAbortedError, Pin } from "./pin.js";
@@ -22,6 +25,8 @@ export interface ImageMakerOptions {
   backend(): BufferedBackend;
   /** Index of the last entry whose effects are in it. */
   appliedIndex(): number;
+  /** The store, with whose index the rows are compared. */
+  readonly mvcc?: Pick<Mvcc, "rowCheckTask">;
   /** A member whose data is known to be wrong makes no images. */
   readonly quarantine?: { readonly isActive: boolean };
 }
@@ -51,10 +56,10 @@ export class ImageMaker {
   async withImage<Result>(consumer: ImageConsumer, use: (image: DatabaseImage) => Promise<Result>): Promise<Result> {
     const release = await this.#lanes[consumer].enter();
     try {
-      const { clock, counts, backend, appliedIndex, quarantine } = this.#options;
+      const { clock, counts, quarantine } = this.#options;
       if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
       const aborted = this.#aborted.signal;
-      const pinned = await backend().pinDurable(appliedIndex());
+      const pinned = await this.#pin();
       const startedAt = clock.now();
       const image = await DatabaseImage.open(clock, pinned, aborted);
       try {
@@ -75,11 +80,11 @@ export class ImageMaker {
   async withRowStream<Result>(compression: Compression, use: (image: SentImage) => Promise<Result>): Promise<Result> {
     const release = await this.#lanes.member.enter();
     try {
-      const { clock, counts, digest, backend, appliedIndex, quarantine } = this.#options;
+      const { clock, counts, digest, backend, quarantine } = this.#options;
       if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
       const aborted = this.#aborted.signal;
       const sizeBytes = backend().sizeInUseBytes();
-      const pinned = await backend().pinDurable(appliedIndex());
+      const pinned = await this.#pin();
       const startedAt = clock.now();
       const pin = new Pin(clock, pinned, aborted);
       try {
@@ -102,16 +107,26 @@ export class ImageMaker {
   async hash(): Promise<number> {
     const release = await this.#lanes.client.enter();
     try {
-      const { clock, counts, backend, appliedIndex } = this.#options;
+      const { clock, counts } = this.#options;
       const aborted = this.#aborted.signal;
       const startedAt = clock.now();
-      const pinned = await backend().pinDurable(appliedIndex());
+      const pinned = await this.#pin();
       const hash = await hashDatabase(this.#options, pinned, aborted);
       counts.hashSeconds.observe((clock.now() - startedAt) / 1000);
       return hash;
     } finally {
       release();
     }
+  }
+
+  #pin(): Promise<PinnedDatabase> {
+    const { clock, mvcc, backend, appliedIndex } = this.#options;
+    const aborted = this.#aborted.signal;
+    const pin = (): Promise<PinnedDatabase> => {
+      if (aborted.aborted) throw new ImageAbortedError("the database is closed or replaced");
+      return backend().pinDurable(appliedIndex());
+    };
+    return mvcc === undefined ? pin() : pinCompared(clock, mvcc, pin);
   }
 
   /** The database is going to be closed: nobody may read it any more. */

@@ -1,0 +1,44 @@
+/** A pinned database whose keys are compared with the key index, the first time that their table is read. */
+
+import type { Mvcc } from "@etcd-ts/store";
+import type { Clock } from "../../env.js";
+import { unitSlices, whenDone } from "../../scheduler/slices.js";
+import { type PinnedDatabase, type TableCheck, tableNames } from "../backend/database.js";
+import { isTombstoneKey, readMain, readSub } from "../backend/revision-key.js";
+
+const keyTable = tableNames.indexOf("key");
+
+/** `pin` must give a state that has everything that is applied when it is called. */
+export async function pinCompared(
+  clock: Clock,
+  mvcc: Pick<Mvcc, "rowCheckTask">,
+  pin: () => Promise<PinnedDatabase>,
+): Promise<PinnedDatabase> {
+  const rows = await whenDone(
+    clock,
+    unitSlices((budget) => mvcc.rowCheckTask(budget)),
+  );
+  const pinned = await pin();
+  let isCompared = false;
+  const startCheck = (table: number): TableCheck | undefined => {
+    const checksums = pinned.startCheck?.(table);
+    if (table !== keyTable || isCompared) return checksums;
+    isCompared = true;
+    return {
+      add: (key, value) => {
+        checksums?.add(key, value);
+        rows.add(readMain(key), readSub(key), isTombstoneKey(key), value);
+      },
+      finish: () => {
+        checksums?.finish();
+        rows.finish();
+      },
+    };
+  };
+  return {
+    get: (table, key) => pinned.get(table, key),
+    scan: (table, lo, hi, visit) => pinned.scan(table, lo, hi, visit),
+    startCheck,
+    release: () => pinned.release(),
+  };
+}
