@@ -7,6 +7,7 @@
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Cluster, Node } from "./cluster.js";
 import { isDamaged } from "./damage.js";
+import { founderCount } from "./join-setup.js";
 import type { SimOptions } from "./options.js";
 import type { SimRandom } from "./random.js";
 
@@ -24,8 +25,8 @@ export class AutoOperator {
   readonly #options: SimOptions;
   readonly #ports: AutoOperatorPorts;
   readonly #founders: readonly Node[];
-  /** Identities whose log is gone, although their machine runs. */
-  readonly #barred = new Set<bigint>();
+  /** Identities whose log is gone, although their machine runs; each with the index at which it has caught up again. */
+  readonly #barred = new Map<bigint, number>();
   #clusterId: bigint | undefined;
   /** The member table at the highest index that anybody has applied; empty until the cluster is founded. */
   #table: readonly ClusterMember[] = [];
@@ -35,14 +36,47 @@ export class AutoOperator {
   #recentSizeMin: number;
   #sizeMin: number;
   #addedCount = 0;
+  #isFirstLoss: boolean;
 
   constructor(cluster: Cluster, options: SimOptions, ports: AutoOperatorPorts) {
     this.#cluster = cluster;
     this.#options = options;
     this.#ports = ports;
-    this.#founders = [...cluster.nodes];
-    this.#tableIndex = options.members - 1;
+    this.#founders = this.#present.slice(0, founderCount(options));
+    this.#tableIndex = this.#founders.length - 1;
     this.#size = this.#recentSizeMin = this.#sizeMin = options.members;
+    this.#isFirstLoss = options.join !== "one-url";
+  }
+
+  get table(): readonly ClusterMember[] {
+    return this.#table;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Whether a process that looks for the cluster asks this machine. */
+  isFounder({ name }: Node, size: number = this.#size): boolean {
+    if (this.#options.join === "domain") return ordinalOf(name) < size;
+    return this.#founders.some((founder) => founder.name === name);
+  }
+
+  /** Switches a machine off for good, and starts an empty one after `downMs`. */
+  replace(node: Node, downMs: number, name: string = node.name): Node {
+    this.#switchOff(node);
+    return this.#add(name, downMs);
+  }
+
+  /** The member has gone back to an old copy, and counts as lost until it has applied what is committed now. */
+  distrust(id: bigint): void {
+    this.#barred.set(id, this.#tableIndex + 1);
+  }
+
+  /** `--force-new-cluster` has made the table what this member will have. */
+  forced(): void {
+    this.#table = [];
+    this.#tableIndex = 0;
   }
 
   /** After every event-loop iteration of a member. */
@@ -50,6 +84,8 @@ export class AutoOperator {
     if (member === undefined) return;
     this.#clusterId ??= member.clusterId;
     if (member.clusterId !== this.#clusterId) return this.#ports.violation(`${name} runs a second cluster`);
+    if (member.appliedIndex >= (this.#barred.get(member.memberId) ?? Number.POSITIVE_INFINITY))
+      this.#barred.delete(member.memberId);
     if (member.appliedIndex <= this.#tableIndex || member.quarantine.finding !== undefined) return;
     this.#tableIndex = member.appliedIndex;
     const [before, after] = [this.#table, member.membership.members()];
@@ -62,22 +98,20 @@ export class AutoOperator {
     const table = this.#table;
     const isComplete = table.length === this.#size && table.every(({ isLearner }) => !isLearner);
     const isServed = table.every(({ id }) => this.#cluster.serving.some(({ memberId }) => memberId === id));
-    const isInRange = this.#options.join === "urls" || table.every(({ name }) => ordinalOf(name) < this.#size);
+    const isInRange = this.#options.join !== "domain" || table.every(({ name }) => ordinalOf(name) < this.#size);
     return isComplete && isServed && isInRange ? undefined : `the size is ${this.#size}, and ${describe(table)}`;
   }
 
   /** Returns what was done, in words. */
-  operate(random: SimRandom): string | undefined {
-    const kind = random.pick(operations);
+  operate(random: SimRandom, kind: (typeof operations)[number] = random.pick(operations)): string | undefined {
     if (kind === "resize") return this.#resize(random);
     const node = random.pick(this.#present);
-    if (!this.#mayLose(node)) return undefined;
+    if (!this.mayLose(node)) return undefined;
     const downMs = random.exponential(random.pick([200, 3000]));
     if (kind === "lose log" || kind === "bar") return this.#loseRecords(node, kind, downMs);
-    this.#switchOff(node);
     // The founding needs every founder's URL.
-    const isRenamed = kind === "lose machine" && this.#options.join === "urls" && this.#table.length > 0;
-    const next = this.#add(isRenamed ? `n${++this.#addedCount}` : node.name, downMs);
+    const isRenamed = kind === "lose machine" && this.#options.join !== "domain" && this.#table.length > 0;
+    const next = this.replace(node, downMs, isRenamed ? `n${++this.#addedCount}` : node.name);
     return `replace ${node.name} with an empty ${next.name} in ${downMs.toFixed(0)} ms`;
   }
 
@@ -113,12 +147,11 @@ export class AutoOperator {
   }
 
   /** A step that is under way cannot know of the loss, so the quorum has to survive both. */
-  #mayLose(node: Node): boolean {
+  mayLose(node: Node): boolean {
     const others = this.#present.filter((other) => other !== node);
     if (others.some(isDamaged)) return false;
     if (this.#table.length === 0) {
-      const isFirstLoss = this.#cluster.nodes.length === this.#founders.length;
-      return isFirstLoss && others.length >= 2 && node.memberId === undefined;
+      return this.#isFirstLoss && others.length >= 2 && node.memberId === undefined;
     }
     if (!this.#hasFounderWithData(others, this.#smallestSizeInUse())) return false;
     const voters = votersOf(this.#table);
@@ -130,14 +163,12 @@ export class AutoOperator {
 
   /** When all founders are empty they found a new cluster, as documented. */
   #hasFounderWithData(nodes: readonly Node[], size: number): boolean {
-    const isFounder = ({ name }: Node): boolean =>
-      this.#options.join === "urls" ? this.#founders.some((founder) => founder.name === name) : ordinalOf(name) < size;
-    return nodes.some((node) => isFounder(node) && node.memberId !== undefined);
+    return nodes.some((node) => this.isFounder(node, size) && node.memberId !== undefined);
   }
 
   #loseRecords(node: Node, kind: "lose log" | "bar", downMs: number): string | undefined {
     if (!node.serving || node.memberId === undefined) return undefined;
-    this.#barred.add(node.memberId);
+    this.#barred.set(node.memberId, Number.POSITIVE_INFINITY);
     this.#cluster.crash(node, { losesPower: false, downMs });
     const { disk } = node.machine;
     const member = `/${node.name}/member`;
@@ -160,7 +191,7 @@ export class AutoOperator {
         node.clusterSize = this.#size;
       });
     }
-    if (this.#options.join === "urls") {
+    if (this.#options.join !== "domain") {
       while (this.#present.length < size) this.#add(`n${++this.#addedCount}`, random.exponential(500));
     } else this.#scalePods(random);
     return `resize to ${size}`;
@@ -172,7 +203,7 @@ export class AutoOperator {
       const name = `etcd-${ordinal}`;
       const node = this.#cluster.nodes.findLast((each) => each.name === name);
       if (ordinal >= this.#size) {
-        if (node?.removed === false && random.chance(0.5) && this.#mayLose(node)) this.#switchOff(node);
+        if (node?.removed === false && random.chance(0.5) && this.mayLose(node)) this.#switchOff(node);
       } else if (node === undefined || (node.removed && random.chance(0.5))) this.#add(name, random.exponential(500));
       else if (node.removed) {
         node.removed = false;
@@ -188,6 +219,7 @@ export class AutoOperator {
   }
 
   #add(name: string, delayMs: number): Node {
+    this.#isFirstLoss = false;
     const node = this.#cluster.addNode(name);
     node.clusterSize = this.#size;
     this.#cluster.world.schedule(delayMs, () => this.#cluster.boot(node));

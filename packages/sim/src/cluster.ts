@@ -47,6 +47,7 @@ export class Node {
   readonly name: string;
   readonly machine: Machine;
   readonly peerUrl: string;
+  readonly clientUrl: string;
   /** Started with `--initial-cluster-state existing`. */
   readonly joins: boolean;
   initialCluster: string;
@@ -69,6 +70,7 @@ export class Node {
     this.name = name;
     this.machine = machine;
     this.peerUrl = `http://${machine.host}`;
+    this.clientUrl = `http://${name}:2379`;
     this.joins = joins;
     this.initialCluster = initialCluster;
   }
@@ -91,6 +93,14 @@ export interface ClusterEvents {
   /** After every event-loop iteration of a member. */
   iterationEnded(node: Node, running: Running): void;
   log(node: Node, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void;
+  /** Starts the process in another way than `#open`, and judges its failures and its quarantine. */
+  launch?(node: Node, running: Running, parts: LaunchParts): void;
+}
+
+export interface LaunchParts {
+  readonly env: Env;
+  readonly limits: MemberLimits;
+  config(moreFlags: Readonly<Record<string, string>>): MemberConfig;
 }
 
 export function peerUrlOf(name: string): string {
@@ -180,6 +190,7 @@ export class Cluster {
       iterationEnded: () => {
         if (node.running?.member === undefined) return;
         this.#events.iterationEnded(node, node.running);
+        if (this.#events.launch !== undefined) return;
         const { finding } = node.running.member.quarantine;
         const isExplained = finding === undefined || (node.wasDamaged && !finding.includes("of the majority"));
         if (!isExplained) this.#events.violation(`${node.name} is quarantined: ${finding}`);
@@ -187,6 +198,14 @@ export class Cluster {
     });
     const running: Running = { incarnation, member: undefined, log: undefined, connection: undefined };
     node.running = running;
+    if (this.#events.launch !== undefined) {
+      const config: LaunchParts["config"] = (moreFlags) => this.#configOf(node, moreFlags);
+      return this.#events.launch(node, running, {
+        env: this.#envOf(node, incarnation),
+        limits: this.#limits(),
+        config,
+      });
+    }
     this.#open(node, running).catch((error: unknown) => {
       if (!incarnation.alive) return;
       const cause = error instanceof Error ? error : new Error(String(error));
@@ -264,7 +283,7 @@ export class Cluster {
     opened.autoMembership?.start();
     await repairer.whenWhole();
     versions.start();
-    await publishAttributes(member, { name: node.name, clientUrls: [`http://${node.name}:2379`] }, () => false);
+    await publishAttributes(member, { name: node.name, clientUrls: [node.clientUrl] }, () => false);
     if (!incarnation.alive) return;
     const { clientBufferBytes } = this.#options;
     running.connection = connectInProcess(services, env.clock, {
@@ -288,7 +307,7 @@ export class Cluster {
       diskFaults: () => node.diskFaults,
       holdsUpLoop: this.#options.holdsUpLoop,
       rowStreams: this.#options.rowStreams,
-      readsFromDisk: this.#options.faults.includes("damage"),
+      readsFromDisk: this.#options.faults.includes("damage") || this.#events.launch !== undefined,
       logger,
       exited: () => {},
     });
@@ -338,14 +357,14 @@ export class Cluster {
     });
   }
 
-  #configOf(node: Node): MemberConfig {
+  #configOf(node: Node, moreFlags: Readonly<Record<string, string>> = {}): MemberConfig {
     const options = this.#options;
     const loaded = configFromFlags({
       name: node.name,
       "data-dir": `/${node.name}`,
       "listen-peer-urls": "http://127.0.0.1:2380",
       "listen-client-urls": "http://127.0.0.1:2379",
-      "advertise-client-urls": `http://${node.name}:2379`,
+      "advertise-client-urls": node.clientUrl,
       "initial-advertise-peer-urls": node.peerUrl,
       ...(options.join === undefined
         ? { "initial-cluster": node.initialCluster, "initial-cluster-state": node.joins ? "existing" : "new" }
@@ -364,6 +383,7 @@ export class Cluster {
       "initial-election-tick-advance": String(options.headStart),
       "watch-progress-notify-interval": `${options.progressNotifyMs}ms`,
       "strict-reconfig-check": "true",
+      ...moreFlags,
     });
     if (loaded.kind !== "run") throw new Error(loaded.kind === "refused" ? loaded.error : loaded.text);
     return loaded.config;
@@ -372,7 +392,7 @@ export class Cluster {
 
 class RemovedError extends Error {}
 
-function isDiskError(error: unknown): error is DiskError {
+export function isDiskError(error: unknown): error is DiskError {
   if (!(error instanceof Error)) return false;
   return error.name === "DiskError" || isDiskError(error.cause);
 }

@@ -22,11 +22,14 @@ const scrubMs = 2000;
 /** Damages `drawn`, or the member that is damaged already. Returns what was done, in words. */
 export function injectDamage(cluster: Cluster, drawn: Node, downMs: number, random: SimRandom): string {
   const node = cluster.nodes.find((one) => !one.removed && isDamaged(one)) ?? drawn;
-  const { member } = node;
-  const [live, ...others] = databasesOf(node);
   const voters = Math.min(...cluster.serving.map((one) => one.member?.membership.voters().length ?? 0));
-  if (member === undefined || !node.serving || live === undefined || others.length > 0 || voters < 2)
-    return "no damage";
+  return voters < 2 ? "no damage" : damageMember(cluster, node, downMs, random);
+}
+
+/** Returns what was done, in words. */
+export function damageMember(cluster: Cluster, node: Node, downMs: number, random: SimRandom): string {
+  const [live, ...others] = databasesOf(node);
+  if (node.member === undefined || !node.serving || live === undefined || others.length > 0) return "no damage";
   const [path, content] = live;
   const kind = random.pick(kinds);
   node.wasDamaged = true;
@@ -74,6 +77,6 @@ export function scrub({ member, running, wasDamaged }: Node): void {
 }
 
 /** Without those that a repair is building or has moved aside. */
-function databasesOf(node: Node): readonly (readonly [string, DatabaseContent])[] {
+export function databasesOf(node: Node): readonly (readonly [string, DatabaseContent])[] {
   return [...node.machine.databases].filter(([path]) => /^\/[^/]+\/member\/lmdb-\d+$/.test(path));
 }

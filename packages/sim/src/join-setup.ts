@@ -11,12 +11,19 @@ export function founderNames({ join, members }: SimOptions): readonly string[] {
   return Array.from({ length: members }, (_, i) => (join === "domain" ? `etcd-${i}` : `m${i + 1}`));
 }
 
+/** How many of the first members found the cluster. */
+export function founderCount({ join, members }: SimOptions): number {
+  return join === "one-url" ? 1 : members;
+}
+
 export function hostOf({ join }: SimOptions, name: string): string {
   return join === "domain" ? `${name}.${domain}:2380` : `${name}:2380`;
 }
 
 export function joinFlags(options: SimOptions): Readonly<Record<string, string>> {
-  const urls = founderNames(options).map((name) => `http://${hostOf(options, name)}`);
+  const urls = founderNames(options)
+    .slice(0, founderCount(options))
+    .map((name) => `http://${hostOf(options, name)}`);
   return {
     join: options.join === "domain" ? domain : urls.join(","),
     "cluster-size-file": sizePath,

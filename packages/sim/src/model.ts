@@ -7,6 +7,7 @@ import { InternalField, InternalRequestSpan, scanInternalRequest } from "@etcd-t
 import {
   type Compare,
   type DeleteRangeRequest,
+  decodeAlarmRequest,
   decodeCompactionRequest,
   decodeDeleteRangeRequest,
   decodeLeaseGrantRequest,
@@ -51,6 +52,19 @@ export function isInRange(key: string, range: KeyRange): boolean {
   return key >= range.key && (range.rangeEnd === "\0" || key < range.rangeEnd);
 }
 
+/** An entry's data, or the revision at which a restored cluster begins. */
+type Input = Uint8Array | undefined | number;
+
+const [noSpace, corrupt] = [1, 2];
+const refusedWhenCorrupt: readonly (InternalField | undefined)[] = [
+  InternalField.put,
+  InternalField.deleteRange,
+  InternalField.txn,
+  InternalField.compaction,
+  InternalField.leaseGrant,
+  InternalField.leaseRevoke,
+];
+
 export class StateModel {
   readonly #events: ModelEvents;
   readonly #keys = new Map<string, Version[]>();
@@ -64,6 +78,11 @@ export class StateModel {
   readonly #revisions: number[] = [1];
   readonly #requestIds = new Set<bigint>();
   readonly #span = new InternalRequestSpan();
+  readonly #inputs: Input[] = [];
+  /** `type member`. */
+  readonly #alarms = new Set<string>();
+  /** By the revision before a restore, the one after it. */
+  readonly #bumps = new Map<number, number>();
   #compactRevision = -1;
   #pending: Version[] = [];
 
@@ -95,6 +114,38 @@ export class StateModel {
     return this.permissions.couldRead(username, range, { from, to });
   }
 
+  /** Those that exist, in order: a restore skips a billion. */
+  *revisionsBetween(from: number, to: number): Generator<number> {
+    let revision = from;
+    for (const [before, after] of this.#bumps) {
+      for (; revision <= Math.min(before, to); revision++) yield revision;
+      revision = Math.max(revision, after);
+    }
+    for (; revision <= to; revision++) yield revision;
+  }
+
+  get alarms(): readonly string[] {
+    return [...this.#alarms].sort();
+  }
+
+  /** Makes this new model what `source` was after an entry. */
+  replay(source: StateModel, index: number): void {
+    for (const input of source.#inputs.slice(0, index)) {
+      if (typeof input === "number") this.bump(input);
+      else this.apply(input);
+    }
+  }
+
+  /** A restore has raised the revision and compacted there. It counts as an entry. */
+  bump(revision: number): void {
+    this.#inputs.push(revision);
+    this.#bumps.set(this.revision, revision);
+    this.#changes[revision] = [];
+    this.#indexes[revision] = this.#revisions.length;
+    this.#revisions.push(revision);
+    this.#compactRevision = revision;
+  }
+
   hasLease(id: bigint): boolean {
     return this.#leases.has(id);
   }
@@ -105,6 +156,7 @@ export class StateModel {
 
   /** The next entry; `data` undefined when it is not a request. */
   apply(data: Uint8Array | undefined): void {
+    this.#inputs.push(data);
     if (data !== undefined && data.length > 0) this.#applyRequest(data);
     if (this.#pending.length > 0) {
       this.#changes.push(this.#pending);
@@ -153,7 +205,15 @@ export class StateModel {
     if (this.#requestIds.has(span.id)) this.#events.violation(`request ${span.id} is in the log twice`);
     this.#requestIds.add(span.id);
     const { start, end } = span;
+    if (this.#hasAlarm(corrupt) && refusedWhenCorrupt.includes(span.field)) return;
+    if (this.#hasAlarm(noSpace) && takesSpace(span.field, data, span)) return;
     switch (span.field) {
+      case InternalField.alarm: {
+        const { action, alarm, memberId } = decodeAlarmRequest(data, start, end);
+        if (action === 1) this.#alarms.add(`${alarm} ${memberId}`);
+        if (action === 2) this.#alarms.delete(`${alarm} ${memberId}`);
+        return;
+      }
       case InternalField.put: {
         const put = decodePutRequest(data, start, end);
         if (this.permissions.allows(span, needsOfPut(put, this.#attachedTo(put.lease)))) this.#put(put);
@@ -196,6 +256,10 @@ export class StateModel {
         return this.permissions.apply(span.field, data, { start, end, username, authRevision, index });
       }
     }
+  }
+
+  #hasAlarm(type: number): boolean {
+    return this.#alarms.size > 0 && this.alarms.some((alarm) => alarm.startsWith(`${type} `));
   }
 
   #attachedTo(lease: bigint): Iterable<string> {
@@ -255,10 +319,16 @@ export class StateModel {
     }
   }
 
-  /** The workload compares with modification revisions for equality only. */
-  #holds(compare: Compare): boolean {
-    const expected = compare.targetUnion?.kind === "modRevision" ? compare.targetUnion.value : 0;
-    return (this.#current(textOf(compare.key))?.modRevision ?? 0) === expected;
+  /** Nested transactions compare with the state before the outermost one, too. */
+  #holds({ key, rangeEnd, result, targetUnion: target }: Compare): boolean {
+    const found = this.range({ key: textOf(key), rangeEnd: textOf(rangeEnd) }, this.revision);
+    if (target?.kind === "value" && found.length === 0) return false;
+    const expected = target?.kind === "value" ? textOf(target.value) : (target?.value ?? 0);
+    return (found.length === 0 ? [undefined] : found).every((version) => {
+      const actual = version?.[target?.kind ?? "version"] ?? 0;
+      const [isGreater, isLess] = [actual > expected, actual < expected];
+      return [!isGreater && !isLess, isGreater, isLess, isGreater || isLess][result];
+    });
   }
 
   #revoke(id: bigint): void {
@@ -275,4 +345,13 @@ export class StateModel {
     else versions.push(version);
     this.#pending.push(version);
   }
+}
+
+function takesSpace(field: InternalField | undefined, data: Uint8Array, { start, end }: InternalRequestSpan): boolean {
+  const puts = ({ success, failure }: TxnRequest): boolean =>
+    [...success, ...failure].some(
+      ({ request }) => request?.kind === "requestPut" || (request?.kind === "requestTxn" && puts(request.value)),
+    );
+  if (field === InternalField.txn) return puts(decodeTxnRequest(data, start, end));
+  return field === InternalField.put || field === InternalField.leaseGrant;
 }

@@ -38,7 +38,7 @@ const crashMoments: readonly ("now" | StorageStep)[] = ["now", "now", "sync", "s
 export interface NemesisPorts {
   readonly workload: Workload;
   /** Set when members run with `--join`: it takes the place of changes by hand. */
-  readonly autoOperator?: AutoOperator | undefined;
+  readonly autoOperator?: Pick<AutoOperator, "operate"> | undefined;
   revision(): number;
   note(event: string): void;
 }
@@ -60,6 +60,8 @@ export class Nemesis {
   /** What has happened, in order. */
   readonly steps: Step[] = [];
   #stopped = false;
+  /** No fault begins. */
+  #isSuspended = false;
   /** While it lasts, members are cut off when they stand for election, or soon after they have won it. */
   #muting: { readonly until: number; readonly random: SimRandom } | undefined;
   readonly #roles = new Map<Node, number>();
@@ -92,7 +94,9 @@ export class Nemesis {
     const { faultIntervalMs, operationIntervalMs } = this.#options;
     if (faults.length > 0) {
       const random = this.#random.split("faults");
-      this.#plan("f", random, faultIntervalMs, (own) => this.#inject(own.pick(faults), own));
+      this.#plan("f", random, faultIntervalMs, (own) =>
+        this.#isSuspended ? undefined : this.#inject(own.pick(faults), own),
+      );
     }
     if (operations.length > 0) {
       const random = this.#random.split("operations");
@@ -182,6 +186,22 @@ export class Nemesis {
   /** Ends all faults: everything is connected, quick and running again. */
   heal(): void {
     this.#stopped = true;
+    this.#endFaults();
+  }
+
+  /** Ends all faults, and begins none until `resume`. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#muting = undefined;
+    for (const { machine } of this.#cluster.nodes) machine.aim = undefined;
+    this.#endFaults();
+  }
+
+  resume(): void {
+    this.#isSuspended = false;
+  }
+
+  #endFaults(): void {
     this.#healNetwork();
     for (const node of this.#cluster.nodes) {
       node.diskFaults = quietDisk;
@@ -203,7 +223,7 @@ export class Nemesis {
 
   #later(delayMs: number, action: () => void): void {
     this.#cluster.world.schedule(delayMs, () => {
-      if (!this.#stopped) action();
+      if (!this.#stopped && !this.#isSuspended) action();
     });
   }
 

@@ -53,8 +53,8 @@ export interface SimOptions {
   readonly members: 1 | 3 | 5;
   /** Whether the first members are restored from a snapshot. Only `overrides` choose it. */
   readonly restored?: boolean;
-  /** Members run with `--join` of that form, under an operator of its own. Only `overrides` choose it. */
-  readonly join?: "domain" | "urls";
+  /** Members run with `--join` of that form, under an operator of its own. With `one-url` the first member is the only founder. */
+  readonly join?: "domain" | "urls" | "one-url" | undefined;
   readonly clients: number;
   /** Requests per client and virtual second, on average. */
   readonly requestsPerSecond: number;

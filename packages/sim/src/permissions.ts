@@ -51,6 +51,10 @@ export class PermissionModel {
   #revision = 1;
   #isOn = false;
 
+  get revision(): number {
+    return this.#revision;
+  }
+
   get isOn(): boolean {
     return this.#isOn;
   }

@@ -65,7 +65,7 @@ export class RaftAuditor {
     return this.#committed.length - 1;
   }
 
-  /** The founders are restored: their entries lie before the beginning of every log, and are never seen. */
+  /** The founders begin with data: their entries lie before the beginning of every log, or are of an earlier cluster. */
   beginRestored(): void {
     this.#restoredIndex = this.#founders;
     for (let index = 1; index <= this.#founders; index++) {

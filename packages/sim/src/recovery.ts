@@ -24,7 +24,7 @@ export interface HealedRun {
   readonly workload: Workload;
   readonly auditor: Auditor;
   readonly raft: RaftAuditor;
-  readonly autoOperator?: AutoOperator | undefined;
+  readonly autoOperator?: Pick<AutoOperator, "unsettled"> | undefined;
   /** What was reported first. */
   readonly violation: string | undefined;
   report(reason: string): void;

@@ -10,12 +10,14 @@ import {
   type Database,
   type DatabaseRowVisitor,
   type DatabaseSize,
+  DiskError,
   forEachOperation,
   type PinnedDatabase,
   storedTableNames,
 } from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
 import type { SimRandom } from "./random.js";
+import type { FileFault } from "./sim-disk.js";
 
 const keySizeMax = 1978;
 
@@ -92,7 +94,8 @@ class Table {
 
 /** One database of a machine. */
 export class DatabaseContent {
-  readonly tables: readonly Table[] = storedTableNames.map(() => new Table());
+  tables: readonly Table[] = storedTableNames.map(() => new Table());
+  format: 1 | 2 = 2;
   sizeBytes = 0;
   commits = 0;
   /** The transaction under way. */
@@ -105,6 +108,13 @@ export class DatabaseContent {
     const content = new DatabaseContent();
     content.isDamaged = true;
     return content;
+  }
+
+  /** What has been committed. */
+  copy(): DatabaseContent {
+    const { sizeBytes, commits, isDamaged, format } = this;
+    const tables = this.tables.map((table) => table.copy());
+    return Object.assign(new DatabaseContent(), { sizeBytes, commits, isDamaged, format, tables });
   }
 
   /** Changes one row, mostly of the largest table and mostly a recent one, which requests are likely to meet. */
@@ -156,6 +166,7 @@ export interface SimDatabasePorts {
   latencyMs(): number;
   /** A commit has begun. */
   began(): void;
+  fault?(): FileFault | undefined;
 }
 
 export class SimDatabase implements Database {
@@ -181,9 +192,11 @@ export class SimDatabase implements Database {
   }
 
   commit(batch: Batch): Promise<DatabaseSize> {
+    const { isFull = false, delayMs = 0 } = this.#ports.fault?.() ?? {};
+    if (isFull) return Promise.reject(new DiskError("commit", "data.mdb", "ENOSPC"));
     this.#content.begin(batch);
     this.#ports.began();
-    return this.#incarnation.complete(this.#random.exponential(this.#ports.latencyMs()), () => {
+    return this.#incarnation.complete(this.#random.exponential(this.#ports.latencyMs()) + delayMs, () => {
       this.#content.finish();
       return this.size();
     });
@@ -194,6 +207,10 @@ export class SimDatabase implements Database {
   }
 
   refresh(): void {}
+
+  diskFreeBytes(): number | undefined {
+    return this.#ports.fault?.()?.isFull === true ? 0 : undefined;
+  }
 
   pin(): PinnedDatabase {
     const tables = this.#content.tables.map((table) => table.copy());

@@ -34,6 +34,14 @@ class FileContent {
     return this.#size;
   }
 
+  /** What reads see now, all of it durable. */
+  copy(): FileContent {
+    const copy = new FileContent();
+    copy.write(0, [this.read(0, this.#size)]);
+    copy.endSync(copy.beginSync());
+    return copy;
+  }
+
   read(offset: number, length: number): Uint8Array {
     return this.#bytes.slice(Math.min(offset, this.#size), Math.min(offset + length, this.#size));
   }
@@ -134,6 +142,20 @@ export interface DiskFaults {
   readonly syncErrorChance: number;
   /** Chance that a sector written and not synced survives a power cut. */
   readonly keepsUnsynced: number;
+  readonly files?: FileFault | undefined;
+}
+
+/** Strikes only some files, as if they lay on a disk of their own. A database goes by the path of its directory. */
+export interface FileFault {
+  readonly paths: RegExp;
+  /** Added to each sync and commit. */
+  readonly delayMs: number;
+  /** No file can grow, and no commit succeeds. */
+  readonly isFull: boolean;
+}
+
+export function faultOf({ files }: DiskFaults, path: string): FileFault | undefined {
+  return files?.paths.test(path) === true ? files : undefined;
 }
 
 export const quietDisk: DiskFaults = {
@@ -165,6 +187,21 @@ export class DiskContent {
     for (const [name, file] of this.files) {
       if (parentOf(name) === path || (name.startsWith(prefix) && known.has(file))) this.#durableNames.set(name, file);
     }
+  }
+
+  /** Adds what another disk holds now, under the paths that `rename` gives. */
+  copyFrom(source: DiskContent, rename: (path: string) => string): void {
+    for (const [path, file] of source.files) this.files.set(rename(path), file.copy());
+    for (const path of source.directories) this.directories.add(rename(path));
+    this.#durableNames = new Map(this.files);
+  }
+
+  /** Replaces a file at once and durably, while no process runs. */
+  put(path: string, bytes: Uint8Array): void {
+    const file = new FileContent();
+    file.write(0, [bytes]);
+    this.files.set(path, file.copy());
+    this.syncDirectory(parentOf(path));
   }
 
   losePower(random: SimRandom, keepsUnsynced: number): void {
@@ -251,6 +288,16 @@ export class SimDisk implements Disk {
     return this.operate(() => 0o700);
   }
 
+  freeBytes(path: string): number | undefined {
+    return faultOf(this.#faults(), path)?.isFull === true ? 0 : undefined;
+  }
+
+  /** Throws when the write needs room that is not there. */
+  checkRoom(file: FileContent, path: string, offset: number, bytes: readonly Uint8Array[]): void {
+    if (this.freeBytes(path) === 0 && bytes.reduce((end, { length }) => end + length, offset) > file.size)
+      throw new DiskError("write", path, "ENOSPC");
+  }
+
   makeDirectory(path: string): Promise<void> {
     return this.operate(() => {
       for (let at = path; at !== "" && at !== "/"; at = parentOf(at)) this.#content.directories.add(at);
@@ -333,7 +380,8 @@ export class SimDisk implements Disk {
   sync(file: FileContent, path: string): Promise<void> {
     const to = file.beginSync();
     this.#ports.began("sync");
-    return this.operate(() => this.endSync(file, to, path));
+    const delayMs = this.#take() + (faultOf(this.#faults(), path)?.delayMs ?? 0);
+    return this.#incarnation.complete(delayMs, () => this.endSync(file, to, path));
   }
 
   endSync(file: FileContent, to: number, path: string): void {
@@ -364,19 +412,28 @@ class SimFile implements DiskFile {
   }
 
   write(offset: number, bytes: readonly Uint8Array[]): Promise<void> {
-    return this.#disk.operate(() => this.#file.write(offset, bytes));
+    return this.#disk.operate(() => this.#write(offset, bytes));
+  }
+
+  #write(offset: number, bytes: readonly Uint8Array[]): void {
+    this.#disk.checkRoom(this.#file, this.#path, offset, bytes);
+    this.#file.write(offset, bytes);
   }
 
   writeAndSyncNow(offset: number, bytes: readonly Uint8Array[]): void {
     if (!this.#incarnation.alive) return;
     this.#disk.holdUpLoop();
-    this.#file.write(offset, bytes);
+    this.#write(offset, bytes);
     this.#disk.endSync(this.#file, this.#file.beginSync(), this.#path);
   }
 
   writeAndSync(offset: number, bytes: readonly Uint8Array[]): Promise<void> {
     // The write may reach the disk before, without or together with the sync: it counts as unsynced until then.
-    if (this.#incarnation.alive) this.#file.write(offset, bytes);
+    try {
+      if (this.#incarnation.alive) this.#write(offset, bytes);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     return this.#disk.sync(this.#file, this.#path);
   }
 
@@ -389,7 +446,7 @@ class SimFile implements DiskFile {
   }
 
   zero(offset: number, length: number): Promise<void> {
-    return this.#disk.operate(() => this.#file.write(offset, [new Uint8Array(length)]));
+    return this.#disk.operate(() => this.#write(offset, [new Uint8Array(length)]));
   }
 
   size(): Promise<number> {

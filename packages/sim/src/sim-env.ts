@@ -2,11 +2,19 @@
 
 import { createHash } from "node:crypto";
 import { crc32c } from "@etcd-ts/api";
-import { type Bcrypt, type Clock, type Digest, type Env, type Logger, openBlocks } from "@etcd-ts/server/internal";
+import {
+  type Bcrypt,
+  type Clock,
+  type Digest,
+  type Env,
+  type Logger,
+  openBlocks,
+  openChecked,
+} from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
 import type { SimRandom } from "./random.js";
 import { DatabaseContent, SimDatabase } from "./sim-database.js";
-import { type DiskContent, type DiskFaults, SimDisk, type StorageStep } from "./sim-disk.js";
+import { type DiskContent, type DiskFaults, faultOf, SimDisk, type StorageStep } from "./sim-disk.js";
 import type { SimNetworkFabric } from "./sim-network.js";
 
 /** What a machine keeps when its process ends. */
@@ -43,7 +51,7 @@ const bcrypt: Bcrypt = {
 const compression: Env["compression"] = { compress: async (bytes) => bytes, decompress: async (bytes) => bytes };
 
 /** Wall time of the world's beginning. */
-const epochMs = 1_700_000_000_000;
+export const epochMs = 1_700_000_000_000;
 
 export interface SimEnvOptions {
   readonly incarnation: Incarnation;
@@ -115,7 +123,10 @@ export function createSimEnv(options: SimEnvOptions): Env {
       const database = new SimDatabase(content, incarnation, random.split("database"), {
         latencyMs: () => diskFaults().latencyMs * 4,
         began: () => began("commit"),
+        fault: () => faultOf(diskFaults(), directory),
       });
+      if (content.format === 1)
+        return openChecked(database, { path: directory, crc32c, pause: () => incarnation.complete(0, () => {}) });
       return openBlocks(database, { path: directory, crc32c, ...(options.readsFromDisk ? { cacheBytes: 0 } : {}) });
     },
     network: fabric.connect(machine.host, incarnation),

@@ -104,7 +104,7 @@ export class WatchAuditor {
 
   #expected(to: number): readonly Version[] {
     const expected: Version[] = [];
-    for (let revision = Math.max(this.#next, 2); revision <= to; revision++) {
+    for (const revision of this.#model.revisionsBetween(Math.max(this.#next, 2), to)) {
       expected.push(...this.#model.changesIn(revision, this.#spec.range));
     }
     return expected;
