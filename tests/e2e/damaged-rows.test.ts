@@ -87,7 +87,8 @@ test("a running leader sends no damaged snapshot: it is quarantined, and a healt
   await behind.process.stop();
   // The log in memory is cut after 100 entries at the earliest.
   await Promise.all(Array.from({ length: 150 }, (_, i) => healthy.client.kv.put(`filler${i}`, "x")));
-  const watch = expect(drain(victim.client.watch("good"))).rejects.toMatchObject(dataLoss);
+  const watcher = victim.client.watch("after");
+  await watcher.created;
   await until("a cut log", 20_000, async () => {
     await healthy.client.kv.put("filler", "x");
     const { body = "" } = (await victim.process.get("/metrics")) ?? {};
@@ -97,16 +98,16 @@ test("a running leader sends no damaged snapshot: it is quarantined, and a healt
   await behind.process.boot();
 
   expect(await valueAt(behind, "victim")).toBe(value);
-  await watch;
   expect(await cluster.leader()).not.toBe(victim);
   await healthy.client.kv.put("after", "damage");
   expect(await until("the repair", 30_000, () => valueAt(victim, "victim").catch(() => undefined))).toBe(value);
+  expect((await watcher.events().next()).done).toBe(false);
 });
 
 test.each<[string, (member: ClusterMember) => Promise<unknown>]>([
   ["a get", ({ client }) => client.kv.get("victim")],
   ["a range", ({ client }) => client.kv.get("", { prefix: true })],
-  ["a watch", ({ client }) => drain(client.watch("victim", { startRevision: 1 }))],
+  ["a watch", ({ client }) => new Promise((_, onInterrupted) => client.watch("victim", { startRevision: 1, onInterrupted }))],
   ["a snapshot", ({ client }) => drain(client.maintenance.snapshot())],
   ["a defragmentation", ({ client }) => client.maintenance.defragment()],
 ])("the only member fails %s that meets the row, raises the alarm and serves the other rows", async (_name, read) => {

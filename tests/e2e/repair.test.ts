@@ -48,17 +48,20 @@ async function expectRepaired(member: ClusterMember): Promise<void> {
   expect(await metric(member, "etcd_ts_repair_failures_total")).toBe(0);
 }
 
-test("a leader that reads a damaged row ends its watches, hands over, and keeps the damaged file", async () => {
+test("a leader that reads a damaged row interrupts its clients, hands over, and keeps the damaged file", async () => {
   await restart(a);
   await cluster.moveLeader(a);
-  const drain = async () => {
-    for await (const _ of a.client.watch("filler0"));
-  };
-  const watch = expect(drain()).rejects.toMatchObject(dataLoss);
+  const interruptions: unknown[] = [];
+  const watcher = a.client.watch("filler1", { onInterrupted: (error) => interruptions.push(error) });
+  await watcher.created;
   await a.client.kv.put("filler0", "y");
   const path = flipBitIn(a.process.dataDirectory, value);
-  await expect(a.client.kv.get("victim")).rejects.toMatchObject(dataLoss);
-  await watch;
+  // The client's read is repeated until the member is back.
+  expect(new Uint8Array((await a.client.kv.get("victim", { timeoutMs: 60_000 })).kvs[0]!.value)).toEqual(value);
+  expect(interruptions[0]).toMatchObject({ code: 14 });
+  await b.client.kv.put("filler1", "y");
+  expect((await watcher.events().next()).done).toBe(false);
+  await watcher.return();
   await expectRepaired(a);
   expect(await cluster.leader()).not.toBe(a);
   expect(existsSync(path.replace("/member/", "/member/damaged/"))).toBe(true);
@@ -123,7 +126,7 @@ test("the routes refuse other clusters, strangers and copies that nobody asked f
 test("when every member is damaged, they raise the alarm and name the backup recipe", async () => {
   for (const member of cluster.members) await restart(member);
   for (const { process } of cluster.members) flipBitIn(process.dataDirectory, value);
-  await expect(a.client.kv.get("victim", { serializable: true })).rejects.toMatchObject(dataLoss);
+  await expect(a.client.kv.get("victim", { serializable: true, timeoutMs: 60_000 })).rejects.toMatchObject(dataLoss);
   await until("the alarm", 60_000, async () => {
     return (await a.client.maintenance.alarmList().catch(() => undefined))?.alarms[0];
   });

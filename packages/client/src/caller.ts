@@ -181,6 +181,7 @@ export class Caller {
         return response;
       } catch (error) {
         if (isServed(error)) health.responded(connection);
+        else if (error instanceof GrpcError && error.code === Code.dataLoss) health.suspect(connection);
         throw error;
       }
     };
@@ -333,7 +334,7 @@ export class Caller {
       return this.#renewToken(state, carried);
     }
     const endpointCount = rules.endpoint === undefined ? this.transport.endpoints.length : 1;
-    if (!mayRetry(failure, { repeatable: rules.repeatable, endpointCount })) throw error;
+    if (!mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt })) throw error;
     const delayMs = retryDelayMs(attempt + 1, endpointCount, this.clock.random());
     if (deadline !== undefined && this.clock.now() + delayMs >= deadline) throw error;
     if (delayMs > 0) await this.sleep(delayMs, signal);

@@ -12,6 +12,7 @@ export const Code = {
   resourceExhausted: 8,
   internal: 13,
   unavailable: 14,
+  dataLoss: 15,
 } as const;
 
 /** The revision asked for is gone. `compactRevision` is the oldest one that can still be watched or read. */

@@ -1,6 +1,7 @@
 /**
  * Chooses the member for a call, avoiding members that have stopped responding. A frozen or partitioned member keeps its
- * connection open, so the transport still offers it. Such a member is avoided until it responds to a probe.
+ * connection open, so the transport still offers it. So may a member whose data is corrupt. Such a member is avoided
+ * until it serves a probe.
  *
  * With a single endpoint there is no choice, and nothing is tracked.
  */
@@ -25,7 +26,7 @@ interface State {
 
 /** True for status codes that say nothing good about the member. Any other error is a response from a working one. */
 export function isUnserved(code: number): boolean {
-  return code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled;
+  return code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled || code === Code.dataLoss;
 }
 
 export class MemberHealth {
@@ -75,7 +76,7 @@ export class MemberHealth {
     return since !== undefined && this.#clock.now() - since >= durationMs;
   }
 
-  /** A response is overdue: the member is avoided from now on, and probed. */
+  /** A response is overdue, or was DATA_LOSS: the member is avoided from now on, and probed. */
   suspect(connection: Connection): void {
     if (!this.hasChoice) return;
     const state = this.#stateOf(connection);

@@ -6,11 +6,15 @@
  * etcd's own client also repeats a write that the server answered with a deadline of its own; whether that write
  * happens is not known, so this one does not.
  *
+ * DATA_LOSS comes from a member whose data is corrupt. etcd's client gives up on it. Here it counts as an outage of that
+ * member: a read is tried once for each endpoint, and streams and waits go on until a member serves them.
+ *
  * Source: etcd client/v3/retry.go, retry_interceptor.go.
  */
 
 import { EtcdError, errorSpecs, type Reason } from "@etcd-ts/api";
 import { Code, UnreachableError } from "./errors.js";
+import { isUnserved } from "./member-health.js";
 
 /** Attempts for one call. Source: etcd client/v3/options.go defaultUnaryMaxRetries. */
 export const attemptsMax = 100;
@@ -34,13 +38,16 @@ export interface RetryRules {
   /** Doing the call twice does no harm. */
   readonly repeatable: boolean;
   readonly endpointCount: number;
+  /** The attempt that has failed, the first being 0. */
+  readonly attempt?: number;
 }
 
 /** True when the call may be made again. The caller looks after its own deadline and signal. */
-export function mayRetry({ error, unprocessed }: Failure, { repeatable, endpointCount }: RetryRules): boolean {
+export function mayRetry({ error, unprocessed }: Failure, { repeatable, endpointCount, attempt = 0 }: RetryRules): boolean {
   if (unprocessed && error.code === Code.unavailable) return true;
   if (error.reason !== undefined && refusedHere.has(error.reason)) return endpointCount > 1;
   if (!repeatable) return false;
+  if (error.code === Code.dataLoss) return attempt + 1 < endpointCount;
   if (error.code === Code.deadlineExceeded || error.code === Code.canceled) return true;
   if (error.code !== Code.unavailable) return false;
   return error.reason === undefined || errorSpecs[error.reason].retryable;
@@ -55,12 +62,12 @@ export function retryDelayMs(attempt: number, endpointCount: number, random: num
 
 /** True when a stream that carries watches or keepalives should not be opened again. Source: etcd isHaltErr. */
 export function isHalt({ code }: { readonly code: number }): boolean {
-  return code !== Code.unavailable && code !== Code.internal;
+  return code !== Code.unavailable && code !== Code.internal && code !== Code.dataLoss;
 }
 
 /**
- * True for errors that an outage, an election or an overloaded member causes, and that pass with them. Some Go servers report
- * their own deadline with the code UNKNOWN.
+ * True for errors that an outage, an election or an overloaded or quarantined member causes, and that pass with them. Some
+ * Go servers report their own deadline with the code UNKNOWN.
  */
 export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
@@ -68,5 +75,5 @@ export function isTransient(error: unknown): error is EtcdError {
   if (error instanceof DOMException) return false;
   const { code, reason, message } = error;
   if (reason === "requestTooManyRequests" || message === "context deadline exceeded") return true;
-  return code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled;
+  return isUnserved(code);
 }

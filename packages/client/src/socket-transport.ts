@@ -4,7 +4,7 @@
  */
 
 import { GrpcChannel } from "@etcd-ts/grpc";
-import { clientTlsSource, type DialTls } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, type DialTls, isRefusalText } from "@etcd-ts/grpc/internal";
 import { type Endpoint, parseEndpoint } from "./endpoint.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import type { CancelSignal, ClientClock, Connection, Timer, Transport } from "./transport.js";
@@ -101,6 +101,16 @@ export class SocketTransport implements Transport {
   /** An endpoint is being connected to, and has not failed before. */
   get mayStillConnect(): boolean {
     return this.#servers.some(({ why }) => why === "");
+  }
+
+  /**
+   * How to reach a member that refuses gRPC, as a quarantined one does, once all endpoints have failed.
+   *
+   * @internal
+   */
+  get refusingMember(): { readonly target: Endpoint["target"]; readonly tls: (() => DialTls) | undefined } | undefined {
+    const server = this.mayStillConnect ? undefined : this.#servers.find(({ why }) => isRefusalText(why));
+    return server && { target: server.endpoint.target, tls: server.isSecure ? this.#tls : undefined };
   }
 
   setEndpoints(endpoints: readonly string[]): void {
@@ -299,7 +309,7 @@ class Server {
     if (this.#over) return;
     const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, receiveMessageBytesMax, sendMessageBytesMax } =
       this.#options;
-    const tls = this.#isSecure ? this.#owner.tls() : undefined;
+    const tls = this.isSecure ? this.#owner.tls() : undefined;
     const { target } = this.endpoint;
     let wasReady = false;
     const channel: GrpcChannel = new GrpcChannel({
@@ -338,7 +348,7 @@ class Server {
     this.socketError = this.#channel?.socketError;
     this.#channel = undefined;
     // A connection that has worked was configured correctly, so advice on TLS would mislead.
-    this.why = wasReady ? withoutOpensslPlaces(why) : explained(why, { isSecure: this.#isSecure });
+    this.why = wasReady ? withoutOpensslPlaces(why) : explained(why, { isSecure: this.isSecure });
     if (this.#over) return;
     const { clock } = this.#options;
     const delayMs =
@@ -347,7 +357,7 @@ class Server {
     this.#owner.onDown();
   }
 
-  get #isSecure(): boolean {
+  get isSecure(): boolean {
     return this.endpoint.secure ?? this.#options.tls !== undefined;
   }
 }
@@ -370,6 +380,7 @@ const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; read
     isSecure: true,
     text: "give tls.cert and tls.key",
   },
+  { sign: /alert no application protocol/, isSecure: true, text: "is the member quarantined?" },
   // Node's servers say no more.
   {
     sign: /peer closed|ECONNRESET/,

@@ -133,6 +133,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
           },
           onEnd: (status) => {
             over = true;
+            if (status.code === Code.dataLoss && connection !== undefined) this.#caller.health.suspect(connection);
             if (current !== undefined && current === this.#call) this.#onEnd(status);
             else if (current === undefined) this.#failed(new EtcdError(status));
           },

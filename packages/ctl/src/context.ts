@@ -14,8 +14,11 @@ export interface Context extends Invocation {
 
 export interface Connected {
   readonly client: EtcdClient;
-  /** Another client, for one endpoint. Closed with the first when the program ends. */
-  clientOf(endpoint: string): EtcdClient;
+  /**
+   * Another client, for looking at these members: it also reaches one that is quarantined, if no other responds. Closed with
+   * the first when the program ends.
+   */
+  clientOf(...endpoints: readonly string[]): EtcdClient;
   /** As many more clients, each with connections of its own. */
   clones(count: number): readonly EtcdClient[];
   readonly tls: TlsOptions | undefined;

@@ -14,8 +14,9 @@ import {
   intFlag,
   stringFlag,
 } from "@etcd-ts/cli";
-import { type Credentials, EtcdClient, type EtcdClientOptions } from "@etcd-ts/client";
+import { type Credentials, EtcdClient, type EtcdClientOptions, nodeClock } from "@etcd-ts/client";
 import type { Connected } from "./context.js";
+import { DiagnosticTransport } from "./diagnostic-transport.js";
 import { messageOf } from "./error-text.js";
 import { logLine } from "./log-line.js";
 import { type Format, formats, Printer } from "./printer.js";
@@ -134,14 +135,14 @@ export async function connect(flags: FlagValues, io: Io): Promise<Connection> {
   const options = { ...clientOptions(flags), credentials, tls: readTls(tls) };
   if (endpoints.length === 0) throw new ExitError(ExitCode.badConnection, "etcdclient: no available endpoints");
   const clients = new Map<string, EtcdClient>();
-  const clientNamed = (name: string, asked: readonly string[]): EtcdClient => {
-    const client = clients.get(name) ?? makeClient({ ...options, endpoints: asked });
+  const clientNamed = (name: string, asked: readonly string[], make = makeClient): EtcdClient => {
+    const client = clients.get(name) ?? make({ ...options, endpoints: asked });
     clients.set(name, client);
     return client;
   };
   return {
-    client: clientNamed(endpoints.join(","), endpoints),
-    clientOf: (endpoint) => clientNamed(endpoint, [endpoint]),
+    client: clientNamed("all", endpoints),
+    clientOf: (...asked) => clientNamed(`members ${asked.join()}`, asked, makeDiagnosticClient),
     clones: (count) => Array.from({ length: count }, (_, i) => clientNamed(`clone ${i}`, endpoints)),
     tls: options.tls,
     needsToken: credentials !== undefined && !("token" in credentials),
@@ -229,6 +230,23 @@ export function makeClient(options: EtcdClientOptions): EtcdClient {
     throw badArguments(messageOf(error));
   }
 }
+
+function makeDiagnosticClient(options: EtcdClientOptions): EtcdClient {
+  const { credentials, timeoutMs, dialTimeoutMs = 0, keepaliveTimeMs = 0, keepaliveTimeoutMs = 0 } = options;
+  try {
+    const transport = new DiagnosticTransport({
+      ...{ ...options, keepaliveTimeMs, keepaliveTimeoutMs },
+      ...{ endpoints: options.endpoints.map(withHost), clock: nodeClock, waitForReady: true },
+      dialTimeoutMs: Math.max(dialTimeoutMs, dialTimeoutMsMin),
+    });
+    return new EtcdClient({ transport, credentials, timeoutMs });
+  } catch (error) {
+    throw badArguments(messageOf(error));
+  }
+}
+
+/** As for every client that waits for its servers. Source: grpc/grpc doc/connection-backoff.md MIN_CONNECT_TIMEOUT. */
+const dialTimeoutMsMin = 20_000;
 
 /** `:2379` is this machine, as for Go. */
 function withHost(endpoint: string): string {

@@ -7,6 +7,7 @@
 
 import type { Io } from "@etcd-ts/cli";
 import { type EtcdClient, isEtcdError } from "@etcd-ts/client";
+import { isRefusalText } from "@etcd-ts/grpc/internal";
 import { logLine } from "./log-line.js";
 
 /** Writes a line of etcd's client log to standard error when a call failed because no server could be reached: true. */
@@ -25,6 +26,7 @@ export function explainUnreachable(error: unknown, endpoints: readonly string[],
 function whyUnreachable(error: unknown, endpoints: readonly string[]): string | undefined {
   const [, why] = isEtcdError(error) ? (deadlineForm.exec(error.message) ?? []) : [];
   if (why === undefined || !isEtcdError(error)) return undefined;
+  if (isRefusalText(why)) return `the server refuses gRPC; "etcdctl endpoint status" says whether it is quarantined`;
   const failure: ConnectionFailure | undefined = error.cause instanceof Error ? error.cause : undefined;
   if (failure !== undefined) return `transport: ${goText(failure, endpoints)}`;
   // There was a connection, which the server ended before it had spoken HTTP/2.

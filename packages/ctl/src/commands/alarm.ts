@@ -17,8 +17,8 @@ export const alarmCommand: Command = {
       short: "Disarms all alarms",
       run: async ({ args, connect }) => {
         if (args.length > 0) throw badArguments("alarm disarm command accepts no arguments");
-        const { client, printer, timed } = await connect();
-        const { maintenance: service } = client;
+        const { clientOf, endpoints, printer, timed } = await connect();
+        const { maintenance: service } = clientOf(...endpoints);
         const disarmed: AlarmMember[] = [];
         for (const { memberId, alarm } of (await service.alarmList(timed)).alarms) {
           const name = alarm === AlarmType.CORRUPT ? "CORRUPT" : alarm === AlarmType.NOSPACE ? "NOSPACE" : "NONE";
@@ -34,8 +34,8 @@ export const alarmCommand: Command = {
       short: "Lists all alarms",
       run: async ({ args, connect }) => {
         if (args.length > 0) throw badArguments("alarm list command accepts no arguments");
-        const { client, printer, timed } = await connect();
-        print(await client.maintenance.alarmList(timed), printer);
+        const { clientOf, endpoints, printer, timed } = await connect();
+        print(await clientOf(...endpoints).maintenance.alarmList(timed), printer);
       },
     },
   ],

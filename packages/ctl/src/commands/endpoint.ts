@@ -54,7 +54,7 @@ separated by commas: endpoint, ID, version, storage version, db size, in use, an
 export async function askedEndpoints({ flags, io }: Context, connected: Connected): Promise<readonly string[]> {
   if (!flags.bool("cluster")) return connected.endpoints;
   try {
-    const { members } = await connected.client.cluster.memberList(connected.timed);
+    const { members } = await connected.clientOf(...connected.endpoints).cluster.memberList(connected.timed);
     return members.flatMap(({ clientUrls }) => clientUrls);
   } catch (error) {
     explainUnreachable(error, connected.endpoints, io);

@@ -50,7 +50,8 @@ separated by commas: ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`,
         if (consistency !== "l" && consistency !== "s") {
           throw new ExitError(ExitCode.badFeature, `unknown consistency flag ${quote(consistency)}`);
         }
-        const { client, printer, timed } = await connect();
+        const { clientOf, endpoints, printer, timed } = await connect();
+        const client = clientOf(...endpoints);
         const response = await client.cluster.memberList({ ...timed, linearizable: consistency === "l" });
         const rows = response.members.map(row);
         print(

@@ -44,7 +44,7 @@ export const watchCommand: Command = {
     if (flags.bool("interactive")) return interactive(context, environment);
     const { range, command } = splitArguments(context, environment);
     const connected = await context.connect();
-    await follow({ ...connected, io }, start(connected, flags, range), command);
+    await follow({ ...connected, io }, start(connected, io, flags, range), command);
     throw new ExitError(ExitCode.interrupted, "watch is canceled by the server");
   },
 };
@@ -79,14 +79,20 @@ function splitArguments(
   return { range: environment, command };
 }
 
-function start({ client }: Connected, flags: FlagValues, range: readonly string[]): Watcher {
+function start({ client }: Connected, io: Io, flags: FlagValues, range: readonly string[]): Watcher {
   const [key] = range;
   if (key === undefined) throw badArguments("bad number of arguments");
   // More than two are taken for a key alone, as etcdctl does.
   const rangeEnd = range.length === 2 ? range[1] : undefined;
   const prefix = flags.bool("prefix");
   if (prefix && rangeEnd !== undefined) throw badArguments("`range_end` and `--prefix` are mutually exclusive");
+  let hasWarned = false;
   return client.watch(argumentBytes(key), {
+    onInterrupted: (error) => {
+      if (hasWarned || !isEtcdError(error) || error.reason !== "corrupt") return;
+      hasWarned = true;
+      io.error(`watch was interrupted (${messageOf(error)}); it resumes when a member serves it\n`);
+    },
     prefix,
     rangeEnd: rangeEnd === undefined ? undefined : argumentBytes(rangeEnd),
     startRevision: flags.number("rev"),
@@ -136,7 +142,7 @@ async function interactive(context: Context, environment: readonly string[]): Pr
   const watchOne = (words: readonly string[]): void => {
     const parsed = readLine(words);
     const { range, command } = splitArguments(parsed, environment);
-    follow({ ...connected, io }, start(connected, parsed.values, range), command).catch(fail);
+    follow({ ...connected, io }, start(connected, io, parsed.values, range), command).catch(fail);
   };
   await Promise.race([failure, readRequests(io, environment, { watchOne, client: connected.client })]);
 }

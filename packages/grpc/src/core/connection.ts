@@ -395,7 +395,7 @@ export class Http2Connection {
 
   #onFrame(type: number, flags: number, streamId: number, bytes: Uint8Array, start: number, end: number): boolean {
     this.frameCount++;
-    if (!this.#connectionFrames.settingsSeen && (type !== FrameType.settings || (flags & Flag.ack) !== 0)) {
+    if (!this.#connectionFrames.settingsSeen && !this.#mayComeFirst(type, flags)) {
       this.fail(ErrorCode.protocolError, "the first frame is not SETTINGS");
       return false;
     }
@@ -439,6 +439,11 @@ export class Http2Connection {
         this.#guard.countIdleFrame();
     }
     return !this.#over;
+  }
+
+  /** A server that refuses the connection says why in a GOAWAY, and sends nothing else (sockets/refusal.ts). */
+  #mayComeFirst(type: number, flags: number): boolean {
+    return type === FrameType.settings ? (flags & Flag.ack) === 0 : type === FrameType.goAway && !this.#isServer;
   }
 
   #onFrameTooLarge(type: number, streamId: number): void {

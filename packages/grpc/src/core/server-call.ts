@@ -30,6 +30,8 @@ export interface ServerCallConfig {
   readonly peer: PeerInfo;
   /** Hears what handlers and writers throw; the call has ended then. Without it, it is thrown on. */
   readonly onError: OnError | undefined;
+  /** See `ServerConnectionConfig`. */
+  readonly refusal?: (() => string | undefined) | undefined;
 }
 
 const deadlineStatus: Status = { code: StatusCode.deadlineExceeded, message: "context deadline exceeded" };
@@ -209,10 +211,12 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.end(okStatus);
   }
 
-  end(status: Status): void {
+  end(given: Status): void {
     if (this.ended) return;
+    const { connection, refusal } = this.#config;
+    const why = given.code === StatusCode.ok ? undefined : refusal?.();
+    const status = why === undefined ? given : { code: StatusCode.unavailable, message: why };
     this.#finish(status.code);
-    const { connection } = this.#config;
     if (this.#headersSent) connection.endStream(this.#stream, trailersBlock(status));
     else connection.sendHeaders(this.#stream, trailersOnlyBlock(this.#head, status), true);
   }

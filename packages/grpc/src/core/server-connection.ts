@@ -36,6 +36,8 @@ export interface ServerConnectionConfig {
   readonly onError?: OnError | undefined;
   /** See `ConnectionConfig`. */
   readonly seed?: number;
+  /** While it gives a reason, calls that fail end with UNAVAILABLE and that reason, so that clients try another server. */
+  readonly refusal?: (() => string | undefined) | undefined;
 }
 
 /** What the owner of the socket must hear. */
@@ -53,13 +55,26 @@ export class ServerConnection implements ConnectionRole {
   readonly #config: ServerConnectionConfig;
   readonly #owner: ServerConnectionOwner;
   readonly #callConfig: ServerCallConfig;
+  #hasHadExchange = false;
+  #hasHadCall = false;
+  #isDismissed = false;
 
   constructor(config: ServerConnectionConfig, owner: ServerConnectionOwner) {
     this.#config = config;
     this.#owner = owner;
-    const { limits, pool, load, timers, gunzip, peer, seed, onError } = config;
+    const { limits, pool, load, timers, gunzip, peer, seed, onError, refusal } = config;
     this.connection = new Http2Connection(this, { role: "server", limits, pool, load, timers, seed });
-    this.#callConfig = { connection: this.connection, timers, gunzip, peer, onError };
+    this.#callConfig = { connection: this.connection, timers, gunzip, peer, onError, refusal };
+  }
+
+  /**
+   * Ends the connection with a GOAWAY, which tells the client the calls that it may safely send elsewhere. A connection
+   * that has carried only plain HTTP may finish its exchanges first.
+   */
+  dismiss(why: string): void {
+    this.#isDismissed = true;
+    if (this.#hasHadExchange && !this.#hasHadCall) this.connection.drain();
+    else this.connection.close(why);
   }
 
   onStream(stream: Http2Stream, block: HeaderBlock, endStream: boolean): void {
@@ -70,6 +85,8 @@ export class ServerConnection implements ConnectionRole {
     }
     switch (judged.kind) {
       case "call": {
+        if (this.#isDismissed) return this.connection.reset(stream, ErrorCode.refusedStream);
+        this.#hasHadCall = true;
         const call = new GrpcServerCall(this.#callConfig, stream, judged);
         stream.sink = call;
         call.start(endStream);
@@ -79,6 +96,7 @@ export class ServerConnection implements ConnectionRole {
         this.connection.sendHeaders(stream, refusalBlock(judged), true);
         return;
       case "http":
+        this.#hasHadExchange = true;
         this.#openExchange(stream, judged.head as RequestHead, endStream);
         return;
       case "malformed":

@@ -23,6 +23,7 @@ import { NodeTimers } from "./node-timers.js";
 import { peerOf } from "./peer.js";
 import { detectProtocol } from "./preface.js";
 import { ReadProgress } from "./read-progress.js";
+import { refuseHttp2 } from "./refusal.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
 import { TlsAcceptor, type TlsGuard, type TlsSource } from "./tls-acceptor.js";
 
@@ -54,6 +55,13 @@ export interface GrpcServerOptions {
   readonly onLimit?: (limit: LimitName, address: string) => void;
   /** Hears of exceptions in handlers and elsewhere: they end a call or a connection. Default: a warning of the process. */
   readonly onError?: OnError;
+  /**
+   * While it gives a reason, ports that serve gRPC refuse HTTP/2 and go on serving HTTP/1.1, and calls that fail end with
+   * UNAVAILABLE. `dismissRefused` ends the connections that are open.
+   *
+   * @internal
+   */
+  readonly refusal?: () => string | undefined;
 }
 
 /** How a port is served. */
@@ -72,6 +80,9 @@ export type ListenTarget = PortPlace & PortService;
 
 /** One that has not said yet what it speaks is idle once it has been silent for this long. */
 const silenceMs = 1000;
+
+const allProtocols = ["h2", "http/1.1"];
+const http1Only = ["http/1.1"];
 
 const noServices = grpcServices(new Map());
 
@@ -169,6 +180,18 @@ export class GrpcServer {
   }
 
   /**
+   * Ends the open connections that would be refused now.
+   *
+   * @internal
+   */
+  dismissRefused(): void {
+    for (const { http2, only } of this.#clients) {
+      const why = http2 && this.#refusalAt(only);
+      if (why !== undefined) http2?.dismiss(why);
+    }
+  }
+
+  /**
    * Stops listening, lets open calls finish for `graceMs` and closes what is left. Resolves when every socket is
    * closed. May be called again with a shorter time.
    */
@@ -188,11 +211,16 @@ export class GrpcServer {
     this.#http1?.close();
   }
 
+  #refusalAt(only: PortService["only"]): string | undefined {
+    return only === "http" ? undefined : this.#options.refusal?.();
+  }
+
   #serverOf({ tls, guard, takesPlain = false, only }: PortService): (socket: Socket) => void {
     const accept = (socket: Socket): void => this.accept(socket, only);
     if (tls === undefined) return accept;
     const { handshakesMax, handshakeTimeoutMs, onLimit } = this.#options;
-    const protocols = ["h2", "http/1.1"];
+    // Browsers offer both protocols, and gRPC clients only HTTP/2.
+    const protocols = (): readonly string[] => (this.#refusalAt(only) === undefined ? allProtocols : http1Only);
     const onPlain = takesPlain ? accept : undefined;
     const acceptor = new TlsAcceptor(
       { tls, guard, protocols, handshakesMax, handshakeTimeoutMs, onPlain, onLimit },
@@ -208,8 +236,10 @@ export class GrpcServer {
 
   #serveHttp2(client: Client, received: Uint8Array | undefined): void {
     const { socket } = client;
+    const why = this.#refusalAt(client.only);
+    if (why !== undefined) return refuseHttp2(socket, why);
     this.#timers.now();
-    const { connection } = new ServerConnection(
+    const http2 = new ServerConnection(
       {
         services: client.only === "http" ? noServices : this.#services,
         http: client.only === "grpc" ? undefined : this.#http,
@@ -220,6 +250,7 @@ export class GrpcServer {
         peer: peerOf(socket),
         seed: this.#seed,
         onError: this.#onError,
+        refusal: this.#options.refusal,
         ...(this.#responseGate && { load: this.#responseGate }),
       },
       {
@@ -228,9 +259,10 @@ export class GrpcServer {
         onLimit: (limit) => this.#options.onLimit?.(limit, client.address),
       },
     );
+    const { connection } = http2;
     const driver = new SocketDriver(socket, connection, this.#timers, this.#onError);
     client.protocol = "http2";
-    client.connection = connection;
+    client.http2 = http2;
     connection.start();
     driver.start(received);
     if (this.#onIdle !== undefined) connection.drain();
@@ -306,7 +338,7 @@ class Client implements TrackedConnection {
   /** Undefined until it has said what it speaks. */
   protocol: "http1" | "http2" | undefined;
   /** Set once the client speaks HTTP/2. */
-  connection: Http2Connection | undefined;
+  http2: ServerConnection | undefined;
   /** Set once it speaks HTTP/1.1. */
   http1: Http1Connection | undefined;
   readonly progress: ReadProgress = new ReadProgress();
@@ -320,6 +352,10 @@ class Client implements TrackedConnection {
     this.address = socket.remoteAddress ?? "";
     this.#timers = timers;
     this.#acceptedMs = timers.now();
+  }
+
+  get connection(): Http2Connection | undefined {
+    return this.http2?.connection;
   }
 
   get idleSinceMs(): number | undefined {

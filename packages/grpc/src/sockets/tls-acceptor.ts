@@ -27,8 +27,8 @@ export type TlsSource = () => TlsOptions;
 export interface TlsAcceptorOptions {
   readonly tls: TlsOptions | TlsSource;
   readonly guard?: TlsGuard | undefined;
-  /** What is offered by ALPN; nothing when absent. */
-  readonly protocols?: readonly string[];
+  /** What is offered by ALPN, the preferred one first; nothing when absent. A function is asked at each handshake. */
+  readonly protocols?: readonly string[] | (() => readonly string[]);
   /** Handshakes under way. Default 512. */
   readonly handshakesMax?: number | undefined;
   /** Default 10 s. */
@@ -75,7 +75,7 @@ export class TlsAcceptor {
     this.#onPlain = options.onPlain;
     this.#onLimit = options.onLimit;
     this.#server = createServer({
-      ...(options.protocols && { ALPNProtocols: [...options.protocols] }),
+      ...(options.protocols && alpnOptions(options.protocols)),
       minVersion: "TLSv1.2",
       handshakeTimeout: this.#handshakeTimeoutMs,
       ...this.#current,
@@ -162,6 +162,11 @@ export class TlsAcceptor {
     this.#forget(client);
     if (!socket.destroyed) this.#onSecure(socket);
   }
+}
+
+function alpnOptions(offered: NonNullable<TlsAcceptorOptions["protocols"]>): TlsOptions {
+  if (typeof offered !== "function") return { ALPNProtocols: [...offered] };
+  return { ALPNCallback: ({ protocols }) => offered().find((protocol) => protocols.includes(protocol)) };
 }
 
 /**

@@ -1,14 +1,21 @@
-/** Passes connections on to members, byte for byte: it knows nothing of gRPC, nor of certificates. */
+/**
+ * Passes connections on to members, byte for byte: it reads no call and needs no certificate. A connection that a
+ * quarantined member refuses is offered to the next member, and the client does not notice.
+ */
 
 import { createServer, type Server, type Socket } from "node:net";
 import { enableKeepAlive } from "@etcd-ts/grpc";
-import { bindHost, dial, type LongTimer, listen, setLongInterval } from "@etcd-ts/grpc/internal";
+import { bindHost, dial, isRefusal, type LongTimer, listen, setLongInterval } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import { createClientLimits } from "../client-limits.js";
 import { type Remote, Remotes, remoteText } from "./remotes.js";
 
 /** A member that does not answer within this is taken for unreachable. */
 const connectTimeoutMs = 5_000;
+/** What a client may send before the member's first bytes and still be offered to another: more than HTTP/2's first window. */
+const openingBytesMax = 128 * 1024;
+/** How long a client that all members have refused has to read that. */
+const goodbyeMs = 1_000;
 
 export interface ProxyOptions {
   readonly host: string;
@@ -53,18 +60,24 @@ export class TcpProxy {
 
   async #serve(client: Socket): Promise<void> {
     this.#keep(client);
-    for (let remote = this.#remotes.pick(); remote !== undefined; remote = this.#remotes.pick()) {
+    const opening: Buffer[] = [];
+    const refusing: Remote[] = [];
+    let refusal: Buffer | undefined;
+    for (let remote = this.#remotes.pick(); remote !== undefined; remote = this.#remotes.pick(refusing)) {
       try {
         const member = await this.#connect(remote);
-        if (client.destroyed) member.destroy();
-        else join(client, member);
-        return;
+        if (client.destroyed) return void member.destroy();
+        refusal = await join(client, member, opening);
+        if (refusal === undefined) return;
+        refusing.push(remote);
       } catch (error) {
         this.#remotes.setActive(remote, false);
         this.#warn("deactivated endpoint", remote, error);
       }
     }
-    client.destroy();
+    if (refusal === undefined) return void client.destroy();
+    client.resume().end(refusal);
+    setTimeout(() => client.destroy(), goodbyeMs).unref();
   }
 
   async #tryAgain(): Promise<void> {
@@ -110,9 +123,39 @@ export class TcpProxy {
   }
 }
 
-function join(a: Socket, b: Socket): void {
-  a.pipe(b);
-  b.pipe(a);
-  a.once("close", () => b.destroy());
-  b.once("close", () => a.destroy());
+/**
+ * Joins two connections, unless the member's first bytes refuse the client: those are then the result, and `opening` holds
+ * all that the client has sent, for the next member.
+ */
+function join(client: Socket, member: Socket, opening: Buffer[]): Promise<Buffer | undefined> {
+  let openingBytes = 0;
+  for (const chunk of opening) {
+    member.write(chunk);
+    openingBytes += chunk.length;
+  }
+  const record = (chunk: Buffer): void => {
+    openingBytes += chunk.length;
+    if (openingBytes <= openingBytesMax) opening.push(chunk);
+  };
+  const closeMember = (): void => void member.destroy();
+  client.on("data", record).once("close", closeMember).pipe(member);
+  return new Promise((resolve) => {
+    const closeClient = (): void => {
+      client.destroy();
+      resolve(undefined);
+    };
+    member.once("close", closeClient).once("readable", () => {
+      const first = member.read() as Buffer | null;
+      client.off("data", record);
+      if (first !== null && isRefusal(first) && openingBytes <= openingBytesMax) {
+        client.off("close", closeMember).unpipe(member).pause();
+        member.off("close", closeClient).destroy();
+        return resolve(first);
+      }
+      opening.length = 0;
+      if (first !== null) client.write(first);
+      member.pipe(client);
+      resolve(undefined);
+    });
+  });
 }

@@ -37,9 +37,9 @@ export class Remotes {
     else this.#inactive.add(remote);
   }
 
-  /** Undefined when none can be reached. */
-  pick(): Remote | undefined {
-    const active = this.#remotes.filter((remote) => !this.#inactive.has(remote));
+  /** Undefined when none can be reached but those in `except`. */
+  pick(except: readonly Remote[] = []): Remote | undefined {
+    const active = this.#remotes.filter((remote) => !this.#inactive.has(remote) && !except.includes(remote));
     const priority = Math.min(...active.map((remote) => remote.priority));
     const best = active.filter((remote) => remote.priority === priority);
     const weighted = best.filter(({ weight }) => weight > 0);

@@ -43,6 +43,7 @@ import { HealthService } from "../rpc/health.js";
 import { reflectionServices } from "../rpc/reflection.js";
 import { memberServices } from "../rpc/services.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
+import { QuarantineGate } from "./quarantine-gate.js";
 
 /** Scrapers and probes need few. */
 const metricsConnectionsMax = 1024;
@@ -67,6 +68,7 @@ export class ClientPorts {
   readonly #tls: TlsSource | undefined;
   readonly #auditLines: LineWriter | undefined;
   readonly #quotas: Quotas;
+  readonly #gate: QuarantineGate;
   /** Loaded only when tracing is on; undefined when that has failed. */
   #spans: Promise<SpanExporter | undefined> | undefined;
 
@@ -80,6 +82,7 @@ export class ClientPorts {
     observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
     const audit = auditLines && this.#auditLog(member, auditLines);
     this.#quotas = new Quotas(member);
+    this.#gate = new QuarantineGate(member);
     const services = memberServices(member, this.#health, {
       maxTxnOps: config.maxTxnOps,
       maxRequestBytes: config.maxRequestBytes,
@@ -117,6 +120,7 @@ export class ClientPorts {
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
       consoleQueue: member.share.scheduler.queues.console,
+      refusal: () => this.#gate.refusal,
     });
     this.#metricsServer = new GrpcServer({
       services: new Map(),
@@ -142,6 +146,7 @@ export class ClientPorts {
   serve(): void {
     this.#isServing = true;
     this.#quotas.start();
+    this.#gate.start(() => this.#server.dismissRefused());
     for (const port of this.#ports.clients) {
       this.#server.serve(port.port, this.#serviceOf(port));
       const fields = { traffic: port.only ?? "grpc+http", address: port.address };
@@ -153,6 +158,7 @@ export class ClientPorts {
   /** Calls may go on for `graceMs`. */
   async close(graceMs: number): Promise<void> {
     this.#health.setServing(false);
+    this.#gate.stop();
     await Promise.all([this.#server.close(graceMs), this.#metricsServer.close(0)]);
     this.#quotas.stop();
     await this.#auditLines?.close();
@@ -210,13 +216,14 @@ interface ClientServerParts {
   readonly times: (revisions: readonly number[]) => string;
   readonly cluster: () => Promise<ClusterReport>;
   readonly consoleQueue: WorkQueue;
+  readonly refusal: () => string | undefined;
 }
 
 function clientServer(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour, times, cluster, consoleQueue }: ClientServerParts,
+  { services, parts, lastHour, times, cluster, consoleQueue, refusal }: ClientServerParts,
 ): GrpcServer {
   const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
   const gatewayOptions = { services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer };
@@ -271,6 +278,7 @@ function clientServer(
     services: new Map([...services, ...reflectionServices]),
     http,
     limits,
+    refusal,
     responseGate: pressure.responseGate,
     ...pressure.observers,
     connectionsMax: connectionsMax({

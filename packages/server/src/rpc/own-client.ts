@@ -5,9 +5,9 @@
  * Source: etcd server/etcdserver/api/v3client.
  */
 
-import { errorSpecs, isEtcdError } from "@etcd-ts/api";
-import { EtcdClient, type LeaseHolder, singleConnection } from "@etcd-ts/client";
-import { connectInProcess, type MetadataEntries, type ServiceTable, type Status } from "@etcd-ts/grpc";
+import { errorSpecs, isEtcdError, watch } from "@etcd-ts/api";
+import { type Connection, EtcdClient, type LeaseHolder, singleConnection } from "@etcd-ts/client";
+import { connectInProcess, type MetadataEntries, type ServiceTable, type Status, StatusCode } from "@etcd-ts/grpc";
 import type { Clock } from "../env.js";
 import { Scheduler, schedulerOf, type WorkQueue } from "../scheduler/scheduler.js";
 import type { Context } from "./context.js";
@@ -19,7 +19,7 @@ export type OwnClient = EtcdClient & { readonly queue: WorkQueue };
 /** Nothing is repeated here: failures are the caller's to judge. */
 export function ownClient(services: ServiceTable, clock: Clock): OwnClient {
   const client = new EtcdClient({
-    transport: singleConnection(connectInProcess(services, clock)),
+    transport: singleConnection(endingWatches(connectInProcess(services, clock))),
     clock: {
       now: () => clock.now(),
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
@@ -29,6 +29,21 @@ export function ownClient(services: ServiceTable, clock: Clock): OwnClient {
     attemptsMax: 1,
   });
   return Object.assign(client, { queue: (schedulerOf(clock) ?? new Scheduler(clock)).queues.locks });
+}
+
+/** The SDK resumes a watch after DATA_LOSS, at another member. This client has no other, and its callers must move on. */
+function endingWatches(connection: Connection): Connection {
+  return {
+    open(path, options, receiver) {
+      if (path !== watch.watch.path) return connection.open(path, options, receiver);
+      return connection.open(path, options, {
+        onMessage: (message, mayKeep) => receiver.onMessage(message, mayKeep),
+        onDrain: () => receiver.onDrain?.(),
+        onEnd: (status) =>
+          receiver.onEnd(status.code === StatusCode.dataLoss ? { ...status, code: StatusCode.unknown } : status),
+      });
+    },
+  };
 }
 
 /** Seconds of a lease that is granted because the caller named none; nobody renews it. */
