@@ -17,6 +17,7 @@ export {
   type Probe,
   type RepairState,
   type ReportedMember,
+  type Rival,
   viewsIn,
 } from "./diagnosis/cluster-state.js";
 export { knownPeersIn, samples, viewIn } from "./diagnosis/exposed-view.js";
@@ -53,6 +54,6 @@ export {
   nameOfId,
   witnessesOf,
 } from "./diagnosis/topology.js";
-export { isWaiting, waitingToJoin } from "./diagnosis/waiting.js";
+export { heldAtStart, isWaiting, waitingToJoin } from "./diagnosis/waiting.js";
 export { type DiagnosisWords, diagnosisWords } from "./diagnosis/words.js";
 export { type QuotaRule, quotaKeyPrefix, quotaNameError, quotaRuleError, quotaRulesMax } from "./quota-rule.js";

@@ -59,6 +59,8 @@ export class Node {
   isRestored = false;
   /** The id under which it last ran. With `--join` it may change. */
   memberId: bigint | undefined;
+  /** In place of the usual ones, from its next start. */
+  flags: Readonly<Record<string, string>> = {};
   /** What its `--cluster-size-file` holds. */
   clusterSize = 0;
   /** Its database was damaged or lost at some time. No other member may ever be quarantined. */
@@ -383,6 +385,7 @@ export class Cluster {
       "initial-election-tick-advance": String(options.headStart),
       "watch-progress-notify-interval": `${options.progressNotifyMs}ms`,
       "strict-reconfig-check": "true",
+      ...node.flags,
       ...moreFlags,
     });
     if (loaded.kind !== "run") throw new Error(loaded.kind === "refused" ? loaded.error : loaded.text);

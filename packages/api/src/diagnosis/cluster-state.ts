@@ -66,6 +66,20 @@ export interface AutoMembershipView {
   readonly waitingFor?: string | undefined;
   /** The latest steps that this member has taken since it started, oldest first. */
   readonly steps: readonly MembershipStep[];
+  /** How many founders `--join` stands for. Earlier releases give neither this nor `rivals`. */
+  readonly founderCount?: number | undefined;
+  readonly rivals?: readonly Rival[] | undefined;
+}
+
+/** A process with the same join token that does not fit into the reporting member's cluster. */
+export interface Rival {
+  /**
+   * `other-cluster`: it has another cluster id. `split`: it has the same one, but runs apart. `duplicate`: it runs under
+   * the reporting member's id. `held`: it has a member's files at another URL, and takes no part.
+   */
+  readonly kind: "other-cluster" | "split" | "duplicate" | "held";
+  readonly memberId: string;
+  readonly clusterId: string;
 }
 
 export type MembershipStepKind =

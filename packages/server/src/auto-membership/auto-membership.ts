@@ -3,7 +3,8 @@
  * configured size. The design is in docs/internals/automatic-membership.md.
  */
 
-import { memberToJson, stringifyExact } from "@etcd-ts/store";
+import { heldAtStart } from "@etcd-ts/api/internal";
+import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Admission } from "../bootstrap/open-log.js";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
@@ -12,17 +13,30 @@ import type { Member } from "../member/member.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
 import { WalError } from "../storage/wal/errors.js";
+import { founderUrls } from "./addresses.js";
+import { Callers } from "./callers.js";
 import { ClusterSize } from "./cluster-size.js";
-import { readToken, StatusExchange } from "./exchange.js";
-import { withoutNeedlessForce } from "./forced-start.js";
-import { type AdmittedRecord, type FoundedRecord, readRecord, removeRecord, writeRecord } from "./join-record.js";
+import { hex, readToken, StatusExchange } from "./exchange.js";
+import { clearForceSpent, isForceNeeded, markForceSpent } from "./forced-start.js";
+import { judgeIdentity } from "./identity.js";
+import { IdentityWatch, type StoppingVerdict } from "./identity-watch.js";
+import {
+  type AdmittedRecord,
+  type FoundedRecord,
+  type JoinRecord,
+  type RemovedRecord,
+  readRecord,
+  removeRecord,
+  writeRecord,
+} from "./join-record.js";
 import { memberFiles, setAside } from "./member-files.js";
-import { type Founding, idOf, type Status, type StatusRequest } from "./messages.js";
-import { Newcomer, type NewcomerOptions, tableOf } from "./newcomer.js";
-import type { JoinParts, RunningMember } from "./parts.js";
+import { type Founding, idOf, type Status, type StatusRequest, tableOf } from "./messages.js";
+import { Newcomer, type NewcomerOptions } from "./newcomer.js";
+import { claimOf, ownIdentity } from "./own-identity.js";
+import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
 import { Reconciler } from "./reconciler.js";
-import { isRemovalConfirmed, removedRecord } from "./removal.js";
 import { SharedPeerPort } from "./shared-peer-port.js";
+import { checkAtStart, type StartOutcome } from "./start-check.js";
 import { StepLog } from "./step-log.js";
 
 export interface OpenPorts<Opened> {
@@ -34,11 +48,27 @@ export interface OpenPorts<Opened> {
   assemble(env: Env, config: MemberConfig, admission: Admission | undefined): Promise<Opened>;
   /** Closes a member that was assembled, but cannot be started. */
   abandon(opened: Opened): Promise<void>;
-  /** The member has been removed, and must stop. */
-  removed(): void;
+  /** The member must stop: it has been removed, or for the given reason. */
+  removed(reason?: string): void;
 }
 
 type Decision = FoundedRecord | AdmittedRecord;
+
+/** A member that may be started. */
+interface Checked<Opened> {
+  readonly opened: Opened;
+  /** The member table has to get the advertised URLs. */
+  readonly hasMoved: boolean;
+  /** The member table with which it joined. */
+  readonly admitted: readonly ClusterMember[];
+}
+
+interface Running {
+  readonly member: Member;
+  readonly reconciler: Reconciler;
+  readonly watch: IdentityWatch;
+  removed(reason?: string): void;
+}
 
 /** Enough for a name lookup and a TLS handshake on a busy machine. */
 const timeoutMsMin = 5000;
@@ -50,16 +80,26 @@ export class AutoMembership {
   readonly #port: SharedPeerPort;
   #newcomer: Newcomer | undefined;
   #founding: Founding | undefined;
-  #running: { readonly member: Member; readonly reconciler: Reconciler } | undefined;
-  #removalNoted: Promise<void> | undefined;
+  /** Whether `--force-new-cluster` is set and has not been dropped. */
+  #isForcing = false;
+  /** A member that has been opened, while its identity is checked. */
+  #checking: { readonly member: Member; heldFor: string | undefined } | undefined;
+  #running: Running | undefined;
+  #removalCheck: Promise<void> | undefined;
+  #isEnding = false;
 
   private constructor(parts: JoinParts) {
     this.#parts = parts;
-    this.#port = new SharedPeerPort(
-      parts.env.network,
-      (request) => parts.exchange.serve(request, (parsed) => this.#status(parsed)),
-      () => this.#newcomer?.description ?? "not a member yet",
-    );
+    this.#port = new SharedPeerPort(parts.env.network, {
+      serveJoin: (request) => parts.exchange.serve(request, (parsed) => this.#status(parsed)),
+      refuse: ({ headers }) => {
+        parts.callers.noteDial(headers);
+        const heldFor = this.#checking?.heldFor;
+        return (
+          this.#newcomer?.description ?? (heldFor === undefined ? "it is starting" : `${heldAtStart} (${heldFor})`)
+        );
+      },
+    });
   }
 
   /** Reads the token and the size. Rejects with `BootstrapError` or `DiskError`. */
@@ -72,32 +112,26 @@ export class AutoMembership {
     const token = await readToken(env.disk, join.tokenFile);
     const size = await ClusterSize.open(env, join.size);
     metrics.autoMembership.clusterSize = size.value;
-    const parts: JoinParts = {
-      ...{ env, config, join, size },
-      exchange: new StatusExchange(env, token, Math.max(timeoutMsMin, 2 * config.electionMs)),
+    const exchange = new StatusExchange(env, token, Math.max(timeoutMsMin, 2 * config.electionMs));
+    const intervalMs = Math.min(intervalMsMax, Math.max(intervalMsMin, join.stableMs / 4));
+    return new AutoMembership({
+      ...{ env, config, join, size, exchange, intervalMs },
       steps: new StepLog(env, metrics.autoMembership.steps),
-      intervalMs: Math.min(intervalMsMax, Math.max(intervalMsMin, join.stableMs / 4)),
-    };
-    return new AutoMembership({ ...parts, config: await withoutNeedlessForce(parts) });
+      callers: new Callers(env.clock, longListenMs({ exchange, intervalMs })),
+      instance: hex(env.random.bytes(16)),
+    });
   }
 
-  /** Waits as long as the process has no place in a cluster. Rejects as `assemble` does. */
+  /** Waits as long as the process has no place in a cluster, or its identity is in doubt. Rejects as `assemble` does. */
   async open<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Opened> {
-    const { env, config, size, steps } = this.#parts;
+    const { env, config } = this.#parts;
     await env.disk.makeDirectory(config.dataDir);
     const lock = await env.disk.lock(`${config.dataDir}/JOIN.lock`);
     if (lock === undefined) throw new BootstrapError(`data directory ${config.dataDir} is in use by another process`);
     try {
-      const opened = await this.#openUnderLock(ports);
-      const { member } = opened;
-      const reconciler = new Reconciler(this.#parts, opened, ports.removed);
-      this.#running = { member, reconciler };
-      member.autoMembership = () => ({
-        clusterSize: size.value,
-        waitingFor: reconciler.waitingFor,
-        steps: steps.recent,
-      });
-      return opened;
+      const checked = await this.#openUnderLock(ports);
+      this.#run(checked, ports.removed);
+      return checked.opened;
     } catch (error) {
       await this.#port.close();
       throw error;
@@ -109,10 +143,12 @@ export class AutoMembership {
   /** After the member has been started. */
   start(): void {
     this.#running?.reconciler.start();
+    this.#running?.watch.start();
   }
 
   stop(): void {
     this.#running?.reconciler.stop();
+    this.#running?.watch.stop();
   }
 
   /** For a start that fails after `open`: the member closes the peer port only once it has served it. */
@@ -121,77 +157,180 @@ export class AutoMembership {
     return this.#port.close();
   }
 
-  /** The member has been told that it was removed. Its next start applies for a new id. Never rejects. */
-  noteRemoval(): Promise<void> {
-    const { env, config } = this.#parts;
-    const member = this.#running?.member;
-    if (member === undefined) return Promise.resolve();
-    const record = removedRecord({ member });
-    this.#removalNoted ??= writeRecord(env.disk, config.dataDir, record).catch((error: unknown) =>
-      env.logger.log("warn", "automatic membership: failed to record the removal", { error: String(error) }),
-    );
-    return this.#removalNoted;
+  /** Raft reports that the member was removed. It stops, and its next start verifies that. */
+  noteRemoval(): void {
+    const running = this.#running;
+    if (running === undefined) return;
+    const { member, watch } = running;
+    const end = (): void => this.#end(running, removedRecord(member, []));
+    if (member.membership.isRemoved(member.memberId)) return end();
+    this.#removalCheck ??= watch.isRemovalDisputed().then((isDisputed) => {
+      if (!isDisputed) return end();
+      member.clock.setTimer(this.#parts.intervalMs, () => {
+        this.#removalCheck = undefined;
+      });
+    });
   }
 
-  async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Opened> {
+  #run({ opened, admitted, hasMoved }: Checked<RunningMember>, removed: Running["removed"]): void {
+    const parts = this.#parts;
+    const { member } = opened;
+    const reconciler = new Reconciler(parts, opened);
+    const watch = new IdentityWatch(parts, member, {
+      hasMoved,
+      own: () => ownIdentity(parts, opened, admitted),
+      refuted: (verdict) => this.#end(running, recordOf(verdict, member, parts.callers.urls), verdict.reason),
+    });
+    const running: Running = { member, reconciler, watch, removed };
+    this.#running = running;
+    member.autoMembership = () => ({
+      clusterSize: parts.size.value,
+      founderCount: founderUrls(parts.join.target, parts.size.value).length,
+      waitingFor: reconciler.waitingFor,
+      steps: parts.steps.recent,
+      rivals: watch.rivals,
+    });
+  }
+
+  #end({ removed }: Running, record: JoinRecord | undefined, reason?: string): void {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    const { env, config } = this.#parts;
+    void Promise.resolve(record && writeRecord(env.disk, config.dataDir, record))
+      .catch((error: unknown) =>
+        env.logger.log("warn", "automatic membership: failed to record the removal", { error: String(error) }),
+      )
+      .then(() => removed(reason));
+  }
+
+  async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Checked<Opened>> {
     const { env, config } = this.#parts;
     const record = await readRecord(env.disk, config.dataDir);
     const files = await memberFiles(env.disk, config);
     const decision = record?.kind === "founded" || record?.kind === "admitted" ? record : undefined;
+    if (!config.forceNewCluster) await clearForceSpent(this.#parts);
+    else if (files === "log") await this.#considerForce(ports);
     // The operator's choice of these files goes before anything that was recorded.
-    const isForced = files === "log" && (config.forceNewCluster || config.unsafeRejoin);
-    if (decision?.hasStarted === false && !isForced) return this.#openFirstTime(ports, decision);
+    const isForced = this.#isForcing || (files === "log" && config.unsafeRejoin);
+    if (decision?.hasStarted === false && !isForced) return this.#openFirstTime(ports, decision, { isResumed: true });
     if (files === "none")
       return this.#enter(ports, { isEmpty: true, agreed: record?.kind === "agreed" ? record : undefined });
     if (files === "leftovers") return this.#enterAgain(ports, "its write-ahead log is missing");
-    // Unconfirmed, the member runs again under its id: the others may not have applied the removal, and need its vote.
-    if (record?.kind === "removed" && !isForced && (await isRemovalConfirmed(this.#parts, record))) {
-      return this.#enterAgain(ports, "it has been removed from the cluster", record.contacts);
+    if (record?.kind === "removed" && record.finding !== undefined && !isForced) {
+      return this.#enterAgain(ports, record.finding, record.contacts);
     }
-    if (record !== undefined && (isForced || decision === undefined)) await removeRecord(env.disk, config.dataDir);
+    if (record !== undefined && isForced) await removeRecord(env.disk, config.dataDir);
+    let opened: Opened;
     try {
-      return await this.#assemble(ports, isForced ? undefined : decision);
+      opened = await this.#assemble(ports, isForced ? undefined : decision);
     } catch (error) {
       if (isForced || !hasLostRecords(error)) throw error;
       return this.#enterAgain(ports, error.message);
     }
+    if (this.#isForcing) return this.#forced(ports, opened);
+    return this.#check(ports, opened, isForced ? undefined : record, async () => {
+      // A removal that nobody confirms does not count: the others may not have applied it, and need this member's vote.
+      if (record !== undefined && decision === undefined) await removeRecord(env.disk, config.dataDir);
+    });
+  }
+
+  async #considerForce(ports: Pick<OpenPorts<unknown>, "listenUrls">): Promise<void> {
+    this.#isForcing = true;
+    await this.#listen(ports);
+    this.#isForcing = await isForceNeeded(this.#parts);
+  }
+
+  async #forced<Opened extends RunningMember>(ports: OpenPorts<Opened>, opened: Opened): Promise<Checked<Opened>> {
+    await orAbandon(ports, opened, markForceSpent(this.#parts));
+    const hasMoved = judgeIdentity(ownIdentity(this.#parts, opened, []), []).kind === "elsewhere";
+    return { opened, admitted: [], hasMoved };
+  }
+
+  /** Gives the member itself once it may start and `beforeStart` has run, or the one that it has become under a new id. */
+  async #check<Opened extends RunningMember>(
+    ports: OpenPorts<Opened>,
+    opened: Opened,
+    record: JoinRecord | undefined,
+    beforeStart: () => Promise<void>,
+  ): Promise<Checked<Opened>> {
+    const { env, config } = this.#parts;
+    const admitted = record?.kind === "admitted" ? tableOf(record) : [];
+    const checking = { member: opened.member, heldFor: undefined as string | undefined };
+    const check = async (): Promise<StartOutcome> => {
+      await this.#listen(ports);
+      const outcome = await checkAtStart(this.#parts, {
+        own: () => ownIdentity(this.#parts, opened, admitted),
+        contacts: record?.kind === "removed" ? record.contacts : [],
+        wasDuplicate: record?.kind === "duplicate",
+        noteDuplicate: () => writeRecord(env.disk, config.dataDir, { kind: "duplicate" }),
+        held: (reason) => {
+          checking.heldFor = reason;
+          env.logger.log("warn", "automatic membership: this member waits, and sends no Raft message", { reason });
+        },
+      });
+      if (outcome.kind === "start") await beforeStart();
+      else await writeRecord(env.disk, config.dataDir, removedRecord(opened.member, outcome.urls, outcome.reason));
+      return outcome;
+    };
+    this.#checking = checking;
+    const outcome = await orAbandon(ports, opened, check());
+    this.#checking = undefined;
+    if (outcome.kind === "start") return { opened, admitted, hasMoved: outcome.hasMoved };
+    await ports.abandon(opened);
+    return this.#enterAgain(ports, outcome.reason, outcome.urls);
   }
 
   #enterAgain<Opened extends RunningMember>(
     ports: OpenPorts<Opened>,
     reason: string,
     contacts: readonly string[] = [],
-  ): Promise<Opened> {
+  ): Promise<Checked<Opened>> {
     const message = "automatic membership: this member needs a new id; its files stay until the cluster admits it";
     this.#parts.env.logger.log("warn", message, { reason });
     return this.#enter(ports, { isEmpty: false, contacts });
   }
 
-  async #enter<Opened extends RunningMember>(ports: OpenPorts<Opened>, options: NewcomerOptions): Promise<Opened> {
+  async #enter<Opened extends RunningMember>(
+    ports: OpenPorts<Opened>,
+    options: NewcomerOptions,
+  ): Promise<Checked<Opened>> {
     this.#founding = undefined;
     this.#newcomer = new Newcomer(this.#parts, options);
-    for (const url of ports.listenUrls) await this.#port.listen(url);
-    return this.#openFirstTime(ports, await this.#newcomer.decide());
+    await this.#listen(ports);
+    return this.#openFirstTime(ports, await this.#newcomer.decide(), { isResumed: false });
   }
 
-  async #openFirstTime<Opened extends RunningMember>(ports: OpenPorts<Opened>, recorded: Decision): Promise<Opened> {
+  /** `isResumed`: the decision was read from the volume, which may be a copy. */
+  async #openFirstTime<Opened extends RunningMember>(
+    ports: OpenPorts<Opened>,
+    recorded: Decision,
+    { isResumed }: { readonly isResumed: boolean },
+  ): Promise<Checked<Opened>> {
     const { env, config, steps } = this.#parts;
     this.#newcomer = undefined;
     this.#founding = recorded.kind === "founded" ? recorded.founding : undefined;
-    for (const url of ports.listenUrls) await this.#port.listen(url);
+    await this.#listen(ports);
     const decision = recorded.kind === "admitted" && recorded.mustSetAside ? await this.#setAside(recorded) : recorded;
-    if (decision.kind === "founded") await ports.restore(founderConfig(config, decision.founding));
+    if (decision.kind === "founded") await ports.restore(founderConfig(this.#config, decision.founding));
     const opened = await this.#assemble(ports, decision);
-    try {
+    const begin = async (): Promise<void> => {
+      if (config.forceNewCluster) await markForceSpent(this.#parts);
       await writeRecord(env.disk, config.dataDir, { ...decision, hasStarted: true });
-    } catch (error) {
-      await ports.abandon(opened);
-      throw error;
-    }
-    const { memberId, clusterId } = opened.member;
-    const step = decision.kind === "founded" ? "found" : "join";
-    steps.record(step, { id: memberId, name: config.name }, { "cluster-id": hexId(clusterId) });
-    return opened;
+      const { memberId, clusterId } = opened.member;
+      const step = decision.kind === "founded" ? "found" : "join";
+      steps.record(step, { id: memberId, name: config.name }, { "cluster-id": hexId(clusterId) });
+    };
+    if (isResumed) return this.#check(ports, opened, decision, begin);
+    await orAbandon(ports, opened, begin());
+    return { opened, admitted: decision.kind === "admitted" ? tableOf(decision) : [], hasMoved: false };
+  }
+
+  async #listen({ listenUrls }: Pick<OpenPorts<unknown>, "listenUrls">): Promise<void> {
+    for (const url of listenUrls) await this.#port.listen(url);
+  }
+
+  get #config(): MemberConfig {
+    return { ...this.#parts.config, forceNewCluster: this.#isForcing };
   }
 
   async #setAside(record: AdmittedRecord): Promise<AdmittedRecord> {
@@ -205,7 +344,7 @@ export class AutoMembership {
 
   /** The decision matters only while the log is missing or has no hard state. */
   #assemble<Opened>(ports: OpenPorts<Opened>, decision: Decision | undefined): Promise<Opened> {
-    const { config } = this.#parts;
+    const config = this.#config;
     const env = { ...this.#parts.env, network: this.#port.network };
     if (decision === undefined) return ports.assemble(env, config, undefined);
     if (decision.kind === "admitted") {
@@ -216,24 +355,46 @@ export class AutoMembership {
     return ports.assemble(env, founderConfig(config, decision.founding), undefined);
   }
 
-  #status({ applicant, subjectId, leaderUrl }: StatusRequest): Status {
-    if (leaderUrl !== undefined) this.#newcomer?.noteLeader(leaderUrl);
+  #status(request: StatusRequest): Status {
+    const { config, size, callers, instance } = this.#parts;
+    const { applicant, subjectId } = request;
+    const founding = this.#founding;
+    callers.noteRequest(request);
     if (this.#newcomer !== undefined) return this.#newcomer.status;
-    if (this.#running === undefined) return { kind: "starting", founding: this.#founding };
+    if (this.#running === undefined) {
+      const { member, heldFor } = this.#checking ?? {};
+      const claim = member && { ...claimOf(this.#parts, member, subjectId), isHeld: heldFor !== undefined };
+      return { kind: "starting", founding, claim, forcing: this.#isForcing ? instance : undefined };
+    }
     const { member, reconciler } = this.#running;
     if (applicant !== undefined) reconciler.noteApplicant(applicant);
-    return {
-      kind: "member",
-      id: hexId(member.memberId),
-      clusterId: hexId(member.clusterId),
-      name: this.#parts.config.name,
-      clusterSize: this.#parts.size.value,
-      isQuarantined: member.quarantine.isActive,
-      members: stringifyExact(member.membership.members().map(memberToJson)),
-      isSubjectRemoved: subjectId !== undefined && member.membership.isRemoved(idOf(subjectId)),
-      founding: this.#founding,
-    };
+    const claim = claimOf(this.#parts, member, subjectId);
+    return { ...claim, kind: "member", name: config.name, clusterSize: size.value, founding };
   }
+}
+
+async function orAbandon<Opened, Result>(
+  ports: OpenPorts<Opened>,
+  opened: Opened,
+  work: Promise<Result>,
+): Promise<Result> {
+  try {
+    return await work;
+  } catch (error) {
+    await ports.abandon(opened);
+    throw error;
+  }
+}
+
+function removedRecord(member: Member, urls: readonly string[], finding?: string): RemovedRecord {
+  const contacts = [...new Set([...urls, ...member.membership.members().flatMap(({ peerUrls }) => peerUrls)])];
+  return { kind: "removed", id: hexId(member.memberId), contacts, finding };
+}
+
+/** What the next start has to know. */
+function recordOf({ kind, reason }: StoppingVerdict, member: Member, urls: readonly string[]): JoinRecord | undefined {
+  if (kind === "obsolete") return removedRecord(member, urls, reason);
+  return kind === "duplicate" ? { kind } : undefined;
 }
 
 function founderConfig(config: MemberConfig, { initialCluster, ids }: Founding): MemberConfig {

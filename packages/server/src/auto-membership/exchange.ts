@@ -34,7 +34,7 @@ export class StatusExchange {
 
   /** Never rejects. */
   async request(url: string, request: StatusRequest = {}): Promise<Contact> {
-    const text = JSON.stringify({ ...request, challenge: hex(this.#env.random.bytes(16)) });
+    const text = JSON.stringify({ ...request, recipientUrl: url, challenge: hex(this.#env.random.bytes(16)) });
     const signature = this.#sign(`request ${text}`);
     const silent = (error: string): Contact => ({ url, kind: "silent", error });
     try {

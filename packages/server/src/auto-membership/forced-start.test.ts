@@ -1,26 +1,23 @@
 import { expect, test } from "vitest";
-import { withoutNeedlessForce } from "./forced-start.js";
+import { objectionToForce } from "./forced-start.js";
 
 const urlOf = (id) => `http://m${id}:1`;
 
-/** Member 1 starts with the flag. The founders are 1 to 3, and `running` has the others' statuses by id. */
-async function isForced({ voters, learners = [], running }) {
-  const table = [...voters, ...learners].map((id) => ({ id, peerURLs: [urlOf(id)], isLearner: learners.includes(id) }));
-  const request = async (url) => {
-    const id = Object.keys(running).find((each) => urlOf(each) === url);
-    if (id === undefined) return { url, kind: "silent" };
-    return { url, kind: "member", id, clusterId: "a", members: JSON.stringify(table), ...running[id] };
-  };
-  const config = await withoutNeedlessForce({
-    env: { logger: { log: () => {} } },
-    config: { forceNewCluster: true, initialAdvertisePeerUrls: [{ text: urlOf(1) }] },
-    join: { target: { kind: "urls", urls: [1, 2, 3].map(urlOf) } },
-    size: { value: 3 },
-    exchange: { request },
+/** Member 1 starts with the flag. `running` has the others' statuses by id. */
+function isForced({ voters, learners = [], running, isLeftOver = false }) {
+  const ids = [...voters, ...learners];
+  const members = JSON.stringify(ids.map((id) => ({ id, peerURLs: [urlOf(id)], isLearner: learners.includes(id) })));
+  const contacts = ids.map((id) => {
+    const claim = { id: String(id), clusterId: "a", members };
+    if (id === 1) return { url: urlOf(id), kind: "starting", forcing: "self" };
+    const status = running[id];
+    if (status?.claim) return { url: urlOf(id), kind: "starting", claim: { ...claim, ...status.claim } };
+    return { url: urlOf(id), ...(status ? { kind: "member", ...claim, ...status } : { kind: "silent" }) };
   });
-  return config.forceNewCluster;
+  return objectionToForce({ instance: "self", ownUrls: [urlOf(1)], isLeftOver, contacts }) === undefined;
 }
 
+const wiped = { kind: "waiting" };
 const [three, five] = [3, 5].map((length) => Array.from({ length }, (_, index) => index + 1));
 
 test.each([
@@ -28,8 +25,12 @@ test.each([
   ["this member completes a quorum", { voters: three, running: { 3: {} } }],
   ["the quorum needs a member that is no founder", { voters: five, running: { 2: {}, 5: {} } }],
   ["the others have replaced this member", { voters: [2, 3, 4], running: { 2: {}, 4: {} } }],
-])("the flag is ignored when %s", async (_, cluster) => {
-  expect(await isForced(cluster)).toBe(false);
+  ["another member is checking its identity", { voters: three, running: { 2: { claim: {} } } }],
+  ["another member has it too", { voters: five, running: { 2: { kind: "starting", forcing: "other" } } }],
+  ["it is left over, and nobody responds", { voters: three, running: {}, isLeftOver: true }],
+  ["it is left over, and a quorum may return", { voters: three, running: { 2: wiped }, isLeftOver: true }],
+])("the flag is ignored when %s", (_, cluster) => {
+  expect(isForced(cluster)).toBe(false);
 });
 
 test.each([
@@ -40,6 +41,8 @@ test.each([
   ["two of four are left", { voters: [1, 2, 3, 4], running: { 2: {} } }],
   ["only a learner responds", { voters: [1, 2], learners: [3], running: { 3: {} } }],
   ["this member is a learner beside one of three", { voters: [2, 3, 4], learners: [1], running: { 2: {} } }],
-])("the flag counts when %s", async (_, cluster) => {
-  expect(await isForced(cluster)).toBe(true);
+  ["only a copy that does not start responds", { voters: three, running: { 2: { claim: { isHeld: true } } } }],
+  ["it is left over, and the others are wiped", { voters: three, running: { 2: wiped, 3: wiped }, isLeftOver: true }],
+])("the flag counts when %s", (_, cluster) => {
+  expect(isForced(cluster)).toBe(true);
 });

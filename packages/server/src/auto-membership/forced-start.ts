@@ -3,50 +3,103 @@
  * flag that was left set would discard whatever they have committed without this member.
  */
 
-import type { MemberConfig } from "../config/member-config.js";
+import type { Member as ClusterMember } from "@etcd-ts/store";
 import { hexId } from "../peers/identity.js";
+import { replaceFile } from "../storage/backend/directory.js";
 import { founderUrls, higherOrdinalUrls } from "./addresses.js";
-import type { MemberStatus } from "./messages.js";
-import { tableOf } from "./newcomer.js";
-import type { JoinParts } from "./parts.js";
+import { listsUrl } from "./identity.js";
+import { type Claim, type Contact, tableOf } from "./messages.js";
+import { advertisedUrls, type JoinParts, listenMs } from "./parts.js";
+import { Poll } from "./poll.js";
 
-const contactsMax = 32;
+/** It exists while the flag has been set at every start since the one at which it acted, or the member got its id. */
+const markerName = "JOIN.forced";
 
-/** The configuration without `--force-new-cluster` if the cluster does not need it. Never rejects. */
-export async function withoutNeedlessForce(parts: JoinParts): Promise<MemberConfig> {
-  const { env, config } = parts;
-  if (!config.forceNewCluster) return config;
-  const ownUrls = config.initialAdvertisePeerUrls.map(({ text }) => text);
-  const members = await respondingMembers(parts, ownUrls);
-  if (!members.some((witness) => hasQuorum(witness, members, ownUrls))) return config;
-  const message =
-    "automatic membership: ignoring --force-new-cluster, because enough members for a quorum are running; " +
-    "remove the flag, or stop them first to discard their data";
-  env.logger.log("warn", message, { members: [...new Set(members.map(({ name }) => name))] });
-  return { ...config, forceNewCluster: false };
+export interface ForcedStart {
+  readonly instance: string;
+  readonly ownUrls: readonly string[];
+  /** The flag has been left set since it had its effect. */
+  readonly isLeftOver: boolean;
+  readonly contacts: readonly Contact[];
 }
 
-/** Those at the URLs of `--join`, and those that they name. */
-async function respondingMembers(
-  { join, size, exchange }: JoinParts,
-  ownUrls: readonly string[],
-): Promise<readonly MemberStatus[]> {
-  const asked = new Set(ownUrls);
-  const ask = async (urls: readonly string[]): Promise<MemberStatus[]> => {
-    const fresh = [...new Set(urls)].filter((url) => !asked.has(url)).slice(0, contactsMax);
-    for (const url of fresh) asked.add(url);
-    const contacts = await Promise.all(fresh.map((url) => exchange.request(url)));
-    return contacts.filter((contact) => contact.kind === "member");
-  };
-  const first = await ask([...founderUrls(join.target, size.value), ...higherOrdinalUrls(join.target, size.value)]);
-  return [...first, ...(await ask(first.flatMap(tableOf).flatMap(({ peerUrls }) => peerUrls)))];
+/** Why the flag must not act; undefined when it may. */
+export function objectionToForce({ instance, ownUrls, isLeftOver, contacts }: ForcedStart): string | undefined {
+  const claims = claimsIn(contacts);
+  if (claims.some((witness) => hasQuorum(witness, claims, ownUrls))) {
+    return "enough members for a quorum are running; remove the flag, or stop them first to discard their data";
+  }
+  const other = contacts.find((each) => each.kind === "starting" && (each.forcing ?? instance) !== instance);
+  if (other !== undefined) return `the member at ${other.url} is starting with it too; give it to one member only`;
+  const others = contacts.filter(({ url }) => !ownUrls.includes(url));
+  const emptyCount = others.filter(({ kind }) => kind === "waiting").length;
+  if (!isLeftOver || emptyCount > others.length - emptyCount) return undefined;
+  return `it is left over from an earlier start; remove it, or delete ${markerName} in the data directory to force a new cluster again`;
+}
+
+/** Asks the others whether the flag, which is set, may act. Rejects with `DiskError`. */
+export async function isForceNeeded(parts: JoinParts): Promise<boolean> {
+  const { env, config, join, size, callers, instance } = parts;
+  const isLeftOver = await env.disk.exists(`${config.dataDir}/${markerName}`);
+  const ownUrls = advertisedUrls(parts);
+  const poll = new Poll(parts, {});
+  const urls = (): readonly string[] => [
+    ...founderUrls(join.target, size.value),
+    ...callers.urls,
+    ...claimsIn(poll.contacts).flatMap((claim) => tableOf(claim).flatMap(({ peerUrls }) => peerUrls)),
+  ];
+  const higher = higherOrdinalUrls(join.target, size.value);
+  const objection = (contacts: readonly Contact[], isLeftOver: boolean): string | undefined =>
+    objectionToForce({ instance, ownUrls, isLeftOver, contacts });
+  // Another member that has the flag has to see this one too, so only a quorum ends the listening early.
+  const hasQuorumAlready = (): boolean =>
+    objection(
+      poll.contacts.filter(({ kind }) => kind === "member"),
+      false,
+    ) !== undefined;
+  await poll.gather(() => [...urls(), ...higher], listenMs(parts), hasQuorumAlready);
+  // Most of the higher ordinals have never existed.
+  const reason = objection(
+    poll.contacts.filter(({ kind, url }) => kind !== "silent" || urls().includes(url)),
+    isLeftOver,
+  );
+  if (reason === undefined) return true;
+  const members = poll.contacts.flatMap((contact) => (contact.kind === "member" ? contact.name : []));
+  const message = `automatic membership: ignoring --force-new-cluster, because ${reason}`;
+  env.logger.log("warn", message, { members: [...new Set(members)] });
+  return false;
+}
+
+/** The flag is set, and has had its effect or is not needed for this id. Rejects with `DiskError`. */
+export function markForceSpent({ env, config }: JoinParts): Promise<void> {
+  return replaceFile(env.disk, config.dataDir, markerName, "--force-new-cluster is ignored while this file exists\n");
+}
+
+/** At a start without the flag. Rejects with `DiskError`. */
+export async function clearForceSpent({ env: { disk }, config: { dataDir } }: JoinParts): Promise<void> {
+  if (!(await disk.exists(`${dataDir}/${markerName}`))) return;
+  await disk.remove(`${dataDir}/${markerName}`);
+  await disk.syncDirectory(dataDir);
+}
+
+/** Of the members that run, or are about to. */
+function claimsIn(contacts: readonly Contact[]): readonly Claim[] {
+  return contacts
+    .flatMap((contact) =>
+      contact.kind === "member" ? contact : contact.kind === "starting" ? (contact.claim ?? []) : [],
+    )
+    .filter(({ isHeld }) => isHeld !== true);
 }
 
 /** Whether this process and the intact members that respond are a majority of the voters that `witness` knows. */
-function hasQuorum(witness: MemberStatus, members: readonly MemberStatus[], ownUrls: readonly string[]): boolean {
-  const intact = members.filter(({ clusterId, isQuarantined }) => clusterId === witness.clusterId && !isQuarantined);
+function hasQuorum(witness: Claim, claims: readonly Claim[], ownUrls: readonly string[]): boolean {
+  const intact = claims.filter(({ clusterId, isQuarantined }) => clusterId === witness.clusterId && !isQuarantined);
   const voters = tableOf(witness).filter(({ isLearner }) => !isLearner);
-  const others = voters.filter((voter) => intact.some(({ id }) => id === hexId(voter.id)));
-  const isVoter = voters.some(({ peerUrls }) => peerUrls.some((url) => ownUrls.includes(url)));
-  return others.length > 0 && others.length + Number(isVoter) > voters.length / 2;
+  const responds = (voter: ClusterMember): boolean => intact.some(({ id }) => id === hexId(voter.id));
+  const count = voters.filter(responds).length;
+  const isVoter = listsUrl(
+    voters.filter((voter) => !responds(voter)),
+    ownUrls,
+  );
+  return count > 0 && count + Number(isVoter) > voters.length / 2;
 }

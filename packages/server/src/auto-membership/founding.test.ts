@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { completedFounding, nextFoundingStep } from "./founding.js";
+import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js";
 
 const waiting = (name, more = {}) => ({
   ...{ kind: "waiting", url: `http://${name}:1`, id: name, name, peerUrls: [`http://${name}:1`] },
@@ -37,4 +37,15 @@ test("only a listed founder founds, and only the disk that agreed follows a comp
   const contacts = [{ kind: "starting", url: a.url, founding }];
   expect(completedFounding(b, contacts)).toBe(founding);
   expect(completedFounding(waiting("b", { id: "bb" }), contacts)).toBeUndefined();
+});
+
+test("a URL at which there were a member's files counts until it is seen empty", () => {
+  const contacts = [
+    { kind: "member", url: "http://c:1" },
+    waiting("d", { isEmpty: false }),
+    { kind: "silent", url: "http://e:1" },
+    { kind: "silent", url: "http://f:1" },
+    waiting("g"),
+  ];
+  expect(survivorUrls(["http://e:1", "http://g:1"], contacts)).toEqual(["http://e:1", "http://c:1", "http://d:1"]);
 });

@@ -31,6 +31,19 @@ export function nextFoundingStep(self: WaitingStatus, founders: readonly Contact
   return late === undefined ? { kind: "found", founding } : wait(`founder ${late.url} has not agreed yet`);
 }
 
+/**
+ * The URLs at which a cluster's files may still exist: where a process has had some, and has not been seen empty
+ * since. `known`: the result of the last round, and the callers that have announced themselves.
+ */
+export function survivorUrls(known: readonly string[], contacts: readonly Contact[]): readonly string[] {
+  const holders = contacts.filter(
+    (contact) => contact.kind === "member" || (contact.kind === "waiting" && !contact.isEmpty),
+  );
+  const isEmpty = (url: string): boolean =>
+    contacts.some((contact) => contact.url === url && contact.kind === "waiting" && contact.isEmpty);
+  return [...new Set([...known, ...holders.map(({ url }) => url)])].filter((url) => !isEmpty(url));
+}
+
 /** A founding that another founder has completed with this process's agreement. */
 export function completedFounding(self: WaitingStatus, contacts: readonly Contact[]): Founding | undefined {
   return contacts

@@ -42,9 +42,16 @@ export interface RemovedRecord {
   readonly id: string;
   /** Peer URLs of the members that it knew. */
   readonly contacts: readonly string[];
+  /** Set when a signed response has shown that the id is obsolete, so that nothing is left to verify. */
+  readonly finding?: string | undefined;
 }
 
-export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord;
+/** Another process has responded under this member's id at its URL. */
+export interface DuplicateRecord {
+  readonly kind: "duplicate";
+}
+
+export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord | DuplicateRecord;
 
 export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecord | undefined> {
   const bytes = await disk.readFile(`${dataDir}/${fileName}`);
@@ -55,9 +62,11 @@ export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecor
   const { kind, id, clusterId, members, contacts } = fields;
   const [founding, hasStarted] = [foundingOf(fields["founding"]), fields["hasStarted"] !== false];
   if (kind === "founded" && founding !== undefined) return { kind, founding, hasStarted };
+  if (kind === "duplicate") return { kind };
   if (!isId(id)) return undefined;
   if (kind === "agreed" && founding !== undefined) return { kind, id, founding };
-  if (kind === "removed" && Array.isArray(contacts)) return { kind, id, contacts: contacts.map(String) };
+  const finding = typeof fields["finding"] === "string" ? fields["finding"] : undefined;
+  if (kind === "removed" && Array.isArray(contacts)) return { kind, id, contacts: contacts.map(String), finding };
   if (kind !== "admitted" || !isId(clusterId) || typeof members !== "string") return undefined;
   return { kind, id, clusterId, members, hasStarted, mustSetAside: fields["mustSetAside"] === true };
 }

@@ -3,8 +3,11 @@
  * itself: the leader acts only on what it has fetched from the applicant's own address.
  */
 
+import { encodeUtf8 } from "@etcd-ts/api";
+import type { Member as ClusterMember } from "@etcd-ts/store";
 import { clusterSizeMax } from "../config/join-settings.js";
 import { parseHexId } from "../peers/identity.js";
+import { parseMembers } from "../peers/member-list.js";
 
 export interface StatusRequest {
   /** The sender asks to be added under this id. */
@@ -13,6 +16,10 @@ export interface StatusRequest {
   readonly subjectId?: string | undefined;
   /** From a leader: where a waiting process finds the cluster, even if no founder is a member any more. */
   readonly leaderUrl?: string | undefined;
+  /** From a process that holds a member's files: where it responds. */
+  readonly senderUrl?: string | undefined;
+  /** Where the request was sent, so that a process learns which URLs lead to it. */
+  readonly recipientUrl?: string | undefined;
 }
 
 /** What all founders agree on. The ids are random, so no two foundings give the same cluster id or member ids. */
@@ -41,22 +48,37 @@ export interface WaitingStatus {
   readonly memberUrl?: string | undefined;
 }
 
-/** A process that has founded a cluster or was admitted to one, and is opening its files. */
-export interface StartingStatus {
-  readonly kind: "starting";
-  readonly founding?: Founding | undefined;
-}
-
-export interface MemberStatus {
-  readonly kind: "member";
+/** What a process knows from a member's files. Earlier releases do not send the optional fields. */
+export interface Claim {
   readonly id: string;
   readonly clusterId: string;
-  readonly name: string;
-  readonly clusterSize: number;
   readonly isQuarantined: boolean;
   /** The member table as `/members` gives it. */
   readonly members: string;
   readonly isSubjectRemoved: boolean;
+  /** Random for each process. */
+  readonly instance?: string | undefined;
+  /** How new the table is. */
+  readonly appliedIndex?: number | undefined;
+  readonly hasLeader?: boolean | undefined;
+  /** It does not start, because its identity is in doubt. */
+  readonly isHeld?: boolean | undefined;
+}
+
+/** A process that has a place in a cluster, and is opening its files or checking its identity. */
+export interface StartingStatus {
+  readonly kind: "starting";
+  readonly founding?: Founding | undefined;
+  /** Set once its files are open. */
+  readonly claim?: Claim | undefined;
+  /** Its instance, when it may be about to force a new cluster. */
+  readonly forcing?: string | undefined;
+}
+
+export interface MemberStatus extends Claim {
+  readonly kind: "member";
+  readonly name: string;
+  readonly clusterSize: number;
   /** Set on a founder, for founders that are late. */
   readonly founding?: Founding | undefined;
 }
@@ -82,12 +104,14 @@ export function parseFields(text: string): Fields {
 }
 
 export function parseRequest(text: string): StatusRequest {
-  const { applicant, subjectId, leaderUrl } = parseFields(text);
+  const { applicant, subjectId, leaderUrl, senderUrl, recipientUrl } = parseFields(text);
   const { id, url } = fieldsOf(applicant);
   return {
     applicant: isId(id) && typeof url === "string" ? { id, url } : undefined,
     subjectId: isId(subjectId) ? subjectId : undefined,
-    leaderUrl: typeof leaderUrl === "string" ? leaderUrl : undefined,
+    leaderUrl: optionalText(leaderUrl),
+    senderUrl: optionalText(senderUrl),
+    recipientUrl: optionalText(recipientUrl),
   };
 }
 
@@ -96,17 +120,36 @@ export function parseStatus(text: string): Status | undefined {
   const fields = parseFields(text);
   const { kind, id, name, clusterSize } = fields;
   const founding = foundingOf(fields["founding"]);
-  if (kind === "starting") return { kind, founding };
+  if (kind === "starting") {
+    return { kind, founding, claim: claimIn(fieldsOf(fields["claim"])), forcing: optionalText(fields["forcing"]) };
+  }
   if (!isId(id) || typeof name !== "string" || !isClusterSize(clusterSize)) return undefined;
-  const { peerUrls, settings, clusterId, members } = fields;
+  const { peerUrls, settings } = fields;
   if (kind === "waiting" && isTextList(peerUrls) && typeof settings === "string") {
     const [isEmpty, agreed] = [fields["isEmpty"] === true, foundingOf(fields["agreed"])];
-    const memberUrl = typeof fields["memberUrl"] === "string" ? fields["memberUrl"] : undefined;
+    const memberUrl = optionalText(fields["memberUrl"]);
     return { kind, id, name, peerUrls, clusterSize, isEmpty, settings, agreed, memberUrl };
   }
-  if (kind !== "member" || !isId(clusterId) || typeof members !== "string") return undefined;
-  const [isQuarantined, isSubjectRemoved] = [fields["isQuarantined"] === true, fields["isSubjectRemoved"] === true];
-  return { kind, id, clusterId, name, clusterSize, isQuarantined, members, isSubjectRemoved, founding };
+  const claim = claimIn(fields);
+  return kind === "member" && claim !== undefined ? { ...claim, kind, name, clusterSize, founding } : undefined;
+}
+
+function claimIn(fields: Fields): Claim | undefined {
+  const { id, clusterId, members, appliedIndex } = fields;
+  if (!isId(id) || !isId(clusterId) || typeof members !== "string") return undefined;
+  return {
+    ...{ id, clusterId, members },
+    isQuarantined: fields["isQuarantined"] === true,
+    isSubjectRemoved: fields["isSubjectRemoved"] === true,
+    instance: optionalText(fields["instance"]),
+    appliedIndex: typeof appliedIndex === "number" ? appliedIndex : undefined,
+    hasLeader: fields["hasLeader"] === true,
+    isHeld: fields["isHeld"] === true,
+  };
+}
+
+export function tableOf({ members }: { readonly members: string }): readonly ClusterMember[] {
+  return parseMembers(encodeUtf8(members)) ?? [];
 }
 
 export function foundingOf(value: unknown): Founding | undefined {
@@ -129,6 +172,10 @@ export function isClusterSize(value: unknown): value is number {
 
 function fieldsOf(value: unknown): Fields {
   return typeof value === "object" && value !== null ? (value as Fields) : {};
+}
+
+function optionalText(value: unknown): string | undefined {
+  return typeof value === "string" ? value : undefined;
 }
 
 function isTextList(value: unknown): value is readonly string[] {

@@ -1,20 +1,20 @@
 /** A process without a usable identity: it waits until it founds a cluster or is admitted to one, however long that takes. */
 
-import { encodeUtf8 } from "@etcd-ts/api";
 import { waitingToJoin } from "@etcd-ts/api/internal";
-import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Random } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
 import { founderUrls, higherOrdinalUrls } from "./addresses.js";
 import { hex } from "./exchange.js";
-import { completedFounding, nextFoundingStep } from "./founding.js";
+import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js";
+import { listsUrl } from "./identity.js";
 import { type AdmittedRecord, type AgreedRecord, type FoundedRecord, writeRecord } from "./join-record.js";
-import { type Contact, type Founding, idOf, type MemberStatus, type WaitingStatus } from "./messages.js";
-import { type JoinParts, sleep } from "./parts.js";
+import { type Contact, type Founding, idOf, type MemberStatus, tableOf, type WaitingStatus } from "./messages.js";
+import { advertisedUrls, hasFewFounders, type JoinParts, longListenMs, sleep } from "./parts.js";
 
 const reminderMs = 30_000;
 const contactsMax = 32;
+const tableBytesMax = 256 * 1024;
 
 export interface NewcomerOptions {
   /** False when the files of a former member are there. Such a process never founds a cluster. */
@@ -36,14 +36,16 @@ export class Newcomer {
   /** Where the last round saw a cluster. Until there is one, this process may be a late founder, and does not apply. */
   #memberUrls: readonly string[] = [];
   /** Where others say that there is a cluster. */
-  #leaderUrl: string | undefined;
   #relayedUrls: readonly string[] = [];
+  /** Where it has known the files of a cluster to be. They keep it from founding, even after they have fallen silent. */
+  #survivorUrls: readonly string[] = [];
+  #listensUntil = 0;
   #logged = { reason: "", at: 0 };
 
   constructor(parts: JoinParts, { isEmpty, agreed, contacts = [] }: NewcomerOptions) {
     this.#parts = parts;
     this.#isEmpty = isEmpty;
-    this.#peerUrls = parts.config.initialAdvertisePeerUrls.map(({ text }) => text);
+    this.#peerUrls = advertisedUrls(parts);
     this.#firstContacts = contacts;
     this.#id = agreed?.id ?? randomId(parts.env.random);
     this.#agreed = agreed?.founding;
@@ -70,13 +72,10 @@ export class Newcomer {
     return this.#logged.reason === "" ? waitingToJoin : `${waitingToJoin} (${this.#logged.reason})`;
   }
 
-  noteLeader(url: string): void {
-    this.#leaderUrl = url;
-  }
-
   /** The decision is durable when this resolves. Rejects with `DiskError`. */
   async decide(): Promise<Decision> {
     const { env, config, size, intervalMs } = this.#parts;
+    this.#listensUntil = env.clock.now() + longListenMs(this.#parts);
     for (;;) {
       const outcome = await this.#round();
       if (typeof outcome !== "string") {
@@ -91,19 +90,29 @@ export class Newcomer {
 
   /** A decision, or the reason to wait. */
   async #round(): Promise<Decision | string> {
-    const { join, size, exchange } = this.#parts;
+    const { join, size, exchange, callers } = this.#parts;
     const founders = founderUrls(join.target, size.value);
     const [url] = this.#peerUrls;
     const applicant = this.#memberUrls.length > 0 && url !== undefined ? { id: this.#id, url } : undefined;
-    const hints = [this.#leaderUrl ?? [], this.#memberUrls, this.#relayedUrls, this.#firstContacts].flat();
+    const known = [...this.#survivorUrls, ...callers.announcedUrls];
+    const hints = [
+      callers.announcedUrls,
+      this.#memberUrls,
+      this.#relayedUrls,
+      known,
+      this.#firstContacts,
+      callers.urls,
+    ].flat();
     const urls = [...new Set([...founders, ...hints])].slice(0, contactsMax);
-    const contacts = await Promise.all(urls.map((each) => exchange.request(each, { applicant, subjectId: this.#id })));
+    const request = { applicant, subjectId: this.#id, senderUrl: this.#isEmpty ? undefined : url };
+    const contacts = await Promise.all(urls.map((each) => exchange.request(each, request)));
+    this.#survivorUrls = survivorUrls(known, contacts).slice(0, contactsMax);
     const founding = completedFounding(this.status, contacts);
     if (founding !== undefined) return { kind: "founded", founding, hasStarted: false };
     this.#relayedUrls = contacts.flatMap((contact) => (contact.kind === "waiting" ? (contact.memberUrl ?? []) : []));
     const members = contacts.filter((contact) => contact.kind === "member");
     this.#memberUrls = members.flatMap((member) => [member.url, ...tableOf(member).flatMap((m) => m.peerUrls)]);
-    return members.length > 0 ? this.#join(members) : this.#found(contacts.slice(0, founders.length));
+    return members.length > 0 ? this.#join(members) : this.#found(contacts, founders.length);
   }
 
   /** A member's table holds only committed changes, so any member can confirm the admission. */
@@ -115,15 +124,21 @@ export class Newcomer {
       return "the cluster has removed the id that it had given to this member";
     }
     const witness = members.find((member) => !member.isQuarantined && tableOf(member).some((m) => m.id === idOf(id)));
-    if (witness === undefined) return "the leader adds this member when the cluster has a quorum and room for it";
+    if (witness === undefined) {
+      return "a leader that runs with --join adds this member when the cluster has a quorum and room for it";
+    }
     const { clusterId, members: table } = witness;
     return { kind: "admitted", id, clusterId, members: table, mustSetAside: !this.#isEmpty, hasStarted: false };
   }
 
-  async #found(founders: readonly Contact[]): Promise<Decision | string> {
+  /** `contacts` begin with the founders. */
+  async #found(contacts: readonly Contact[], founderCount: number): Promise<Decision | string> {
     const { env, config, join, exchange } = this.#parts;
+    const founders = contacts.slice(0, founderCount);
     const step = nextFoundingStep(this.status, founders);
     if (step.kind === "wait") return step.reason;
+    const objection = await this.#objectionToFounding(contacts);
+    if (objection !== undefined) return objection;
     const { founding } = step;
     if (step.kind === "found") return { kind: "founded", founding, hasStarted: false };
     const others = await Promise.all(
@@ -139,16 +154,41 @@ export class Newcomer {
     return "all founders are empty, and have to confirm their agreement";
   }
 
+  /** What the founders alone cannot show. */
+  async #objectionToFounding(contacts: readonly Contact[]): Promise<string | undefined> {
+    const { env, callers } = this.#parts;
+    const [survivor] = this.#survivorUrls;
+    if (survivor !== undefined) {
+      return `all founders are empty, but ${survivor} has had the files of a member; if those are gone for good, restart the founders`;
+    }
+    const dialling = contacts.filter(({ kind, url }) => kind !== "waiting" && callers.urls.includes(url));
+    const listing = await Promise.all(dialling.map(async ({ url }) => ((await this.#isListedAt(url)) ? url : [])));
+    const [member] = listing.flat();
+    if (member !== undefined)
+      return `all founders are empty, but ${member} belongs to a cluster that counts this one in`;
+    if (hasFewFounders(this.#parts) && env.clock.now() < this.#listensUntil) {
+      return "all founders are empty; they are fewer than the cluster size, and listen for members of an existing cluster";
+    }
+    const late = survivorUrls(callers.announcedUrls, contacts)[0];
+    return late === undefined ? undefined : `all founders are empty, but ${late} has just announced itself`;
+  }
+
+  /** A member without `--join`, or with another token, gives no status. Its word is enough to wait, and for nothing else. */
+  async #isListedAt(url: string): Promise<boolean> {
+    const { env, exchange } = this.#parts;
+    const limits = { timeoutMs: exchange.timeoutMs, responseBytesMax: tableBytesMax };
+    const response = await env.network
+      .post({ url: `${url}/members`, method: "GET", headers: {}, ...limits })
+      .catch(() => undefined);
+    return response?.status === 200 && listsUrl(parseMembers(response.body) ?? [], this.#peerUrls);
+  }
+
   #logWaiting(reason: string): void {
     const { clock, logger } = this.#parts.env;
     if (reason === this.#logged.reason && clock.now() < this.#logged.at + reminderMs) return;
     this.#logged = { reason, at: clock.now() };
     logger.log("info", "automatic membership: waiting to found or join a cluster", { reason });
   }
-}
-
-export function tableOf({ members }: { readonly members: string }): readonly ClusterMember[] {
-  return parseMembers(encodeUtf8(members)) ?? [];
 }
 
 /** Raft reserves 0 and the highest ids. */

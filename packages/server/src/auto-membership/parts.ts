@@ -1,9 +1,12 @@
 /** What the parts of automatic membership share. */
 
+import type { OpenedMember } from "../bootstrap/bootstrap.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Clock, Env } from "../env.js";
 import type { Member } from "../member/member.js";
 import type { PeerNetwork } from "../peers/peer-network.js";
+import { founderUrls } from "./addresses.js";
+import type { Callers } from "./callers.js";
 import type { ClusterSize } from "./cluster-size.js";
 import type { StatusExchange } from "./exchange.js";
 import type { StepLog } from "./step-log.js";
@@ -15,6 +18,9 @@ export interface JoinParts {
   readonly exchange: StatusExchange;
   readonly size: ClusterSize;
   readonly steps: StepLog;
+  readonly callers: Callers;
+  /** Random, so that a process tells its own responses from those of a copy. */
+  readonly instance: string;
   /** The pause between two rounds of requests. */
   readonly intervalMs: number;
 }
@@ -22,7 +28,30 @@ export interface JoinParts {
 /** A member that has been assembled, with its connections. */
 export interface RunningMember {
   readonly member: Member;
+  readonly log: OpenedMember["log"];
   readonly peers: Pick<PeerNetwork, "connectedSince">;
+}
+
+/** For a request to arrive. */
+const travelMs = 200;
+
+export function advertisedUrls({ config }: Pick<JoinParts, "config">): readonly string[] {
+  return config.initialAdvertisePeerUrls.map(({ text }) => text);
+}
+
+/** Then a cluster may run whose members only `callers` can tell of. */
+export function hasFewFounders({ join, size }: JoinParts): boolean {
+  return founderUrls(join.target, size.value).length < size.value;
+}
+
+/** Every running member calls within this time, even if its last request went to a machine that was switched off. */
+export function longListenMs({ exchange, intervalMs }: Pick<JoinParts, "exchange" | "intervalMs">): number {
+  return exchange.timeoutMs + 2 * intervalMs;
+}
+
+/** How long a process listens for callers before it leads alone on its files. */
+export function listenMs(parts: JoinParts): number {
+  return hasFewFounders(parts) ? longListenMs(parts) : parts.intervalMs + travelMs;
 }
 
 export function sleep(clock: Clock, ms: number): Promise<void> {

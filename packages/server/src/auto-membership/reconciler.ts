@@ -12,24 +12,20 @@ import type { StatusRequest } from "./messages.js";
 import { Observer } from "./observer.js";
 import type { JoinParts, RunningMember } from "./parts.js";
 import { type Candidate, type ChangeKind, planStep } from "./plan.js";
-import { isRemovalConfirmed, removedRecord } from "./removal.js";
 
 export class Reconciler {
   readonly #parts: JoinParts;
   readonly #running: RunningMember;
   readonly #member: Member;
-  readonly #removed: () => void;
   #observer: Observer | undefined;
   #waitingFor: string | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  /** `removed` is called when the cluster turns out to have removed this member. */
-  constructor(parts: JoinParts, running: RunningMember, removed: () => void) {
+  constructor(parts: JoinParts, running: RunningMember) {
     this.#parts = parts;
     this.#running = running;
     this.#member = running.member;
-    this.#removed = removed;
   }
 
   /** Why the next step is held back; undefined when none is, or this member does not lead. */
@@ -66,8 +62,7 @@ export class Reconciler {
     const term = this.#leadingTerm();
     if (term === undefined) {
       this.#observer = undefined;
-      this.#wait(undefined);
-      return this.#checkRemoval();
+      return this.#wait(undefined);
     }
     const observer = this.#observer?.term === term ? this.#observer : new Observer(this.#parts, this.#running, term);
     this.#observer = observer;
@@ -87,12 +82,6 @@ export class Reconciler {
     this.#wait(undefined);
     if (plan.kind === "transfer-leadership") await new Promise((done) => member.moveLeader(plan.subject.id, done));
     else await this.#change(plan.kind, plan.subject);
-  }
-
-  /** Raft's connections report a removal only to a member that knows the URL of a current one. */
-  async #checkRemoval(): Promise<void> {
-    if (this.#member.leader !== 0n && !this.#member.quarantine.isActive) return;
-    if ((await isRemovalConfirmed(this.#parts, removedRecord(this.#running))) && !this.#isStopped) this.#removed();
   }
 
   /** Undefined unless this member leads and is fit to change the cluster. */

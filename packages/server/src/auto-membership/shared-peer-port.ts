@@ -8,20 +8,23 @@ import { joinPath } from "./exchange.js";
 
 type Handler = (request: ServedRequest) => void;
 
+export interface PeerPortHandlers {
+  serveJoin(request: ServedRequest): void;
+  /** Sees the other requests while there is no member, and gives the body of the response. */
+  refuse(request: ServedRequest): string;
+}
+
 export class SharedPeerPort {
   /** The network to give to the member. */
   readonly network: Network;
   readonly #underlying: Network;
-  readonly #serveJoin: Handler;
-  readonly #describe: () => string;
+  readonly #handlers: PeerPortHandlers;
   readonly #listeners = new Map<string, Listener>();
   #serveMember: Handler | undefined;
 
-  /** `describe` gives the body of the responses that are sent while there is no member. */
-  constructor(underlying: Network, serveJoin: Handler, describe: () => string) {
-    this.#describe = describe;
+  constructor(underlying: Network, handlers: PeerPortHandlers) {
     this.#underlying = underlying;
-    this.#serveJoin = serveJoin;
+    this.#handlers = handlers;
     this.network = {
       post: (request) => underlying.post(request),
       openStream: (request) => underlying.openStream(request),
@@ -50,13 +53,13 @@ export class SharedPeerPort {
   }
 
   #serve(request: ServedRequest): void {
-    if (request.target === joinPath) this.#serveJoin(request);
+    if (request.target === joinPath) this.#handlers.serveJoin(request);
     else if (this.#serveMember !== undefined) this.#serveMember(request);
     else
       request.respond(
         503,
         { "content-type": "text/plain; charset=utf-8", connection: "close" },
-        `${this.#describe()}\n`,
+        `${this.#handlers.refuse(request)}\n`,
       );
   }
 }

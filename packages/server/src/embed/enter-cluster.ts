@@ -3,6 +3,7 @@
 import { AutoMembership } from "../auto-membership/auto-membership.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
+import { hexId } from "../peers/identity.js";
 import { type AssembledMember, type AssemblyOptions, assembleMember } from "./assembly.js";
 
 export interface EntryOptions extends AssemblyOptions {
@@ -10,6 +11,8 @@ export interface EntryOptions extends AssemblyOptions {
   readonly listenUrls: readonly string[];
   /** Gives a founder its data from a backup, unless it has some. */
   restore(config: MemberConfig): Promise<void>;
+  /** The member must stop: it was removed, or `--join` has found this fault with its identity. */
+  removed(reason?: string): void;
 }
 
 export interface EnteredMember extends AssembledMember {
@@ -23,13 +26,16 @@ export async function enterCluster(env: Env, config: MemberConfig, options: Entr
     return assembleMember(env, config, options);
   }
   const autoMembership = await AutoMembership.create(env, config, config.join, options.metrics);
-  const removed = (): void => void autoMembership.noteRemoval().then(() => options.removed());
+  const removed = (): void => autoMembership.noteRemoval();
   const assembled = await autoMembership.open({
     listenUrls: options.listenUrls,
     restore: options.restore,
-    removed,
+    removed: (reason) => options.removed(reason),
     assemble: (ownEnv, ownConfig, admission) => assembleMember(ownEnv, ownConfig, { ...options, admission, removed }),
-    abandon: ({ member, lock }) => member.stop().finally(() => lock.release()),
+    abandon: ({ member, lock }) => {
+      options.metrics.removePeer(hexId(member.memberId));
+      return member.stop().finally(() => lock.release());
+    },
   });
   return { ...assembled, autoMembership };
 }

@@ -40,15 +40,17 @@ export class MemberEnd {
 
   /**
    * Nothing is wrong: what starts it again learns the same. One that `rejoins` needs a restart for that, so its exit
-   * status is a failure. Source: etcd server.go run.
+   * status is a failure. `reason` stands in for a plain removal. Source: etcd server.go run.
    */
-  removed({ rejoins }: { readonly rejoins: boolean } = { rejoins: false }): void {
+  removed(
+    { rejoins, reason }: { readonly rejoins: boolean; readonly reason?: string | undefined } = { rejoins: false },
+  ): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     const { logger, process } = this.#env;
-    const error = new Error("the member has been permanently removed from the cluster");
+    const error = new Error(reason ?? "the member has been permanently removed from the cluster");
     logger.log("warn", "server error", { error: error.message });
-    const advice = "automatic membership: at its next start this member applies for a new id";
+    const advice = "automatic membership: this member stops; after a restart it waits for a place in the cluster";
     logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
     if (this.#options.onFailure !== undefined) this.#options.onFailure(error);
     else void this.#options.close().finally(() => process.exit(rejoins ? 1 : 0));

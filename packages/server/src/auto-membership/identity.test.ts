@@ -1,0 +1,104 @@
+import { expect, test } from "vitest";
+import { judgeIdentity, rivalsOf } from "./identity.js";
+
+const urlOf = (id) => `http://m${id}:1`;
+const tableOf = ({ voters, learners = [], urls = {} }) =>
+  [...voters, ...learners].map((id) => ({ id, peerUrls: [urls[id] ?? urlOf(id)], isLearner: learners.includes(id) }));
+
+/** Member 1 of cluster "a", at index 10. `pending`: voters that only its log adds. */
+function self({ voters = [1, 2, 3], learners = [], urls, removed = [], pending = [], ...more } = {}) {
+  return {
+    ...{ id: 1n, clusterId: 0xan, instance: "self", advertisedUrls: [urlOf(1)], reachedUrls: [], appliedIndex: 10 },
+    members: tableOf({ voters, learners, urls }).map((member) => ({ ...member, id: BigInt(member.id) })),
+    removedIds: removed.map(BigInt),
+    log: { lastIndex: 10, voterIds: [...voters, ...pending].map(BigInt), learnerIds: learners.map(BigInt) },
+    ...more,
+  };
+}
+
+function peer({ id = 2, voters = [1, 2, 3], learners, urls, ...more } = {}) {
+  const table = tableOf({ voters, learners, urls }).map(({ peerUrls, ...rest }) => ({ ...rest, peerURLs: peerUrls }));
+  return {
+    ...{ kind: "member", url: urlOf(id), id: String(id), clusterId: "a", instance: "other", appliedIndex: 10 },
+    ...{ members: JSON.stringify(table), isSubjectRemoved: false, hasLeader: true, ...more },
+  };
+}
+
+const earlier = { instance: undefined, appliedIndex: undefined, hasLeader: false };
+const removes = { isSubjectRemoved: true, voters: [2, 3, 4] };
+const moved = { advertisedUrls: ["http://new:1"] };
+const atNewUrl = { urls: { 1: "http://new:1" } };
+const forced = { voters: [1], removed: [2, 3] };
+const forcedPeer = { voters: [2], isSubjectRemoved: true };
+
+test.each([
+  ["nobody responds", {}, undefined, "current"],
+  ["it lags behind a change of three voters", {}, { voters: [1, 2, 3, 4], appliedIndex: 99 }, "current"],
+  ["a peer has removed it", {}, removes, "obsolete"],
+  ["a peer of an earlier release has removed it", {}, { ...removes, ...earlier }, "obsolete"],
+  ["a peer that lags has removed it too", { voters: [2, 3], removed: [1, 4] }, { ...removes }, "obsolete"],
+  ["another cluster has removed its id", {}, { ...removes, clusterId: "b" }, "current"],
+  ["a forced member has removed it", {}, forcedPeer, "obsolete"],
+  ["a forced member that it has removed says so", { voters: [1, 3, 4], removed: [2] }, forcedPeer, "current"],
+  ["it was forced, and a larger cluster has removed it", forced, removes, "obsolete"],
+  ["it was forced, and the others have no leader", forced, { ...removes, hasLeader: false }, "current"],
+  ["it was forced, and a removed member has more entries", forced, { appliedIndex: 99 }, "current"],
+  [
+    "it votes alone, and a peer has more entries",
+    { voters: [1], learners: [2] },
+    { voters: [1], appliedIndex: 11 },
+    "obsolete",
+  ],
+  ["it votes alone, and an earlier release knows more voters", { voters: [1] }, earlier, "obsolete"],
+  ["it votes alone, and a damaged peer knows more voters", { voters: [1] }, { isQuarantined: true }, "current"],
+  [
+    "its log has the promotion that its table lacks",
+    { voters: [1], learners: [2], pending: [2] },
+    { voters: [1, 2], appliedIndex: 12 },
+    "current",
+  ],
+  ["it is one of two voters, and lacks a change", { voters: [1, 2] }, { voters: [1, 2], learners: [3] }, "obsolete"],
+  ["it is a learner, and lacks a change", { voters: [2], learners: [1] }, {}, "current"],
+  ["it has lost its database", { voters: [1, 2], log: undefined }, {}, "current"],
+  ["a larger cluster has its URL", { voters: [1] }, { clusterId: "b" }, "superseded"],
+  ["a larger cluster without a leader has its URL", { voters: [1] }, { clusterId: "b", hasLeader: false }, "current"],
+  ["a larger cluster does not have its URL", { voters: [1] }, { clusterId: "b", voters: [2, 3, 4] }, "current"],
+  ["it advertises another URL", moved, undefined, "elsewhere"],
+  ["its URL differs in case", { advertisedUrls: ["http://M1:1"] }, undefined, "current"],
+  ["its stored URL leads to it", { ...moved, reachedUrls: [urlOf(1)] }, { id: 1, instance: "self" }, "current"],
+  ["another process responds at its URL", {}, { id: 1 }, "duplicate"],
+  ["an earlier release responds at its URL", moved, { id: 1, ...earlier }, "duplicate"],
+  ["a newer table gives it the new URL", moved, { ...atNewUrl, appliedIndex: 11 }, "current"],
+  ["an older table gives it the new URL", moved, { ...atNewUrl, appliedIndex: 9 }, "elsewhere"],
+  ["a damaged table gives it the new URL", moved, { ...atNewUrl, appliedIndex: 11, isQuarantined: true }, "elsewhere"],
+  ["an earlier release gives it the new URL", moved, { ...atNewUrl, ...earlier }, "current"],
+  ["a newer table gives it another URL", {}, { ...atNewUrl, appliedIndex: 11 }, "elsewhere"],
+  ["an earlier release gives it another URL", {}, { ...atNewUrl, ...earlier }, "current"],
+  ["only a peer knows its URL, which is another", { ...moved, members: [], log: undefined }, {}, "elsewhere"],
+])("when %s", (_, own, other, kind) => {
+  const contacts = [
+    { kind: "silent", url: urlOf(3) },
+    { kind: "unmanaged", url: urlOf(4) },
+    ...(other ? [peer(other)] : []),
+  ];
+  expect(judgeIdentity(self(own), contacts).kind).toBe(kind);
+});
+
+test("a known copy needs a URL that leads to it", () => {
+  const judge = (own) => judgeIdentity(self(own), [], { wasDuplicate: true }).kind;
+  expect([judge({}), judge({ reachedUrls: [urlOf(1)] })]).toEqual(["elsewhere", "current"]);
+});
+
+test.each([
+  [peer(), []],
+  [peer({ id: 1, instance: "self" }), []],
+  [peer({ voters: [3] }), []],
+  [{ kind: "starting", url: urlOf(4), claim: peer({ clusterId: "b" }) }, []],
+  [{ kind: "starting", url: urlOf(4), claim: peer({ isHeld: true }) }, ["held"]],
+  [peer({ clusterId: "b" }), ["other-cluster"]],
+  [peer({ id: 1, url: urlOf(4) }), ["duplicate"]],
+  [peer({ voters: [2], ...earlier }), ["split"]],
+  [peer({ id: 9, voters: [9], isSubjectRemoved: true }), ["split"]],
+])("the signs of two clusters in %j are %j", (contact, kinds) => {
+  expect(rivalsOf(self({ removed: [9] }), [contact]).map(({ kind }) => kind)).toEqual(kinds);
+});

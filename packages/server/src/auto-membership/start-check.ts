@@ -1,0 +1,80 @@
+/** Keeps a member that has been opened from sending any Raft message until nothing speaks against its identity. */
+
+import { hexId } from "../peers/identity.js";
+import { founderUrls } from "./addresses.js";
+import { isSoleVoter, isVouchedFor, judgeIdentity, type OwnIdentity, type Verdict } from "./identity.js";
+import { type JoinParts, listenMs, longListenMs, sleep } from "./parts.js";
+import { Poll } from "./poll.js";
+
+const reminderMs = 30_000;
+
+export interface StartCheckPorts {
+  own(): OwnIdentity;
+  /** Peer URLs to ask besides those of the founders, the member table and the callers. */
+  readonly contacts: readonly string[];
+  /** An earlier start has found its files to be a copy of a running member's. */
+  readonly wasDuplicate: boolean;
+  /** Makes that finding durable. */
+  noteDuplicate(): Promise<void>;
+  /** It has to wait, for this reason. */
+  held(reason: string): void;
+}
+
+export type StartOutcome =
+  | { readonly kind: "obsolete"; readonly reason: string; readonly urls: readonly string[] }
+  /** `hasMoved`: the member table has to get the advertised URLs. */
+  | { readonly kind: "start"; readonly hasMoved: boolean };
+
+/** Waits for as long as the identity is in doubt. Rejects as `noteDuplicate` does. */
+export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Promise<StartOutcome> {
+  const { env, config, join, size, callers, intervalMs } = parts;
+  // Only the reached URLs change while the member has not been started.
+  const stored = ports.own();
+  const own = (): OwnIdentity => ({ ...stored, reachedUrls: callers.reachedUrls });
+  const storedUrls = stored.members.find(({ id }) => id === stored.id)?.peerUrls ?? [];
+  const urls = (): readonly string[] => [
+    ...stored.members.flatMap(({ peerUrls }) => peerUrls),
+    ...founderUrls(join.target, size.value),
+    ...ports.contacts,
+    ...callers.urls,
+  ];
+  const poll = new Poll(parts, { subjectId: hexId(stored.id), senderUrl: stored.advertisedUrls[0] });
+  const isSettled = (url: string): boolean => callers.reachedUrls.includes(url) || !poll.unansweredUrls.includes(url);
+  // The only voter knows nobody whom it could ask, and would lead at once.
+  await poll.gather(
+    urls,
+    isSoleVoter(stored) ? listenMs(parts) : 0,
+    () =>
+      judgeIdentity(own(), poll.contacts).kind === "obsolete" ||
+      (storedUrls.every(isSettled) && isVouchedFor(stored, poll.contacts)),
+  );
+
+  let { wasDuplicate } = ports;
+  let heldUntil = 0;
+  let logged = { reason: "", at: 0 };
+  for (;;) {
+    const now = env.clock.now();
+    const verdict = judgeIdentity(own(), poll.contacts, { wasDuplicate });
+    if (verdict.kind === "obsolete") return { ...verdict, urls: poll.contacts.map(({ url }) => url) };
+    if (verdict.kind === "duplicate" && !wasDuplicate) {
+      wasDuplicate = true;
+      await ports.noteDuplicate();
+    }
+    // The other cluster may only be electing a leader.
+    if (verdict.kind === "superseded") heldUntil = now + longListenMs(parts);
+    const mayMove = config.unsafeRejoin || (isSoleVoter(stored) && !wasDuplicate);
+    if (now >= heldUntil && mayStart(verdict, { mayMove })) {
+      return { kind: "start", hasMoved: verdict.kind === "elsewhere" };
+    }
+    if (verdict.kind !== "current" && (verdict.reason !== logged.reason || now >= logged.at + reminderMs)) {
+      logged = { reason: verdict.reason, at: now };
+      ports.held(verdict.reason);
+    }
+    poll.ask(urls());
+    await sleep(env.clock, intervalMs);
+  }
+}
+
+function mayStart({ kind }: Verdict, { mayMove }: { readonly mayMove: boolean }): boolean {
+  return kind === "current" || (kind === "elsewhere" && mayMove);
+}

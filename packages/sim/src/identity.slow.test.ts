@@ -1,0 +1,388 @@
+/** Old copies of volumes, clones, wiped founders and leftover flags under `--join`. */
+
+import { updateMemberChange } from "@etcd-ts/store";
+import { describe, expect, test } from "vitest";
+import { JoinScenario } from "./testing/join-scenario.js";
+
+const force = { "force-new-cluster": "true" };
+const urlsOf = (witness, id) => witness.member.membership.member(id).peerUrls;
+const rivalsOf = (node) => node.member.autoMembership().rivals.map(({ kind }) => kind);
+
+async function three(join = "urls") {
+  const scenario = new JoinScenario(join);
+  await scenario.settled();
+  return [scenario, ...scenario.cluster.nodes];
+}
+
+/** Three members, and copies of the first one's volume from the times when it was alone and one of two. */
+async function grown(join) {
+  const scenario = new JoinScenario(join, 1);
+  const copies = [];
+  for (const size of [2, 3]) {
+    await scenario.settled();
+    copies.push(scenario.copyOf(scenario.cluster.nodes[0]));
+    scenario.start(scenario.add(join === "domain" ? `etcd-${size - 1}` : `m${size}`, size));
+    for (const node of scenario.cluster.nodes) node.clusterSize = size;
+  }
+  await scenario.settled();
+  return [scenario, copies, ...scenario.cluster.nodes];
+}
+
+/** Waits until the member has joined the others, and checks that it has never run under `oldId` on the way. */
+async function expectRejoin(scenario, node, oldId) {
+  await scenario.until("it is started", 60_000, () => node.member !== undefined);
+  expect(node.member.memberId).not.toBe(oldId);
+  await scenario.settled();
+  expect(scenario.hasSetAside(node)).toBe(true);
+}
+
+describe("an old copy of a volume", () => {
+  test.each([
+    ["urls", 1, "replaced"],
+    ["domain", 1, "replaced"],
+    ["urls", 2, "replaced"],
+    ["urls", 1, "still a member"],
+    ["domain", 2, "still a member"],
+  ])("(%s) from size %i, whose id is %s, is set aside and never runs", async (join, size, fate) => {
+    const [scenario, copies, a] = await grown(join);
+    const oldId = a.memberId;
+    if (fate === "replaced") await scenario.replace(a);
+    scenario.mount(a, copies[size - 1]);
+    scenario.start(a);
+    await expectRejoin(scenario, a, oldId);
+  });
+
+  test("stays in place without a quorum, and is not used after a restart at which nobody responds", async () => {
+    const [scenario, [copy], a, b, c] = await grown("urls");
+    const oldId = a.memberId;
+    await scenario.replace(a);
+    scenario.vanish(b);
+    scenario.mount(a, copy);
+    scenario.start(a);
+    expect(await scenario.startsWithin(a, 15_000)).toBe(false);
+    scenario.stop(a, c);
+    scenario.start(a);
+    expect([await scenario.startsWithin(a, 15_000), scenario.hasSetAside(a)]).toEqual([false, false]);
+    scenario.cluster.fabric.heal();
+    scenario.start(b, c);
+    await expectRejoin(scenario, a, oldId);
+  });
+
+  test("is found out when all members start together", async () => {
+    const [scenario, [copy], a, b, c] = await grown("domain");
+    const oldId = a.memberId;
+    scenario.stop(b, c);
+    scenario.mount(a, copy);
+    scenario.start(a, b, c);
+    await expectRejoin(scenario, a, oldId);
+  });
+
+  test.each(["replaced", "still a member"])("that leads alone stops once it reaches the others (%s)", async (fate) => {
+    const [scenario, [copy], a, b] = await grown("urls");
+    const oldId = a.memberId;
+    if (fate === "replaced") await scenario.replace(a);
+    scenario.isolate(a);
+    scenario.mount(a, copy);
+    scenario.start(a);
+    await scenario.until("it serves", 20_000, () => a.serving);
+    for (let count = 0; count < 30; count++) await scenario.put(a);
+    scenario.cluster.fabric.heal();
+    await scenario.until("it stops", 1000, () => !a.serving);
+    await expectRejoin(scenario, a, oldId);
+    expect((await scenario.get(b)).response.count).toBe(0);
+  });
+
+  test("of each of two replaced members makes no quorum", async () => {
+    const [scenario, a, b] = await three();
+    const copies = [a, b].map((node) => scenario.copyOf(node));
+    for (const node of [a, b]) await scenario.replace(node);
+    for (const [index, node] of [a, b].entries()) scenario.mount(node, copies[index]);
+    scenario.start(a, b);
+    expect([await scenario.startsWithin(a, 10_000), b.member]).toEqual([false, undefined]);
+  });
+
+  test("loses nothing by power cuts on its way back", async () => {
+    const [scenario, [copy], a] = await grown("domain");
+    const oldId = a.memberId;
+    scenario.mount(a, copy);
+    for (let cut = 0; cut < 12; cut++) {
+      // Each start gets a few durable steps further than the one before.
+      let left = 1 + (cut % 4);
+      const aim = () => {
+        if (--left > 0) a.machine.aim = { step: "sync", reached: aim };
+        else scenario.world.schedule(0, () => scenario.cluster.crash(a, { losesPower: true, downMs: 1e9 }));
+      };
+      a.machine.aim = { step: "sync", reached: aim };
+      scenario.start(a);
+      await scenario.until("a power cut", 20_000, () => a.running === undefined || a.serving);
+      expect(a.member?.memberId).not.toBe(oldId);
+    }
+    a.machine.aim = undefined;
+    scenario.start(a);
+    await expectRejoin(scenario, a, oldId);
+  });
+
+  test("of an earlier cluster waits, and keeps its files", async () => {
+    const [scenario, [copy], a, b, c] = await grown("domain");
+    for (const node of [a, b, c]) scenario.mount(node);
+    scenario.start(a, b, c);
+    await scenario.settled();
+    scenario.mount(a, copy);
+    await scenario.run(3000);
+    scenario.start(a);
+    expect([await scenario.startsWithin(a, 10_000), scenario.hasSetAside(a)]).toEqual([false, false]);
+    expect(rivalsOf(b)).toEqual(["other-cluster"]);
+    scenario.stop(b, c);
+    expect(await scenario.startsWithin(a, 10_000)).toBe(true);
+  });
+});
+
+describe("the only founder of three members", () => {
+  test.each(["stop", "vanish"])("is wiped while another is down (%s), and founds no second cluster", async (how) => {
+    const [scenario, a, b, c] = await three("one-url");
+    const { clusterId } = c.member;
+    scenario[how](b);
+    scenario.mount(a);
+    await scenario.run(4000);
+    scenario.start(a);
+    expect(await scenario.startsWithin(a, 15_000)).toBe(false);
+    scenario.stop(c);
+    expect(await scenario.startsWithin(a, 15_000)).toBe(false);
+    scenario.cluster.fabric.heal();
+    scenario.start(b, c);
+    await scenario.settled();
+    expect(a.member.clusterId).toBe(clusterId);
+  });
+
+  test("founds none beside members whose logs are lost, and does once they are wiped too", async () => {
+    const [scenario, a, b, c] = await three("one-url");
+    scenario.stop(b, c);
+    for (const { name, machine } of [b, c]) machine.disk.put(`/${name}/member/WAL_LOST`, new Uint8Array(1));
+    scenario.mount(a);
+    scenario.start(a, b, c);
+    expect(await scenario.startsWithin(a, 15_000)).toBe(false);
+    for (const node of [b, c]) scenario.mount(node);
+    scenario.start(b, c);
+    await scenario.settled();
+  });
+
+  test("founds none beside members that only Raft's requests tell of", async () => {
+    const [scenario, a] = await three("one-url");
+    const staticFlags = { join: "", "cluster-size-file": "", "join-token-file": "" };
+    for (const node of scenario.cluster.nodes.slice(1)) {
+      node.flags = { ...staticFlags, "join-stable-time": "10s", "join-dead-time": "5m" };
+      scenario.stop(node);
+      scenario.start(node);
+    }
+    scenario.mount(a);
+    scenario.start(a);
+    expect(await scenario.startsWithin(a, 15_000)).toBe(false);
+  });
+
+  test("gives way when the cluster that it could not reach returns", async () => {
+    const [scenario, a, b] = await three("one-url");
+    scenario.isolate(a);
+    scenario.mount(a);
+    scenario.start(a);
+    await scenario.until("a second cluster", 20_000, () => a.serving);
+    scenario.cluster.fabric.heal();
+    await scenario.until("it stops", 2000, () => !a.serving);
+    expect([await scenario.startsWithin(a, 10_000), scenario.hasSetAside(a)]).toEqual([false, false]);
+    expect([rivalsOf(b), (await scenario.put(b)).kind]).toEqual([["other-cluster"], "ok"]);
+  });
+});
+
+describe("a clone of a member's volume", () => {
+  const clone = (scenario, original, flags = {}) => {
+    const node = scenario.add("m4", original.clusterSize);
+    scenario.mount(node, scenario.copyOf(original));
+    node.flags = flags;
+    return node;
+  };
+
+  test.each([
+    ["its own name and URL", {}],
+    ["the same name", { name: "m3" }],
+    ["the same name and URL", { name: "m3", "initial-advertise-peer-urls": "http://m3:2380" }],
+  ])("with %s never starts, even after the original has stopped", async (_, flags) => {
+    const [scenario, , , c] = await three();
+    const d = clone(scenario, c, flags);
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 5000)).toBe(false);
+    expect(c.serving).toBe(true);
+    scenario.stop(c, d);
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 5000)).toBe(false);
+  });
+
+  test("does not start when it reaches nobody", async () => {
+    const [scenario, , , c] = await three();
+    const d = clone(scenario, c);
+    scenario.isolate(d);
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 15_000)).toBe(false);
+  });
+
+  test("with the same flags stops when the original returns", async () => {
+    const [scenario, a, b, c] = await three();
+    const d = clone(scenario, c, { name: "m3", "initial-advertise-peer-urls": c.peerUrl });
+    scenario.stop(c);
+    for (const { machine } of [a, b]) scenario.cluster.fabric.reject(d.machine.host, machine.host);
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 5000)).toBe(true);
+    scenario.start(c);
+    await scenario.until("the clone stops", 1000, () => d.member === undefined);
+    expect(await scenario.startsWithin(d, 5000)).toBe(false);
+    await scenario.settled([a, b, c]);
+  });
+
+  test("takes over after `member update`, and then the volume at the old URL does not start", async () => {
+    const [scenario, a, b, c] = await three();
+    scenario.stop(c);
+    const d = clone(scenario, c);
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 3000)).toBe(false);
+    expect(rivalsOf(a)).toEqual(["held"]);
+    a.member.proposeConfChange(updateMemberChange(c.memberId, [d.peerUrl]), () => {});
+    await scenario.settled([a, b, d]);
+    expect(d.memberId).toBe(c.memberId);
+    scenario.stop(d);
+    scenario.start(c);
+    expect(await scenario.startsWithin(c, 5000)).toBe(false);
+  });
+
+  test("takes over with --unsafe-rejoin, but not from a running original", async () => {
+    const [scenario, a, b, c] = await three();
+    const d = clone(scenario, c, { "unsafe-rejoin": "true" });
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 3000)).toBe(false);
+    scenario.stop(c);
+    scenario.mount(d, scenario.copyOf(c));
+    scenario.start(d);
+    await scenario.settled([a, b, d]);
+    await scenario.until("the new URL", 5000, () => urlsOf(a, c.memberId).join() === d.peerUrl);
+  });
+
+  test("of the only voter starts only in its place, and then grows", async () => {
+    const scenario = new JoinScenario("urls", 1);
+    await scenario.settled();
+    const [a] = scenario.cluster.nodes;
+    const d = clone(scenario, a);
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 3000)).toBe(false);
+    scenario.stop(a);
+    scenario.mount(d, scenario.copyOf(a));
+    d.clusterSize = a.clusterSize = 2;
+    scenario.mount(a);
+    scenario.start(d, a);
+    await scenario.settled();
+    expect(urlsOf(a, d.memberId)).toEqual([d.peerUrl]);
+  });
+});
+
+describe("silence proves nothing", () => {
+  test("a bare majority starts", async () => {
+    const [scenario, a, b, c] = await three();
+    scenario.vanish(c);
+    scenario.stop(a, b);
+    scenario.start(a, b);
+    await scenario.until("both serve", 10_000, () => a.serving && b.serving);
+  });
+
+  test("a restart beside a leader does not wait for a member that is switched off", async () => {
+    const scenario = new JoinScenario("urls", 5);
+    await scenario.settled();
+    const leader = await scenario.leader();
+    const [gone, node] = scenario.cluster.nodes.filter((each) => each !== leader);
+    scenario.vanish(gone);
+    scenario.stop(node);
+    scenario.start(node);
+    expect(await scenario.startsWithin(node, 500)).toBe(true);
+  });
+
+  test("members whose stored URLs lead to them under other names start, and keep those", async () => {
+    const [scenario, ...nodes] = await three();
+    scenario.stop(...nodes);
+    for (const node of nodes) node.flags = { "initial-advertise-peer-urls": `http://alias-${node.name}:2380` };
+    scenario.start(...nodes);
+    await scenario.settled();
+    await scenario.run(2000);
+    expect(nodes.flatMap((node) => urlsOf(node, node.memberId))).toEqual(nodes.map(({ peerUrl }) => peerUrl));
+  });
+});
+
+describe("--force-new-cluster", () => {
+  async function recovered() {
+    const [scenario, a, b, c] = await three();
+    for (const node of [a, b, c]) node.flags = force;
+    for (const node of [b, c]) scenario.mount(node);
+    scenario.stop(a);
+    scenario.start(a, b, c);
+    await scenario.settled();
+    return [scenario, a, b, c];
+  }
+
+  test("that is left set does not act again while the others are down", async () => {
+    const [scenario, ...nodes] = await recovered();
+    const ids = nodes.map(({ memberId }) => memberId);
+    for (const node of nodes) {
+      scenario.stop(...nodes);
+      scenario.start(node);
+      await scenario.run(3000);
+      expect(node.member.membership.voters()).toHaveLength(3);
+    }
+    scenario.start(...nodes);
+    await scenario.settled();
+    expect(nodes.map(({ memberId }) => memberId)).toEqual(ids);
+  });
+
+  test("acts again when the others have lost their data, or after a start without it", async () => {
+    const [scenario, a, b, c] = await recovered();
+    for (const node of [b, c]) scenario.mount(node);
+    scenario.stop(a);
+    scenario.start(a, b, c);
+    await scenario.settled();
+    scenario.stop(b, c);
+    for (const flags of [{}, force]) {
+      scenario.stop(a);
+      a.flags = flags;
+      scenario.start(a);
+      await scenario.run(3000);
+    }
+    await scenario.settled([a]);
+  });
+
+  test("is ignored on the only founder while the others run", async () => {
+    const [scenario, a, b] = await three("one-url");
+    const { memberId } = b;
+    a.flags = force;
+    scenario.stop(a);
+    scenario.start(a);
+    await scenario.settled();
+    expect(b.memberId).toBe(memberId);
+  });
+
+  test("on all members at once does not make three clusters", async () => {
+    const [scenario, ...nodes] = await three();
+    scenario.stop(...nodes);
+    for (const node of nodes) node.flags = force;
+    scenario.start(...nodes);
+    await scenario.settled();
+    expect(nodes.filter((node) => scenario.hasSetAside(node))).toEqual([]);
+  });
+
+  test("on an old copy that was cut off does not remove the cluster that went on", async () => {
+    const [scenario, a, b, c] = await three();
+    const [copy, oldId, ids] = [scenario.copyOf(a), a.memberId, [b.memberId, c.memberId]];
+    await scenario.replace(a);
+    scenario.isolate(a);
+    scenario.mount(a, copy);
+    a.flags = force;
+    scenario.start(a);
+    await scenario.until("a second cluster", 20_000, () => a.serving);
+    scenario.cluster.fabric.heal();
+    await scenario.until("it stops", 2000, () => !a.serving);
+    await expectRejoin(scenario, a, oldId);
+    expect([b.memberId, c.memberId, b.restarts, c.restarts]).toEqual([...ids, 1, 1]);
+  });
+});
