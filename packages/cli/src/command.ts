@@ -53,6 +53,12 @@ export interface Command<Context> {
   readonly name: string;
   /** A beginning of the name does not select it, because that may be an argument of the command above. */
   readonly needsWholeName?: true;
+  /**
+   * Control characters in the text that it and the commands below it print are escaped. Not for etcd's commands, whose
+   * output must stay as etcd's.
+   * @internal
+   */
+  readonly escapesOutput?: true;
   /** Further words of the usage line. */
   readonly usage?: string;
   /** The usage line does not say that there are flags. */

@@ -6,6 +6,7 @@
  */
 
 import { formatDuration, parseBool, parseDurationMs, parseInt64, parseUint64, quote } from "./go-text.js";
+import { shownArgument } from "./secrets.js";
 
 export type FlagType = "bool" | "string" | "int" | "uint" | "int64" | "duration" | "strings";
 
@@ -160,7 +161,7 @@ export function parseFlags(specs: readonly FlagSpec[], argv: readonly string[]):
 /** Both return how many of the following arguments were taken. */
 function parseLong(specs: readonly FlagSpec[], values: FlagValues, arg: string, next: string | undefined): number {
   const [, name = "", value] = /^--([^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
-  if (name === "" || name.startsWith("-")) throw new FlagError(`bad flag syntax: ${arg}`);
+  if (name === "" || name.startsWith("-")) throw new FlagError(`bad flag syntax: ${shownArgument(arg)}`);
   const spec = specs.find((candidate) => candidate.name === name);
   if (spec === undefined) throw new FlagError(`unknown flag: --${name}`);
   if (value !== undefined) values.set(name, value);
@@ -178,7 +179,7 @@ function parseShort(specs: readonly FlagSpec[], values: FlagValues, arg: string,
     const letter = rest.charAt(0);
     const spec = specs.find(({ short }) => short === letter);
     if (spec === undefined) {
-      throw new FlagError(`unknown shorthand flag: ${quote(letter).replaceAll('"', "'")} in ${arg}`);
+      throw new FlagError(`unknown shorthand flag: ${quote(letter).replaceAll('"', "'")} in ${shownArgument(arg)}`);
     }
     if (spec.type === "bool" && rest.charAt(1) !== "=") {
       values.set(spec.name, "true");

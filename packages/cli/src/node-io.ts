@@ -8,6 +8,8 @@ import { buffer } from "node:stream/consumers";
 import type { Io, ProgramFailure } from "./command.js";
 import { ExitError, fileErrorText } from "./exit.js";
 import { quote } from "./go-text.js";
+import { escapeControls } from "./printable.js";
+import { withoutSecrets } from "./secrets.js";
 
 export function nodeIo(): Io {
   let lines: AsyncIterableIterator<string> | undefined;
@@ -19,7 +21,7 @@ export function nodeIo(): Io {
   return {
     environment: process.env,
     out: (text) => writeAll(1, text),
-    error: (text) => writeAll(2, text),
+    error: (text) => writeAll(2, escapeControls(withoutSecrets(text))),
     get terminal() {
       const { stderr } = process;
       return stderr.isTTY === true
@@ -43,6 +45,9 @@ export function nodeIo(): Io {
   };
 }
 
+/** What a shell reports of a program that SIGPIPE has ended, as it ends Go's tools. */
+const brokenPipeCode = 141;
+
 /** Synchronously, so that nothing is lost when the process exits. */
 function writeAll(fd: number, text: string | Uint8Array): void {
   const bytes = Buffer.from(text);
@@ -50,9 +55,9 @@ function writeAll(fd: number, text: string | Uint8Array): void {
     try {
       at += writeSync(fd, bytes, at);
     } catch (error) {
-      // A full pipe: the reader is slow. A closed one: nobody is interested any more.
+      // A full pipe: the reader is slow. A closed one ends the command, perhaps before it has done its work.
       const code = error instanceof Error && "code" in error ? error.code : undefined;
-      if (code === "EPIPE") process.exit(0);
+      if (code === "EPIPE") process.exit(brokenPipeCode);
       if (code !== "EAGAIN") throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
     }

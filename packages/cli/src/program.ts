@@ -1,11 +1,14 @@
 /** Runs a tool: finds the command, reads its flags, runs it, and says how it ended. */
 
+import { inForeground } from "@etcd-ts/grpc/internal";
 import { type Command, type CommandPath, type Invocation, type Io, lastOf, pathText } from "./command.js";
 import { complete, completeCommand, completeWithoutDescriptions } from "./completion.js";
 import { ExitCode, ExitError, textOf } from "./exit.js";
 import { FlagError, type FlagValues, type ParsedFlags, parseFlags } from "./flags.js";
 import { flagsWithHelp, helpText, usageText } from "./help.js";
+import { escapeControls } from "./printable.js";
 import { firstWord, flagsFor, resolveCommand, suggestionsFor } from "./resolve.js";
+import { shownArgument } from "./secrets.js";
 
 export interface Program<Context> {
   readonly root: Command<Context>;
@@ -28,7 +31,8 @@ export const helpCommand = {
 /** Runs one command line, without the program's name; answers with the exit code. */
 export async function runProgram<Context>(program: Program<Context>, argv: readonly string[], io: Io): Promise<number> {
   try {
-    await dispatch(program, argv, io);
+    // Node would exit with 0 while a command waits only for background work, such as the lookup of a name.
+    await inForeground(dispatch(program, argv, io));
     return ExitCode.success;
   } catch (error) {
     const [code, message] = error instanceof ExitError ? [error.code, error.message] : [ExitCode.error, textOf(error)];
@@ -53,21 +57,27 @@ async function dispatch<Context>(program: Program<Context>, argv: readonly strin
   const refusal = command.refuse?.(parsed.args) ?? missingFlags(path, parsed.values);
   if (refusal !== undefined) throw usageError(path, refusal, io);
   await program.execute(command.run, {
-    io,
+    io: path.some(({ escapesOutput }) => escapesOutput) ? withEscapedOutput(io) : io,
     args: parsed.args,
     argsBeforeDash: parsed.argsBeforeDash,
     flags: parsed.values,
   });
 }
 
+function withEscapedOutput(io: Io): Io {
+  return { ...io, out: (text) => io.out(typeof text === "string" ? escapeControls(text) : text) };
+}
+
 function refuseUnknown<Context>(path: CommandPath<Context>, rest: readonly string[], io: Io): void {
-  const word = rest[firstWord(rest, flagsFor(path))];
+  const at = firstWord(rest, flagsFor(path));
+  const word = rest[at];
   if (word === undefined) return;
   const suggestions = suggestionsFor(path[0], word);
   const meant =
     suggestions.length === 0 ? "" : `\n\nDid you mean this?\n${suggestions.map((name) => `\t${name}\n`).join("")}`;
   const name = pathText(path);
-  io.error(`Error: unknown command ${JSON.stringify(word)} for "${name}"${meant}\nRun '${name} --help' for usage.\n`);
+  const shown = JSON.stringify(suggestions.length > 0 ? word : shownArgument(word, rest.slice(0, at)));
+  io.error(`Error: unknown command ${shown} for "${name}"${meant}\nRun '${name} --help' for usage.\n`);
   throw new ExitError(ExitCode.error, "");
 }
 

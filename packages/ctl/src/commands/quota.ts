@@ -1,8 +1,10 @@
 /** `etcdctl quota`: limits on what a prefix may hold and on what a user may do. */
 
+import { setTimeout as delay } from "node:timers/promises";
 import { quotaNameError, quotaRuleError } from "@etcd-ts/api";
 import { badArguments, ExitCode, ExitError, type FlagValues, flag, humanBytes, stringFlag, table } from "@etcd-ts/cli";
-import { isEtcdError, type Quota, type QuotaRule } from "@etcd-ts/client";
+import { printable } from "@etcd-ts/cli/internal";
+import { type EtcdClient, isEtcdError, type Quota, type QuotaRule } from "@etcd-ts/client";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { groups } from "./groups.js";
@@ -64,6 +66,11 @@ async function set({ args, flags, connect, io }: Context): Promise<void> {
   const { client, clientOf, timed } = await connect();
   await client.quota.set(name, rule as QuotaRule, timed).catch(explainUnimplemented);
   io.out(`Quota ${name} set\n`);
+  if (flags.has("prefix") && flags.string("prefix") === "") {
+    io.error("Warning: --prefix is empty, so the rule limits all keys of the cluster together\n");
+  }
+  const stored = await countedQuota(client, name, timed).catch(() => undefined);
+  for (const excess of stored === undefined ? [] : excessesOf(stored)) io.error(`Warning: ${excess}\n`);
   const user = flags.string("for-user");
   // Only root may look, and the rule is set either way.
   const known = user === "" ? undefined : await client.auth.userList(timed).catch(() => undefined);
@@ -85,6 +92,36 @@ async function set({ args, flags, connect, io }: Context): Promise<void> {
     }
   });
   await Promise.all(checks);
+}
+
+const countingPauseMs = 100;
+
+/** The rule with its use. A large prefix takes time to count, which is waited for until the command's timeout. */
+async function countedQuota(
+  client: EtcdClient,
+  name: string,
+  timed: { readonly timeoutMs: number },
+): Promise<Quota | undefined> {
+  const deadlineMs = performance.now() + timed.timeoutMs;
+  for (;;) {
+    const quota = (await client.quota.list(timed)).find((each) => each.name === name);
+    if (quota?.counting !== true || excessesOf(quota).length > 0 || performance.now() > deadlineMs) return quota;
+    await delay(countingPauseMs);
+  }
+}
+
+/** The limits that are exceeded already, in words. */
+function excessesOf(quota: Quota): string[] {
+  const set: Readonly<Record<string, unknown>> = { ...quota.rule };
+  return (["keys", "bytes", "leases", "watchers"] as const).flatMap((unit) => {
+    const limit = set[unit];
+    if (typeof limit !== "number" || quota[unit] <= limit) return [];
+    const use = `${quota.counting ? "at least " : ""}${quota[unit]} ${unit}`;
+    const effect = quota.rule?.reportOnly ? "reported" : "refused";
+    return [
+      `the limit of ${limit} ${unit} is already exceeded, with ${use} in use; requests that add more are ${effect}`,
+    ];
+  });
 }
 
 function ruleOf(flags: FlagValues): object {
@@ -112,9 +149,9 @@ async function list({ args, connect }: Context): Promise<void> {
   if (args.length > 0) throw badArguments("quota list command accepts no arguments");
   const { client, printer, timed } = await connect();
   const quotas = await client.quota.list(timed).catch(explainUnimplemented);
-  const rows = quotas.map(rowOf);
+  const rows = quotas.map((quota) => rowOf(quota).map(printable));
   printer.print({
-    simple: () => Buffer.from(rows.map((row) => `${row.join(", ")}\n`).join("")),
+    simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
     table: () => table(["name", "applies to", "use and limits", "mode", "violations"], rows),
     json: () => `${JSON.stringify(quotas)}\n`,
   });

@@ -6,7 +6,8 @@
 
 import { keyPrefix, latin1FromBytes, nextKey, zeroByte } from "@etcd-ts/api";
 import { type KeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
-import { badArguments, ExitCode, ExitError, humanBytes, intFlag, table } from "@etcd-ts/cli";
+import { badArguments, ExitCode, ExitError, hexEscaped, humanBytes, intFlag, table } from "@etcd-ts/cli";
+import { printable } from "@etcd-ts/cli/internal";
 import { type EtcdClient, isCompactedError, isEtcdError } from "@etcd-ts/client";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";
@@ -37,7 +38,7 @@ in small pages, so that it does not block other clients.`,
     const all = (await measuredByMember(client, depth)) ?? (await measured(client, depth)).largestFirst();
     const shown = all.slice(0, flags.number("limit") || all.length);
     const rows = shown.map(({ prefix, keys, liveBytes, revisions, historyBytes }) => [
-      prefix === "" ? "(no prefix)" : printer.bytes(Buffer.from(prefix, "latin1")),
+      (printer.hex ? hexEscaped : printable)(Buffer.from(prefix, "latin1")) || "(no prefix)",
       ...[String(keys), humanBytes(liveBytes), String(revisions), humanBytes(historyBytes)],
     ]);
     printer.print({

@@ -3,6 +3,7 @@
 import { load } from "@etcd-ts/api";
 import type { TopResponse, Traffic } from "@etcd-ts/api/loadpb";
 import { badArguments, ExitCode, ExitError, humanBytes, intFlag, table } from "@etcd-ts/cli";
+import { printable } from "@etcd-ts/cli/internal";
 import type { Command } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { jsonLine } from "../printer.js";
@@ -55,10 +56,8 @@ Each endpoint measures its own requests for --duration. With authentication on, 
   },
 };
 
-/** Keys and names are other users' text: control characters must not reach the terminal. */
 function shown(text: string | Uint8Array): string {
-  const decoded = typeof text === "string" ? text : Buffer.from(text).toString();
-  return decoded.replace(/\p{C}/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`) || "(none)";
+  return printable(text) || "(none)";
 }
 
 function report(endpoint: string, top: TopResponse): string {

@@ -1,5 +1,6 @@
 /** Reads a command line as Go's flag package does. Source: Go flag.FlagSet.Parse. */
 
+import { shownArgument, withoutSecrets } from "@etcd-ts/cli/internal";
 import { FlagValues, kindOf } from "./flag-values.js";
 
 export type CommandLine =
@@ -23,7 +24,8 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     next++;
     if (argument === "--") break;
     const [, name = "", assigned] = /^--?([^=]*)(?:=(.*))?$/s.exec(argument) ?? [];
-    if (name === "" || name.startsWith("-")) return { kind: "usage", error: `bad flag syntax: ${argument}` };
+    if (name === "" || name.startsWith("-"))
+      return { kind: "usage", error: `bad flag syntax: ${shownArgument(argument)}` };
     const kind = kindOf(name);
     if (kind === undefined) {
       if (name === "help" || name === "h") return { kind: "help" };
@@ -36,10 +38,11 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     if (error !== undefined) {
       const what = kind === "bool" ? "boolean value" : "value";
       const where = kind === "bool" ? `-${name}` : `flag -${name}`;
-      return { kind: "usage", error: `invalid ${what} ${JSON.stringify(text)} for ${where}: ${error}` };
+      const message = `invalid ${what} ${JSON.stringify(shownArgument(text))} for ${where}: ${error}`;
+      return { kind: "usage", error: withoutSecrets(message) };
     }
   }
   const rest = argv[next];
-  if (rest !== undefined) return { kind: "refused", error: `${JSON.stringify(rest)} is not a valid flag` };
-  return { kind: "values", values };
+  if (rest === undefined) return { kind: "values", values };
+  return { kind: "refused", error: `${JSON.stringify(shownArgument(rest, argv.slice(0, next)))} is not a valid flag` };
 }

@@ -5,6 +5,7 @@
  */
 
 import { formatDuration, parseDuration } from "@etcd-ts/cli/go-values";
+import { hidden, isSecretFlag } from "@etcd-ts/cli/internal";
 import { isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
 import { cleanConfigText, decodeConfigText } from "./config-text.js";
 import type { Note } from "./environment.js";
@@ -35,7 +36,8 @@ export function readConfigFile(content: string | Uint8Array, notes: Note[]): Par
     if (flag === undefined) {
       const error = misplaced(path, leaf);
       if (error !== undefined) return refused(error);
-      if (leaf !== null) unknown.push(path);
+      // `{password:x}` without a space is one key.
+      if (leaf !== null) unknown.push(path.replace(/[:=].*/s, ""));
     } else if (leaf !== null) {
       const error = setFromFile(values, flag, leaf, notes);
       if (error !== undefined) return refused(`${path}: ${error}`);
@@ -80,7 +82,10 @@ function parseRoot(text: string): Parsed<object> {
     const [, foreign] = /^[ \t]*(\/\/|\/\*|```)/m.exec(text) ?? [];
     const hint = foreign === undefined ? "" : ` (remove the lines that begin with ${foreign}; comments begin with #)`;
     const { line, col } = lineCounter.linePos(error.pos[0]);
-    return refused(`error converting YAML to JSON: ${error.message} at line ${line}, column ${col}${hint}`);
+    const source = text.split("\n")[line - 1] ?? "";
+    // The library's messages may repeat a part of the line.
+    const what = (source.match(/[\w-]+(?=["']?:)/g) ?? []).some(isSecretFlag) ? "invalid syntax" : error.message;
+    return refused(`error converting YAML to JSON: ${what} at line ${line}, column ${col}${hint}`);
   }
   const [document, second] = documents.filter(({ contents }) => !isScalar(contents) || contents.value !== null);
   if (second !== undefined) return refused('the configuration file has more than one document; remove the "---" line');
@@ -95,7 +100,12 @@ function parseRoot(text: string): Parsed<object> {
     });
     root = JSON.parse(JSON.stringify(document.toJS()));
   } catch (error) {
-    return refused(`error converting YAML to JSON: ${error instanceof Error ? error.message : String(error)}`);
+    // An unknown alias may be a password that begins with `*`.
+    const what = (error instanceof Error ? error.message : String(error)).replace(
+      /^(Unresolved alias.*?\)): .*/s,
+      "$1",
+    );
+    return refused(`error converting YAML to JSON: ${what}`);
   }
   if (root === null) return accepted({});
   if (typeof root === "object" && !Array.isArray(root)) return accepted(root);
@@ -114,7 +124,7 @@ function collectLeaves(node: object, prefix: string, leaves: Leaves): void {
 function setFromFile(values: FlagValues, flag: string, leaf: unknown, notes: Note[]): string | undefined {
   const kind = kindOf(flag) ?? "string";
   const text = flagText(kind, leaf);
-  if (text.kind === "refused") return text.error;
+  if (text.kind === "refused") return isSecretFlag(flag) ? text.error.replace(/^[“”„‘’].*[“”‘’]/, hidden) : text.error;
   if (text.value === "" && kind === "choice") return undefined;
   if (isFlagName(flag) && flagTable[flag].fileSequence === true && Array.isArray(leaf)) {
     // Its items may have commas in them.

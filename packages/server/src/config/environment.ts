@@ -1,5 +1,6 @@
 /** Reads `ETCD_*` variables into flags that the command line did not set. Source: etcd pkg/flags/flag.go. */
 
+import { hidden } from "@etcd-ts/cli/internal";
 import type { LogFields, LogLevel } from "../env.js";
 import type { FlagValues } from "./flag-values.js";
 import { environmentName, type FlagName, flagNames } from "./flags.js";
@@ -48,9 +49,10 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
     const fields = { "variable-name": variable, "variable-value": shownValue(flag, text) };
     notes.push({ level: "info", message: "recognized and used environment variable", fields });
   }
-  for (const [variable, text = ""] of Object.entries(environment)) {
+  for (const variable of Object.keys(environment)) {
     if (!variable.startsWith("ETCD_") || known.has(variable)) continue;
-    const fields = { "environment-variable": `${variable}=${shownValue(variable, text)}` };
+    // Without its value, unlike etcd: it may be a misspelt password's.
+    const fields = { "environment-variable": `${variable}=${hidden}` };
     notes.push({ level: "warn", message: "unrecognized environment variable", fields });
   }
   return undefined;

@@ -1,4 +1,6 @@
 import { expect, it } from "vitest";
+import { readConfigFile } from "./config-file.js";
+import { loadConfig } from "./load-config.js";
 import { shownCommandLine, shownValue } from "./shown-values.js";
 
 it("shows flags without what is secret in them", () => {
@@ -44,4 +46,56 @@ it("shows nothing that a program around the member was told", () => {
 it("knows secrets by their names", () => {
   const names = ["ETCD_ROOT_PASSWORD", "ETCD_DISCOVERY_TOKEN", "ETCD_CLIENT_SECRET", "ETCD_INITIAL_CLUSTER_TOKEN"];
   expect(names.map((name) => shownValue(name, "a"))).toEqual(["xxxxx", "xxxxx", "xxxxx", "a"]);
+});
+
+it.each([
+  "--discovery-password -Xyzzy",
+  "--discovery-password --Xyzzy=Xyzzy",
+  "-discovery-token -Xyzzy",
+  "--discovery-password --name --discovery-token Xyzzy",
+  "--discovery-user=root:Xyzzy",
+  "--name --discovery-password=Xyzzy",
+  "--backup-url s3://key:Xyzzy/Xyzzy@bucket/prefix",
+  "--restore-from https://host/file?X-Amz-Signature=Xyzzy",
+  "--discovery-endpoints a:1,root:Xyzzy@host:2379",
+  "--foreign -Xyzzy",
+  "--foreign --Xyzzy",
+  "-pXyzzy",
+])("shows no secret in %s", (line) => {
+  expect(shownCommandLine(["node", "etcd", ...line.split(" "), "--memory"]).join(" ")).toMatch(
+    /^(?!.*Xyzzy).*xxxxx.* --memory$/,
+  );
+});
+
+const load = (line: string, environment = {}, file = "") =>
+  JSON.stringify(
+    loadConfig({
+      argv: line.split(" ").filter((word) => word !== ""),
+      environment,
+      host: { defaultHost: undefined },
+      readFile: (_path, notes) => readConfigFile(file, notes),
+      version: "",
+    }),
+    (name, value) => (name === "config" ? undefined : value),
+  );
+
+it.each([
+  "---discovery-password=Xyzzy",
+  "-- --discovery-password=Xyzzy",
+  "--discovery-password= Xyzzy",
+  "--discovery-password two Xyzzy",
+  "--name --discovery-password Xyzzy",
+  "--max-wals --discovery-password=Xyzzy",
+  "--listen-client-urls=ftp://u:Xyzzy@h:1",
+])("repeats no secret in the complaint about %s", (line) => {
+  expect(load(line)).toMatch(/^(?!.*Xyzzy).*xxxxx/);
+});
+
+it("shows no secret of a misspelt variable or of a file that is wrong", () => {
+  expect(load("", { ETCD_DISCOVERY_PASWORD: "Xyzzy" })).toMatch(/^(?!.*Xyzzy).*ETCD_DISCOVERY_PASWORD/);
+  for (const entry of [": *Xyzzy", ": |Xyzzy", ": “Xyzzy”", ": !Xyzzy!x y", ":Xyzzy", ': "\\uXyzzy"']) {
+    for (const file of [`discovery-config:\n  token${entry}`, `discovery-config: {token${entry}}`]) {
+      expect(load("--config-file=f", {}, file)).not.toMatch(/Xyz/i);
+    }
+  }
 });

@@ -1,19 +1,15 @@
 /** Settings as they may be shown to others: without passwords, tokens and what programs around the member were told. */
 
 import { formatDuration } from "@etcd-ts/cli/go-values";
-import type { FlagValue, FlagValues } from "./flag-values.js";
+import { hidden, isSecretFlag, withoutSecrets } from "@etcd-ts/cli/internal";
+import { type FlagValue, type FlagValues, kindOf } from "./flag-values.js";
 import { type FlagName, flagNames, flags, flagTable } from "./flags.js";
-
-const hidden = "xxxxx";
-/**
- * Not `initial-cluster-token` and `auth-token`: a name that is no secret, and a kind of tokens. Commands are often given
- * the keys of where they write to.
- */
-const secretName = /password|secret|copy.command|(?<!cluster.|auth.)token$/i;
 
 /** The value of a flag or of a variable, in a log for instance. */
 export function shownValue(name: string, text: string): string {
-  return secretName.test(name) ? hidden : withoutUserInfo(text);
+  if (isSecretFlag(name)) return hidden;
+  // etcdctl takes `name:password` there, and so people write it here.
+  return name === "discovery-user" ? text.replace(/:.*/s, `:${hidden}`) : withoutSecrets(text);
 }
 
 /** The values of all flags that have an effect, by name: lists with commas, durations as Go writes them. */
@@ -45,22 +41,22 @@ function shownSetting(name: FlagName, value: FlagValue<FlagName>): string | numb
  * embeds a member has secrets by names of its own.
  */
 export function shownCommandLine([program = "", script = "", ...rest]: readonly string[]): readonly string[] {
-  let flag = "";
+  /** The flag that the next argument is the value of, or may be if the flag is not ours. */
+  let open: string | undefined;
   const shown = rest.map((argument) => {
-    const [, dashes = "", name = "", equals = "", value = ""] = /^(--?)([^=]+)(=?)(.*)$/s.exec(argument) ?? [];
-    const before = flag;
-    flag = dashes !== "" && equals === "" ? name : "";
-    if (dashes === "") return shownArgument(before, argument);
-    return equals === "" ? argument : `${dashes}${name}=${shownArgument(name, value)}`;
+    const before = open;
+    open = undefined;
+    if (before !== undefined && kindOf(before) !== undefined) return shownFlagValue(before, argument);
+    const [, dashes = "", name = "", value] = /^(--?)([^=]+)(?:=(.*))?$/s.exec(argument) ?? [];
+    const kind = kindOf(name);
+    if (dashes !== "" && value === undefined && kind !== "bool" && kind !== "ignored") open = name;
+    // Another program may take `-pVALUE`, or a value that begins with a dash.
+    if (kind === undefined && (dashes !== "--" || before !== undefined)) return hidden;
+    return value === undefined ? argument : `${dashes}${name}=${shownFlagValue(name, value)}`;
   });
   return [program, script, ...shown];
 }
 
-function shownArgument(flag: string, text: string): string {
+function shownFlagValue(flag: string, text: string): string {
   return Object.hasOwn(flags, flag) ? shownValue(flag, text) : hidden;
-}
-
-/** URLs may carry a name and a password: `http://user:password@host`. */
-function withoutUserInfo(text: string): string {
-  return text.replace(/:\/\/[^\s/]*@/g, `://${hidden}@`);
 }

@@ -5,6 +5,7 @@
  */
 
 import { openSync, write } from "node:fs";
+import { escapeControls } from "@etcd-ts/cli/internal";
 import type { LineSink } from "../env.js";
 import { writeAll } from "./line-file.js";
 
@@ -57,14 +58,14 @@ export class LineWriter implements LineSink {
         this.#whenIdle = resolve;
       });
     }
-    writeAll(this.#fd, Buffer.from(this.#lines));
+    writeAll(this.#fd, Buffer.from(escapeControls(this.#lines)));
     this.#lines = "";
   }
 
   #flush(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    const bytes = Buffer.from(this.#lines);
+    const bytes = Buffer.from(escapeControls(this.#lines));
     this.#lines = "";
     this.#isWriting = true;
     this.#writeRest(bytes, 0);

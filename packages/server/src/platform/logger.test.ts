@@ -35,13 +35,13 @@ test("each output gets every line, as JSON or for people", () => {
     outputs: [outputs[0] ?? ""],
     rotation: undefined,
   });
-  console.log("warn", "careful", { a: 1 });
+  console.log("warn", "careful", { a: 1, b: ["x:y,z", 2] });
   console.log("error", "alone");
   const lines = readFileSync(outputs[0] ?? "", "utf8")
     .split("\n")
     .slice(1);
   expect(lines).toEqual([
-    expect.stringMatching(/^2\S+Z\twarn\tplatform\/logger\.test\.ts:\d+\tcareful\t\{"a":1\}$/),
+    expect.stringMatching(/^2\S+Z\twarn\tplatform\/logger\.test\.ts:\d+\tcareful\t\{"a": 1, "b": \["x:y,z", 2\]\}$/),
     expect.stringMatching(/^\S+\terror\t\S+\talone$/),
     "",
   ]);
@@ -124,4 +124,34 @@ test("lines that come faster than they are written are counted, not kept", async
   lines.write("last\n");
   await lines.close();
   expect(readFileSync(path, "utf8").slice(-40)).toContain(`{"dropped":${dropped}}\nlast\n`);
+});
+
+test("timestamps follow the wall clock when it is set", () => {
+  vi.useFakeTimers({ toFake: ["Date", "performance"] });
+  try {
+    const path = join(directory, "a.log");
+    const logger = createNodeLogger({ level: "info", format: "json", outputs: [path], rotation: undefined });
+    const times = ["2030-01-01T10:00:00", "2030-01-01T12:00:00", "2030-01-01T09:00:00"];
+    for (const time of times) {
+      vi.setSystemTime(new Date(`${time}.500Z`));
+      logger.log("info", "now");
+    }
+    expect(readFileSync(path, "utf8").match(/(?<="ts":")[^.]+/g)).toEqual(times);
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+test("logs hold neither control characters nor passwords, and their JSON keeps its meaning", async () => {
+  const text = "a\u009b\u202e\u007f\u2028\u{e0001}\u001b\né";
+  const [json, console, audit] = ["json", "console", "audit"].map((name) => join(directory, name));
+  for (const [format, path] of Object.entries({ json, console })) {
+    const logger = createNodeLogger({ level: "info", format, outputs: [path], rotation: undefined });
+    logger.log("info", text, { text, urls: ["https://u:Xyzzy@h:1"], error: new Error("GET s3://k:Xyzzy/x@b") });
+  }
+  const lines = new LineWriter(audit);
+  lines.write(`${JSON.stringify({ text })}\n`);
+  await lines.close();
+  for (const path of [json, console, audit]) expect(readFileSync(path, "utf8")).toMatch(/^(?!.*Xyzzy)[\t -~é]+\n$/);
+  for (const path of [json, audit]) expect(JSON.parse(readFileSync(path, "utf8")).text).toBe(text);
 });

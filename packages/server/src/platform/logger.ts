@@ -1,3 +1,4 @@
+import { escapeControls, printable, withoutSecrets } from "@etcd-ts/cli/internal";
 import { type Level, pino } from "pino";
 import type { LogOutput, LogRotation } from "../config/log-settings.js";
 import type { LogFields, Logger, LogLevel } from "../env.js";
@@ -31,7 +32,7 @@ export function createNodeLogger({ level, format, outputs, rotation }: LoggerOpt
   let current: LogLevel = "info";
   const stream = {
     write(json: string): void {
-      const line = format === "json" ? json : consoleLine(json);
+      const line = escapeControls(format === "json" ? json : consoleLine(json));
       for (const output of opened) output.write(line, current);
     },
   };
@@ -47,7 +48,7 @@ export function createNodeLogger({ level, format, outputs, rotation }: LoggerOpt
   const sampler = new LogSampler();
   const log = (level: LogLevel, message: string, fields: LogFields = {}): void => {
     if (!lines.isLevelEnabled(level) || !sampler.takes(`${level} ${message}`)) return;
-    const line: Record<string, unknown> = { caller: callerOf(log), msg: message };
+    const line: Record<string, unknown> = { caller: callerOf(log), msg: withoutSecrets(message) };
     for (const [name, value] of Object.entries(fields)) line[name] = plain(value);
     current = level;
     lines[level satisfies Level](line);
@@ -87,21 +88,36 @@ function openOutput(output: LogOutput, rotation: LogRotation | undefined): Outpu
 /** As zap's console encoder: time, level, caller and message between tabs, then the fields as JSON. */
 function consoleLine(json: string): string {
   const { level, ts, caller, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
-  const rest = Object.keys(fields).length === 0 ? "" : `\t${JSON.stringify(fields)}`;
-  return `${String(ts)}\t${String(level)}\t${String(caller)}\t${String(msg)}${rest}\n`;
+  const rest = Object.keys(fields).length === 0 ? "" : `\t${spacedJson(fields)}`;
+  return `${String(ts)}\t${String(level)}\t${String(caller)}\t${printable(String(msg))}${rest}\n`;
 }
 
-/** RFC 3339 with microseconds, as etcd prints it. */
+/** With a space behind each colon and comma, as in zap's console format. */
+function spacedJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(spacedJson).join(", ")}]`;
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const members = Object.entries(value).map(([name, member]) => `${JSON.stringify(name)}: ${spacedJson(member)}`);
+  return `{${members.join(", ")}}`;
+}
+
+/** The wall time at which the monotonic clock was zero. It moves when the wall clock is set or the machine has slept. */
+let originMs = performance.timeOrigin;
+const driftMsMax = 2;
+
+/** RFC 3339 with microseconds, as etcd prints it. Only the monotonic clock has those. */
 function timestamp(): string {
-  const now = performance.timeOrigin + performance.now();
+  const [wallMs, monotonicMs] = [Date.now(), performance.now()];
+  if (Math.abs(originMs + monotonicMs - wallMs) > driftMsMax) originMs = wallMs - monotonicMs;
+  const now = originMs + monotonicMs;
   const micros = Math.floor((now % 1) * 1000);
   return `${new Date(now).toISOString().slice(0, -1)}${String(micros).padStart(3, "0")}Z`;
 }
 
-/** What JSON has no form for: ids are printed as decimal text, errors as their message. */
+/** What JSON has no form for: ids are printed as decimal text, errors as their message. Texts lose their secrets. */
 function plain(value: unknown): unknown {
   if (typeof value === "bigint") return value.toString();
-  if (value instanceof Error) return value.message;
+  if (typeof value === "string") return withoutSecrets(value);
+  if (value instanceof Error) return withoutSecrets(value.message);
   if (value instanceof Uint8Array) return Buffer.from(value).toString("base64");
   if (Array.isArray(value)) return value.map(plain);
   return value;

@@ -1,0 +1,4 @@
+/** Parts for the repository's other packages. Not promised to users. */
+
+export { escapeControls, printable } from "./printable.js";
+export { hidden, isSecretFlag, shownArgument, withoutSecrets } from "./secrets.js";

@@ -1,0 +1,42 @@
+/** Takes passwords and tokens out of what is logged or printed, also where they were given in a wrong place or form. */
+
+export const hidden = "xxxxx";
+
+/**
+ * Not `initial-cluster-token` and `auth-token`: a name that is no secret, and a kind of tokens. Commands are often given
+ * the keys of where they write to.
+ */
+const secretName = /password|secret|copy.command|(?<!cluster.|auth.)token$/i;
+
+/** Whether the whole value of a flag or variable of this name is a secret. */
+export function isSecretFlag(name: string): boolean {
+  return secretName.test(name);
+}
+
+/**
+ * An argument that a program complains about, as it may be repeated. `earlier` are those before it: a password that was not
+ * quoted, or whose flag was misspelt or taken for the value of another, ends up as an argument of its own.
+ */
+export function shownArgument(argument: string, earlier: readonly string[] = []): string {
+  const carriesSecret = (text: string): boolean => {
+    const [, name = ""] = /^-+([^=]*)/.exec(text) ?? [];
+    return isSecretFlag(name) || /(?:^|[-_])user$/.test(name);
+  };
+  const lastFlag = earlier.findLast((text) => text.startsWith("-")) ?? "";
+  if (argument.startsWith("-")) return carriesSecret(argument) ? argument.replace(/=.*/s, `=${hidden}`) : argument;
+  const previous = earlier.at(-1) ?? "";
+  // `--user=root:pw gte` is a misspelt command.
+  const isComplete = lastFlag === previous && /=./s.test(previous);
+  return carriesSecret(lastFlag) && !isComplete ? hidden : withoutSecrets(argument);
+}
+
+/** The second form is a password with a slash or a space in it; digits behind the colon would be a port. */
+const userInfo = /:\/\/(?:[^\s/]*@|[^\s/@:[]*:(?!\d*(?:[/,:"'\s]|$))(?:(?!:\/\/)[^\n"])*@)/g;
+const bareUserInfo = /(?<=^|[\s"',=])[\w.-]{1,256}:[^\s/@"',]{1,256}@(?=[\w[])/g;
+const assignment = /((?:password|secret|jwt.token|discovery.token|[?&][\w-]{0,32}(?:token|signature))=)[^\s"&]+/gi;
+
+/** Any text, without the user information of its URLs and without the values in the likes of `password=value`. */
+export function withoutSecrets(text: string): string {
+  const bare = text.includes("@") ? text.replace(userInfo, `://${hidden}@`).replace(bareUserInfo, `${hidden}@`) : text;
+  return bare.replace(assignment, `$1${hidden}`);
+}
