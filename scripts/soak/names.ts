@@ -12,6 +12,7 @@ import { parseArgs, promisify } from "node:util";
 import { ourServer } from "../../harness/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { MockDns, type MockName } from "../../harness/mock-dns.js";
+import { programChecks } from "../../harness/named-programs.js";
 import { repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
@@ -28,14 +29,15 @@ interface World {
 }
 
 export async function run(args: string[]): Promise<SoakResult> {
-  const { values } = parseArgs({ args, options: { etcd: { type: "string" } } });
+  const { values } = parseArgs({ args, options: { etcd: { type: "string" }, programs: { type: "boolean" } } });
   if (process.env[insideVariable] === undefined) return runInNamespaces();
   // What follows changes the network's settings, which must not be the machine's.
   assert.notEqual(readlinkSync("/proc/self/ns/net"), process.env[insideVariable]);
   assert.match(readFileSync("/etc/resolv.conf", "utf8"), /svc\.test/);
   const world: World = { dns: await MockDns.start(53), command: splitCommand(values.etcd ?? ourServer), members: [] };
   let failed = 0;
-  for (const [name, check] of checks) {
+  const chosen = values.programs === true ? programChecks : [...programChecks, ...checks];
+  for (const [name, check] of chosen) {
     const startedMs = performance.now();
     const error = await check(world).catch(String);
     console.log(`${error === undefined ? "ok" : "FAILED"} ${Math.round(performance.now() - startedMs)} ms: ${name}`);
@@ -43,7 +45,7 @@ export async function run(args: string[]): Promise<SoakResult> {
     if (error !== undefined) failed++;
   }
   await Promise.all(world.members.map((member) => member.close()));
-  return { passed: checks.length - failed, failed };
+  return { passed: chosen.length - failed, failed };
 }
 
 function runInNamespaces(): SoakResult {
@@ -140,7 +142,7 @@ const checks: readonly (readonly [string, (world: World) => Promise<void>])[] = 
         ["client", clientPort],
       ] as const) {
         world.dns.names.set(`_etcd-${service}._tcp.etcd.svc.test`, {
-          services: names.map((name) => ({ target: `${name}.etcd`, port })),
+          services: names.map((name) => ({ target: `${name}.etcd.svc.test`, port })),
         });
       }
       world.members.push(

@@ -96,8 +96,51 @@ test("SRV records follow the search list, and come over TCP when they are trunca
   ];
   dns.names.set("_etcd._tcp.etcd.svc.test", { services, fault: "truncate" });
   const found = await resolverOf({ conf: "search svc.test\noptions ndots:5" }).services("_etcd._tcp.etcd");
-  expect(found).toMatchObject(services.toReversed());
+  expect(found).toMatchObject([
+    { target: "a.test.", port: 1 },
+    { target: "b.test.", port: 2 },
+  ]);
 });
+
+test("the target of an SRV record is absolute, and one that is no host name is left out", async () => {
+  const services = ["m.prod.test", "x,y=http://z", ""].map((target) => ({ target, port: 1 }));
+  dns.names.set("_etcd._tcp.prod.test", { services });
+  dns.names.set("m.prod.test", { addresses: ["10.0.0.1"] });
+  dns.names.set("m.prod.test.dev.test", { addresses: ["10.0.0.2"] });
+  const resolver = resolverOf({ conf: "search dev.test\noptions ndots:5" });
+  const found = await resolver.services("_etcd._tcp.prod.test");
+  expect(await Promise.all(found.map(({ target }) => resolver.addresses(target)))).toEqual([["10.0.0.1"]]);
+});
+
+test.each(["linux", "win32", "darwin"])(
+  "only Linux has its resolver and trust store in /etc (%s)",
+  async (platform) => {
+    const program = `
+    import dns from "node:dns";
+    import fs from "node:fs";
+    import { syncBuiltinESMExports } from "node:module";
+    const touched = new Set();
+    for (const name of ["readFileSync", "readdirSync", "statSync"]) {
+      const original = fs[name];
+      fs[name] = (path, ...rest) => {
+        if (!String(path).startsWith("/etc/")) return original(path, ...rest);
+        touched.add(path);
+        return name === "readdirSync" ? [] : "10.0.0.1 a.test";
+      };
+    }
+    dns.promises.lookup = async () => [{ address: "10.0.0.2" }];
+    syncBuiltinESMExports();
+    Object.defineProperty(process, "platform", { value: "${platform}" });
+    const { systemResolver, TrustStore, parseCertificate } = await import("@etcd-ts/grpc/internal");
+    const { rootCertificates } = await import("node:tls");
+    const hasNodeRoots = new TrustStore(undefined).includes(parseCertificate(rootCertificates[0]));
+    console.log(JSON.stringify([await systemResolver.addresses("a.test"), hasNodeRoots, touched.size > 0]));`;
+    const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], { env: {} });
+    expect(JSON.parse(stdout)).toEqual(
+      platform === "linux" ? [["10.0.0.1"], false, true] : [["10.0.0.2"], true, false],
+    );
+  },
+);
 
 test("the hosts file comes first, in both directions", async () => {
   const resolver = resolverOf({ hosts: "# 10.9.9.9 a\nFD00:0::1 a\r\n10.0.0.1\tA.example a # b\nnonsense b" });

@@ -106,7 +106,7 @@ function serverError(socket: TLSSocket, host: string, tls: DialTls): Error | und
     // Only OpenSSL applies name constraints to a common name, and `authorized` is still its verdict.
     const byCommonName =
       tls.acceptsCommonName === true && socket.authorized && certificate.dnsNames.length === 0 && isIP(host) === 0;
-    const isNamed = byCommonName && certificate.x509.checkHost(host) !== undefined;
+    const isNamed = byCommonName && certificate.x509.checkHost(host.replace(/\.$/, "")) !== undefined;
     return (isNamed ? undefined : hostnameError(certificate, host)) ?? tls.checkCertificate?.(certificate);
   } catch (error) {
     return error as Error;

@@ -4,7 +4,13 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Dns, Env, ServiceRecord } from "../env.js";
 import { withDiscoveredCluster } from "./discovery-srv.js";
 
-const addresses: Readonly<Record<string, string>> = { "m1.example": "10.0.0.1", "m2.example": "10.0.0.2" };
+const addresses: Readonly<Record<string, string>> = {
+  "m1.example": "10.0.0.1",
+  "m2.example": "10.0.0.2",
+  // The search list makes another host of the relative name.
+  "m3.example.": "10.0.0.3",
+  "m3.example": "10.9.9.9",
+};
 
 function dns(services: Readonly<Record<string, readonly ServiceRecord[]>>): Dns {
   const missing = (name: string) => new Error(`lookup ${name}: no such host`);
@@ -15,7 +21,7 @@ function dns(services: Readonly<Record<string, readonly ServiceRecord[]>>): Dns 
       return records;
     },
     async addresses(host) {
-      const address = addresses[host];
+      const address = addresses[host] ?? addresses[host.replace(/\.$/, "")];
       if (address === undefined) throw missing(host);
       return [address];
     },
@@ -85,4 +91,11 @@ test("a member that is in no record is refused", async () => {
 
 test("a member that has data asks nobody", async () => {
   expect(await discover({}, {}, true)).toMatchObject({ initialCluster: "" });
+});
+
+test("a target keeps its final dot where it would name another host without it", async () => {
+  const services = { "_etcd-server._tcp.example": [m2, { target: "m3.example.", port: 2380 }] };
+  expect(await discover(services, { "initial-advertise-peer-urls": "http://10.0.0.3:2380" })).toMatchObject({
+    initialCluster: "0=http://m2.example:2380,m1=http://m3.example.:2380",
+  });
 });

@@ -4,6 +4,7 @@
  * Source: etcd client/pkg/srv/srv.go GetCluster, server/embed/config.go GetDNSClusterNames and PeerURLsMapAndToken.
  */
 
+import { joinHostPort } from "@etcd-ts/grpc/internal";
 import { parseInitialCluster } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
@@ -71,13 +72,11 @@ async function membersOf(
     for (const url of config.initialAdvertisePeerUrls) own.set(await resolvedAddress(dns, url), url.scheme);
     let numbered = 0;
     for (const { target, port } of await dns.services(`_${service}._tcp.${config.discoverySrv}`)) {
-      const host = target.replace(/\.$/, "");
-      const text = `${scheme}://${host.includes(":") ? `[${host}]` : host}:${port}`;
-      const url = { text, scheme, host, port: String(port) };
-      const address = await resolvedAddress(dns, url).catch((reason: unknown) => {
+      const address = await resolvedAddress(dns, { host: target, port: String(port) }).catch((reason: unknown) => {
         error = messageOf(reason);
       });
       if (address === undefined) continue;
+      const text = `${scheme}://${joinHostPort(await peerHost(dns, target), port)}`;
       const ownScheme = own.get(address);
       const name = ownScheme === undefined ? String(numbered++) : config.name;
       if (ownScheme === undefined || ownScheme === scheme) members.push(`${name}=${text}`);
@@ -87,6 +86,18 @@ async function membersOf(
     return { members: [], error: messageOf(reason) };
   }
   return members.length > 0 || error === undefined ? { members } : { members, error };
+}
+
+/**
+ * Members derive their IDs from their URLs, so the final dot is dropped as in etcd. It stays if the search list would make
+ * another host of the name, with which etcd could not form a cluster.
+ */
+async function peerHost(dns: Env["dns"], target: string): Promise<string> {
+  const relative = target.replace(/\.$/, "");
+  if (relative === target) return target;
+  const addressesOf = (host: string): Promise<readonly string[]> => dns.addresses(host).catch(() => []);
+  const [meant, found] = await Promise.all([addressesOf(target), addressesOf(relative)]);
+  return found.length === 0 || found.some((address) => meant.includes(address)) ? relative : target;
 }
 
 function messageOf(reason: unknown): string {

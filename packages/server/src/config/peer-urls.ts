@@ -42,7 +42,10 @@ export async function difference(
 /**
  * Address and port of a URL, in canonical form. Rejects when the name is unknown.
  */
-export async function resolvedAddress(dns: Env["dns"], { host, port }: MemberUrl): Promise<string> {
+export async function resolvedAddress(
+  dns: Env["dns"],
+  { host, port }: Pick<MemberUrl, "host" | "port">,
+): Promise<string> {
   const address = isIpAddress(host) ? host : (await dns.addresses(host))[0];
   if (address === undefined) throw new Error(`lookup ${host}: no such host`);
   return joinHostPort(canonicalAddress(address), port);

@@ -33,6 +33,7 @@ export interface DnsResponse {
 
 const headerBytes = 12;
 const nameLengthMax = 253;
+const labelLengthMax = 63;
 const flag = { response: 0x8000, authoritative: 0x400, truncated: 0x200, recurse: 0x100, recursive: 0x80 } as const;
 const internetClass = 1;
 /** An OPT record that accepts datagrams of 1,232 bytes, which are not fragmented. */
@@ -116,12 +117,19 @@ function readName(bytes: Buffer, start: number): { readonly name: string; readon
   let at = start;
   for (let steps = 0; steps < nameLengthMax; steps++) {
     const length = bytes.readUInt8(at);
-    if (length === 0) return { name: labels.join("."), end: end ?? at + 1 };
+    if (length === 0) {
+      const name = labels.join(".");
+      if (name.length > nameLengthMax) throw new RangeError("a name is too long");
+      return { name, end: end ?? at + 1 };
+    }
     if (length >= 0xc0) {
       end ??= at + 2;
       at = bytes.readUInt16BE(at) & 0x3fff;
     } else {
-      labels.push(bytes.toString("latin1", at + 1, at + 1 + length));
+      const label = bytes.toString("latin1", at + 1, at + 1 + length);
+      // As text, a label with a dot would be another name.
+      if (length > labelLengthMax || label.includes(".")) throw new RangeError("a label is malformed");
+      labels.push(label);
       at += 1 + length;
     }
   }

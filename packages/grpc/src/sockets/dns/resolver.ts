@@ -9,7 +9,7 @@ import { getServers, promises as nodeDns } from "node:dns";
 import { isIP } from "node:net";
 import { addressBytes, canonicalAddress } from "../ip-address.js";
 import { LookupCache } from "./lookup-cache.js";
-import { type DnsRecord, type RecordType, recordType } from "./message.js";
+import { type DnsRecord, isDomainName, type RecordType, recordType } from "./message.js";
 import { LookupError, type QueryResult, query, search } from "./query.js";
 import {
   type HostsTable,
@@ -67,12 +67,20 @@ export class Resolver {
     if (bytes === undefined) throw new LookupError(address, undefined, "unrecognized address");
     const labels = bytes.length === 4 ? [...bytes] : [...Buffer.from(bytes).toString("hex")];
     const name = `${labels.reverse().join(".")}.${bytes.length === 4 ? "in-addr" : "ip6"}.arpa.`;
-    return (await this.#names.get(name)).map(({ target }) => target);
+    return (await this.#names.get(name)).map(({ target }) => target).filter(isDomainName);
   }
 
-  /** SRV records, the preferred ones first. Rejects with `LookupError`. */
+  /**
+   * SRV records, the preferred ones first. Their targets end with a dot, so that no search domain is added to them. Records
+   * that name no host are left out, such as the target "." of a service that is not offered. Rejects with `LookupError`.
+   */
   async services(name: string): Promise<readonly DnsRecord[]> {
-    return [...(await this.#services.get(name))].sort((a, b) => a.priority - b.priority || b.weight - a.weight);
+    const records = (await this.#services.get(name)).flatMap((record) => {
+      if (isIP(record.target) !== 0) return [record];
+      return isDomainName(record.target) ? [{ ...record, target: `${record.target}.` }] : [];
+    });
+    if (records.length === 0) throw new LookupError(name, undefined);
+    return records.sort((a, b) => a.priority - b.priority || b.weight - a.weight);
   }
 
   async #find(name: string, type: RecordType): Promise<readonly DnsRecord[]> {
@@ -121,20 +129,28 @@ function queryAddresses(name: string, settings: ResolverSettings): Promise<Query
   });
 }
 
-function machineSources(): ResolverSources {
-  const resolvConf = systemFile("/etc/resolv.conf", parseResolvConf);
+function linuxSources(): ResolverSources {
   const hostSources = systemFile("/etc/nsswitch.conf", parseHostSources);
-  const hasFiles = process.platform !== "darwin" && process.platform !== "win32";
   return {
-    settings: hasFiles ? resolvConf : () => ({ ...resolvConf(), servers: getServers().map(nameServerOf) }),
+    settings: systemFile("/etc/resolv.conf", parseResolvConf),
     hosts: systemFile("/etc/hosts", parseHosts),
-    systemUse() {
-      if (!hasFiles) return "always";
-      return hostSources().every((source) => source === "files" || source === "dns") ? "never" : "last";
-    },
-    systemLookup: async (host) =>
-      (await nodeDns.lookup(host, { all: true })).map(({ address }) => canonicalAddress(address)),
+    systemUse: () => (hostSources().every((source) => source === "files" || source === "dns") ? "never" : "last"),
+    systemLookup,
   };
+}
+
+/** No file is read: other systems keep their settings elsewhere, and on Windows any user can create `/etc`. */
+function otherSources(): ResolverSources {
+  return {
+    settings: () => ({ ...parseResolvConf(""), servers: getServers().map(nameServerOf) }),
+    hosts: () => parseHosts(""),
+    systemUse: () => "always",
+    systemLookup,
+  };
+}
+
+async function systemLookup(host: string): Promise<readonly string[]> {
+  return (await nodeDns.lookup(host, { all: true })).map(({ address }) => canonicalAddress(address));
 }
 
 /** Node lists a server as an address, or as `host:port` when the port is not 53. */
@@ -144,4 +160,4 @@ function nameServerOf(text: string): NameServer {
 }
 
 /** The resolver of this process. */
-export const systemResolver: Resolver = new Resolver(machineSources());
+export const systemResolver: Resolver = new Resolver(process.platform === "linux" ? linuxSources() : otherSources());

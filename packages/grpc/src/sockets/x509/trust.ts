@@ -1,6 +1,6 @@
 /** Decides whether the certificate that the other end of a TLS connection presented is trusted. */
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { type DetailedPeerCertificate, rootCertificates, type TLSSocket } from "node:tls";
 import { type Certificate, parseCertificate, parseCertificates } from "./certificate.js";
 import { type ChainOptions, chainError } from "./chain.js";
@@ -12,7 +12,10 @@ const chainLengthMax = 16;
 /** Chains for which verification needed more than Node lists. A revocation check must see those issuers too. */
 const completedChains = new WeakMap<TLSSocket, readonly Certificate[]>();
 
-/** The leaf, then its issuers as far as they are known; empty without a certificate. Throws when one is malformed. */
+/**
+ * The leaf, then its issuers as far as they are known, whether they were sent or come from the CA file; empty without a
+ * certificate. Throws when one is malformed.
+ */
 export function presentedChain(socket: TLSSocket): readonly Certificate[] {
   const completed = completedChains.get(socket);
   if (completed !== undefined) return completed;
@@ -41,11 +44,20 @@ function parseCached(der: Buffer): Certificate {
 /** The certificates of a CA file, or those of the system. They are parsed when first needed. */
 export class TrustStore {
   readonly #pem: string | undefined;
-  #anchors: readonly Certificate[] | undefined;
+  #parsed: readonly Certificate[] | undefined;
 
   /** `ca` is the `ca` option of the TLS context that the connections are made with. */
   constructor(ca: string | Buffer | readonly (string | Buffer)[] | undefined) {
     this.#pem = ca === undefined ? undefined : [ca].flat().join("\n");
+  }
+
+  includes(certificate: Certificate): boolean {
+    return this.#anchors.some(({ x509 }) => x509.raw.equals(certificate.x509.raw));
+  }
+
+  get #anchors(): readonly Certificate[] {
+    this.#parsed ??= this.#pem === undefined ? systemAnchors() : parseCertificates(this.#pem);
+    return this.#parsed;
   }
 
   /**
@@ -58,14 +70,13 @@ export class TrustStore {
     try {
       const [leaf, ...intermediates] = presentedChain(socket);
       if (leaf === undefined) return new CertificateError("CERT_REJECTED", "no certificate was presented");
-      this.#anchors ??= this.#pem === undefined ? systemAnchors() : parseCertificates(this.#pem);
       const options = { anchors: this.#anchors, role, nowMs: Date.now(), areSubjectsVerified: socket.authorized };
       const error = chainError(leaf, { ...options, intermediates });
       if (error === undefined || !socket.authorized) return error;
       // OpenSSL has seen more: `presentedChain` lists one issuer of each certificate, and may miss those out of order.
       const earlier = allIntermediates.get(leaf) ?? [];
       const isEnough = chainError(leaf, { ...options, intermediates: earlier }) === undefined;
-      const all = isEnough ? earlier : takeAllIntermediates(socket);
+      const all = isEnough ? earlier : sentIntermediates(socket);
       allIntermediates.set(leaf, all);
       completedChains.set(socket, [leaf, ...all]);
       return chainError(leaf, { ...options, intermediates: all });
@@ -75,23 +86,28 @@ export class TrustStore {
   }
 }
 
-/** By leaf, so that a peer that returns does not need `takeAllIntermediates` again. */
+/** By leaf, so that a peer that returns does not need `sentIntermediates` again. */
 const allIntermediates = new WeakMap<Certificate, readonly Certificate[]>();
 
+const taken = new WeakMap<TLSSocket, readonly Certificate[]>();
+
 /**
- * All that came with the leaf. Some versions of Node remove the certificates from the socket and never free them, so
- * this is the last look at them, and is not for peers that OpenSSL has refused.
+ * Exactly the certificates that came with the leaf. Some versions of Node remove them from the socket and never free them,
+ * about 6 kB each, so this is neither for every connection nor for peers that are not trusted.
  */
-function takeAllIntermediates(socket: TLSSocket): readonly Certificate[] {
+export function sentIntermediates(socket: TLSSocket): readonly Certificate[] {
+  const known = taken.get(socket);
+  if (known !== undefined) return known;
   const found: Certificate[] = [];
   let next = socket.getPeerX509Certificate()?.issuerCertificate;
   for (; next !== undefined && found.length < chainLengthMax; next = next.issuerCertificate) {
-    found.push(parseCertificate(next.raw));
+    found.push(parseCached(next.raw));
   }
+  taken.set(socket, found);
   return found;
 }
 
-/** Where Linux distributions and the BSDs keep their bundle; the first that exists counts. */
+/** Where Linux distributions keep their bundle; the first that exists counts. */
 const bundleFiles = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -104,14 +120,18 @@ const certificateDirectories = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
 let system: readonly Certificate[] | undefined;
 
-/** Read once, as in Go, from the places that SSL_CERT_FILE and SSL_CERT_DIR name, or else from the usual ones. */
+/**
+ * Read once, as in Go, from the places that SSL_CERT_FILE and SSL_CERT_DIR name, or else from the usual ones of Linux. Other
+ * systems get Node's authorities: on Windows any user can create `/etc`.
+ */
 function systemAnchors(): readonly Certificate[] {
   if (system !== undefined) return system;
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = process.env;
   const read = (path: string): string[] => ifReadable(() => [readFileSync(path, "latin1")]);
+  const usual = (paths: readonly string[]): readonly string[] => (process.platform === "linux" ? paths : []);
   const texts = [
-    ...(file ? [file] : bundleFiles).flatMap(read).slice(0, 1),
-    ...(directories ? directories.split(":") : certificateDirectories).flatMap((directory) =>
+    ...(file ? [file] : usual(bundleFiles)).flatMap(read).slice(0, 1),
+    ...(directories ? directories.split(delimiter) : usual(certificateDirectories)).flatMap((directory) =>
       ifReadable(() => readdirSync(directory)).flatMap((name) => read(join(directory, name))),
     ),
   ];
