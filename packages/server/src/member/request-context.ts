@@ -18,6 +18,8 @@ export interface RequestContext {
   readonly flow?: Flow;
   /** True once nobody waits for the answer any more. */
   readonly ended: boolean;
+  /** Set while its write is proposed and has no result. It may then be applied although the call has ended. */
+  isProposed?: boolean;
   /** Whether what clients have asked for and not yet taken leaves room for one more answer. */
   readonly hasRoom: boolean;
   /** Calls `goOn` once there is room, or refuses when that takes too long; `keptBytes` is what the request takes meanwhile. */

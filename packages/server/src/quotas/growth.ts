@@ -5,59 +5,68 @@ import type { RequestOp } from "@etcd-ts/api/etcdserverpb";
 import type { Budget, Task } from "@etcd-ts/store";
 import type { Amount, PrefixUsage } from "./prefix-usage.js";
 
-export interface Growth extends Amount {
-  /**
-   * Names the keys that grow, each with its present size. Writes with equal targets replace each other's values, so only
-   * the largest of them counts. Undefined for a write to many keys.
-   */
-  readonly targets: string | undefined;
+/** Sizes are those of the key and its value. */
+export interface Put {
+  readonly size: number;
+  /** Undefined when the key is not live. */
+  readonly present: number | undefined;
 }
 
-const targetsLengthMax = 2048;
+/** The amount is the most that the write adds, whichever branches it takes. */
+export interface Growth extends Amount {
+  /** The largest put to each key in any branch, by latin1 key. */
+  readonly puts: ReadonlyMap<string, Put>;
+}
 
 /** By prefix. Of a transaction's two branches the larger counts; deletions and shrinking values count as nothing. */
 export function* growthTask(
-  ops: readonly RequestOp[],
+  op: RequestOp,
   usage: PrefixUsage,
   revision: () => number,
   budget: Budget,
 ): Task<Map<string, Growth>> {
-  const growth = new Map<string, Growth>();
-  const add = (prefix: string, more: Growth): void => {
-    const { keys, bytes, targets } = growth.get(prefix) ?? noGrowth;
-    growth.set(prefix, { keys: keys + more.keys, bytes: bytes + more.bytes, targets: joined(targets, more.targets) });
-  };
-  for (const { request } of ops) {
-    if (--budget.left <= 0) yield;
-    if (request?.kind === "requestPut" && !request.value.ignoreValue) {
-      const key = latin1FromBytes(request.value.key);
-      const prefixes = usage.prefixesOf(key);
-      if (prefixes.length === 0) continue;
-      const present = usage.sizeAt(key, revision());
-      budget.left--;
-      budget.spendOnBytes(present ?? 0);
-      const bytes = Math.max(0, key.length + request.value.value.length - (present ?? 0));
-      const targets = `${present}:${key.length}:${key}`;
-      for (const prefix of prefixes) add(prefix, { keys: Number(present === undefined), bytes, targets });
-    } else if (request?.kind === "requestTxn") {
-      const success = yield* growthTask(request.value.success, usage, revision, budget);
-      const failure = yield* growthTask(request.value.failure, usage, revision, budget);
-      for (const prefix of new Set([...success.keys(), ...failure.keys()])) {
-        add(prefix, larger(success.get(prefix) ?? noGrowth, failure.get(prefix) ?? noGrowth));
+  const puts = new Map<string, Map<string, Put>>();
+
+  function* amountsOf(ops: readonly RequestOp[]): Task<Map<string, Amount>> {
+    const amounts = new Map<string, Amount>();
+    const add = (prefix: string, more: Amount): void => {
+      const { keys, bytes } = amounts.get(prefix) ?? nothing;
+      amounts.set(prefix, { keys: keys + more.keys, bytes: bytes + more.bytes });
+    };
+    for (const { request } of ops) {
+      if (--budget.left <= 0) yield;
+      if (request?.kind === "requestPut" && !request.value.ignoreValue) {
+        const key = latin1FromBytes(request.value.key);
+        const prefixes = usage.prefixesOf(key);
+        if (prefixes.length === 0) continue;
+        const put = { size: key.length + request.value.value.length, present: usage.sizeAt(key, revision()) };
+        budget.left--;
+        budget.spendOnBytes(put.present ?? 0);
+        for (const prefix of prefixes) {
+          add(prefix, growthOf(put));
+          const known = puts.get(prefix) ?? new Map<string, Put>();
+          if (put.size > (known.get(key)?.size ?? 0)) puts.set(prefix, known.set(key, put));
+        }
+      } else if (request?.kind === "requestTxn") {
+        const success = yield* amountsOf(request.value.success);
+        const failure = yield* amountsOf(request.value.failure);
+        for (const prefix of new Set([...success.keys(), ...failure.keys()])) {
+          const [one, other] = [success.get(prefix) ?? nothing, failure.get(prefix) ?? nothing];
+          add(prefix, { keys: Math.max(one.keys, other.keys), bytes: Math.max(one.bytes, other.bytes) });
+        }
       }
     }
+    return amounts;
   }
-  return growth;
+
+  const amounts = yield* amountsOf([op]);
+  return new Map(
+    Array.from(amounts, ([prefix, amount]) => [prefix, { ...amount, puts: puts.get(prefix) ?? new Map() }]),
+  );
 }
 
-const noGrowth: Growth = { keys: 0, bytes: 0, targets: "" };
-
-function larger(one: Growth, other: Growth): Growth {
-  const targets = one.targets === other.targets ? one.targets : joined(one.targets, other.targets);
-  return { keys: Math.max(one.keys, other.keys), bytes: Math.max(one.bytes, other.bytes), targets };
+export function growthOf({ size, present }: Put): Amount {
+  return { keys: Number(present === undefined), bytes: Math.max(0, size - (present ?? 0)) };
 }
 
-function joined(one: string | undefined, other: string | undefined): string | undefined {
-  if (one === undefined || other === undefined || one.length + other.length > targetsLengthMax) return undefined;
-  return one + other;
-}
+const nothing: Amount = { keys: 0, bytes: 0 };

@@ -35,8 +35,12 @@ interface Change {
 const rowUnits = 4;
 const bytesPerUnit = 512;
 
+/** Told when a complete count takes in a change of a key. The size of a deleted key is undefined. */
+export type UsageListener = (prefix: string, key: string, size: number | undefined) => void;
+
 export class PrefixUsage {
   readonly #store: UsageStore;
+  readonly #onCounted: UsageListener | undefined;
   #counters = new Map<string, Counter>();
   #lengths: readonly number[] = [];
   #uncounted: Counter[] = [];
@@ -46,8 +50,9 @@ export class PrefixUsage {
   /** The puts of the revision at the cursor: a transaction may delete a key that it has just put. */
   #puts = { main: 0, sizes: new Map<string, number>() };
 
-  constructor(store: UsageStore) {
+  constructor(store: UsageStore, onCounted?: UsageListener) {
     this.#store = store;
+    this.#onCounted = onCounted;
   }
 
   /** Prefixes are latin1 strings. Those that were tracked before keep their counts. */
@@ -137,6 +142,7 @@ export class PrefixUsage {
       if (main <= counter.since) continue;
       counter.keys += Number(size !== undefined) - Number(previous !== undefined);
       counter.bytes += (size ?? 0) - (previous ?? 0);
+      if (counter.isCounted) this.#onCounted?.(prefix, key, size);
     }
   }
 

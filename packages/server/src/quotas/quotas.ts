@@ -11,7 +11,8 @@ import type { PlainStatus } from "../refusal.js";
 import { sliceUnits } from "../scheduler/limits.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { growthTask } from "./growth.js";
-import { type OpenCall, PrefixQuota } from "./prefix-quota.js";
+import type { OpenCall } from "./open-call.js";
+import { PrefixQuota } from "./prefix-quota.js";
 import { PrefixUsage, type UsageStore } from "./prefix-usage.js";
 import { RuleTable, type StoredRule } from "./rule-table.js";
 import { UserLeases, UserQuota } from "./user-quota.js";
@@ -49,7 +50,9 @@ export class Quotas {
   constructor(member: QuotaMember) {
     this.#member = member;
     this.#table = new RuleTable(member.mvcc);
-    this.#usage = new PrefixUsage(member.mvcc);
+    this.#usage = new PrefixUsage(member.mvcc, (prefix, key, size) => {
+      for (const { reservations } of this.#byPrefix.get(prefix) ?? []) reservations.counted(key, size);
+    });
   }
 
   start(): void {
@@ -82,10 +85,10 @@ export class Quotas {
     return this.#byUser.get(user) ?? [];
   }
 
-  /** Why the write does not fit. If it does, its growth is reserved until the call has ended. */
+  /** Why the write does not fit. If it does, its growth is reserved until the write is settled. */
   *admitWrite(call: OpenCall, op: RequestOp, budget: Budget): Task<PlainStatus | undefined> {
     const usage = this.#usage;
-    const growths = yield* growthTask([op], usage, () => this.#member.mvcc.currentRevision(), budget);
+    const growths = yield* growthTask(op, usage, () => this.#member.mvcc.currentRevision(), budget);
     if (growths.size === 0) return undefined;
     // The counts must include other members' writes, and all of this member's that they include in part.
     const rounds = Number.isFinite(budget.left) ? catchUpRoundsMax : 0;
@@ -95,11 +98,11 @@ export class Quotas {
     );
     for (const { quota, growth } of checks) {
       if (quota.excess(usage.of(quota.prefix), growth) === undefined) continue;
-      quota.release(usage.follow(recheckUnits) && usage.of(quota.prefix).isCounted);
+      quota.reservations.release(usage.follow(recheckUnits) && usage.of(quota.prefix).isCounted);
       const refusal = quota.refusal(usage.of(quota.prefix), growth);
       if (refusal !== undefined) return refusal;
     }
-    for (const { quota, growth } of checks) if (growth.bytes > 0) quota.reserve(call, growth);
+    for (const { quota, growth } of checks) quota.reservations.add(call, growth);
     return undefined;
   }
 
@@ -176,7 +179,9 @@ export class Quotas {
     try {
       this.#refresh();
       const isCurrent = this.#usage.step(sliceUnits);
-      for (const quotas of this.#byPrefix.values()) for (const quota of quotas) quota.release(isCurrent);
+      for (const quotas of this.#byPrefix.values()) {
+        for (const { reservations } of quotas) reservations.release(isCurrent);
+      }
       if (this.limitsPrefixes) pause = isCurrent ? pauseMs.following : pauseMs.behind;
     } catch (error) {
       if (!isDamage(error)) throw error;

@@ -2,7 +2,7 @@
 
 import type { UserQuotaRule } from "@etcd-ts/api";
 import type { PlainStatus } from "../refusal.js";
-import type { OpenCall } from "./prefix-quota.js";
+import { isSettled, type OpenCall } from "./open-call.js";
 import { TokenBucket } from "./token-bucket.js";
 import type { Violations } from "./violations.js";
 
@@ -52,7 +52,8 @@ export class UserQuota {
 /** The leases that one user was granted through this member. etcd's format has no place for a lease's owner. */
 export class UserLeases {
   readonly #exists: (id: bigint) => boolean;
-  readonly #grants = new Map<bigint, OpenCall>();
+  /** With the requests for each that are not settled. Clients may choose the id, so there can be several. */
+  readonly #grants = new Map<bigint, readonly OpenCall[]>();
   #prunedMs = Number.NEGATIVE_INFINITY;
 
   constructor(exists: (id: bigint) => boolean) {
@@ -65,19 +66,17 @@ export class UserLeases {
   }
 
   add(id: bigint, call: OpenCall): void {
-    this.#grants.set(id, call);
+    this.#grants.set(id, [...(this.#grants.get(id) ?? []), call]);
   }
 
   /** Forgets leases that have ended. With many leases it runs less often, so that it takes little of the member's time. */
   prune(nowMs: number): void {
     if (nowMs - this.#prunedMs < Math.floor(this.#grants.size / 200)) return;
     this.#prunedMs = nowMs;
-    for (const [id, call] of this.#grants) {
-      if (!call.ended) continue;
-      if (this.#exists(id)) this.#grants.set(id, endedCall);
-      else this.#grants.delete(id);
+    for (const [id, calls] of this.#grants) {
+      const open = calls.length === 0 ? calls : calls.filter((call) => !isSettled(call));
+      if (open.length === 0 && !this.#exists(id)) this.#grants.delete(id);
+      else if (open !== calls) this.#grants.set(id, open);
     }
   }
 }
-
-const endedCall: OpenCall = { ended: true };
