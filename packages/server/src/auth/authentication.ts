@@ -36,7 +36,7 @@ export interface AuthenticationPorts extends LoginMeans {
 export interface Credentials {
   /** First value of a metadata name. */
   header(name: string): string | undefined;
-  readonly peer: { readonly commonName: string | undefined };
+  readonly peer: { readonly commonName: string | undefined; readonly isGateway?: true };
   /** The call is the member's own. */
   readonly isMember?: boolean;
 }
@@ -119,13 +119,21 @@ export class Authentication {
     return { refusal: "authOldRevision" };
   }
 
-  /** The gateway's calls carry the certificate of whoever made the connection, not of a user. */
   #certified(call: Credentials): Sender {
     const { table, trustsCertificates } = this.#ports;
-    if (!trustsCertificates || call.peer.commonName === undefined) return nobody;
-    if (call.header("grpcgateway-accept") !== undefined) return nobody;
+    if (!trustsCertificates || call.peer.commonName === undefined || isThroughGateway(call)) return nobody;
     return { username: call.peer.commonName, authRevision: table.revision };
   }
+}
+
+/** As in etcd, a certificate grants no permissions to a call that came through a JSON gateway, ours or another. */
+export function isThroughGateway(call: Credentials): boolean {
+  return call.peer.isGateway === true || call.header("grpcgateway-accept") !== undefined;
+}
+
+/** Whom quotas, flows and `top` charge: the user, else the common name of the certificate; empty for an anonymous client. */
+export function clientName(caller: Sender | undefined, { peer }: Pick<Credentials, "peer">): string {
+  return caller?.username || (peer.commonName ?? "");
 }
 
 export function tokenOf(call: Pick<Credentials, "header">): string | undefined {

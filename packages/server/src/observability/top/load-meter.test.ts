@@ -29,3 +29,17 @@ test("requests that wait behind a backlog are measured, although they begin befo
     { key: encodeUtf8("/during/"), microseconds: 1e6 },
   ]);
 });
+
+test("the connections of a host are added up", () => {
+  const measurement = new Measurement({ depth: 1, limit: 10 });
+  const request = (address) =>
+    measurement.add({ user: "", address, key: undefined }, { requests: 1, receivedBytes: 0, sentBytes: 0, errors: 0 });
+  for (let port = 1; port <= 251; port++) request(`10.0.0.1:${port}`);
+  for (let i = 0; i < 13; i++) request("[fd00::2]:5000");
+  request("@");
+  expect(measurement.result().addresses.map(({ name, requests }) => `${Buffer.from(name)} ${requests}`)).toEqual([
+    "10.0.0.1 251",
+    "fd00::2 13",
+    "@ 1",
+  ]);
+});

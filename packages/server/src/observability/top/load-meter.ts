@@ -8,7 +8,7 @@ import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
 import type { SlowRequest, TopResponse } from "@etcd-ts/api/loadpb";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
 import { decodeTxnStart } from "@etcd-ts/store/internal";
-import type { Authentication } from "../../auth/authentication.js";
+import { type Authentication, clientName } from "../../auth/authentication.js";
 import type { Clock } from "../../env.js";
 import type { CallListener, CallRecord } from "../telemetry/call-listeners.js";
 import { addTraffic, type Counts, HeavyHitters, noTraffic } from "./heavy-hitters.js";
@@ -47,7 +47,7 @@ export class Measurement {
   add({ user, address, key }: Source, counts: Counts): void {
     addTraffic(this.#total, counts);
     this.#users.add(latin1FromBytes(encodeUtf8(user)), counts);
-    this.#addresses.add(latin1FromBytes(encodeUtf8(address)), counts);
+    this.#addresses.add(latin1FromBytes(encodeUtf8(hostOf(address))), counts);
     if (key !== undefined) this.#prefixes.add(keyPrefix(key, this.#depth), counts);
   }
 
@@ -164,9 +164,15 @@ class MeteredCall implements CallRecord {
   }
 
   get #source(): Source {
-    const { address, commonName = "" } = this.#call.peer;
-    return { user: this.#ports.authentication.callerOf(this.#call)?.username || commonName, address, key: this.#key };
+    const call = this.#call;
+    const user = clientName(this.#ports.authentication.callerOf(call), call);
+    return { user, address: call.peer.address, key: this.#key };
   }
+}
+
+/** Each connection has a port of its own, so a client that reconnects would be spread over many rows. */
+function hostOf(address: string): string {
+  return address.replace(/^\[?(.*?)\]?:\d+$/, "$1");
 }
 
 function firstKey(path: string, message: Uint8Array): string | undefined {
