@@ -2,4 +2,7 @@
 
 export { ChangeLog, type Changes } from "./mvcc/change-log.js";
 export { CheckpointLoader, compactedRevisionOf } from "./mvcc/checkpoint-loader.js";
+export { KeyIndex } from "./mvcc/key-index.js";
+export { decodeRecord, encodeTombstone, type StoredRecord } from "./records/record.js";
+export { RecordHead } from "./records/record-head.js";
 export { decodeTxnStart } from "./txn/large-txn.js";

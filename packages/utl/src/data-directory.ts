@@ -6,6 +6,7 @@
 import { ImageFile } from "@etcd-ts/bbolt";
 import type { Database, DiskLock, MemberConfig } from "@etcd-ts/server/internal";
 import {
+  checkStoppedMember,
   checkUnused,
   configFromFlags,
   currentDatabase,
@@ -16,6 +17,7 @@ import {
   liveDirectory,
   type OfflineEnv,
   saveImage,
+  tryLockForReading,
   withStoppedMember,
 } from "@etcd-ts/server/internal";
 
@@ -28,6 +30,15 @@ export function directoriesOf(dataDir: string, walDir = ""): MemberConfig {
 
 /** What is done to a database; resolves when that is committed. */
 export type Change = (database: Database) => Promise<void>;
+
+interface Access {
+  readonly isShared: boolean;
+}
+
+interface StartCheck {
+  readonly withLog?: boolean;
+  readonly openDatabase?: OfflineEnv["openDatabase"];
+}
 
 /** How often a lock that another process holds is tried again. */
 const lockIntervalMs = 50;
@@ -52,8 +63,9 @@ export class DataDirectory {
 
   /** Changes the database and gives its free pages back. Rejects when there is none, or while a member runs. */
   async rebuild(change: Change = async () => {}): Promise<void> {
-    if (!(await this.#isOurs())) return this.#rebuildGo(change);
-    await this.#locked(async (directory) => {
+    if (!(await this.isOurs())) return this.#rebuildGo(change);
+    await this.checkStart();
+    await this.write(async (directory) => {
       const live = new LiveDatabase(await this.#env.openDatabase(directory, { mustExist: true }));
       try {
         await change(live);
@@ -67,32 +79,43 @@ export class DataDirectory {
     });
   }
 
-  /** Writes what our member has to a file in etcd's format; false when the directory is not ours. */
-  async exportImage(path: string): Promise<boolean> {
-    if (!(await this.#isOurs())) return false;
-    await (await this.#lock()).release();
+  /** Rejects unless a member can start on our database, as `openDatabase` gives it, and with `withLog` on the log. */
+  async checkStart({ withLog = false, openDatabase = this.#env.openDatabase }: StartCheck = {}): Promise<void> {
+    const member = { config: directoriesOf(this.#path), ignoresLog: !withLog };
+    await this.read(() => checkStoppedMember({ ...this.#env, openDatabase }, member));
+  }
+
+  /** Writes what our member has to a file in etcd's format. */
+  async exportImage(path: string): Promise<void> {
+    await (await this.#lock({ isShared: true })).release();
     await withStoppedMember(
       this.#env,
-      { config: directoriesOf(this.#path), scratchDirectory: `${path}.tmp` },
+      { config: directoriesOf(this.#path), scratchDirectory: `${path}.tmp`, isReadOnly: true },
       (image) => saveImage(this.#env, image, path, { hasChecksum: false }),
     );
-    return true;
   }
 
   /** Calls `use` with the directory of our database, under the lock. Rejects when there is none, or while a member runs. */
-  async withDatabase<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
-    if (await this.#isOurs()) return this.#locked(use);
-    throw new Error(`${this.#path} is not a data directory of etcd-ts: it has no member/CURRENT`);
+  write<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
+    return this.#locked(use, { isShared: false });
+  }
+
+  /** As `write`, but other readers may run too, and the directory may be read-only. */
+  read<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
+    return this.#locked(use, { isShared: true });
   }
 
   /** Rejects when there are databases of ours, but CURRENT names none of them. */
-  async #isOurs(): Promise<boolean> {
+  async isOurs(): Promise<boolean> {
     return (await liveDirectory(this.#env.disk, this.#member)) !== undefined;
   }
 
-  async #locked<Result>(use: (directory: string) => Promise<Result>): Promise<Result> {
+  async #locked<Result>(use: (directory: string) => Promise<Result>, access: Access): Promise<Result> {
     const { disk } = this.#env;
-    const lock = await this.#lock();
+    if (!(await this.isOurs())) {
+      throw new Error(`${this.#path} is not a data directory of etcd-ts: it has no member/CURRENT`);
+    }
+    const lock = await this.#lock(access);
     try {
       const directory = await currentDatabase(disk, this.#member);
       if (directory === undefined) throw new Error(`${this.#member} has no database`);
@@ -102,10 +125,12 @@ export class DataDirectory {
     }
   }
 
-  async #lock(): Promise<DiskLock> {
+  async #lock({ isShared }: Access): Promise<DiskLock> {
     const { clock, disk } = this.#env;
     for (const startedAt = clock.now(); ; ) {
-      const lock = await disk.lock(`${this.#member}/LOCK`);
+      const lock = await (isShared
+        ? tryLockForReading(disk, directoriesOf(this.#path))
+        : disk.lock(`${this.#member}/LOCK`));
       if (lock !== undefined) return lock;
       if (this.#timeoutMs > 0 && clock.now() - startedAt >= this.#timeoutMs) {
         throw new Error(`${this.#member} is in use by another process`);

@@ -12,7 +12,6 @@ import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { type Command, type Invocation, type Io, intFlag, stringFlag } from "@etcd-ts/cli";
 import { type Entry, EntryType, emptyHardState } from "@etcd-ts/raft";
-import type { OfflineEnv } from "@etcd-ts/server/internal";
 import {
   bucketNamesOf,
   eachRow,
@@ -28,12 +27,13 @@ import {
 } from "@etcd-ts/server/internal";
 import { withImage } from "./image.js";
 import { bytesText, messageText } from "./message-text.js";
+import type { ToolEnv } from "./tool-env.js";
 
-export function dumpCommand(env: OfflineEnv): Command<Invocation> {
+export function dumpCommand(env: ToolEnv): Command<Invocation> {
   return { name: "dump", short: "Prints the log or the database of a member as text", commands: [log(env), db(env)] };
 }
 
-function log(env: OfflineEnv): Command<Invocation> {
+function log(env: ToolEnv): Command<Invocation> {
   return {
     name: "log",
     usage: "<data dir>",
@@ -62,7 +62,7 @@ function log(env: OfflineEnv): Command<Invocation> {
 }
 
 /** All that the segments hold; later entries replace earlier ones from their index on. */
-async function readWhole({ disk, digest }: OfflineEnv, directory: string) {
+async function readWhole({ disk, digest }: ToolEnv, directory: string) {
   const segments = await listSegments(disk, directory);
   if (segments.length === 0) throw new Error(`${directory} has no write-ahead log`);
   let metadata = new Uint8Array();
@@ -117,7 +117,7 @@ function readable(text: () => string): string {
   }
 }
 
-function db(env: OfflineEnv): Command<Invocation> {
+function db(env: ToolEnv): Command<Invocation> {
   return {
     name: "db",
     usage: "<data dir or snapshot file>",

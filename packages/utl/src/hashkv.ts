@@ -1,15 +1,15 @@
 import { type Command, type Invocation, intFlag } from "@etcd-ts/cli";
-import type { OfflineEnv } from "@etcd-ts/server/internal";
 import { imageHashKv } from "@etcd-ts/server/internal";
 import { withImage } from "./image.js";
 import { formatOf } from "./print.js";
+import type { ToolEnv } from "./tool-env.js";
 
 const refusals = {
   compacted: "mvcc: required revision has been compacted",
   futureRev: "mvcc: required revision is a future revision",
 } as const;
 
-export function hashKvCommand(env: OfflineEnv): Command<Invocation> {
+export function hashKvCommand(env: ToolEnv): Command<Invocation> {
   return {
     name: "hashkv",
     usage: "<filename>",

@@ -4,9 +4,10 @@ import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import type { FlagValues } from "@etcd-ts/cli";
 import type { OfflineEnv } from "@etcd-ts/server/internal";
 import { DataDirectory } from "./data-directory.js";
+import type { ToolEnv } from "./tool-env.js";
 
 export function withImage<Result>(
-  env: OfflineEnv,
+  env: ToolEnv,
   path: string,
   flags: FlagValues,
   use: (image: ImageFile) => Promise<Result>,
@@ -17,26 +18,31 @@ export function withImage<Result>(
   });
 }
 
-/** Hands on `path`, or for a member of ours that of a copy of its database, as long as `use` takes. */
+/**
+ * Hands on `path`, or for a member of ours that of a copy of its database, as long as `use` takes. The copy lies in the
+ * data directory if that is writable, or else in the first of `otherParents` that is, or in TMPDIR.
+ */
 export async function withFile<Result>(
-  env: OfflineEnv,
+  env: ToolEnv,
   path: string,
   flags: FlagValues,
   use: (file: string) => Promise<Result>,
+  otherParents: readonly string[] = [],
 ): Promise<Result> {
-  const { disk } = env;
   refuseLmdbFile(path);
-  const [, dataDir] = /^(.*)\/member\/snap\/db$/.exec(path) ?? [];
-  if (dataDir !== undefined) {
-    const passing = `${dataDir}/member/etcdutl.db`;
-    try {
-      const directory = new DataDirectory(env, dataDir, flags.durationMs("timeout"));
-      if (await directory.exportImage(passing)) return await use(passing);
-    } finally {
-      await disk.remove(passing);
-    }
-  }
-  return use(path);
+  const dataDir = dataDirOf(path);
+  const directory = dataDir === undefined ? undefined : new DataDirectory(env, dataDir, flags.durationMs("timeout"));
+  if (directory === undefined || !(await directory.isOurs())) return use(path);
+  return env.withScratch([`${dataDir}/member`, ...otherParents], async (scratch) => {
+    await directory.exportImage(`${scratch}/db`);
+    return use(`${scratch}/db`);
+  });
+}
+
+/** The data directory in which `path` is the place of Go etcd's database. */
+export function dataDirOf(path: string): string | undefined {
+  const [match, dataDir = "."] = /^(?:(.*)\/)?member\/snap\/db$/.exec(path) ?? [];
+  return match === undefined ? undefined : dataDir || "/";
 }
 
 /** Read as a snapshot, an intact database of a member would be reported as damaged. */

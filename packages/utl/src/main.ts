@@ -15,17 +15,26 @@ import {
   stringFlag,
 } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
-import { createNodeEnv, serverVersion } from "@etcd-ts/server/internal";
+import { createNodeEnv, damagePorts, serverVersion } from "@etcd-ts/server/internal";
 import { convertCommand } from "./convert.js";
 import { defragCommand } from "./defrag.js";
 import { dumpCommand } from "./dump.js";
 import { hashKvCommand } from "./hashkv.js";
 import { migrateCommand } from "./migrate.js";
 import { OwnershipKeeper } from "./platform/keep-ownership.js";
+import { isInside } from "./platform/paths.js";
+import { withScratch } from "./platform/scratch.js";
+import { salvageCommand } from "./salvage.js";
 import { snapshotCommand } from "./snapshot.js";
+import type { ToolEnv } from "./tool-env.js";
 import { verifyCommand } from "./verify.js";
 
-const env = createNodeEnv({ log: { format: "console", outputs: ["stderr"], rotation: undefined } });
+const env: ToolEnv = {
+  ...createNodeEnv({ log: { format: "console", outputs: ["stderr"], rotation: undefined } }),
+  ...damagePorts,
+  withScratch,
+  isInside,
+};
 const keeper = new OwnershipKeeper();
 keeper.guard(env.disk);
 
@@ -62,6 +71,7 @@ const root: Command<Invocation> = {
     convertCommand(env),
     dumpCommand(env),
     verifyCommand(env),
+    salvageCommand(env),
     helpCommand,
   ],
 };

@@ -9,12 +9,17 @@ import {
   ProgressBar,
   parseTime,
   stringFlag,
+  textOf,
 } from "@etcd-ts/cli";
 import {
+  checkStoppedMember,
   convertToGo,
   imageStatus,
-  type OfflineEnv,
+  isDamage,
+  liveDirectory,
+  type MemberConfig,
   parseUrlList,
+  recordedDamage,
   restoreSnapshot,
   saveImage,
   withStoppedMember,
@@ -22,8 +27,9 @@ import {
 import { parseInitialCluster } from "@etcd-ts/store";
 import { directoryFlags } from "./convert.js";
 import { directoriesOf } from "./data-directory.js";
-import { withFile, withImage } from "./image.js";
+import { dataDirOf, withFile, withImage } from "./image.js";
 import { formatOf } from "./print.js";
+import { parentOf, type ToolEnv } from "./tool-env.js";
 
 /** What etcd's database would reserve; ours grows with its data. */
 const mapSizeBytes = 10 * 2 ** 30;
@@ -75,7 +81,7 @@ const restoreFlags: readonly FlagSpec[] = [
   flag("for-go", "Write a data directory for Go etcd"),
 ];
 
-export function snapshotCommand(env: OfflineEnv): Command<Invocation> {
+export function snapshotCommand(env: ToolEnv): Command<Invocation> {
   return {
     name: "snapshot",
     short: "Manages etcd node snapshots",
@@ -117,19 +123,40 @@ the last, and --history=ID which of its histories, if "etcdctl backup list" show
   };
 }
 
-async function save(env: OfflineEnv, { args, flags, io }: Invocation): Promise<void> {
+async function save(env: ToolEnv, { args, flags, io }: Invocation): Promise<void> {
   const [file] = args;
   if (file === undefined || args.length > 1) throw badArguments("snapshot save expects one argument");
   const member = {
     config: directoriesOf(flags.string("data-dir"), flags.string("wal-dir")),
     scratchDirectory: `${file}.tmp`,
     ignoresLog: flags.bool("without-wal"),
+    isReadOnly: true,
   };
+  await refuseOutvoted(env, member.config.dataDir);
   await withStoppedMember(env, member, (image) => saveImage(env, image, file, { hasChecksum: true }));
   io.out(`Snapshot saved at ${file}\n`);
 }
 
-async function status(env: OfflineEnv, { args, flags, io }: Invocation): Promise<void> {
+/** Such data match their checksums, so reading them finds nothing. */
+async function refuseOutvoted({ disk }: ToolEnv, dataDir: string | undefined): Promise<void> {
+  const directory = dataDir === undefined ? undefined : await liveDirectory(disk, `${dataDir}/member`);
+  const finding = directory === undefined ? undefined : await recordedDamage(disk, directory);
+  if (finding?.kind !== "outvoted") return;
+  throw new Error(`the member in ${dataDir} has recorded damage: ${finding.text}; see docs/operations/corruption.md`);
+}
+
+/** A snapshot's hash says that it is as it was saved, not that its rows make sense. Removes the directories if not. */
+async function checkRestored(env: ToolEnv, config: MemberConfig, file: string): Promise<void> {
+  try {
+    await checkStoppedMember(env, { config });
+  } catch (error) {
+    await env.disk.remove(`${config.dataDir}/member`);
+    if (config.walDir !== undefined) await env.disk.remove(config.walDir);
+    throw new Error(`a member cannot start on the data in ${file}: ${isDamage(error) ? error.finding : textOf(error)}`);
+  }
+}
+
+async function status(env: ToolEnv, { args, flags, io }: Invocation): Promise<void> {
   const [file] = args;
   if (file === undefined || args.length > 1) throw badArguments("snapshot status requires exactly one argument");
   const format = formatOf(flags);
@@ -172,7 +199,7 @@ function timeOf(flags: FlagValues, nowMs: number): Date | undefined {
   return time;
 }
 
-async function restore(env: OfflineEnv, { args, flags, io }: Invocation): Promise<void> {
+async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<void> {
   const [file] = args;
   if (file === undefined || args.length > 1) throw badArguments("snapshot restore requires exactly one argument");
   const time = timeOf(flags, env.clock.wallTime());
@@ -204,11 +231,15 @@ async function restore(env: OfflineEnv, { args, flags, io }: Invocation): Promis
     markCompacted,
   };
   checkUrls(flags);
-  const { revision, backup } = await withFile(env, file, flags, async (path) => {
+  await refuseOutvoted(env, dataDirOf(file));
+  const restoreFrom = async (path: string): ReturnType<typeof restoreSnapshot> => {
     if (!isUrl && !(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
     return restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
-  });
-  if (flags.bool("for-go")) await convertToGo(env, directoriesOf(dataDir, flags.string("wal-dir")));
+  };
+  const { revision, backup } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
+  const restored = directoriesOf(dataDir, flags.string("wal-dir"));
+  await checkRestored(env, restored, file);
+  if (flags.bool("for-go")) await convertToGo(env, restored);
   for (const warning of backup?.warnings ?? []) env.logger.log("warn", warning, { revision });
   const fields = backup === undefined ? {} : backupFields(backup);
   env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir, revision, ...fields });

@@ -1,15 +1,31 @@
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
-import { badArguments, type Command, ExitCode, ExitError, flag, type Invocation, stringFlag } from "@etcd-ts/cli";
-import { acceptRecordedDamage, type createNodeEnv, recordedDamage } from "@etcd-ts/server/internal";
+import {
+  badArguments,
+  type Command,
+  ExitCode,
+  ExitError,
+  flag,
+  type Invocation,
+  stringFlag,
+  textOf,
+} from "@etcd-ts/cli";
+import {
+  acceptRecordedDamage,
+  isDamage,
+  listSegments,
+  objectionToDamage,
+  recordedDamage,
+} from "@etcd-ts/server/internal";
 import { DataDirectory } from "./data-directory.js";
+import type { ToolEnv } from "./tool-env.js";
 
-type NodeEnv = ReturnType<typeof createNodeEnv>;
-type VerifyReport = Awaited<ReturnType<NodeEnv["verifyDatabase"]>>;
+type VerifyReport = Awaited<ReturnType<ToolEnv["verifyDatabase"]>>;
 
-const guide = "docs/operations/corruption.md";
+const advice =
+  'Without a healthy member or a backup, "etcdutl salvage" saves what is intact; see docs/operations/corruption.md';
 
-/** Go's etcdutl has no such command. It makes the check that a member makes when it starts, with details. */
-export function verifyCommand(env: NodeEnv): Command<Invocation> {
+/** Go's etcdutl has no such command. It succeeds only if a member can start on the data. */
+export function verifyCommand(env: ToolEnv): Command<Invocation> {
   return {
     name: "verify",
     short: "Checks every row in the database of a stopped member against its checksums",
@@ -24,25 +40,55 @@ export function verifyCommand(env: NodeEnv): Command<Invocation> {
       if (args.length > 0) throw badArguments("verify takes no arguments");
       const directory = new DataDirectory(env, flags.string("data-dir"), flags.durationMs("timeout"));
       const accepts = flags.bool("accept-damage");
-      const { report, recorded } = await directory.withDatabase(async (path) => {
-        const recorded = await recordedDamage(env.disk, path);
-        // Rows with new checksums must not count as confirmed, even after a crash.
-        if (accepts && recorded === undefined) await acceptRecordedDamage(env.disk, path);
-        const report = await env.verifyDatabase(path, { accepts });
-        const passes = report.findings.length === 0 || report.isAccepted;
-        if (accepts && passes && recorded !== undefined) await acceptRecordedDamage(env.disk, path);
-        return { report, recorded };
-      });
+      const { report, recorded } = await directory.read(async (path) => ({
+        recorded: await recordedDamage(env.disk, path),
+        report: await env.verifyDatabase(path, { accepts: false }),
+      }));
       if (recorded !== undefined) io.out(`the member has recorded damage: ${recorded.text}\n`);
       for (const { text, record } of report.findings) io.out(`damaged: ${text}${keyOf(record)}\n`);
-      if ((report.findings.length > 0 && !report.isAccepted) || (recorded !== undefined && !accepts)) {
-        throw new ExitError(ExitCode.error, `database file ${report.path} is damaged; see ${guide}`);
+      const hasFindings = report.findings.length > 0;
+      const isDamaged = hasFindings || recorded !== undefined;
+      const refuse = (why: string): Error =>
+        new ExitError(ExitCode.error, `database file ${report.path} is damaged${why}. ${advice}`);
+      if (isDamaged && !accepts) throw refuse("");
+      const objection = await objectionTo(env, directory, report);
+      if (objection !== undefined) {
+        throw refuse(hasFindings ? `, and the damage cannot be accepted: ${objection}` : `: ${objection}`);
       }
-      io.out(`${report.path}: ${conclusion(report)}\n`);
+      const accepted = !isDamaged
+        ? report
+        : await directory.write(async (path) => {
+            // First, because rows with new checksums must not count as confirmed, even after a crash.
+            await acceptRecordedDamage(env.disk, path);
+            return env.verifyDatabase(path, { accepts });
+          });
+      if (accepted.findings.length > 0 && !accepted.isAccepted) throw refuse(", and the damage cannot be accepted");
+      io.out(`${report.path}: ${conclusion(accepted)}\n`);
       if (recorded !== undefined)
         io.out("the recorded damage is accepted; the next start compares the data with the peers'\n");
     },
   };
+}
+
+/** Why a member could not start on the database, or should not, once the findings are accepted. Nothing is written. */
+async function objectionTo(
+  env: ToolEnv,
+  directory: DataDirectory,
+  { findings }: VerifyReport,
+): Promise<string | undefined> {
+  if (findings.some(({ isReadable }) => !isReadable)) return "whole blocks or pages are lost";
+  const isIntact = findings.length === 0;
+  const objection = isIntact ? undefined : await directory.read(async (path) => objectionToDamage(env, path));
+  if (objection !== undefined) return objection;
+  try {
+    // A log that lies elsewhere is not checked.
+    const withLog = (await listSegments(env.disk, directory.walDirectory)).length > 0;
+    await directory.checkStart({ withLog, openDatabase: isIntact ? env.openDatabase : env.openAsAccepted });
+    return undefined;
+  } catch (error) {
+    if (isDamage(error)) return error.finding;
+    throw new Error(`a member cannot start on this data directory: ${textOf(error)}`, { cause: error });
+  }
 }
 
 function conclusion({ rows, stored, isAccepted }: VerifyReport): string {

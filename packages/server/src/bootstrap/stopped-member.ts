@@ -1,7 +1,7 @@
 /**
  * The data of a member that does not run, whoever's it was, with all that its log knows to be committed: the last moments
- * of one that was killed are in its log only. A data directory of ours is brought up to date on the way, as the next start
- * would do; one of Go's stays as it is.
+ * of one that was killed are in its log only. The directory is only read, unless the caller is going to replace our
+ * database.
  */
 
 import { emptyBytes, limits } from "@etcd-ts/api";
@@ -13,16 +13,19 @@ import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { MemberState } from "../member/member-parts.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import { readOwner } from "../storage/backend/owner.js";
 import { explainWalError, replaceOrKeepDatabase, withAdvice } from "../storage/recovery-advice.js";
 import { DatabaseImage } from "../storage/snapshot/database-image.js";
-import { finishSwitch } from "../storage/snapshot/finish-switch.js";
+import { finishSwitch, unfinishedSwitch } from "../storage/snapshot/finish-switch.js";
 import { checkUnused, hasGoDatabase, importGoDatabase } from "../storage/snapshot/import-go-database.js";
 import { listSegments, readLog, segmentsFrom } from "../storage/wal/log-reader.js";
 import { Wal } from "../storage/wal/wal.js";
+import { checkRows } from "./check-rows.js";
 import { databaseFacts } from "./database-facts.js";
 import { describeFile, type FoundDatabase, liveDirectory } from "./find-database.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
 import { claimDirectory } from "./open-database.js";
+import { lockForReading } from "./reading-lock.js";
 import { followClusterVersion, refuseNewerData, restoreState } from "./restore-state.js";
 
 export type OfflineEnv = Omit<Env, "network">;
@@ -33,6 +36,8 @@ export interface StoppedMember {
   readonly scratchDirectory: string;
   /** Takes the database as it is, without the entries that only the log has: for a log that is lost or damaged. */
   readonly ignoresLog?: boolean;
+  /** Applies the log in memory, under a shared lock. Otherwise our database is brought up to date, as by a start. */
+  readonly isReadOnly?: boolean;
 }
 
 /** What is done with the data: an image of the database, and the members as of its last entry. */
@@ -42,10 +47,36 @@ export type UseOfData<Result> = (image: DatabaseImage, membership: Membership) =
  * Calls `use` with an image of the data. Rejects with `BootstrapError`, `WalError`, `DatabaseFileError`,
  * `ImageFormatError` or `DiskError`.
  */
-export async function withStoppedMember<Result>(
+export function withStoppedMember<Result>(
   env: OfflineEnv,
-  { config, scratchDirectory, ignoresLog = false }: StoppedMember,
+  member: StoppedMember,
   use: UseOfData<Result>,
+): Promise<Result> {
+  return withState(env, member, async (backend, state) => {
+    const pinned = await backend.pinDurable(state.machine.applied.index);
+    const image = await DatabaseImage.open(env.clock, pinned, new AbortController().signal);
+    try {
+      return await use(image, state.membership);
+    } finally {
+      image.close();
+    }
+  });
+}
+
+/** Rejects as `withStoppedMember` unless a member can start on the data. The directory is ours, and is only read. */
+export function checkStoppedMember(
+  env: OfflineEnv,
+  member: Pick<StoppedMember, "config" | "ignoresLog">,
+): Promise<void> {
+  return withState(env, { ...member, scratchDirectory: "", isReadOnly: true }, async () => {});
+}
+
+type UseOfState<Result> = (backend: BufferedBackend, state: MemberState) => Promise<Result>;
+
+async function withState<Result>(
+  env: OfflineEnv,
+  { config, scratchDirectory, ignoresLog = false, isReadOnly = false }: StoppedMember,
+  use: UseOfState<Result>,
 ): Promise<Result> {
   const { disk } = env;
   const memberDirectory = `${config.dataDir}/member`;
@@ -58,7 +89,7 @@ export async function withStoppedMember<Result>(
   try {
     const isOurs = (await liveDirectory(disk, memberDirectory)) !== undefined;
     return await (isOurs
-      ? withOurDatabase(env, config, directories, use)
+      ? withOurDatabase(env, config, { ...directories, isReadOnly }, use)
       : withGoDatabase(env, config, { ...directories, scratchDirectory }, use));
   } catch (error) {
     throw explainWalError(error);
@@ -75,7 +106,7 @@ async function withGoDatabase<Result>(
   env: OfflineEnv,
   config: MemberConfig,
   { memberDirectory, walDirectory, scratchDirectory }: Directories & { readonly scratchDirectory: string },
-  use: UseOfData<Result>,
+  use: UseOfState<Result>,
 ): Promise<Result> {
   const { disk } = env;
   if (walDirectory === undefined) {
@@ -96,14 +127,18 @@ async function withGoDatabase<Result>(
 async function withOurDatabase<Result>(
   env: OfflineEnv,
   config: MemberConfig,
-  { memberDirectory, walDirectory }: Directories,
-  use: UseOfData<Result>,
+  { memberDirectory, walDirectory, isReadOnly }: Directories & { readonly isReadOnly: boolean },
+  use: UseOfState<Result>,
 ): Promise<Result> {
-  const lock = await claimDirectory(env, config.dataDir, memberDirectory);
+  const lock = await (isReadOnly
+    ? lockForReading(env.disk, config)
+    : claimDirectory(env, config.dataDir, memberDirectory));
   try {
-    if (walDirectory !== undefined) await finishSwitch(env, memberDirectory, walDirectory);
-    const directory = (await liveDirectory(env.disk, memberDirectory)) ?? memberDirectory;
-    const database = await env.openDatabase(directory, { mustExist: true });
+    if (walDirectory !== undefined && !isReadOnly) await finishSwitch(env, memberDirectory, walDirectory);
+    const received =
+      walDirectory === undefined ? undefined : await unfinishedSwitch(env, memberDirectory, walDirectory);
+    const directory = received?.directory ?? (await liveDirectory(env.disk, memberDirectory)) ?? memberDirectory;
+    const database = await env.openDatabase(directory, { mustExist: true, isReadOnly });
     return await withDatabase(env, config, { database, description: describeFile(directory), walDirectory }, use);
   } finally {
     await lock.release();
@@ -114,7 +149,7 @@ async function withDatabase<Result>(
   env: OfflineEnv,
   config: MemberConfig,
   found: Pick<FoundDatabase, "database" | "description"> & Pick<Directories, "walDirectory">,
-  use: UseOfData<Result>,
+  use: UseOfState<Result>,
 ): Promise<Result> {
   const { database, walDirectory } = found;
   const backend = new BufferedBackend({
@@ -127,6 +162,7 @@ async function withDatabase<Result>(
     onFailure: () => undefined,
   });
   try {
+    await checkRows(env, `${config.dataDir}/member`, backend, readOwner(database));
     const state = restoreState(env, config, { backend, assigned: undefined });
     refuseNewerData(backend, state.membership);
     const facts = databaseFacts(found, backend, state.membership);
@@ -135,13 +171,7 @@ async function withDatabase<Result>(
       throw new BootstrapError(`${facts.description} has applied no entry: it is empty`);
     followClusterVersion(backend, state);
     await backend.flush();
-    const pinned = await backend.pinDurable(state.machine.applied.index);
-    const image = await DatabaseImage.open(env.clock, pinned, new AbortController().signal);
-    try {
-      return await use(image, state.membership);
-    } finally {
-      image.close();
-    }
+    return await use(backend, state);
   } finally {
     await backend.close();
   }

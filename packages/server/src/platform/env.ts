@@ -1,7 +1,7 @@
 import type { LogConfig, LogLevelName } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { nodeBcrypt } from "./bcrypt.js";
-import { openCheckedLmdb, verifyLmdb } from "./checked-lmdb.js";
+import { openAsAccepted, openCheckedLmdb, openRawFile, verifyLmdb } from "./checked-lmdb.js";
 import { nodeClock } from "./clock.js";
 import { nodeCompression } from "./compression.js";
 import { nodeDigest } from "./digest.js";
@@ -9,6 +9,7 @@ import { NodeDisk } from "./disk.js";
 import { nodeDns } from "./dns.js";
 import { openJwtKey } from "./jwt.js";
 import { createNodeLogger } from "./logger.js";
+import { nodeCodec } from "./lz4.js";
 import { nodeProcess } from "./process.js";
 import { nodeRandom } from "./random.js";
 
@@ -24,6 +25,13 @@ export interface NodeEnv extends Omit<Env, "network"> {
   /** For `etcdutl verify`. */
   readonly verifyDatabase: typeof verifyLmdb;
 }
+
+/** What `etcdutl` needs besides, to read a damaged database. */
+export const damagePorts: {
+  readonly codec: typeof nodeCodec;
+  readonly openRawFile: typeof openRawFile;
+  readonly openAsAccepted: typeof openAsAccepted;
+} = { codec: nodeCodec, openRawFile, openAsAccepted };
 
 /** The world as Node gives it. The network is made apart, since it needs the member's certificates. */
 export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {

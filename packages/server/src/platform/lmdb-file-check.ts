@@ -6,32 +6,34 @@
  * large, the header of every overflow run: LMDB needs those only to free a value, and they lie all over the file.
  * The bytes of values are not checked. The file may legitimately end before its last allocated page, because LMDB
  * does not write pages that a transaction freed again; only pages in use must lie inside it.
- *
- * Source: the layout of data version 2 in lmdb-js's mdb.c (MDB_page_header, MDB_meta, MDB_db, MDB_node, MDB_ovpage).
  */
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { endianness } from "node:os";
 import { setImmediate } from "node:timers/promises";
 import { compareBytes } from "@etcd-ts/api";
+import {
+  dataVersion,
+  depthMax,
+  isKnownLayout,
+  keyOf,
+  magic,
+  metaField,
+  metaPages,
+  nodeField,
+  nodeKind,
+  overflowField,
+  pageHeader,
+  pageKind,
+  pageSizes,
+  readTree,
+  type Tree,
+  treeField,
+  word,
+  wordBytes,
+} from "./lmdb-layout.js";
 
-/** Page numbers and counts have the width and byte order of the machine; only this layout is known here. */
-const isKnownLayout = endianness() === "LE" && process.arch.endsWith("64");
-
-const wordBytes = 8;
-const metaPages = 2;
-const pageHeader = { number: 0, transaction: 8, flags: 18, lower: 20, upper: 22, overflowPages: 20, bytes: 24 };
-const pageKind = { branch: 0x01, leaf: 0x02, overflow: 0x04, meta: 0x08, mask: 0x6f };
-const metaField = { magic: 24, version: 28, freeTree: 48, mainTree: 96, lastPage: 144, transaction: 152, bytes: 168 };
-const treeField = { pageSize: 0, flags: 4, depth: 6, rows: 32, root: 40, bytes: 48 };
-const nodeField = { flags: 4, keySize: 6, bytes: 8 };
-const nodeKind = { inline: 0, overflow: 1, table: 2 };
-const overflowField = { page: 0, pages: 16, bytes: 24 };
-const magic = 0xbeefc0de;
-const dataVersion = 2;
 /** The free tree's flags also hold those of the environment. Of its own, only "integer keys" is set. */
 const freeTreeFlags = { mask: 0x207e, expected: 0x08 };
-const depthMax = 32;
 /** Far more pages than one commit can allocate and leave unwritten. */
 const unwrittenPagesMax = 2 ** 20;
 /** Up to this size the headers of overflow runs are always read. */
@@ -70,14 +72,6 @@ interface Meta {
   readonly mainTree: Tree;
 }
 
-interface Tree {
-  readonly flags: number;
-  readonly depth: number;
-  readonly rows: number;
-  /** Undefined for an empty tree. */
-  readonly root: number | undefined;
-}
-
 /** Both meta pages must be intact: if one is not, it may have been the later one. */
 function latestMeta(fd: number, sizeBytes: number): Meta {
   const first = readMeta(fd, 0, 0, sizeBytes);
@@ -108,7 +102,7 @@ function readMeta(fd: number, page: number, offset: number, sizeBytes: number): 
     (bytes.readUInt16LE(pageHeader.flags) & pageKind.mask) === pageKind.meta &&
     bytes.readUInt32LE(metaField.magic) === magic &&
     bytes.readUInt16LE(metaField.version) === dataVersion &&
-    [4096, 8192, 16384, 32768, 65536].includes(meta.pageSize) &&
+    pageSizes.includes(meta.pageSize) &&
     Number.isSafeInteger(meta.transaction) &&
     (meta.freeTree.flags & freeTreeFlags.mask) === freeTreeFlags.expected &&
     meta.mainTree.flags === 0;
@@ -116,16 +110,6 @@ function readMeta(fd: number, page: number, offset: number, sizeBytes: number): 
   if (metaPages * meta.pageSize > sizeBytes) throw truncated(sizeBytes, 1);
   if (meta.lastPage > sizeBytes / meta.pageSize + unwrittenPagesMax) throw truncated(sizeBytes, meta.lastPage);
   return meta;
-}
-
-function readTree(bytes: Buffer, at: number): Tree {
-  const isEmpty = bytes.readBigInt64LE(at + treeField.root) === -1n;
-  return {
-    flags: bytes.readUInt16LE(at + treeField.flags),
-    depth: bytes.readUInt16LE(at + treeField.depth),
-    rows: word(bytes, at + treeField.rows),
-    root: isEmpty ? undefined : word(bytes, at + treeField.root),
-  };
 }
 
 /** The state of the walk through one tree. */
@@ -325,21 +309,12 @@ function nodeOffsets(page: Buffer, { isLeaf }: { readonly isLeaf: boolean }): re
   return totalBytes === page.length - upper ? offsets : undefined;
 }
 
-function keyOf(page: Buffer, at: number): Buffer {
-  return page.subarray(at + nodeField.bytes, at + nodeField.bytes + page.readUInt16LE(at + nodeField.keySize));
-}
-
 /** The keys of the free list are transaction numbers; all others are in byte order. */
 function isInOrder({ kind, lowerBound }: Walk, key: Buffer, { mayEqual }: { readonly mayEqual: boolean }): boolean {
   if (kind === "free" ? key.length !== wordBytes : key.length === 0) return false;
   if (lowerBound === undefined) return true;
   const order = kind === "free" ? word(key, 0) - word(lowerBound, 0) : compareBytes(key, lowerBound);
   return order > 0 || (mayEqual && order === 0);
-}
-
-/** Above 2^53 the result is not exact, but still larger than any valid value. */
-function word(bytes: Buffer, at: number): number {
-  return bytes.readUInt32LE(at) + bytes.readUInt32LE(at + 4) * 2 ** 32;
 }
 
 function read(fd: number, offset: number, into: Buffer): Buffer {

@@ -23,11 +23,23 @@ export async function checkLmdbFiles(
   if (sizeBytes === undefined && mustExist) throw new DatabaseFileError(path, "is missing");
   if (writableFileSize(join(directory, lockFile)) === undefined && sizeBytes !== undefined) checkWritable(directory);
   if (sizeBytes === undefined) return 0;
+  await checkStructure(path, { isThorough });
+  return sizeBytes;
+}
+
+/** As `checkLmdbFiles`, for a database that must exist and is only read. */
+export async function checkReadableLmdb(directory: string, options: { readonly isThorough: boolean }): Promise<void> {
+  const path = join(directory, dataFile);
+  await checkStructure(path, options).catch((error: unknown) => {
+    throw error instanceof DiskError && error.code === "ENOENT" ? new DatabaseFileError(path, "is missing") : error;
+  });
+}
+
+async function checkStructure(path: string, { isThorough }: { readonly isThorough: boolean }): Promise<void> {
   const damage = await findLmdbDamage(path, { isThorough }).catch((error: unknown) => {
     throw diskError("read", path, error);
   });
   if (damage !== undefined) throw new DatabaseFileError(path, `is damaged: ${damage}`);
-  return sizeBytes;
 }
 
 /** Undefined when there is no such file. It is not opened: closing it would drop this process's locks on it. */

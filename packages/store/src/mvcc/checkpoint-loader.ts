@@ -58,15 +58,21 @@ export class CheckpointLoader {
     this.#revision = toRevision;
   }
 
-  /** The index, which logs the rows that are added to it from now on. */
-  finish(logBytesMax: number): RestoringIndex {
+  /** The index at `revision`, without a look at any row. */
+  end(): KeyIndex {
     const revision = this.#revision;
     const scheduled = storedRevision(this.#backend, scheduledCompactKey) ?? 0;
     if (Math.max(scheduled, this.#compactedRevision) > revision)
       throw new Error("the database was compacted beyond it");
     this.#endBase();
     this.#forgetCompacted();
-    const { keys } = KeyIndex.partsOf(this.#index);
+    return this.#index;
+  }
+
+  /** The index, which logs the rows that are added to it from now on. */
+  finish(logBytesMax: number): RestoringIndex {
+    const revision = this.#revision;
+    const { keys } = KeyIndex.partsOf(this.end());
     const stride = Math.ceil(keys.chunkCount / sampledKeys);
     for (let at = 0; at < keys.chunkCount; at += stride) this.#compareWithRow(keys.chunk(at).key(0));
     if (this.#lastKey !== undefined) this.#compareWithRow(this.#lastKey);

@@ -1,7 +1,7 @@
 /** Reads the index checkpoint at a start. It changes no file. A checkpoint that cannot be used costs a scan of all rows. */
 
 import { type Backend, type RestoringIndex, readApplied } from "@etcd-ts/store";
-import { CheckpointLoader } from "@etcd-ts/store/internal";
+import { CheckpointLoader, type KeyIndex } from "@etcd-ts/store/internal";
 import type { Env } from "../../env.js";
 import { isDamage } from "../checksums/damage.js";
 import {
@@ -28,7 +28,8 @@ export async function loadCheckpoint(
   const directory = checkpointDirectory(memberDirectory);
   try {
     if (owner === undefined || !(await env.disk.exists(`${directory}/${baseName}`))) return undefined;
-    const loaded = await load(env, directory, backend, await databaseIdentity(env, memberDirectory, owner));
+    const { loader, facts } = await load(env, directory, backend, await databaseIdentity(env, memberDirectory, owner));
+    const loaded = { rows: loader.finish(changeLogBytesMax), facts };
     env.logger.log("info", "loaded the index checkpoint", { revision: loaded.rows.newestMain });
     return loaded;
   } catch (error) {
@@ -39,12 +40,29 @@ export async function loadCheckpoint(
   }
 }
 
+/** For a database whose rows cannot be trusted: of `backend` only the table `meta` is read. Undefined when there is none that fits. */
+export async function readCheckpoint(
+  env: Pick<Env, "digest" | "disk">,
+  memberDirectory: string,
+  backend: Backend,
+  owner: Uint8Array | undefined,
+): Promise<{ readonly index: KeyIndex; readonly revision: number } | undefined> {
+  if (owner === undefined) return undefined;
+  try {
+    const identity = await databaseIdentity(env, memberDirectory, owner);
+    const { loader } = await load(env, checkpointDirectory(memberDirectory), backend, identity);
+    return { index: loader.end(), revision: loader.revision };
+  } catch {
+    return undefined;
+  }
+}
+
 async function load(
   { disk, digest }: Pick<Env, "digest" | "disk">,
   directory: string,
   backend: Backend,
   identity: number,
-): Promise<LoadedCheckpoint> {
+): Promise<{ readonly loader: CheckpointLoader; readonly facts: CheckpointFacts }> {
   const open = async (name: string): Promise<FrameFile> =>
     new FrameFile(await disk.open(`${directory}/${name}`, "read"), digest, identity);
   const base = await open(baseName);
@@ -60,7 +78,7 @@ async function load(
     changesBytes += file.offset;
   }
   const facts = { identity, baseBytes: base.offset, changesBytes, changesFiles };
-  return { rows: loader.finish(changeLogBytesMax), facts };
+  return { loader, facts };
 }
 
 async function loadBase(file: FrameFile, backend: Backend): Promise<CheckpointLoader> {

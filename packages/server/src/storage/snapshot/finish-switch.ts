@@ -1,7 +1,7 @@
 /** What boot does about a database that was received before a crash; received-snapshots.ts says why that is enough. */
 
 import type { Env } from "../../env.js";
-import { receivedDatabase, switchDatabase } from "../backend/directory.js";
+import { type ReceivedDatabase, receivedDatabase, switchDatabase } from "../backend/directory.js";
 import { findLatestMark } from "../wal/log-reader.js";
 import { Wal } from "../wal/wal.js";
 
@@ -14,13 +14,23 @@ export async function finishSwitch(
   memberDirectory: string,
   walDirectory: string,
 ): Promise<void> {
-  const { disk, digest, logger } = env;
+  const received = await unfinishedSwitch(env, memberDirectory, walDirectory);
+  if (received === undefined) return;
+  await switchDatabase(env.disk, memberDirectory, received.directory);
+  const fields = { "snapshot-index": received.index };
+  env.logger.log("info", "switched to the database of a snapshot that was received", fields);
+}
+
+/** The database that `finishSwitch` would switch to. It only reads. */
+export async function unfinishedSwitch(
+  { disk, digest }: Pick<Env, "disk" | "digest">,
+  memberDirectory: string,
+  walDirectory: string,
+): Promise<ReceivedDatabase | undefined> {
   const received = await receivedDatabase(disk, memberDirectory);
-  if (received === undefined || !(await Wal.exists(disk, walDirectory))) return;
+  if (received === undefined || !(await Wal.exists(disk, walDirectory))) return undefined;
   // RECEIVED is out of date if its database is gone.
-  if (!(await disk.exists(received.directory))) return;
+  if (!(await disk.exists(received.directory))) return undefined;
   const mark = await findLatestMark(disk, digest, walDirectory);
-  if (mark.index !== received.index) return;
-  await switchDatabase(disk, memberDirectory, received.directory);
-  logger.log("info", "switched to the database of a snapshot that was received", { "snapshot-index": mark.index });
+  return mark.index === received.index ? received : undefined;
 }

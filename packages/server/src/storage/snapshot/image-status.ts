@@ -70,7 +70,7 @@ export async function imageHashKv(
 const sliceUnits = 1_000_000;
 
 /** Leases do not count in this hash. */
-const noLeases: LeaseAttachments = { leaseOf: () => 0n, attach: () => true, detach: () => {} };
+export const noLeases: LeaseAttachments = { leaseOf: () => 0n, attach: () => true, detach: () => {} };
 
 /** Names of all buckets, in byte order. */
 export async function bucketNamesOf(image: LoadableImage, reader: ImageReader): Promise<string[]> {

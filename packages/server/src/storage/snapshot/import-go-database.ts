@@ -64,7 +64,7 @@ export async function hasGoDatabase(disk: Disk, memberDirectory: string): Promis
 export async function checkUnused({ disk }: Pick<Env, "disk">, walDirectory: string): Promise<void> {
   const last = (await listSegments(disk, walDirectory)).at(-1);
   if (last === undefined) return;
-  const lock = await disk.lock(`${walDirectory}/${last.name}`);
+  const lock = await disk.lock(`${walDirectory}/${last.name}`, { isShared: true });
   if (lock === undefined) throw new BootstrapError(`${walDirectory} is in use by another process`);
   await lock.release();
 }

@@ -1,0 +1,56 @@
+/**
+ * A member's database may lack rows that its log has, and that another member has lost. This applies the log up to the
+ * other member's index, so that it can offer those rows too. As always, they count only if they match a checksum.
+ */
+
+import { compareBytes, emptyBytes } from "@etcd-ts/api";
+import type { Entry } from "@etcd-ts/raft";
+import { bucketNames } from "@etcd-ts/store";
+import { tableNames } from "../storage/backend/database.js";
+import { readMain } from "../storage/backend/revision-key.js";
+import { keyTable } from "../storage/checksums/verify-tables.js";
+import type { NamedRows } from "./mended-rows.js";
+import { rebuild, survey } from "./rebuild.js";
+import { replay } from "./replay.js";
+import type { SalvageEnv, Source } from "./source.js";
+import type { Gap, StoredRow } from "./stored-rows.js";
+
+export async function caughtUp(
+  env: SalvageEnv,
+  { source, others }: { readonly source: Source; readonly others: readonly NamedRows[] },
+  entries: readonly Entry[],
+  directory: string,
+): Promise<NamedRows> {
+  const ignore = (): void => {};
+  const rebuilt = await rebuild(env, await survey(env, source, others, ignore), directory);
+  const { backend, mvcc } = rebuilt;
+  const tables = tableNames.map((): StoredRow[] => []);
+  const add = (table: number, key: Uint8Array, value: Uint8Array): void =>
+    void tables[table]?.push({
+      kind: "row",
+      key: key.slice(),
+      value: value.slice(),
+      checksum: undefined,
+      isDamaged: false,
+    });
+  try {
+    const revision = mvcc.currentRevision();
+    await replay(rebuilt, entries, { isGeneral: false, keys: [] }, ignore);
+    for (const bucket of bucketNames) {
+      const table = tableNames.indexOf(bucket);
+      backend.scan(bucket, bucket === "key" ? new Uint8Array(17) : emptyBytes, undefined, (key, value) => {
+        if (bucket !== "key" || readMain(key) > revision) add(table, key, value);
+        return true;
+      });
+    }
+  } finally {
+    await backend.close();
+  }
+  function* pieces(table: number, lo: Uint8Array = emptyBytes, hi?: Uint8Array): Generator<StoredRow | Gap> {
+    if (table === keyTable) yield* source.rows.pieces(table, lo, hi);
+    for (const row of tables[table] ?? []) {
+      if (compareBytes(row.key, lo) >= 0 && (hi === undefined || compareBytes(row.key, hi) < 0)) yield row;
+    }
+  }
+  return { name: `${source.name} and its log`, rows: { pieces } };
+}

@@ -1,0 +1,106 @@
+/** Turns a rebuilt database, with its log applied, into the one that the snapshot holds. */
+
+import { bytesFromLatin1, emptyBytes, encodeUtf8, latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import { decodeUser, encodeRole, encodeUser, sizeRole, sizeUser } from "@etcd-ts/api/authpb";
+import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import { encodeRevisionKey, leaseRowKey } from "@etcd-ts/store";
+import { decodeRecord } from "@etcd-ts/store/internal";
+import { readMain, readSub } from "../storage/backend/revision-key.js";
+import { writeUint64 } from "../uint64.js";
+import { keyNamed, type Report } from "./findings.js";
+import { lastRevisionKey, type Rebuilt, type Survey, standInTtlSeconds } from "./rebuild.js";
+import type { SalvageEnv } from "./source.js";
+
+const root = bytesFromLatin1("root");
+/** Above any revision that a token can have been given. */
+const lateAuthRevision = 2 ** 40;
+const compactedRowsPerStep = 1000;
+
+/** Reports the keys that are still lost or uncertain, and removes the stand-ins of the lost ones. */
+export function settleKeys(
+  { keys }: Survey,
+  { mvcc, backend, standInValue, standInLeases }: Rebuilt,
+  report: Report,
+): void {
+  const standIn = latin1FromBytes(standInValue);
+  const lost = [...keys.lost].filter(([key]) => {
+    const record = mvcc.recordAt(key, mvcc.currentRevision());
+    return record !== undefined && latin1FromBytes(decodeRecord(record).value) === standIn;
+  });
+  for (const [key, { main, sub }] of lost)
+    report("lost", ...keyNamed(key), `: the row of revision ${main}.${sub} is damaged`);
+  const txn = mvcc.begin();
+  for (const [key] of lost) txn.deleteKey(key);
+  mvcc.publish(txn);
+  for (const id of standInLeases) {
+    if (backend.get("lease", leaseRowKey(id)) === undefined) continue;
+    const name = BigInt.asUintN(64, id).toString(16);
+    report("lost", `the TTL of lease ${name}; it gets ${standInTtlSeconds} seconds, and keeps its keys`);
+  }
+  if (keys.isExact) return;
+  const view = mvcc.view();
+  // A key that the log has written since is right again, and has a later row.
+  backend.scanRecords(0, 0, keys.last.main + 1, (main, _sub, tombstone, value) => {
+    const key = tombstone ? "" : latin1FromBytes(decodeRecord(value).key);
+    const reason = keys.uncertain.get(key) ?? (main <= (keys.doubt?.main ?? 0) ? keys.doubt?.reason : undefined);
+    if (reason !== undefined && view.locate(key)?.main === main) report("uncertain", ...keyNamed(key), `: ${reason}`);
+    return true;
+  });
+}
+
+export interface AuthOptions {
+  /** An entry that turns authentication on may not have taken effect. */
+  readonly mayHaveAuth: boolean;
+  readonly rootPassword: Uint8Array | undefined;
+}
+
+/** Returns whether authentication is on. Rejects when nobody could sign in as root and there is no new password. */
+export async function settleAuth(
+  env: SalvageEnv,
+  { tables, source }: Survey,
+  { backend, auth, assumesAuth }: Rebuilt,
+  { mayHaveAuth, rootPassword }: AuthOptions,
+  report: Report,
+): Promise<boolean> {
+  if (tables.isLost("auth", "authRevision")) {
+    const revision = new Uint8Array(8);
+    writeUint64(revision, 0, lateAuthRevision);
+    backend.put("auth", bytesFromLatin1("authRevision"), revision);
+  }
+  if (!auth.isEnabled && !mayHaveAuth) return false;
+  if (assumesAuth || !auth.isEnabled) report("uncertain", "whether authentication was on; it is on in the snapshot");
+  backend.put("auth", bytesFromLatin1("authEnabled"), Uint8Array.of(1));
+  if (tables.isLost("authRoles", "root") && backend.get("authRoles", root) === undefined) {
+    backend.put("authRoles", root, messageBytes({ size: sizeRole, encode: encodeRole }, { name: root }));
+  }
+  const user = backend.get("authUsers", root);
+  if (user !== undefined && decodeUser(user).roles.includes("root")) return true;
+  if (rootPassword === undefined) {
+    throw new Error("authentication is on and the user root is lost; give it a new password with --root-password-file");
+  }
+  const password = encodeUtf8(await env.bcrypt.hash(rootPassword, source.config.bcryptCost));
+  const created = { name: root, password, roles: ["root"], options: { noPassword: false } };
+  backend.put("authUsers", root, messageBytes({ size: sizeUser, encode: encodeUser }, created));
+  report("warning", "the user root was created again, with the given password");
+  return true;
+}
+
+/**
+ * Compacts the history, which has holes, and bumps the revision as a restore does, so that watchers and caches start over.
+ * Returns the new revision.
+ */
+export async function bump({ keys }: Survey, { backend, mvcc, machine, alarms }: Rebuilt, by: number): Promise<number> {
+  for (const { memberId, alarm } of alarms.get(AlarmType.CORRUPT)) alarms.deactivate(memberId, alarm);
+  // A database without an applied index counts as incomplete.
+  machine.sealEntry(machine.applied.index + 1, Math.max(1, machine.applied.term));
+  mvcc.compact(mvcc.currentRevision());
+  while (machine.compactionStep(compactedRowsPerStep)) if (backend.isCongested) await backend.whenRelieved();
+  const last = lastRevisionKey(keys);
+  backend.deleteRecord(readMain(last), readSub(last), true);
+  const revision = mvcc.currentRevision() + by;
+  backend.putRecord(revision, 0, false, emptyBytes);
+  backend.put("meta", bytesFromLatin1("scheduledCompactRev"), encodeRevisionKey(revision, 0));
+  backend.sealEntry(machine.applied.index, machine.applied.term);
+  await backend.flush();
+  return revision;
+}

@@ -1,0 +1,123 @@
+/**
+ * Applies entries to a state that may have lost rows. An entry whose result depends on something lost may then have
+ * another result than it had, so whatever it can write is reported as uncertain.
+ */
+
+import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
+import { decodeInternalRaftRequest, type InternalRaftRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import type { StateMachine } from "@etcd-ts/store";
+import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import type { Report } from "./findings.js";
+
+interface Keys {
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+}
+
+/** What is wrong with the state before the entries. */
+export interface Flaws {
+  /** Any result may differ. */
+  readonly isGeneral: boolean;
+  /** Otherwise only results that depend on these keys. */
+  readonly keys: readonly string[];
+}
+
+/** Returns whether an entry that turns authentication on may have lost its effect. */
+export async function replay(
+  { backend, machine }: { readonly backend: BufferedBackend; readonly machine: StateMachine },
+  entries: readonly Entry[],
+  flaws: Flaws,
+  report: Report,
+): Promise<boolean> {
+  const options = { shouldApply: true, wantsResult: () => false, nowMs: 0 };
+  let { isGeneral } = flaws;
+  let mayHaveAuth = false;
+  for (const entry of entries) {
+    if (entry.type !== EntryType.normal) {
+      machine.sealEntry(entry.index, entry.term);
+      continue;
+    }
+    const outcome = machine.apply(entry, options, Number.POSITIVE_INFINITY);
+    if (backend.isCongested) await backend.whenRelieved();
+    const request = isGeneral || flaws.keys.length > 0 ? requestOf(entry) : undefined;
+    if (request === undefined) continue;
+    const reads = readsOf(request.txn);
+    const isDoubtful = isGeneral
+      ? reads.length > 0 || outcome?.kind === "refused"
+      : reads.some((read) => flaws.keys.some((key) => isAmong(key, read)));
+    if (isDoubtful) reportEffects(entry, request, "depends on lost data", report);
+    if (request.authEnable !== undefined) mayHaveAuth ||= isDoubtful;
+    // From here on the revisions may differ, too. The lease of a lost key is not known.
+    isGeneral ||= isDoubtful || request.leaseRevoke !== undefined;
+  }
+  return mayHaveAuth;
+}
+
+/** For entries that the database may or may not have applied. Returns whether one turns authentication on. */
+export function reportUnapplied(entries: readonly Entry[], report: Report): boolean {
+  let mayHaveAuth = false;
+  for (const entry of entries) {
+    const request = requestOf(entry);
+    if (request === undefined) continue;
+    reportEffects(entry, request, "may not have been applied", report);
+    mayHaveAuth ||= request.authEnable !== undefined;
+  }
+  return mayHaveAuth;
+}
+
+/** The requests besides writes of keys whose effects last. */
+const otherChanges = [
+  "leaseGrant",
+  "leaseRevoke",
+  "authEnable",
+  "authUserAdd",
+  "authUserDelete",
+  "authUserChangePassword",
+  "authUserGrantRole",
+  "authUserRevokeRole",
+  "authRoleAdd",
+  "authRoleDelete",
+  "authRoleGrantPermission",
+  "authRoleRevokePermission",
+] as const;
+
+function reportEffects({ index }: Entry, request: InternalRaftRequest, fault: string, report: Report): void {
+  const { put, deleteRange, txn } = request;
+  for (const { key, rangeEnd = emptyBytes } of [put ?? [], deleteRange ?? [], writesOf(txn)].flat() as Keys[]) {
+    const keys = rangeEnd.length === 0 ? ["key ", key] : ["the keys from ", key, " to ", rangeEnd];
+    report("uncertain", ...keys, `: entry ${index} of the log ${fault}`);
+  }
+  const change = otherChanges.find((name) => request[name] !== undefined);
+  if (change !== undefined) report("uncertain", `the effect of ${change}: entry ${index} of the log ${fault}`);
+}
+
+function requestOf({ type, data = emptyBytes }: Entry): InternalRaftRequest | undefined {
+  try {
+    return type === EntryType.normal ? decodeInternalRaftRequest(data) : undefined;
+  } catch {
+    // Such as a request of the v2 API, which writes no key.
+    return undefined;
+  }
+}
+
+function readsOf(txn: TxnRequest | undefined): readonly Keys[] {
+  if (txn === undefined) return [];
+  const nested = [...txn.success, ...txn.failure].flatMap(({ request }) =>
+    request?.kind === "requestTxn" ? readsOf(request.value) : [],
+  );
+  return [...txn.compare, ...nested];
+}
+
+/** In either branch. */
+function writesOf(txn: TxnRequest | undefined): readonly Keys[] {
+  return [...(txn?.success ?? []), ...(txn?.failure ?? [])].flatMap(({ request }) => {
+    if (request?.kind === "requestTxn") return writesOf(request.value);
+    return request === undefined || request.kind === "requestRange" ? [] : [request.value];
+  });
+}
+
+function isAmong(key: string, keys: Keys): boolean {
+  const [lo, hi] = [latin1FromBytes(keys.key), latin1FromBytes(keys.rangeEnd ?? emptyBytes)];
+  return hi === "" ? key === lo : key >= lo && (hi === "\0" || key < hi);
+}

@@ -1,0 +1,352 @@
+import { createHash } from "node:crypto";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { bytesFromLatin1 as bytes } from "@etcd-ts/api";
+import { afterAll, describe, expect, test } from "vitest";
+import { Block } from "../storage/blocks/block.js";
+import { blockKey, decodeRoot, rootKey } from "../storage/blocks/root.js";
+import { keyTable } from "../storage/checksums/verify-tables.js";
+import { unconfirmedRecord, writeDataRecord } from "../storage/data-record.js";
+import { objectionToDamage } from "./acceptance.js";
+import { damage, env, flipAt, salvaged, writeDirectory } from "./testing/directories.js";
+
+const parent = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
+afterAll(() => rmSync(parent, { recursive: true }));
+let count = 0;
+const directory = (requests, options?) => writeDirectory(`${parent}/${count++}`, requests, options);
+
+const put = (key, value, more = {}) => ({ put: { key: bytes(key), value: bytes(value), ...more } });
+const del = (key) => ({ deleteRange: { key: bytes(key) } });
+/** Does not compress, and is longer than the part of a row in which a flipped bit is corrected. */
+const noise = (seed, size = 700) =>
+  createHash("shake256", { outputLength: size })
+    .update(seed)
+    .digest("latin1" as never);
+const flipValue = (dataDir, value) => flipAt(dataDir, value.slice(-16), 0, 0x10);
+const auth = [
+  { authUserAdd: { name: "root", hashedPassword: btoa("hash of root") } },
+  { authRoleAdd: { name: "root" } },
+  { authUserGrantRole: { user: "root", role: "root" } },
+  { authUserAdd: { name: "alice", hashedPassword: btoa("hash of alice") } },
+  { authEnable: {} },
+];
+
+function contents(dataDir) {
+  return readdirSync(dataDir, { recursive: true, encoding: "utf8" }).map((name) => {
+    const stats = statSync(`${dataDir}/${name}`);
+    return [
+      name,
+      stats.mtimeMs,
+      stats.isFile() &&
+        createHash("sha1")
+          .update(readFileSync(`${dataDir}/${name}`))
+          .digest("hex"),
+    ];
+  });
+}
+
+/** Overwrites the beginning of a block of format 2: the top of a table's tree, or the child at `position`. */
+function destroyBlock(dataDir, table, position?) {
+  const file = env.openRawFile(`${dataDir}/member/lmdb-1`);
+  const read = ({ id }) => file.get("blocks", blockKey(id));
+  const top = read(decodeRoot(file.get("root", rootKey)).trees[table].top);
+  const block = position === undefined ? top : read(new Block(top).reference(position));
+  file.close();
+  damage(dataDir, (whole) => {
+    for (let at = whole.indexOf(block); at >= 0; at = whole.indexOf(block))
+      whole.fill(0, at, at + Math.min(64, block.length));
+  });
+}
+
+describe.each([1, 2] as const)("format %i", (format) => {
+  const history = [
+    put("k-a", noise("old")),
+    put("k-c", "of c"),
+    put("k-a", noise("new")),
+    put("gone", "v"),
+    del("gone"),
+  ];
+
+  test("an intact directory loses nothing, gets the entries of its log, and stays as it is", async () => {
+    const dataDir = await directory(history, { format, applied: 2 });
+    const before = contents(dataDir);
+    const outcome = await salvaged([dataDir]);
+    expect(outcome).toMatchObject({ lines: [], keys: 2, revision: 1006, appliedEntries: 3 });
+    expect(outcome.values).toEqual({ "k-a": noise("new"), "k-c": "of c" });
+    expect(contents(dataDir)).toEqual(before);
+  });
+
+  test("a damaged superseded value costs no key", async () => {
+    const dataDir = await directory(history, { format });
+    flipValue(dataDir, noise("old"));
+    const { values, lines } = await salvaged([dataDir]);
+    expect(values).toEqual({ "k-a": noise("new"), "k-c": "of c" });
+    expect(lines).toEqual(['lost: an earlier value of key "k-a": the row of revision 2.0 is damaged']);
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toBeUndefined();
+  });
+
+  test("a damaged current value does not bring back the one before", async () => {
+    const dataDir = await directory(history, { format });
+    flipValue(dataDir, noise("new"));
+    const { values, lines } = await salvaged([dataDir]);
+    expect(values).toEqual({ "k-c": "of c" });
+    expect(lines).toEqual(['lost: key "k-a": the row of revision 4.0 is damaged']);
+  });
+
+  test("a flipped bit that makes a key's name that of another is corrected, and cannot be accepted", async () => {
+    const dataDir = await directory(history, { format });
+    flipAt(dataDir, "k-a\x10\x02\x18\x04", 2, 0x02);
+    expect((await salvaged([dataDir])).values).toEqual({ "k-a": noise("new"), "k-c": "of c" });
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain(
+      "revision 4.0 is damaged in more than its value",
+    );
+  });
+
+  test("a destroyed name is found by the revision that created the key", async () => {
+    const dataDir = await directory(history, { format });
+    flipAt(dataDir, "k-a\x10\x02\x18\x04", 2, 0x5a);
+    const { values, lines } = await salvaged([dataDir]);
+    expect(values).toEqual({ "k-c": "of c" });
+    expect(lines).toEqual(['lost: key "k-a": the row of revision 4.0 is damaged']);
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain("revision 4.0");
+  });
+
+  test("a destroyed tombstone still deletes its key", async () => {
+    const dataDir = await directory(history, { format });
+    damage(dataDir, (file) => {
+      for (let at = file.indexOf("\x0a\x04gone"); at >= 0; at = file.indexOf("\x0a\x04gone", at + 1)) {
+        if (file[at + 6] !== 0x10 || file[at + 7] !== 5) file.fill(0x55, at, at + 6);
+      }
+    });
+    const { values, lines } = await salvaged([dataDir]);
+    expect(Object.keys(values)).toEqual(["k-c", "k-a"]);
+    expect(lines).toEqual(['recovered: the row of revision 6.0, which deletes the key "gone"']);
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain("revision 6.0");
+  });
+
+  test("a row that cannot be read at all makes the keys before it uncertain", async () => {
+    const dataDir = await directory([...history, put("late", "v")], { format });
+    flipAt(dataDir, "k-a\x10\x02\x18\x04", 5, 0x5a);
+    const { lines } = await salvaged([dataDir]);
+    expect(lines.map((line) => line.replace(/: the row of revision 4.0 is damaged/, ""))).toEqual([
+      "lost: a row whose key is unknown",
+      'uncertain: key "k-a"',
+      'uncertain: key "k-c"',
+    ]);
+  });
+
+  test("the log rewrites a lost key, and a transaction that compares one is reported", async () => {
+    const compare = (key) => [
+      { key: bytes(key), target: 3, targetUnion: { kind: "value", value: bytes(noise("new")) } },
+    ];
+    const ifValue = (key, written) => ({
+      txn: { compare: compare(key), success: [{ request: { kind: "requestPut", value: put(written, "v").put } }] },
+    });
+    const dataDir = await directory([...history, ifValue("k-c", "x"), ifValue("k-a", "y"), put("k-a", "again")], {
+      format,
+      applied: 5,
+    });
+    flipValue(dataDir, noise("new"));
+    const { values, lines } = await salvaged([dataDir]);
+    expect(values).toEqual({ "k-a": "again", "k-c": "of c" });
+    expect(lines).toEqual(['uncertain: key "y": entry 7 of the log depends on lost data']);
+  });
+
+  test("three directories with different damage, blocks and applied indexes lose nothing", async () => {
+    const requests = Array.from({ length: 200 }, (_, i) => put(`key${i}`, noise(`${i}`)));
+    const dataDirs = [
+      await directory(requests, { format, applied: 190, commitEntries: 50 }),
+      await directory(requests, { format, applied: 150, commitEntries: 70 }),
+      await directory(requests.slice(0, 170), { format, applied: 160 }),
+    ];
+    // The others have the first one's damaged row only in a log.
+    for (const [at, row] of [185, 3, 100].entries()) flipValue(dataDirs[at], noise(`${row}`));
+    const expected = Object.fromEntries(requests.map((_, i) => [`key${i}`, noise(`${i}`)]));
+    for (const first of [0, 1, 2]) {
+      const { values, lines } = await salvaged([...dataDirs.slice(first), ...dataDirs.slice(0, first)]);
+      expect(lines).toEqual([expect.stringMatching(/^recovered: the row of revision \d+.0, from /)]);
+      expect(values).toEqual(expected);
+    }
+  });
+
+  test("a row of another directory is not taken unless it matches the checksum", async () => {
+    const dataDir = await directory(history, { format });
+    const other = await directory(history.with(2, put("k-a", noise("different"))), { format });
+    flipValue(dataDir, noise("new"));
+    await expect(salvaged([dataDir, other])).rejects.toThrow("have different histories");
+    rmSync(`${other}/member/wal`, { recursive: true });
+    const { values, lines } = await salvaged([dataDir, other]);
+    expect(values).toEqual({ "k-c": "of c" });
+    expect(lines).toEqual(['lost: key "k-a": the row of revision 4.0 is damaged']);
+  });
+
+  test.each([0x01, 0x20, 0xf1])("authentication stays on when its row is changed by %i", async (mask) => {
+    const dataDir = await directory(auth, { format });
+    flipAt(dataDir, ...(format === 1 ? ["authEnabled", 11] : ["authEnabledauthRevision", 23]), mask);
+    expect((await salvaged([dataDir])).rows.auth.authEnabled).toBe("\x01");
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain('table "auth"');
+  });
+
+  test("a lost root needs a new password", async () => {
+    const dataDir = await directory(auth, { format });
+    flipAt(dataDir, "hash of root", 0, 0x5a);
+    await expect(salvaged([dataDir])).rejects.toThrow("--root-password-file");
+    const { rows, lines, isAuthEnabled } = await salvaged([dataDir], { rootPassword: bytes("secret") });
+    expect(isAuthEnabled).toBe(true);
+    expect(rows.authUsers).toEqual({
+      alice: expect.stringContaining("hash of alice"),
+      root: expect.stringContaining("$2"),
+    });
+    expect(lines[0]).toBe('lost: user "root"');
+  });
+
+  test("the keys of a lost lease still expire", async () => {
+    const id = 0x1122334455667788n;
+    const dataDir = await directory([{ leaseGrant: { id, ttl: 100 } }, put("lock", "v", { lease: id })], { format });
+    flipAt(dataDir, "\x91\x11\x10\x64", 3, 0x5a);
+    const { rows, values, lines } = await salvaged([dataDir]);
+    expect([Object.keys(rows.lease).length, values]).toEqual([1, { lock: "v" }]);
+    expect(lines).toEqual(["lost: the TTL of lease 1122334455667788; it gets 3600 seconds, and keeps its keys"]);
+  });
+});
+
+describe("lost blocks", () => {
+  const requests = [
+    ...auth,
+    put("deleted", "v"),
+    put("replaced", "old"),
+    ...Array.from({ length: 400 }, (_, i) =>
+      i === 150 ? del("deleted") : put(i === 160 ? "replaced" : `key${i}`, `${i}`),
+    ),
+  ];
+
+  test("every key that a lost leaf may have changed is listed, and later keys are not", async () => {
+    const dataDir = await directory(requests);
+    destroyBlock(dataDir, keyTable, 1);
+    const { values, lines } = await salvaged([dataDir]);
+    expect(lines[0]).toMatch(/^lost: at least \d+ rows from revision 130 to revision 258/);
+    const uncertain = lines.flatMap((line) => /^uncertain: key "(.*)"/.exec(line)?.[1] ?? []);
+    expect(uncertain).toEqual(expect.arrayContaining(["deleted", "replaced", "key0"]));
+    expect(uncertain).not.toContain("key399");
+    expect(values.key399).toBe("399");
+  });
+
+  test("the leaves below a lost branch are found", async () => {
+    const dataDir = await directory(requests);
+    const { values } = await salvaged([dataDir]);
+    destroyBlock(dataDir, keyTable);
+    expect(await salvaged([dataDir])).toMatchObject({ values, lines: [expect.stringMatching(/^recovered: 402 rows/)] });
+  });
+
+  test("lost leaves come from a directory whose blocks are cut differently", async () => {
+    const dataDir = await directory(requests, { applied: 400 });
+    const other = await directory(requests, { commitEntries: 37 });
+    const { values } = await salvaged([other]);
+    for (const position of [1, 3]) destroyBlock(dataDir, keyTable, position);
+    const outcome = await salvaged([dataDir, other]);
+    expect(outcome.values).toEqual(values);
+    expect(outcome.lines.join()).not.toMatch(/lost|uncertain/);
+  });
+
+  test("authentication stays on when its whole table is lost", async () => {
+    const dataDir = await directory(requests);
+    destroyBlock(dataDir, 1);
+    const { rows, lines } = await salvaged([dataDir]);
+    expect(rows.auth.authEnabled).toBe("\x01");
+    expect(lines).toContain("uncertain: whether authentication was on; it is on in the snapshot");
+  });
+
+  test("without the applied index, what the log writes is uncertain, or another directory comes first", async () => {
+    const history = [put("a", "1"), del("a"), ...auth];
+    const dataDir = await directory(history, { applied: 1 });
+    destroyBlock(dataDir, 9);
+    const alone = await salvaged([dataDir], { rootPassword: bytes("secret") });
+    expect(alone.lines).toContain('uncertain: key "a": entry 2 of the log may not have been applied');
+    expect(alone.isAuthEnabled).toBe(true);
+    const { values, lines } = await salvaged([dataDir, await directory(history)]);
+    expect([values, lines]).toEqual([{}, [expect.stringContaining("is not the directory to start from")]]);
+  });
+});
+
+test("a damaged log is reported, unless another directory has an intact one", async () => {
+  const history = [put("a", "1"), put("a", "second value"), ...Array.from({ length: 50 }, () => put("b", noise("b")))];
+  const dataDir = await directory(history, { applied: 1 });
+  rmSync(`${dataDir}/member/wal`, { recursive: true });
+  expect((await salvaged([dataDir])).lines).toEqual([expect.stringMatching(/^lost: possibly the latest writes/)]);
+  const both = await salvaged([dataDir, await directory(history, { applied: 1 })]);
+  expect([both.values.a, both.lines]).toEqual(["second value", []]);
+});
+
+test("an outvoted directory does not decide, another cluster is refused, and so is a running member", async () => {
+  const [outvoted, other] = [await directory([put("a", "wrong")]), await directory([put("a", "right")])];
+  rmSync(`${outvoted}/member/wal`, { recursive: true });
+  const finding = { kind: "outvoted", text: "" } as const;
+  await writeDataRecord(env.disk, `${outvoted}/member/lmdb-1`, { ...unconfirmedRecord, state: "damaged", finding });
+  expect((await salvaged([outvoted, other])).values).toEqual({ a: "right" });
+  await expect(salvaged([other, await directory([], { clusterId: 8n })])).rejects.toThrow("is of cluster 8");
+  const lock = await env.disk.lock(`${other}/member/LOCK`);
+  await expect(salvaged([outvoted, other])).rejects.toThrow("in use by another process");
+  await lock.release();
+});
+
+test("the CORRUPT alarm does not reach the new cluster", async () => {
+  const dataDir = await directory([put("a", "1"), { alarm: { action: 1, memberId: 1n, alarm: 2 } }]);
+  expect((await salvaged([dataDir])).rows.alarm).toEqual({});
+});
+
+/** SALVAGE_ROUNDS=1000 searches longer. */
+test.each([1, 2] as const)(
+  "random damage in format %i never changes anything silently",
+  async (format) => {
+    let draws = 0;
+    const random = (below) => createHash("sha1").update(`${format} ${draws++}`).digest().readUInt32LE() % below;
+    const requests = [...auth, { leaseGrant: { id: 5n, ttl: 100 } }];
+    for (let i = 0; i < 400; i++) {
+      const key = `/registry/key${random(60)}`;
+      const value = `${key} ${"compressible ".repeat(random(9))}${noise(`${i}`, random(4) === 0 ? 900 : 4)}`;
+      requests.push(i === 150 ? { compaction: { revision: 100 } } : random(5) === 0 ? del(key) : put(key, value));
+    }
+    const originals = [
+      await directory(requests, { format, applied: 390, commitEntries: 100 }),
+      await directory(requests, { format, applied: 370, commitEntries: 130 }),
+      await directory(requests, { format }),
+    ];
+    const truth = await salvaged([originals[2]]);
+    const files = originals.map((dataDir) => readFileSync(`${dataDir}/member/lmdb-1/data.mdb`));
+    const usedByte = (file) => {
+      for (;;) {
+        // Headers are few and matter most.
+        const at = random(3) === 0 ? random(file.length >> 12) * 4096 + random(64) : random(file.length);
+        if (file.subarray(at, at + 8).some((byte) => byte !== 0)) return at;
+      }
+    };
+    const spoil = (at, change) => {
+      const file = Buffer.from(files[at]);
+      change(file, usedByte(file));
+      writeFileSync(`${originals[at]}/member/lmdb-1/data.mdb`, file);
+    };
+    const flip = (file, at) => {
+      file[at] ^= 1 << random(8);
+    };
+    const wipe = (size) => (file, at) => file.fill(0, at - (at % size), at - (at % size) + size);
+    for (let round = 0; round < Number(process.env.SALVAGE_ROUNDS ?? 12); round++) {
+      for (const at of [0, 1, 2]) spoil(at, flip);
+      const all = await salvaged(originals);
+      expect({ values: all.values, rows: all.rows }, `round ${round}: ${all.lines.join("\n")}`).toEqual({
+        values: truth.values,
+        rows: truth.rows,
+      });
+
+      spoil(0, [flip, wipe(8), wipe(512), wipe(4096)][round % 4]);
+      const one = await salvaged([originals[0]], { rootPassword: bytes("secret") });
+      const listed = `round ${round}: ${one.lines.join("\n")}`;
+      expect(one.isAuthEnabled, listed).toBe(true);
+      for (const key of Object.keys({ ...truth.values, ...one.values })) {
+        if (one.values[key] === truth.values[key]) continue;
+        if (one.values[key] === undefined) expect(listed).toMatch(/^(round \d+: )?(lost|uncertain)/m);
+        else expect(listed).toContain(`uncertain: key "${key}"`);
+      }
+    }
+  },
+  600_000,
+);

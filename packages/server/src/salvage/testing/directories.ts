@@ -1,0 +1,143 @@
+/** Data directories with a chosen history, made without a running member, and what a salvage makes of them. */
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import {
+  encodeInternalRaftRequest,
+  type InternalRaftRequestInit,
+  sizeInternalRaftRequest,
+} from "@etcd-ts/api/etcdserverpb";
+import { ImageFile } from "@etcd-ts/bbolt";
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import { decodeRecord } from "@etcd-ts/store/internal";
+import { restoreState } from "../../bootstrap/restore-state.js";
+import { configFromFlags } from "../../config/load-config.js";
+import type { MemberConfig } from "../../config/member-config.js";
+import { createNodeEnv, damagePorts } from "../../platform/env.js";
+import { BufferedBackend } from "../../storage/backend/buffered-backend.js";
+import type { DataFormat } from "../../storage/backend/database.js";
+import { switchDatabase } from "../../storage/backend/directory.js";
+import { writeOwner } from "../../storage/backend/owner.js";
+import { isTombstoneKey } from "../../storage/backend/revision-key.js";
+import { eachRow } from "../../storage/snapshot/image-status.js";
+import { openImage } from "../../storage/snapshot/import-image.js";
+import { newLogMetadata } from "../../storage/wal/metadata.js";
+import { Wal } from "../../storage/wal/wal.js";
+import { type Salvaged, type SalvageOptions, salvage } from "../salvage.js";
+import type { SalvageEnv } from "../source.js";
+
+export const env: SalvageEnv = { ...createNodeEnv({ logLevel: "error" }), ...damagePorts };
+
+export function configOf(dataDir: string): MemberConfig {
+  const loaded = configFromFlags({ "data-dir": dataDir, "bcrypt-cost": "4" });
+  if (loaded.kind !== "run") throw new Error("the defaults make a configuration");
+  return loaded.config;
+}
+
+export interface DirectoryOptions {
+  readonly format?: DataFormat;
+  /** How many of the requests the database has; the log has all. */
+  readonly applied?: number;
+  /** Entries in one commit, which decides how blocks are cut. */
+  readonly commitEntries?: number;
+  readonly clusterId?: bigint;
+}
+
+export async function writeDirectory(
+  dataDir: string,
+  requests: readonly InternalRaftRequestInit[],
+  { format = 2, applied = requests.length, commitEntries = 1000, clusterId = 7n }: DirectoryOptions = {},
+): Promise<string> {
+  const codec = { size: sizeInternalRaftRequest, encode: encodeInternalRaftRequest };
+  const entries = requests.map((request, at): Entry => {
+    const header = { id: BigInt(at + 1), username: "root", authRevision: 1_000_000 };
+    return { type: EntryType.normal, term: 1, index: at + 1, data: messageBytes(codec, { header, ...request }) };
+  });
+  const member = `${dataDir}/member`;
+  mkdirSync(`${member}/lmdb-1`, { recursive: true });
+  const metadata = newLogMetadata(env.random, { nodeId: 1n, clusterId });
+  const wal = await Wal.create(env, `${member}/wal`, metadata, { segmentSizeBytes: 1 << 20 });
+  await wal.save({ term: 1, vote: 1n, commit: entries.length }, entries);
+  await wal.close();
+  const database = await env.openDatabase(`${member}/lmdb-1`, { format });
+  await writeOwner(database, metadata);
+  const backend = new BufferedBackend({ ...env, database, onFailure: () => {} });
+  const { machine } = restoreState(env, configOf(dataDir), { backend, assigned: undefined });
+  for (const entry of entries.slice(0, applied)) {
+    machine.apply(entry, { shouldApply: true, wantsResult: () => false, nowMs: 0 }, Number.POSITIVE_INFINITY);
+    while (machine.compactionStep(1000));
+    if (entry.index % commitEntries === 0) await backend.flush();
+  }
+  await backend.close();
+  await switchDatabase(env.disk, member, `${member}/lmdb-1`, format);
+  return dataDir;
+}
+
+/** Changes the database file in place. */
+export function damage(dataDir: string, change: (file: Buffer) => void): void {
+  const path = `${dataDir}/member/lmdb-1/data.mdb`;
+  const file = readFileSync(path);
+  change(file);
+  writeFileSync(path, file);
+}
+
+/** Flips the bits of `mask` at `offset` from each place where the file has `text`. */
+export function flipAt(dataDir: string, text: string | Uint8Array, offset: number, mask: number): void {
+  const needle = typeof text === "string" ? Buffer.from(text, "latin1") : text;
+  damage(dataDir, (file) => {
+    const places: number[] = [];
+    for (let at = file.indexOf(needle); at >= 0; at = file.indexOf(needle, at + 1)) places.push(at);
+    if (places.length === 0) throw new Error("the database file does not have the text");
+    for (const at of places) file[at + offset] = (file[at + offset] as number) ^ mask;
+  });
+}
+
+export interface Outcome extends Salvaged {
+  /** As `etcdutl` prints them. */
+  readonly lines: readonly string[];
+  /** The live keys. */
+  readonly values: Readonly<Record<string, string>>;
+  /** The other buckets. */
+  readonly rows: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+export async function salvaged(dataDirs: readonly string[], options: Partial<SalvageOptions> = {}): Promise<Outcome> {
+  const scratchDirectory = mkdtempSync(`${dataDirs[0]}-scratch-`);
+  const file = `${scratchDirectory}/snapshot.db`;
+  const lines: string[] = [];
+  try {
+    const result = await salvage(env, {
+      ...{ directories: dataDirs.map(configOf), file, scratchDirectory, bumpRevision: 1000, rootPassword: undefined },
+      onFinding: ({ kind, parts }) =>
+        lines.push(
+          `${kind}: ${parts.map((part) => (typeof part === "string" ? part : `"${latin1FromBytes(part)}"`)).join("")}`,
+        ),
+      ...options,
+    });
+    return { ...result, lines, ...(await contentsOf(file)) };
+  } finally {
+    rmSync(scratchDirectory, { recursive: true });
+  }
+}
+
+async function contentsOf(path: string): Promise<Pick<Outcome, "values" | "rows">> {
+  const file = await env.disk.open(path, "read");
+  const image = new ImageFile(file, (await file.size()) - 32);
+  const reader = await openImage(image);
+  const values: Record<string, string> = {};
+  await eachRow(image, reader, "key", (revision, row) => {
+    const { key, value } = decodeRecord(row);
+    if (isTombstoneKey(revision)) delete values[latin1FromBytes(key)];
+    else if (key.length > 0) values[latin1FromBytes(key)] = latin1FromBytes(value);
+  });
+  const rows: Record<string, Record<string, string>> = {};
+  for (const bucket of ["alarm", "auth", "authRoles", "authUsers", "lease"]) {
+    const table: Record<string, string> = {};
+    rows[bucket] = table;
+    await eachRow(image, reader, bucket, (key, value) => {
+      table[latin1FromBytes(key)] = latin1FromBytes(value);
+    });
+  }
+  await file.close();
+  return { values, rows };
+}
