@@ -4,8 +4,11 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 
-/** `cut` breaks a download in the middle; `lost` performs the request and drops the response; `html` is a web page. */
-export type S3Fault = "busy" | "denied" | "reset" | "hang" | "cut" | "lost" | "html";
+/**
+ * `cut` breaks a download in the middle; `lost` performs the request and drops the response; `html` is a web page.
+ * `whole` ignores the range of a download, and `shifted` sends a later one.
+ */
+export type S3Fault = "busy" | "denied" | "reset" | "hang" | "cut" | "lost" | "html" | "whole" | "shifted";
 
 /** With these the SDK looks nowhere else for credentials, and never asks an instance metadata service. */
 export const s3Environment: Readonly<Record<string, string>> = {
@@ -23,6 +26,7 @@ export class MockS3 {
   readonly objects: Map<string, Buffer> = new Map();
   /** Parts of the multipart uploads that are under way, by key. */
   readonly uploads: Map<string, Buffer[]> = new Map();
+  lastAuthorization = "";
   fault: (method: string, url: URL) => S3Fault | undefined = () => undefined;
   readonly #server: Server = createServer((request, response) => {
     this.#serve(request, response).catch(() => response.destroy());
@@ -53,6 +57,7 @@ export class MockS3 {
     const { method = "", headers } = request;
     const url = new URL(request.url ?? "", "http://127.0.0.1");
     const body = await buffer(request);
+    this.lastAuthorization = headers.authorization ?? "";
     const fault = this.fault(method, url);
     if (fault === "hang") return;
     if (fault === "reset") return void response.destroy();
@@ -62,8 +67,12 @@ export class MockS3 {
     const result = this.#perform(method, url, body);
     if (fault === "lost") return void response.destroy();
     if (result === undefined) return void response.writeHead(404).end(errorOf("NoSuchKey"));
-    const rest = Buffer.from(result).subarray(Number(/\d+/.exec(headers.range ?? "")?.[0] ?? 0));
-    response.writeHead(headers.range === undefined ? 200 : 206, { etag: '"1"', "content-length": rest.length });
+    const whole = Buffer.from(result);
+    const start =
+      fault === "whole" ? 0 : Number(/\d+/.exec(headers.range ?? "")?.[0] ?? 0) + Number(fault === "shifted");
+    const rest = whole.subarray(start);
+    if (start > 0) response.setHeader("content-range", `bytes ${start}-${whole.length - 1}/${whole.length}`);
+    response.writeHead(start > 0 ? 206 : 200, { etag: '"1"', "content-length": rest.length });
     if (fault === "cut") response.write(rest.subarray(0, rest.length >> 1), () => response.socket?.end());
     else response.end(rest);
   }

@@ -115,10 +115,12 @@ test("full backups follow each other, and retention removes what they have repla
   await delay(5);
   await ship();
   expect(reasons).toEqual(["the first", ...Array(3).fill("the last full one is old")]);
-  expect([...s3.objects.keys()].map((name) => /\w+-\d+\..*/.exec(name.slice(30))[0]).sort()).toEqual([
-    "full-4.db.gz",
-    "state-4.pb.gz",
-  ]);
+  expect(
+    [...s3.objects.keys()]
+      .filter((name) => !name.startsWith("prod/."))
+      .map((name) => /\w+-\d+\..*/.exec(name.slice(30))[0])
+      .sort(),
+  ).toEqual(["full-4.db.gz", "state-4.pb.gz"]);
   await client.kv.put("b", "after the retention");
   await ship();
   await expectRestored();

@@ -485,7 +485,7 @@ test("a member whose database is damaged fails the backup, full or not, and the 
   const bytes = readFileSync(path, "latin1").replaceAll("will be damaged", "WILL be damaged");
   writeFileSync(path, bytes, { encoding: "latin1", flag: "r+" });
   for (const isFull of [false, true]) await expect(backUp({ isFull })).rejects.toMatchObject({ code: 15 });
-  expect(readdirSync(directory)).toEqual(before);
+  expect(readdirSync(directory).filter((name) => !name.endsWith("-retention"))).toEqual(before);
 });
 
 test("a member that stops sending its snapshot fails the backup in time", async () => {

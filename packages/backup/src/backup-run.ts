@@ -7,19 +7,23 @@
  */
 
 import { randomBytes } from "node:crypto";
-import type { Uncertainty } from "@etcd-ts/api/backuppb";
+import type { Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
-import { isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
+import { type BackupFile, isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
+import type { Candidate, Survey } from "./candidates.js";
 import { type History, lastFileOf } from "./catalogue.js";
 import type { RecordVisitor } from "./changes-file.js";
+import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
 import { withPart } from "./directory.js";
 import { BackupError, EncryptedFileError } from "./error.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
-import { type Capture, type Lineage, lineageOf } from "./lineage.js";
+import type { Lineage } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
+import { extendedState, ProofBuilder } from "./proof.js";
+import { confirms, type Finding, silent } from "./proof-check.js";
 import { openLastReadable, type ReadableChain, type ReadableEnd } from "./readable-chain.js";
-import type { MemberJournal, SourceMember } from "./source-member.js";
+import type { MemberJournal } from "./source-member.js";
 import { type Journal, timelineBefore, timelineSince } from "./timeline.js";
 import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
 
@@ -29,19 +33,21 @@ import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
  */
 export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow";
 
-export interface RunOptions {
+export interface RunOptions extends Survey {
   /** Where new files are written. */
   readonly directory: string;
   /** Where the histories are, for messages. */
   readonly location: string;
-  readonly histories: readonly History[];
-  readonly member: SourceMember;
   readonly pacer: Pacer;
   readonly isFull: boolean;
   readonly fullIntervalMs: number;
   readonly newHistory: NewHistoryPolicy;
-  /** The id of a history that this backup begins. Default: a random one. */
-  readonly newHistoryId?: string | undefined;
+  /** Whether new files are encrypted as the history's last full backup is. */
+  hasRecipientsOf(history: History): boolean;
+  /** What the caller has found out about histories, by their ids. */
+  readonly findings?: ReadonlyMap<string, Finding> | undefined;
+  /** Whether the caller can go on from the end of a history that the member continues. Nothing is written then. */
+  canResume?(candidate: Candidate): boolean;
   /** Whether a file is written although only the Raft index has advanced, so that the member's journal continues it. */
   readonly recordsIndex?: boolean | undefined;
 }
@@ -63,6 +69,11 @@ export interface RunResult {
   readonly uncertainties: readonly Uncertainty[];
 }
 
+/** With the proof of the history's end, unless the member is behind it. */
+export interface ProvenResult extends RunResult {
+  readonly proof: Proof | undefined;
+}
+
 /** A history with what can be read of its end. */
 interface Target extends ReadableEnd {
   readonly history: History;
@@ -73,6 +84,7 @@ interface Taken extends Capture {
   readonly takenAt: Date;
   readonly keyHash: KeyHash;
   readonly isCompared: boolean;
+  readonly proof: Proof;
 }
 
 /** A snapshot that is taken during a compaction may not have the hash that the member computes a moment later. */
@@ -89,22 +101,21 @@ export class BackupRun {
     this.#options = options;
   }
 
-  async run(): Promise<RunResult> {
-    const { histories, member } = this.#options;
+  async run(): Promise<ProvenResult> {
+    const { histories, candidates, member, findings } = this.#options;
     const { clusterId } = member.source;
-    const candidates = histories.filter((history) => (history.clusterId ?? clusterId) === clusterId).reverse();
-    const [latest] = candidates;
-    if (latest === undefined && histories.length > 0) this.#refuseOtherCluster();
+    const latest = candidates.find(({ history }) => findings?.get(history.id)?.kind !== "contradicts")?.history;
+    if (candidates.length === 0 && histories.length > 0) this.#refuseOtherCluster(clusterId);
     try {
       const result = latest === undefined ? undefined : await this.#fromJournal(await this.#targetOf(latest));
-      return result ?? (await this.#fromSnapshot(candidates));
+      return result ?? (await this.#withSnapshot(latest, (taken) => this.#place(taken)));
     } finally {
       for (const { readable } of this.#targets.values()) await readable?.backup.close();
     }
   }
 
   /** A full backup of a history that the member is known to continue. Nothing of the history is read. */
-  runFull(history: string): Promise<RunResult> {
+  runFull(history: string): Promise<ProvenResult> {
     return this.#withSnapshot(undefined, (taken) => this.#saveFull(history, taken, undefined));
   }
 
@@ -116,16 +127,18 @@ export class BackupRun {
   }
 
   /** Undefined when it takes a snapshot. */
-  async #fromJournal(target: Target): Promise<RunResult | undefined> {
+  async #fromJournal(target: Target): Promise<ProvenResult | undefined> {
     const { directory, member } = this.#options;
     const { history, readable: end } = target;
-    if (end?.header === undefined || end.header.journalId === 0n || member.source.isLearner) return undefined;
+    const base = end?.header?.proof;
+    if (end?.header === undefined || base === undefined) return undefined;
+    if (end.header.journalId === 0n || member.source.isLearner) return undefined;
     if (this.#reasonForFull(target) !== undefined) return undefined;
     const journal = await member.journalAfter(end.position.index);
     if (journal?.id !== end.header.journalId || journal.start.index > end.position.index) return undefined;
     const { end: position, changes } = journal;
     const takenAt = timeAfter(history);
-    if (position.revision === end.position.revision && changes.length === 0) return unchanged(history);
+    if (position.revision === end.position.revision && changes.length === 0) return unchanged(history, base);
     const keyHash = await member.hashAt(position.revision, end.fullCompactRevision);
     if (keyHash === undefined) return undefined;
     const timeline = { changes, uncertainties: [] };
@@ -133,19 +146,23 @@ export class BackupRun {
     const eachRecord = (visit: RecordVisitor): Promise<void> =>
       member.eachRecord(end.position.revision + 1, position.revision, visit);
     try {
-      const written = await writeChanges(directory, end, content, eachRecord);
-      return written && { ...unchanged(history), ...written, revision: position.revision };
+      // The proof is in the file's header, so the changes are read twice.
+      const builder = ProofBuilder.after(base);
+      if (position.revision > end.position.revision) await eachRecord((record) => void builder.add(record));
+      const state = extendedState(base.state, { after: end.position.index, last: position.index }, changes);
+      const proof = builder.finish(position.revision, state);
+      const written = await writeChanges(directory, end, { ...content, proof }, eachRecord);
+      return written && { ...unchanged(history, proof), ...written, revision: position.revision };
     } catch (error) {
       if (isCompactedError(error)) return undefined;
       throw error;
     }
   }
 
-  #fromSnapshot(candidates: readonly History[]): Promise<RunResult> {
-    return this.#withSnapshot(candidates[0], (taken) => this.#place(taken, candidates));
-  }
-
-  async #withSnapshot(latest: History | undefined, save: (taken: Taken) => Promise<RunResult>): Promise<RunResult> {
+  async #withSnapshot(
+    latest: History | undefined,
+    save: (taken: Taken) => Promise<ProvenResult>,
+  ): Promise<ProvenResult> {
     const { directory, member, pacer } = this.#options;
     for (let attempt = 1; attempt <= snapshotAttemptsMax; attempt++) {
       const result = await withPart(directory, async (path) => {
@@ -177,35 +194,41 @@ export class BackupRun {
       if (expected.hash !== (isSameBounds ? keyHash.hash : await hashOf(snapshot, expected))) return undefined;
     }
     const isCompared = expected !== undefined;
-    return { snapshot, state, position, source: member.source, journal, takenAt, keyHash, isCompared };
+    const capture = { snapshot, state, position, source: member.source, journal };
+    return { ...capture, takenAt, keyHash, isCompared, proof: await proofOfSnapshot(capture) };
   }
 
   /** Adds the snapshot to the history that it continues, or to a new one. */
-  async #place(taken: Taken, candidates: readonly History[]): Promise<RunResult> {
-    let first: Extract<Lineage, { readonly reason: string }> | undefined;
-    for (const history of candidates) {
+  async #place(taken: Taken): Promise<ProvenResult> {
+    const { location, histories, candidates, findings, newHistory, isFull } = this.#options;
+    const refusals: Extract<Lineage, { readonly reason: string }>[] = [];
+    for (const candidate of candidates) {
+      const { history, header } = candidate;
+      const known = findings?.get(history.id) ?? silent;
+      if (known.kind === "contradicts") {
+        refusals.push({ kind: "differs", reason: known.reason });
+        continue;
+      }
+      // Every cluster began without keys, so such a history fits them all, and must not take the place of a later one.
+      const isEmpty = history.newest.last <= 1;
+      if (isEmpty && refusals.some(({ kind }) => kind === "unknown")) continue;
       const target = await this.#targetOf(history);
-      const lineage = await lineageOf(taken, history, target.readable);
-      if (lineage.kind === "continues") return this.#continue(target, taken);
-      if (lineage.kind === "behind") return unchanged(history);
-      first ??= lineage;
-      // The member is probably of this history, so an older one that also fits proves nothing.
-      if (lineage.kind === "unknown") break;
+      const lineage = await lineageOf(taken, candidate, target.readable, isEmpty && header ? confirms : known);
+      if (lineage.kind === "behind") return unchanged(history, undefined);
+      if (lineage.kind !== "continues") refusals.push(lineage);
+      else if (this.#options.canResume?.(candidate) === true) return unchanged(history, header?.proof);
+      else return this.#continue(target, taken);
     }
-    const { location, histories, newHistory, newHistoryId, isFull } = this.#options;
+    const [first] = refusals;
     if (first?.kind === "differs" && newHistory === "refuse") {
       throw new BackupError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
     }
     const isNewHistory = histories.length > 0;
     const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
-    return {
-      ...(await this.#saveFull(newHistoryId ?? randomBytes(4).toString("hex"), taken, undefined)),
-      reason,
-      isNewHistory,
-    };
+    return { ...(await this.#saveFull(randomBytes(4).toString("hex"), taken, undefined)), reason, isNewHistory };
   }
 
-  async #continue(target: Target, taken: Taken): Promise<RunResult> {
+  async #continue(target: Target, taken: Taken): Promise<ProvenResult> {
     const { history, readable: end } = target;
     let reason = this.#reasonForFull(target);
     if (reason === undefined && end !== undefined) {
@@ -221,7 +244,7 @@ export class BackupRun {
   }
 
   /** Undefined when the chain with these changes would not restore what the snapshot has. */
-  async #saveChanges(history: History, end: ReadableChain, taken: Taken): Promise<RunResult | undefined> {
+  async #saveChanges(history: History, end: ReadableChain, taken: Taken): Promise<ProvenResult | undefined> {
     const { directory, pacer } = this.#options;
     const { snapshot, position, isCompared } = taken;
     const timeline = await timelineSince(end, taken, journalOf(taken), pacer);
@@ -230,18 +253,18 @@ export class BackupRun {
     if ((await restored.differencesTo(taken.state, pacer)).length > 0) return undefined;
     const isNeeded = this.#options.recordsIndex === true && position.index > end.position.index;
     if (position.revision === end.position.revision && timeline.changes.length === 0 && !isNeeded)
-      return unchanged(history);
+      return unchanged(history, taken.proof);
     const eachRecord = (visit: RecordVisitor): Promise<void> =>
       snapshot.eachRecord(position.revision, (record) =>
         record.main > end.position.revision ? visit(record) : undefined,
       );
     const written = await writeChanges(directory, end, { ...taken, history: history.id, timeline }, eachRecord);
-    return written && { ...unchanged(history), ...written, revision: position.revision, isCompared };
+    return written && { ...unchanged(history, taken.proof), ...written, revision: position.revision, isCompared };
   }
 
-  async #saveFull(history: string, taken: Taken, previous: ReadableChain | undefined): Promise<RunResult> {
+  async #saveFull(history: string, taken: Taken, previous: ReadableChain | undefined): Promise<ProvenResult> {
     const { directory, pacer } = this.#options;
-    const { position, state, isCompared } = taken;
+    const { position, state, isCompared, proof } = taken;
     const timeline = await timelineBefore(previous, taken, journalOf(taken), pacer);
     const content: BackupContent = { ...taken, history, timeline };
     const { file } = await writeFull(directory, taken, content, previous?.position);
@@ -251,7 +274,7 @@ export class BackupRun {
       .filter(({ endRevision }) => endRevision > oldest)
       .map((uncertainty) => ({ ...uncertainty, firstRevision: Math.max(uncertainty.firstRevision, oldest) }));
     const revision = position.revision;
-    return { history, file, reason: undefined, revision, isNewHistory: false, isCompared, uncertainties };
+    return { history, file, reason: undefined, revision, isNewHistory: false, isCompared, uncertainties, proof };
   }
 
   /** Why the changes since the last backup would not do. */
@@ -266,26 +289,33 @@ export class BackupRun {
     }
     const { full, changes } = readable.backup.chain;
     if (full.origin === undefined) return "the last backup is in format 1";
-    if (Date.now() - full.takenAt.getTime() >= fullIntervalMs) return "the last full one is old";
+    // Otherwise a restore would need the private key of the earlier recipients too, which may be lost.
+    if (!this.#options.hasRecipientsOf(history)) return "the recipients have changed";
+    if (isOld(full, fullIntervalMs)) return "the last full one is old";
     if (totalBytesOf(changes) > Math.max(full.sizeBytes, full.content === undefined ? 0 : outgrownBytesMin))
       return "the changes have outgrown the last full one";
     return undefined;
   }
 
-  #refuseOtherCluster(): void {
-    const { location, histories, member, newHistory } = this.#options;
+  #refuseOtherCluster(ownId: bigint): void {
+    const { location, histories, newHistory } = this.#options;
     if (newHistory === "allow") return;
     const others = [...new Set(histories.map(({ clusterId }) => clusterId?.toString(16)))].join(", ");
-    const own = member.source.clusterId.toString(16);
+    const own = ownId.toString(16);
     throw new BackupError(`${location} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`);
   }
 }
 
 const newHistoryAdvice = 'use another directory, or run "etcdctl backup --new-history" once to keep both in this one';
 
-function unchanged({ id, newest }: History): RunResult {
+/** A time in the future was noted by a wrong clock, and must not put off the next full backup for ever. */
+export function isOld({ takenAt }: BackupFile, intervalMs: number): boolean {
+  return Math.abs(Date.now() - takenAt.getTime()) >= intervalMs;
+}
+
+function unchanged({ id, newest }: History, proof: Proof | undefined): ProvenResult {
   const nothing = { file: undefined, reason: undefined, uncertainties: [] };
-  return { history: id, revision: newest.last, isNewHistory: false, isCompared: true, ...nothing };
+  return { history: id, revision: newest.last, isNewHistory: false, isCompared: true, proof, ...nothing };
 }
 
 /** Now, unless the last backup has this very time: two full backups of one state differ in nothing else. */

@@ -1,4 +1,9 @@
-/** Files in a store are compressed with gzip and, on request, encrypted with age: `age --decrypt | gunzip` reads them. */
+/**
+ * Files in a store are compressed with gzip and, on request, encrypted with age: `age --decrypt | gunzip` reads them.
+ *
+ * An encrypted file can carry a note that is readable without a key. It is a stanza of its own in the age header, which age
+ * ignores, so the note and the file are stored together or not at all.
+ */
 
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
@@ -18,27 +23,31 @@ export interface EncodingOptions {
 }
 
 const chunkSize = 64 << 10;
+const noteType = "etcd-ts/proof";
+const notePattern = new RegExp(`^-> ${noteType} (\\w+)\n([A-Za-z0-9+/\n]*)`, "m");
+const ageHeaderBytesMax = 1 << 20;
 
 export class Encoding {
   /** A digest of the recipients, which an encrypted file does not reveal. Undefined without encryption. */
   readonly recipientId: string | undefined;
-  readonly #encrypter: Encrypter | undefined;
+  readonly #recipients: readonly string[];
   readonly #decrypter: Decrypter | undefined;
 
   private constructor(
-    encrypter: Encrypter | undefined,
+    recipients: readonly string[],
     decrypter: Decrypter | undefined,
     recipientId: string | undefined,
   ) {
     this.recipientId = recipientId;
-    this.#encrypter = encrypter;
+    this.#recipients = recipients;
     this.#decrypter = decrypter;
   }
 
   /** Rejects with `BackupError` when a key is not valid. */
   static async open({ recipients = [], identityFile }: EncodingOptions): Promise<Encoding> {
+    if (recipients.length > 0) await encrypterOf(recipients, undefined);
     return new Encoding(
-      recipients.length === 0 ? undefined : await encrypterOf(recipients),
+      recipients,
       identityFile === undefined ? undefined : await decrypterOf(identityFile),
       recipients.length === 0 ? undefined : digestOf(recipients),
     );
@@ -46,10 +55,12 @@ export class Encoding {
 
   /** What `encode` adds to a file's name. */
   get extension(): string {
-    return this.#encrypter === undefined ? ".gz" : ".gz.age";
+    return this.#recipients.length === 0 ? ".gz" : ".gz.age";
   }
 
-  async *encode(path: string): AsyncGenerator<Uint8Array> {
+  /** The note is left out unless the file is encrypted. */
+  async *encode(path: string, note: Uint8Array | undefined): AsyncGenerator<Uint8Array> {
+    const encrypter = this.#recipients.length === 0 ? undefined : await encrypterOf(this.#recipients, note);
     // Errors of a pipeline reach the reader of its last stream.
     const compressed = pipeline(
       createReadStream(path),
@@ -57,7 +68,7 @@ export class Encoding {
       ignore,
     );
     try {
-      yield* this.#encrypter === undefined ? compressed : await this.#encrypter.encrypt(webStreamOf(compressed));
+      yield* encrypter === undefined ? compressed : await encrypter.encrypt(webStreamOf(compressed));
     } finally {
       compressed.destroy();
     }
@@ -104,6 +115,27 @@ export function extensionsOf(path: string): string {
   return /\.[dp]b((?:\.\w+)+)$/.exec(path)?.[1] ?? "";
 }
 
+export function isEncrypted({ path }: { readonly path: string }): boolean {
+  return path.endsWith(".age");
+}
+
+/** Of an encrypted file; undefined when it has none, or a damaged one. Source: c2sp.org/age, "Header". */
+export async function noteIn(stored: Bytes): Promise<Uint8Array | undefined> {
+  let head = "";
+  for await (const piece of stored) {
+    head += Buffer.from(piece).toString("latin1");
+    if (head.includes("\n---") || head.length > ageHeaderBytesMax) break;
+  }
+  const [, checksum, text = ""] = notePattern.exec(head.split("\n---", 1)[0] ?? "") ?? [];
+  const note = Buffer.from(text, "base64");
+  return checksum === checksumOf(note) ? note : undefined;
+}
+
+/** The header's own checksum cannot be verified without a key. */
+function checksumOf(note: Uint8Array): string {
+  return createHash("sha256").update(note).digest("hex").slice(0, 16);
+}
+
 function digestOf(recipients: readonly string[]): string {
   return createHash("sha256")
     .update([...new Set(recipients)].sort().join())
@@ -142,8 +174,9 @@ async function loadAge(): Promise<typeof import("age-encryption")> {
   return import("age-encryption");
 }
 
-async function encrypterOf(recipients: readonly string[]): Promise<Encrypter> {
-  const encrypter = new (await loadAge()).Encrypter();
+async function encrypterOf(recipients: readonly string[], note: Uint8Array | undefined): Promise<Encrypter> {
+  const age = await loadAge();
+  const encrypter = new age.Encrypter();
   for (const [i, recipient] of recipients.entries()) {
     try {
       encrypter.addRecipient(recipient);
@@ -152,6 +185,8 @@ async function encrypterOf(recipients: readonly string[]): Promise<Encrypter> {
       throw new BackupError(`recipient ${i + 1} is not a public key of age (age1...)`);
     }
   }
+  if (note !== undefined)
+    encrypter.addRecipient({ wrapFileKey: () => [new age.Stanza([noteType, checksumOf(note)], note)] });
   return encrypter;
 }
 

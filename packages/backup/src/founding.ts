@@ -1,35 +1,76 @@
 /** The backup that a new cluster starts from. */
 
 import { createHash } from "node:crypto";
-import { lastFileOf } from "./catalogue.js";
+import { type History, lastFileOf } from "./catalogue.js";
+import { BackupError } from "./error.js";
 import { hashOf } from "./key-hash.js";
 import { OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
+import { readText } from "./records.js";
 import type { Repository } from "./repository.js";
 import { type FoundRestorePoint, findRestorePoint } from "./restoring.js";
+import { bumpAbove, bumpStep } from "./revision-bump.js";
 
 export interface FoundingBackup {
   readonly point: FoundRestorePoint;
   /** Of the history, the Raft index, the revision and the keys. Founders with the same one have the same state. */
   readonly fingerprint: string;
+  /** What the new cluster adds to the revision, to be above every revision in the store. */
+  readonly bumpRevision?: number | undefined;
 }
 
 export interface FoundingChoice {
   readonly history?: string | undefined;
+  /** One of these chooses an earlier state than the latest. */
+  readonly revision?: number | undefined;
+  readonly time?: Date | undefined;
   /** The id of a cluster that other founders are already running. */
   readonly runningClusterId?: bigint | undefined;
 }
 
-/** The latest state of a history, with all its keys read and verified. Rejects as `findRestorePoint` does. */
+/** A state of a history, by default its latest, with all its keys read and verified. Rejects as `findRestorePoint` does. */
 export async function findFoundingBackup(repository: Repository, choice: FoundingChoice): Promise<FoundingBackup> {
-  const { runningClusterId } = choice;
-  // A founder that starts late must not take the backups that the others have made since.
-  const running = runningClusterId === undefined ? [] : await repository.histories();
-  const predecessor = running.find(({ clusterId }) => clusterId === runningClusterId)?.predecessor;
-  const point = await findRestorePoint(repository, undefined, { history: choice.history ?? predecessor });
+  const { runningClusterId, time } = choice;
+  const histories = await repository.histories();
+  // A founder that starts late must not count the backups that the others have made since.
+  const isOwn = ({ clusterId }: History): boolean => runningClusterId !== undefined && clusterId === runningClusterId;
+  const others = histories.filter((history) => !isOwn(history));
+  const predecessor = histories.find((history) => isOwn(history) && history.predecessor !== undefined)?.predecessor;
+  const point = await findRestorePoint(repository, choice.revision, { history: choice.history ?? predecessor, time });
+  if (predecessor !== point.history.id) await refuseStaleChoice(repository, others, point, choice);
   const { chain, revision, history } = point;
   const bounds = { revision, compactRevision: revision };
   const hash = await OpenChain.use(chain, new Pacer(), (backup) => hashOf(backup, bounds));
-  const facts = [history.id, lastFileOf(chain).origin?.index ?? 0, revision, hash];
-  return { point, fingerprint: createHash("sha256").update(facts.join(" ")).digest("hex").slice(0, 32) };
+  const bumpRevision = bumpAbove(revision, [history, ...others]);
+  // The files after a chosen time or revision do not matter, and may differ from founder to founder.
+  const index =
+    (choice.revision ?? time) === undefined ? lastFileOf(chain).origin?.index : (point.index ?? lastIndexOf(point));
+  const facts = [history.id, index ?? 0, revision, hash, ...(bumpRevision === bumpStep ? [] : [bumpRevision])];
+  const fingerprint = createHash("sha256").update(facts.join(" ")).digest("hex").slice(0, 32);
+  return { point, fingerprint, bumpRevision };
+}
+
+/** Leases, users and roles of a history's last revision can still change. */
+function lastIndexOf({ history: { newest }, revision }: FoundRestorePoint): number | undefined {
+  return newest.last === revision ? newest.origin?.index : undefined;
+}
+
+/** Settings stay in place long after they were used. Following them again would drop all that has happened since. */
+async function refuseStaleChoice(
+  { store }: Repository,
+  histories: readonly History[],
+  { history, revision }: FoundRestorePoint,
+  choice: FoundingChoice,
+): Promise<void> {
+  if ((choice.history ?? choice.revision ?? choice.time) === undefined) return;
+  for (const successor of histories.filter(({ predecessor }) => predecessor === history.id).reverse()) {
+    const restored = Number(await readText(store, `${successor.id}-succeeds-${history.id}`, undefined));
+    if ((choice.revision ?? choice.time) !== undefined && restored !== revision) continue;
+    const { last, takenAt } = successor.newest;
+    throw new BackupError(
+      `history ${history.id} was restored before, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
+        `${takenAt.toISOString()}; to restore the latest backup, remove --restore-history, --restore-revision and --restore-time; ` +
+        'to go back deliberately, choose another revision or time, or use "etcdutl snapshot restore"',
+    );
+  }
 }

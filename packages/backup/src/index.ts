@@ -7,7 +7,8 @@ export type { StatePart } from "@etcd-ts/store";
 export type { BackupFile, FileContent, FileOrigin } from "./backup-file.js";
 export type { NewHistoryPolicy } from "./backup-run.js";
 export { type Chain, chainsIn, type Gap, type History, historiesIn, lastRevision } from "./catalogue.js";
-export { ContinuousBackup, type ContinuousListener, type ContinuousOptions } from "./continuous/continuous-backup.js";
+export { ContinuousBackup } from "./continuous/continuous-backup.js";
+export type { ContinuousListener, ContinuousOptions } from "./continuous/options.js";
 export { BackupError } from "./error.js";
 export { type FoundingBackup, type FoundingChoice, findFoundingBackup } from "./founding.js";
 export {

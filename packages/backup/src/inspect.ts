@@ -3,7 +3,7 @@
 import type { FileHeader, Uncertainty } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { decodeRevisionKey } from "@etcd-ts/store";
-import { type BackupFile, nameOf, totalBytesOf } from "./backup-file.js";
+import { type BackupFile, isLater, nameOf, totalBytesOf } from "./backup-file.js";
 import { type Chain, filesOf, type History, lastFileOf, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader } from "./changes-file.js";
 import { openChecked, openUnchecked } from "./checksum.js";
@@ -36,6 +36,8 @@ export interface HistoryReport {
   readonly isEncrypted?: boolean | undefined;
   /** Files that are missing or damaged, as sentences. */
   readonly problems: readonly string[];
+  /** Revisions between two ranges that the cluster had compacted before they were backed up. Absent when there are none. */
+  readonly gaps?: readonly { readonly firstRevision: number; readonly lastRevision: number }[] | undefined;
 }
 
 export interface RestorableRange {
@@ -113,6 +115,7 @@ class Inspection {
     );
     this.#problems.sort();
     const ranges: RestorableRange[] = [];
+    const gaps: NonNullable<HistoryReport["gaps"]>[number][] = [];
     for (const [i, whole] of chains.entries()) {
       this.#checkStateFile(whole, chains[i - 1]);
       const damagedAt = whole.changes.findIndex((file) => this.#unreadable.has(file));
@@ -120,7 +123,12 @@ class Inspection {
       if (this.#unreadable.has(chain.full)) continue;
       await this.#attempt(chain.full, async () => {
         await checkChain?.(chain, this.#headers.get(chain.changes.at(-1) ?? chain.state ?? chain.full));
-        ranges.push(this.#rangeOf(chain, await this.#oldestRevisionOf(chain), ranges.at(-1)));
+        const oldest = await this.#oldestRevisionOf(chain);
+        ranges.push(this.#rangeOf(chain, oldest ?? chain.full.last, ranges.at(-1)));
+        const before = files.findLast((file) => isLater(chain.full, file));
+        if (before !== undefined && oldest !== undefined && before.last + 1 < oldest) {
+          gaps.push({ firstRevision: before.last + 1, lastRevision: oldest - 1 });
+        }
       });
     }
     const [undecrypted, ...more] = this.#undecrypted.sort();
@@ -132,6 +140,7 @@ class Inspection {
     const { predecessor } = this.#history;
     return {
       ...{ id, clusterId, sizeBytes: totalBytesOf(files), ranges, problems: this.#problems },
+      ...(gaps.length === 0 ? {} : { gaps }),
       ...(predecessor === undefined ? {} : { predecessor }),
       ...(this.#encrypted.size === 0 ? {} : { isEncrypted: true }),
     };
@@ -147,9 +156,10 @@ class Inspection {
   }
 
   /** A remote full backup is not downloaded for this: its state file has the revision too. */
-  async #oldestRevisionOf({ full, state }: Chain): Promise<number> {
+  async #oldestRevisionOf({ full, state }: Chain): Promise<number | undefined> {
     if (full.content === undefined) return oldestRevisionOf(full);
-    return Math.max(1, (state && this.#headers.get(state))?.hashCompactRevision ?? full.last);
+    const header = state && this.#headers.get(state);
+    return header && Math.max(1, header.hashCompactRevision);
   }
 
   async #attempt(file: BackupFile, read: () => Promise<void>): Promise<void> {
@@ -237,7 +247,7 @@ async function oldestRevisionOf({ path }: BackupFile): Promise<number> {
   }
 }
 
-/** Format 1 and continuous backup record no hash; their keys are only read. */
+/** Continuous backup records a proof but no hash. Format 1 records neither, so its keys are only read. */
 async function verifyKeys(
   chain: Chain,
   header: FileHeader | undefined,
@@ -245,7 +255,10 @@ async function verifyKeys(
 ): Promise<void> {
   const last = lastFileOf(chain);
   const bounds = { revision: last.last, compactRevision: Math.max(0, header?.hashCompactRevision ?? 0) };
-  const hash = await OpenChain.use(chain, new Pacer(signal), (backup) => hashOf(backup, bounds));
+  const hash = await OpenChain.use(chain, new Pacer(signal), async (backup) => {
+    if (last !== chain.full) await backup.checkProof(last, (await backup.fullState()).compactRevision);
+    return hashOf(backup, bounds);
+  });
   if (header !== undefined && header.hashCompactRevision !== notHashed && hash !== header.hash) {
     throw new UnreadableFileError(`the keys up to ${last.path} do not have the hash that the cluster gave them`);
   }

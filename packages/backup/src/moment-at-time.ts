@@ -2,10 +2,12 @@
 
 import type { FileHeader } from "@etcd-ts/api/backuppb";
 import { type BackupFile, isLater, type NamedFile, nameOf } from "./backup-file.js";
-import { type History, missingBetween } from "./catalogue.js";
-import { readHeader } from "./changes-file.js";
+import { filesOf, type History, missingBetween } from "./catalogue.js";
+import { peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
+import { candidatesAt, type Stamp } from "./clock-steps.js";
 import { BackupError, isUnreadable } from "./error.js";
+import { eachConcurrently } from "./repository.js";
 
 /** A state that the cluster is known to have had. */
 export interface KnownMoment {
@@ -15,21 +17,28 @@ export interface KnownMoment {
   readonly index: number | undefined;
 }
 
+/** The history begins after the time. */
+export class TooEarlyError extends BackupError {}
+
+/** Steps of a clock are looked for within the files of this much time before and after the wanted one, and between all files. */
+const searchedMs = 24 * 3_600_000;
+
 /** The last known moment that is not after `time`. Rejects when there is none, or a file that may have a later one is lost. */
 export async function momentAtTime(history: History, time: Date): Promise<KnownMoment> {
   const before = history.files.filter(({ takenAt }) => takenAt <= time);
   refuseLaterFormat1(history, before, time);
+  await refuseAmbiguous(history, time);
   const last = before.reduce<NamedFile | undefined>((a, b) => (a === undefined || isLater(b, a) ? b : a), undefined);
   const known = last && { time: last.takenAt, revision: last.last, index: last.origin?.index };
   const later = history.files.filter((file) => last === undefined || isLater(file, last));
   const next = later.find(({ kind, origin }) => origin === undefined || kind !== "full") ?? later[0];
   if (next === undefined && known !== undefined) return known;
-  const fail = (cause: string): BackupError => {
+  const fail = (cause: string, Failure = BackupError): BackupError => {
     const instead =
       known === undefined
         ? ""
         : `; the backup before it is of revision ${known.revision}, at ${known.time.toISOString()}`;
-    return new BackupError(`cannot restore the state at ${time.toISOString()}: ${cause}${instead}`);
+    return new Failure(`cannot restore the state at ${time.toISOString()}: ${cause}${instead}`);
   };
   if (next === undefined) throw fail("there are no backups");
   const read = (file: NamedFile): Promise<FileHeader | undefined> =>
@@ -55,11 +64,49 @@ export async function momentAtTime(history: History, time: Date): Promise<KnownM
   }
   if (last === undefined || known === undefined) {
     const earliest = new Date(header?.timestamps[0]?.timeMs ?? next.takenAt);
-    throw fail(`the earliest time that the backups know is ${earliest.toISOString()}`);
+    throw fail(`the earliest time that the backups know is ${earliest.toISOString()}`, TooEarlyError);
   }
   const loss = lossBetween(last, next, header, later[0]);
   if (loss !== undefined) throw fail(loss);
   return known;
+}
+
+async function refuseAmbiguous({ files, chains }: History, time: Date): Promise<void> {
+  const chained = new Set(chains.flatMap(filesOf));
+  const changes = files.filter(({ kind }) => kind === "changes");
+  // A full backup is dated when its snapshot is complete, which is later than the changes that were shipped meanwhile.
+  const isPassed = ({ kind, origin }: NamedFile): boolean =>
+    kind !== "changes" &&
+    origin !== undefined &&
+    changes.some(
+      (file) =>
+        (file.origin?.previousIndex ?? origin.index) < origin.index && origin.index <= (file.origin?.index ?? 0),
+    );
+  const used = files.filter((file) => chained.has(file));
+  const stamps: Stamp[] = used
+    .filter((file) => !isPassed(file))
+    .map(({ takenAt, last, origin }) => ({
+      timeMs: +takenAt,
+      revision: last,
+      index: origin?.index ?? 0,
+      isOfFile: true,
+    }));
+  const near = used.filter(({ kind, takenAt }) => kind !== "full" && Math.abs(+takenAt - +time) <= searchedMs);
+  await eachConcurrently(near, async (file) => {
+    const header = await peekHeader(file).catch((error: unknown) => {
+      if (!isUnreadable(error)) throw error;
+    });
+    for (const { timeMs, position } of header?.timestamps.slice(0, -1) ?? []) {
+      if (position !== undefined) stamps.push({ timeMs, ...position, isOfFile: false });
+    }
+  });
+  const candidates = candidatesAt(stamps, +time);
+  if (candidates.length < 2) return;
+  const revisions = [...new Set(candidates.map(({ revision }) => revision))];
+  throw new BackupError(
+    `cannot restore the state at ${time.toISOString()}: the clock was set back around then, so the time may mean ` +
+      `revision ${revisions.join(" or ")}; choose one with --revision`,
+  );
 }
 
 /**

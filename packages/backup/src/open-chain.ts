@@ -10,6 +10,7 @@ import { type CheckedFile, openChecked, openUnchecked } from "./checksum.js";
 import { UnreadableFileError } from "./error.js";
 import { Image } from "./image.js";
 import type { Pacer } from "./pacer.js";
+import { ProofCheck } from "./proof-check.js";
 import { UnversionedState } from "./unversioned-state.js";
 
 /** A promise is waited for before the next row. */
@@ -111,6 +112,19 @@ export class OpenChain {
       await this.#eachChange(file, { after: last, upTo: revision }, visit);
       last = file.last;
     }
+  }
+
+  /**
+   * Rejects unless the chain's keys up to the end of one of its changes files are those that the file's writer had. Names link the
+   * files of a chain by positions alone, which two clusters can have in common.
+   */
+  async checkProof(file: BackupFile, fullCompactRevision: number): Promise<void> {
+    const proof = (await this.stateIn(file)).header?.proof;
+    if (proof === undefined) return;
+    const check = new ProofCheck({ ...proof, snapshot: undefined }, fullCompactRevision);
+    await this.eachRecord(proof.revision, (record) => void check.add(record));
+    if (check.finish().kind !== "contradicts") return;
+    throw new UnreadableFileError(`${file.path} does not continue the files before it: they are of different clusters`);
   }
 
   /** Files may overlap. */

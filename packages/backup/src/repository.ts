@@ -2,8 +2,9 @@
  * The backups in an object store. A file that is remote or encoded is downloaded and decoded into a scratch directory
  * when it is first read, so a restore transfers only what it needs.
  *
- * Beside backup files a store may hold empty objects named `HISTORY-succeeds-HISTORY`: the first history is that of a
+ * Beside backup files a store may hold small objects named `HISTORY-succeeds-HISTORY`: the first history is that of a
  * cluster that was founded from the second. `HISTORY-recipients-DIGEST` says what its last full backup is encrypted to.
+ * records.ts describes two more objects.
  */
 
 import { createHash, type Hash, randomBytes } from "node:crypto";
@@ -12,12 +13,15 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { emptyBytes, messageBytes } from "@etcd-ts/api";
+import { decodeFileHeader, encodeFileHeader, type FileHeader, sizeFileHeader } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { type BackupFile, type FileContent, type NamedFile, nameOf, parseFileName } from "./backup-file.js";
-import { type History, historiesIn, historiesOf } from "./catalogue.js";
+import { type Chain, type History, historiesIn, historiesOf } from "./catalogue.js";
+import { peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
 import { DirectoryStore } from "./directory-store.js";
-import { Encoding, type EncodingOptions, extensionsOf } from "./encoding.js";
+import { Encoding, type EncodingOptions, extensionsOf, isEncrypted, noteIn } from "./encoding.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
 import { MissingObjectError, type ObjectStore, parseStoreUrl } from "./object-store.js";
 
@@ -46,8 +50,10 @@ export class Repository {
   /** By name. */
   readonly #downloads = new Map<string, Promise<string>>();
   readonly #expected = new Set<string>();
-  /** SHA-256 of the stored bytes of the files that were uploaded last, by path. */
-  readonly #digests = new Map<string, string>();
+  /** SHA-256 of the stored bytes of the files that were uploaded last, by path. Undefined until the upload has succeeded. */
+  readonly #digests = new Map<string, string | undefined>();
+  /** Names of recipients' objects that could not be removed. */
+  readonly #obsolete = new Set<string>();
   #scratch: Promise<string> | undefined;
   #progress = { sizeBytes: 0, totalBytes: 0 };
   #vanishedCount = 0;
@@ -87,7 +93,7 @@ export class Repository {
     const recipients: { readonly history: string; readonly id: string }[] = [];
     for (const { name, sizeBytes } of await this.store.list(signal)) {
       const [, history, id] = recipientsPattern.exec(name) ?? [];
-      if (history !== undefined && id !== undefined) recipients.push({ history, id });
+      if (history !== undefined && id !== undefined && !this.#obsolete.has(name)) recipients.push({ history, id });
       const [, successor, predecessor] = successionPattern.exec(name) ?? [];
       if (successor !== undefined && predecessor !== undefined) predecessors.set(successor, predecessor);
       const description = parseFileName(name);
@@ -102,14 +108,50 @@ export class Repository {
 
   /** Encodes and stores a local file that has its final name. */
   async upload(file: NamedFile, signal?: CancelSignal): Promise<NamedFile> {
-    const name = nameOf(file) + this.#encoding.extension;
-    const digest = createHash("sha256");
-    const sizeBytes = await this.store.put(name, hashed(this.#encoding.encode(file.path), digest), signal);
-    const stored = { ...file, ...this.#stored(name, sizeBytes) };
-    this.#digests.set(stored.path, digest.digest("hex"));
-    const [oldest = ""] = this.#digests.keys();
-    if (this.#digests.size > digestsMax) this.#digests.delete(oldest);
+    return this.#upload(file, this.isEncrypting ? await this.headerOf(file, signal) : undefined, signal);
+  }
+
+  /** @internal As `upload`, of a full backup and its state file. Both get the proof. Returns the stored full backup. */
+  async uploadFull(full: NamedFile, state: NamedFile, signal?: CancelSignal): Promise<NamedFile> {
+    const header = await peekHeader(state, signal);
+    const stored = await this.#upload(full, header, signal);
+    const fullSha256 = Buffer.from(this.#digests.get(stored.path) ?? "", "hex");
+    await this.#upload(state, header?.proof && { ...header, proof: { ...header.proof, fullSha256 } }, signal);
     return stored;
+  }
+
+  /** @internal Whether new files are encrypted. */
+  get isEncrypting(): boolean {
+    return this.#encoding.recipientId !== undefined;
+  }
+
+  /** @internal Whether the file was stored through this repository. */
+  hasUploaded({ path }: BackupFile): boolean {
+    return this.#digests.has(path);
+  }
+
+  /**
+   * @internal A file's header; of an encrypted file the part that is kept in clear. Undefined when it has none, or is damaged or
+   * gone.
+   */
+  async headerOf(file: NamedFile, signal?: CancelSignal): Promise<FileHeader | undefined> {
+    try {
+      if (isEncrypted(file)) return await this.#clearHeaderOf(file, signal);
+      if (file.kind === "full" || file.origin === undefined) return undefined;
+      const content = await openChecked(file, signal);
+      return await readHeader(file, content).finally(() => content.close());
+    } catch (error) {
+      if (isUnreadable(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /** @internal As `damageOf`. An encrypted full backup is checked against the digest beside its state file. */
+  async damageOfFull({ full, state }: Chain, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
+    const isUnknown = state !== undefined && isEncrypted(state) && this.#digests.get(full.path) === undefined;
+    const header = isUnknown ? await this.headerOf({ ...state, kind: "state" }, signal) : undefined;
+    const recorded = Buffer.from(header?.proof?.fullSha256 ?? emptyBytes).toString("hex");
+    return this.#damageOf(full, recorded || this.#digests.get(full.path), signal);
   }
 
   async remove(file: NamedFile, signal?: CancelSignal): Promise<void> {
@@ -121,8 +163,15 @@ export class Repository {
    * Reads a listed file without using disk space, and says what is wrong with it. An encrypted file can be checked only
    * with its key, or if it was uploaded through this repository.
    */
-  async damageOf(file: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
-    const expected = this.#digests.get(file.path);
+  damageOf(file: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
+    return this.#damageOf(file, this.#digests.get(file.path), signal);
+  }
+
+  async #damageOf(
+    file: BackupFile,
+    expected: string | undefined,
+    signal: CancelSignal | undefined,
+  ): Promise<UnreadableFileError | undefined> {
     try {
       if (expected !== undefined) {
         const digest = createHash("sha256");
@@ -147,11 +196,21 @@ export class Repository {
   async recordRecipients(history: string, earlier: readonly string[], signal?: CancelSignal): Promise<void> {
     const own = this.#encoding.recipientId;
     if (own !== undefined && !earlier.includes(own)) await this.store.put(`${history}-recipients-${own}`, [], signal);
-    for (const id of earlier) if (id !== own) await this.store.remove(`${history}-recipients-${id}`, signal);
+    for (const name of earlier.filter((id) => id !== own).map((id) => `${history}-recipients-${id}`)) {
+      // A store that forbids removals must not cause one full backup after another.
+      await this.store.remove(name, signal).catch(() => this.#obsolete.add(name));
+    }
   }
 
-  async recordSuccession(history: string, predecessor: string, signal?: CancelSignal): Promise<void> {
-    await this.store.put(`${history}-succeeds-${predecessor}`, [], signal);
+  /** `revision` is the one of the predecessor that was restored. */
+  async recordSuccession(
+    history: string,
+    predecessor: string,
+    signal?: CancelSignal,
+    revision?: number,
+  ): Promise<void> {
+    const content = revision === undefined ? [] : [Buffer.from(`${revision}\n`)];
+    await this.store.put(`${history}-succeeds-${predecessor}`, content, signal);
   }
 
   /** A directory that only the owner can read. It is removed with all its content when the repository is closed. */
@@ -163,19 +222,53 @@ export class Repository {
     return this.#scratch;
   }
 
+  /** @internal Removes the local copy of a stored file. */
+  async removeDownload(file: BackupFile): Promise<void> {
+    const [download] = await Promise.allSettled([this.#downloads.get(nameOf(file))]);
+    this.#downloads.delete(nameOf(file));
+    this.#expected.delete(nameOf(file));
+    if (download.status === "fulfilled" && download.value !== undefined) await rm(download.value, { force: true });
+  }
+
+  /** @internal Removes the local copies of stored files. */
+  async clearDownloads(): Promise<void> {
+    const downloads = await Promise.allSettled(this.#downloads.values());
+    this.#downloads.clear();
+    this.#expected.clear();
+    for (const download of downloads) if (download.status === "fulfilled") await rm(download.value, { force: true });
+  }
+
   /** Removes all local files. The repository can still be used. */
   async clearScratch(): Promise<void> {
     const scratch = this.#scratch;
     this.#scratch = undefined;
-    await Promise.allSettled(this.#downloads.values());
-    this.#downloads.clear();
-    this.#expected.clear();
+    await this.clearDownloads();
     if (scratch !== undefined) await rm(await scratch, { recursive: true, force: true });
   }
 
   async close(): Promise<void> {
     this.store.close();
     await this.clearScratch();
+  }
+
+  async #upload(file: NamedFile, header: FileHeader | undefined, signal: CancelSignal | undefined): Promise<NamedFile> {
+    const name = nameOf(file) + this.#encoding.extension;
+    const digest = createHash("sha256");
+    const content = this.#encoding.encode(file.path, header && clearPartOf(header));
+    // A listing may show the file before the store has responded.
+    this.#digests.set(this.#stored(name, 0).path, undefined);
+    const [oldest = ""] = this.#digests.keys();
+    if (this.#digests.size > digestsMax) this.#digests.delete(oldest);
+    const stored = { ...file, ...this.#stored(name, await this.store.put(name, hashed(content, digest), signal)) };
+    this.#digests.set(stored.path, digest.digest("hex"));
+    return stored;
+  }
+
+  async #clearHeaderOf(file: BackupFile, signal: CancelSignal | undefined): Promise<FileHeader | undefined> {
+    const note = await noteIn(this.#read(nameOf(file), signal));
+    const header = note && decodeFileHeader(note);
+    const { history, index } = file.origin ?? {};
+    return header?.history === history && header?.end?.index === index ? header : undefined;
   }
 
   #stored(name: string, sizeBytes: number): Pick<BackupFile, "path" | "sizeBytes" | "content"> {
@@ -276,6 +369,11 @@ export async function eachConcurrently<Item>(
   };
   await Promise.all(Array.from({ length: concurrentDownloadsMax }, work));
   if (errors.length > 0) throw errors[0];
+}
+
+/** What a writer without the private key needs to continue a history. */
+function clearPartOf({ history, memberId, journalId, end, proof }: FileHeader): Uint8Array {
+  return messageBytes({ size: sizeFileHeader, encode: encodeFileHeader }, { history, memberId, journalId, end, proof });
 }
 
 async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array> {

@@ -6,12 +6,12 @@ import { encodeLeaseRow, encodeRevisionKey, leaseRowKey, type StatePart, statePa
 import { isLater } from "./backup-file.js";
 import { type Chain, type History, lastFileOf, lastRevision } from "./catalogue.js";
 import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
-import { momentAtTime } from "./moment-at-time.js";
+import { type KnownMoment, momentAtTime, TooEarlyError } from "./moment-at-time.js";
 import { type BucketVisitor, OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
 import { openLastReadable } from "./readable-chain.js";
 import { type Backups, listHistories, locationOf, prefetch, withStableListing } from "./repository.js";
-import { type StateAtRevision, stateAtRevision } from "./state-at-revision.js";
+import { type StateAtRevision, type StateTarget, stateAtRevision } from "./state-at-revision.js";
 import { stateParts } from "./unversioned-state.js";
 
 /** What can be restored: a chain up to one of its revisions. */
@@ -44,6 +44,8 @@ export interface RestoreChoice {
   readonly time?: Date | undefined;
 }
 
+/** During an upgrade, the last leader of the earlier release may still ship while its successor begins a history. */
+const handoverMs = 10_000;
 /** Seconds of a lease that no backup has seen. */
 const unknownTtl = 60;
 
@@ -68,9 +70,10 @@ export function findRestorePoint(
 
 async function search(backups: Backups, wanted: number | undefined, choice: RestoreChoice): Promise<FoundRestorePoint> {
   const directory = locationOf(backups);
-  const history = chooseHistory(directory, await listHistories(backups), choice.history);
+  const histories = await listHistories(backups);
+  const history = chooseHistory(directory, histories, choice.history);
   if (wanted !== undefined && choice.time !== undefined) throw new BackupError("choose a revision or a time, not both");
-  const moment = choice.time === undefined ? undefined : await momentAtTime(history, choice.time);
+  const moment = choice.time === undefined ? undefined : await momentIn(history, histories, choice.time);
   // After a downgrade, an earlier release continues the chain in format 1 past the newest file in format 2. That chain has
   // later keys but may have older users and roles, so neither is the default.
   const last = history.files.reduce((highest, file) => Math.max(highest, file.last), 0);
@@ -90,7 +93,7 @@ async function search(backups: Backups, wanted: number | undefined, choice: Rest
   let best: FoundRestorePoint | undefined;
   for (const chain of candidatesFor(history, revision)) {
     await prefetch([chain.full, ...chain.changes.filter(({ first }) => first <= revision + 1)]);
-    const found = await OpenChain.use(chain, new Pacer(), (backup) => stateAtRevision(backup, target)).catch(
+    const found = await OpenChain.use(chain, new Pacer(), (backup) => provenStateAt(backup, target)).catch(
       (error: unknown) => {
         // An older chain that is not encrypted must not take the place of this one.
         if (error instanceof EncryptedFileError) throw error;
@@ -114,6 +117,22 @@ async function search(backups: Backups, wanted: number | undefined, choice: Rest
   throw await failureOf(directory, history, revision, causes);
 }
 
+async function momentIn(history: History, histories: readonly History[], time: Date): Promise<KnownMoment> {
+  try {
+    return await momentAtTime(history, time);
+  } catch (error) {
+    const earlier = histories.filter(
+      (other) => other !== history && other.files.some(({ takenAt }) => takenAt <= time),
+    );
+    if (!(error instanceof TooEarlyError) || earlier.length === 0) throw error;
+    const covering = earlier.filter(({ newest }) => newest.takenAt >= time);
+    const flags = (covering.length > 0 ? covering : earlier.slice(-1)).map(({ id }) => `--history=${id}`);
+    throw new BackupError(
+      `${error.message}; that is history ${history.id}, and an earlier one has the time: ${flags.join(" or ")}`,
+    );
+  }
+}
+
 /**
  * Rejects unless the choice is clear: a newer history takes the place of an older one only if its cluster was founded from it.
  */
@@ -129,7 +148,17 @@ export function chooseHistory(directory: string, histories: readonly History[], 
 
 /** Not if the old cluster has gone on: then the new one is a copy, and no replacement. */
 function isSuccessor(successor: History, history: History): boolean {
-  return successor.predecessor === history.id && history.newest.takenAt < (successor.files[0]?.takenAt ?? 0);
+  const overlapMs = successor.clusterId === history.clusterId ? handoverMs : 0;
+  return (
+    successor.predecessor === history.id && +history.newest.takenAt < +(successor.files[0]?.takenAt ?? 0) + overlapMs
+  );
+}
+
+async function provenStateAt(backup: OpenChain, target: StateTarget): Promise<StateAtRevision | undefined> {
+  const found = await stateAtRevision(backup, target);
+  const last = backup.chain.changes.findLast((file) => found !== undefined && !isLater(file, found.lastFile));
+  if (last !== undefined) await backup.checkProof(last, (await backup.fullState()).compactRevision);
+  return found;
 }
 
 /** First the chains that lead up to the revision, newest first; then the full backups after it, nearest first. */

@@ -1,30 +1,71 @@
-/** Removes the backups of one history that no recent revision needs. Other histories are never touched. */
+/** Which retention applies to a history, and which of its files it no longer needs. Everything here is pure. */
 
-import type { CancelSignal } from "@etcd-ts/client";
-import { isLater } from "./backup-file.js";
-import { filesOf, type History } from "./catalogue.js";
-import type { Repository } from "./repository.js";
+import { isLater, type NamedFile } from "./backup-file.js";
+import { type Chain, filesOf, type History } from "./catalogue.js";
+
+/** What a store records of a history's retention. */
+export interface RetentionRecord {
+  /** 0 = nothing is removed. */
+  readonly keptMs?: number | undefined;
+  /** In place of `keptMs`: since when a command without a retention has been the history's only writer. */
+  readonly soleWriter?: { readonly mark: string; readonly sinceMs: number; readonly sinceRevision: number } | undefined;
+}
+
+/** One writer's view of a history that it has just written to. */
+export interface RetentionFacts {
+  readonly keptMs: number;
+  /** Nobody has chosen `keptMs`. */
+  readonly isKeptMsDefault?: boolean | undefined;
+  readonly record: RetentionRecord;
+  /** The recorded retentions of the store's other histories. */
+  readonly othersKeptMs: readonly number[];
+  /** The history as the writer found it and as it leaves it. `markBefore` is undefined if the writer has begun the history. */
+  readonly markBefore: string | undefined;
+  readonly markAfter: string;
+  readonly nowMs: number;
+  readonly revision: number;
+}
 
 /**
- * Every revision of the last `keptMs` stays restorable: files go only when an intact full backup had followed them by
- * then. Returns how many full backups were removed.
+ * The record from now on. Files are removed only if it has `keptMs`.
+ *
+ * Earlier releases recorded nothing, so a history without a record may belong to a member that keeps more than the default. The
+ * default applies to it once the cluster has changed for a whole retention period in which nobody else has backed it up.
  */
-export async function removeExpired(
-  repository: Repository,
-  history: History,
-  keptMs: number,
-  signal?: CancelSignal,
-): Promise<number> {
-  const horizon = Date.now() - keptMs;
-  for (const [i, { full }] of [...history.chains.entries()].reverse()) {
-    if (full.takenAt.getTime() >= horizon) continue;
-    const kept = new Set(history.chains.slice(i).flatMap(filesOf));
-    const expired = history.files.filter((file) => !kept.has(file) && !isLater(file, full));
-    if (expired.length === 0) return 0;
-    if ((await repository.damageOf(full, signal)) !== undefined) continue;
-    // Newest first, so that an interruption leaves chains without gaps.
-    for (const file of expired.reverse()) await repository.remove(file, signal);
-    return i;
+export function decideRetention(facts: RetentionFacts): RetentionRecord {
+  const { keptMs, record, othersKeptMs, markBefore, markAfter: mark, nowMs, revision } = facts;
+  if (facts.isKeptMsDefault !== true) return { keptMs };
+  if (record.keptMs !== undefined) return { keptMs: record.keptMs };
+  if (markBefore === undefined) {
+    if (othersKeptMs.length === 0) return { keptMs };
+    return { keptMs: othersKeptMs.includes(0) ? 0 : Math.max(...othersKeptMs) };
   }
-  return 0;
+  const { soleWriter } = record;
+  if (soleWriter?.mark !== markBefore) return { soleWriter: { mark, sinceMs: nowMs, sinceRevision: revision } };
+  const isEstablished = nowMs - soleWriter.sinceMs >= keptMs && revision > soleWriter.sinceRevision;
+  return isEstablished ? { keptMs } : { soleWriter: { ...soleWriter, mark } };
+}
+
+/** Files that may be removed, provided that the full backup of `successor` is intact. */
+export interface Expiry {
+  readonly successor: Chain;
+  /** Newest first, so that an interruption leaves chains without gaps. */
+  readonly files: readonly NamedFile[];
+  readonly fullCount: number;
+}
+
+/**
+ * The choices that leave every revision of the last `keptMs` restorable; the one that removes most comes first. A full backup
+ * is no older than any file before it, whatever its name says, so a clock that was behind does not expire recent files.
+ */
+export function* expiriesOf({ chains, files }: History, keptMs: number, nowMs: number): Generator<Expiry> {
+  if (keptMs === 0) return;
+  const isRecent = ({ takenAt }: { readonly takenAt: Date }): boolean => takenAt.getTime() >= nowMs - keptMs;
+  for (const [i, successor] of [...chains.entries()].reverse()) {
+    if (isRecent(successor.full)) continue;
+    const kept = new Set(chains.slice(i).flatMap(filesOf));
+    const expired = files.filter((file) => !kept.has(file) && !isLater(file, successor.full));
+    if (expired.length === 0) return;
+    if (!expired.some(isRecent)) yield { successor, files: expired.reverse(), fullCount: i };
+  }
 }

@@ -33,10 +33,11 @@ export class S3Store implements ObjectStore {
     // The warning is about later versions of the SDK than the pinned one, and would break a member's JSON log.
     env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
     const isCustom = Boolean(endpoint ?? env["AWS_ENDPOINT_URL_S3"] ?? env["AWS_ENDPOINT_URL"]);
+    let found: Promise<string> | undefined;
     this.#s3 = new S3({
       ...(endpoint === undefined ? {} : { endpoint }),
-      // AWS redirects to the bucket's region, and most other services ignore the region.
-      region: region || env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || "us-east-1",
+      // The SDK does not read AWS_DEFAULT_REGION, but the AWS command line does.
+      region: region || env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || (() => (found ??= configuredRegion())),
       followRegionRedirects: true,
       forcePathStyle: isPathStyle ?? isCustom,
       maxAttempts: attemptsMax,
@@ -77,6 +78,14 @@ export class S3Store implements ObjectStore {
       const input = { ...this.#object(name), ...(offset === 0 ? {} : { Range: `bytes=${offset}-`, IfMatch: version }) };
       const response = await this.#send("read", name, signal, (options) => this.#s3.getObject(input, options));
       const body = response.Body as Readable;
+      // A service or a proxy may ignore the range, or the condition.
+      const isPartial = response.$metadata.httpStatusCode === 206;
+      const start = isPartial ? Number(/^bytes (\d+)-/.exec(response.ContentRange ?? "")?.[1]) : 0;
+      if (!(start <= offset) || (offset > 0 && response.ETag !== version)) {
+        body.destroy();
+        throw new BackupError(`cannot read ${this.location}/${name}: the response does not continue the download`);
+      }
+      let repeatedBytes = offset - start;
       version = response.ETag;
       const pieces = body[Symbol.asyncIterator]();
       const limit = { limitMs: this.#timeoutMs, message: "the download has stalled", signal };
@@ -90,9 +99,12 @@ export class S3Store implements ObjectStore {
           piece.done !== true;
           piece = await withTimeLimit(limit, next)
         ) {
-          offset += piece.value.length;
+          const fresh = piece.value.subarray(repeatedBytes);
+          repeatedBytes -= piece.value.length - fresh.length;
+          if (fresh.length === 0) continue;
+          offset += fresh.length;
           failures = 0;
-          yield piece.value;
+          yield fresh;
         }
         return;
       } catch (error) {
@@ -186,6 +198,19 @@ export class S3Store implements ObjectStore {
     const detail = (message || code || "").split("\n")[0];
     const isPlain = kind === "Error" || kind === "BackupError";
     return new BackupError(`cannot ${verb} ${what}: ${isPlain ? "" : `${kind}: `}${detail}`, { cause });
+  }
+}
+
+/** What the SDK's own chain finds. Without any, AWS redirects to the bucket's region, and most other services ignore it. */
+async function configuredRegion(): Promise<string> {
+  const client = new S3({});
+  try {
+    return await client.config.region();
+  } catch (error) {
+    if (error instanceof Error && error.message === "Region is missing") return "us-east-1";
+    throw error;
+  } finally {
+    client.destroy();
   }
 }
 

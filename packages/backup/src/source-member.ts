@@ -65,6 +65,11 @@ export class SourceMember {
     return new SourceMember(client, source, options, dbSize);
   }
 
+  async revision(): Promise<number> {
+    const { signal, timeoutMs } = this.#options;
+    return (await this.#client.maintenance.status({ signal, timeoutMs })).header.revision;
+  }
+
   /** The changes after an entry, or as many of them as the member still has. Undefined when it keeps no journal. */
   async journalAfter(index: number): Promise<MemberJournal | undefined> {
     const { signal, timeoutMs } = this.#options;

@@ -5,15 +5,18 @@ import { dirname } from "node:path";
 import type { CancelSignal, EtcdClient } from "@etcd-ts/client";
 import { type BackupFile, totalBytesOf } from "./backup-file.js";
 import { BackupRun, type NewHistoryPolicy, type RunResult } from "./backup-run.js";
-import { historiesIn } from "./catalogue.js";
+import { survey } from "./candidates.js";
+import { type History, historiesIn } from "./catalogue.js";
 import { copyNewFiles } from "./copy.js";
 import { filesIn, prepareDirectory } from "./directory.js";
 import { DirectoryStore } from "./directory-store.js";
+import { isEncrypted } from "./encoding.js";
 import { BackupError } from "./error.js";
+import { removeExpired, settleRetention } from "./expire.js";
 import { Pacer } from "./pacer.js";
 import type { ReceiveOptions } from "./receive-snapshot.js";
+import { claimHistory, writerOf } from "./records.js";
 import { type Backups, Repository } from "./repository.js";
-import { removeExpired } from "./retention.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
 
 export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "signal"> {
@@ -26,6 +29,8 @@ export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "sign
    * history that is backed up. 0 = nothing.
    */
   readonly keptMs: number;
+  /** Nobody has chosen `keptMs`. The store's recorded retention applies then, and `keptMs` only if this is its only writer. */
+  readonly isKeptMsDefault?: boolean | undefined;
   /** Gets each file that it has not had yet on its standard input, its name in `ETCD_BACKUP_NAME`. Empty: none. */
   readonly copyCommand?: string | undefined;
   /** Milliseconds that the copy of one file may take. Default: `timeoutMs` and one second for each MiB. */
@@ -51,6 +56,8 @@ export interface BackupReport {
 
 export interface TakenBackup extends BackupReport, Omit<RunResult, keyof BackupReport> {
   readonly source: BackupSource;
+  /** Nothing was removed, because no retention was chosen or is recorded. */
+  readonly isRetentionUnknown?: boolean | undefined;
 }
 
 /** The backup is in the directory, but not all of it has been copied. The next backup copies what is left. */
@@ -81,24 +88,33 @@ async function take(
   plainDirectory: string | undefined,
   options: BackupOptions,
 ): Promise<TakenBackup> {
-  const { signal, onProgress, fullIntervalMs, keptMs, copyCommand = "", copyTimeoutMs } = options;
+  const { signal, onProgress, fullIntervalMs, copyCommand = "", copyTimeoutMs } = options;
   const { isFull = false, newHistory = "same-cluster", timeoutMs = timeoutMsDefault } = options;
   if (copyCommand !== "" && plainDirectory === undefined)
     throw new BackupError("a copy command needs a directory of plain backups");
   const { store } = repository;
-  // Listed before the member is asked, so that a member that is up to date has all that the store has.
-  const histories = await repository.histories(signal);
-  const member = await SourceMember.open(client, { signal, onProgress, timeoutMs });
+  const found = await survey(repository, () => SourceMember.open(client, { signal, onProgress, timeoutMs }), signal);
+  const { histories, member } = found;
+  refuseClearText(repository, histories);
   const directory = plainDirectory ?? (await repository.scratch());
   await prepareDirectory(directory);
-  const run = { directory, location: store.location, histories, member, isFull, fullIntervalMs, newHistory };
-  let result = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
-  if (plainDirectory === undefined) result = await uploadResult(repository, result, signal);
-  const history = (await repository.histories(signal)).find(({ id }) => id === result.history);
-  const removed = keptMs === 0 || history === undefined ? 0 : await removeExpired(repository, history, keptMs, signal);
+  const hasRecipientsOf = (history: History): boolean => repository.hasRecipientsOf(history);
+  const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
+  const { proof: _, ...written } = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
+  const result = plainDirectory === undefined ? await uploadResult(repository, written, histories, signal) : written;
+  // A continuous backup of the history then compares the new file with its member before it goes on.
+  if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
+    await claimHistory(store, result.history, signal);
+  }
+  const before = histories.find(({ id }) => id === result.history);
+  const after = await repository.histories(signal);
+  const history = after.find(({ id }) => id === result.history);
+  const marks = { markBefore: before && markOf(before), markAfter: markOf(history) };
+  const keptMs = history && (await settleRetention(store, history, after, { ...options, ...marks }, signal));
+  const removed = history === undefined ? 0 : await removeExpired(repository, history, keptMs ?? 0, signal);
   const kept = await repository.histories(signal);
   const totalBytes = totalBytesOf(kept.flatMap(({ files }) => files));
-  const backup = { ...result, source: member.source, totalBytes, removed };
+  const backup = { ...result, source: member.source, totalBytes, removed, isRetentionUnknown: keptMs === undefined };
   if (copyCommand === "") return backup;
   const copying = { command: copyCommand, timeoutMs, copyTimeoutMs, signal };
   await copyNewFiles(directory, await historiesIn(directory), copying).catch((error) => {
@@ -107,22 +123,51 @@ async function take(
   return backup;
 }
 
-/** Moves what a run has written in the scratch directory to the store. The result then names the stored file. */
+/** Recipients are never taken from the store, because whoever can write to it could add one. */
+export function refuseClearText(repository: Repository, histories: readonly History[]): void {
+  if (!writesClearText(repository, histories)) return;
+  throw new BackupError(
+    `${repository.store.location} has encrypted backups, and this one would not be encrypted; ` +
+      "give the --recipient of the others, or use another location",
+  );
+}
+
+/** Whether new files would lie in clear beside encrypted ones. */
+export function writesClearText(repository: Repository, histories: readonly History[]): boolean {
+  return (
+    !repository.isEncrypting &&
+    histories.some(({ newest, recipientIds = [] }) => isEncrypted(newest) || recipientIds.length > 0)
+  );
+}
+
+/** Changes whenever anybody adds a later state to the history. */
+function markOf(history: History | undefined): string {
+  return `${history?.newest.origin?.index ?? 0}-${history?.newest.last ?? 0}`;
+}
+
+/**
+ * Moves what a run has written in the scratch directory to the store. The result then names the stored file. `histories` are
+ * those before the run, and `prepare` is called before the first upload.
+ */
 export async function uploadResult(
   repository: Repository,
   result: RunResult,
+  histories: readonly History[],
   signal: CancelSignal | undefined,
+  prepare?: () => Promise<void>,
 ): Promise<RunResult> {
-  const { file } = result;
+  const { file, history } = result;
   if (file === undefined) return result;
-  const stateFiles = (await filesIn(dirname(file.path))).filter(
+  const state = (await filesIn(dirname(file.path))).find(
     ({ kind, takenAt }) => kind === "state" && +takenAt === +file.takenAt,
   );
   try {
-    const stored = await repository.upload(file, signal);
-    for (const stateFile of stateFiles) await repository.upload(stateFile, signal);
+    await prepare?.();
+    if (state === undefined) return { ...result, file: await repository.upload(file, signal) };
+    const stored = await repository.uploadFull(file, state, signal);
+    await repository.recordRecipients(history, histories.find(({ id }) => id === history)?.recipientIds ?? [], signal);
     return { ...result, file: stored };
   } finally {
-    for (const { path } of [file, ...stateFiles]) await rm(path, { force: true });
+    for (const { path } of state === undefined ? [file] : [file, state]) await rm(path, { force: true });
   }
 }

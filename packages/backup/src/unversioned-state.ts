@@ -76,8 +76,12 @@ export class UnversionedState {
   }
 
   /** In no particular order. */
-  *rows(): Generator<{ readonly bucket: BucketName; readonly key: Uint8Array; readonly value: Uint8Array }> {
-    for (const [id, value] of this.#rows) yield { ...rowOf(id), value: bytesFromLatin1(value) };
+  *rows(
+    isWanted: (bucket: string) => boolean = () => true,
+  ): Generator<{ readonly bucket: BucketName; readonly key: Uint8Array; readonly value: Uint8Array }> {
+    for (const [id, value] of this.#rows) {
+      if (isWanted(id.slice(0, id.indexOf("/")))) yield { ...rowOf(id), value: bytesFromLatin1(value) };
+    }
   }
 }
 

@@ -1,12 +1,12 @@
 /** Writes one backup into a history. It gets its name only after it has been read back and found to be right. */
 
 import { stat } from "node:fs/promises";
-import type { FileHeader, Position, Uncertainty } from "@etcd-ts/api/backuppb";
+import type { FileHeader, Position, Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import type { FileDescription, FileKind, FileOrigin, NamedFile } from "./backup-file.js";
 import { type RecordVisitor, writeChangesFile } from "./changes-file.js";
+import type { Capture } from "./compare.js";
 import { publish, withPart } from "./directory.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
-import type { Capture } from "./lineage.js";
 import type { ReadableChain } from "./readable-chain.js";
 import type { BackupSource, MemberJournal } from "./source-member.js";
 import type { Timeline } from "./timeline.js";
@@ -21,6 +21,7 @@ export interface BackupContent {
   readonly timeline: Timeline;
   /** What the keys at `position` have to hash to. */
   readonly keyHash: KeyHash;
+  readonly proof: Proof;
 }
 
 export interface Written {
@@ -73,7 +74,7 @@ function describe(
 }
 
 function headerOf(content: BackupContent, previous: Position | undefined): FileHeader {
-  const { history, source, journal, takenAt, position, timeline, keyHash } = content;
+  const { history, source, journal, takenAt, position, timeline, keyHash, proof } = content;
   const timestamps = (journal?.timestamps ?? []).filter(({ position: { index = 0 } = {} }) => {
     return (previous?.index ?? 0) < index && index <= position.index;
   });
@@ -88,5 +89,6 @@ function headerOf(content: BackupContent, previous: Position | undefined): FileH
     hashCompactRevision: keyHash.compactRevision,
     uncertainties: timeline.uncertainties,
     timestamps: [...timestamps, { timeMs: takenAt.getTime(), position }],
+    proof,
   };
 }

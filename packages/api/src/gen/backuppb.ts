@@ -670,6 +670,8 @@ export interface FileHeader {
   readonly uncertainties: readonly Uncertainty[];
   /** When the member had reached which position, oldest first. The last one is `end`. */
   readonly timestamps: readonly Timestamp[];
+  /** Absent in the files of earlier releases. */
+  readonly proof: Proof | undefined;
 }
 
 export interface FileHeaderInit {
@@ -683,6 +685,7 @@ export interface FileHeaderInit {
   readonly hashCompactRevision?: number | undefined;
   readonly uncertainties?: readonly UncertaintyInit[] | undefined;
   readonly timestamps?: readonly TimestampInit[] | undefined;
+  readonly proof?: ProofInit | undefined;
 }
 
 export function createFileHeader(fields: FileHeaderInit = {}): FileHeader {
@@ -697,6 +700,7 @@ export function createFileHeader(fields: FileHeaderInit = {}): FileHeader {
     hashCompactRevision: fields.hashCompactRevision ?? 0,
     uncertainties: fields.uncertainties?.map((item) => createUncertainty(item)) ?? [],
     timestamps: fields.timestamps?.map((item) => createTimestamp(item)) ?? [],
+    proof: fields.proof === undefined ? undefined : createProof(fields.proof),
   };
 }
 
@@ -720,6 +724,8 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
   let hashCompactRevision: number = 0;
   let uncertainties: Uncertainty[] | undefined;
   let timestamps: Timestamp[] | undefined;
+  let proofStart = -1;
+  let proofEnd = -1;
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -797,6 +803,12 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
         pos += length;
         break;
       }
+      case 90: // proof = 11
+        if (proofStart >= 0) twice = true;
+        proofEnd = readLength(bytes, pos, end);
+        proofStart = cursor;
+        pos = proofEnd += cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -814,10 +826,11 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
     hashCompactRevision,
     uncertainties: uncertainties ?? [],
     timestamps: timestamps ?? [],
+    proof: proofStart < 0 ? undefined : readProof(bytes, proofStart, proofEnd),
   };
 }
 
-const mergeRulesFileHeader: readonly MergeRule[] = [[5, 0], [6, 0]];
+const mergeRulesFileHeader: readonly MergeRule[] = [[5, 0], [6, 0], [11, 0]];
 
 function readFileHeaderMerged(merged: Uint8Array): FileHeader {
   return readFileHeader(merged, 0, merged.length);
@@ -850,6 +863,8 @@ export function sizeFileHeader(message: FileHeaderInit): number {
   if (timestamps !== undefined) {
     for (const item of timestamps) size += 1 + sizeLengthPrefixed(sizeTimestamp(item));
   }
+  const proof = message.proof;
+  if (proof !== undefined) size += 1 + sizeLengthPrefixed(sizeProof(proof));
   return size;
 }
 
@@ -916,6 +931,635 @@ export function encodeFileHeader(message: FileHeaderInit, target: Uint8Array, of
       target[at] = end - at - 1;
       at = end;
     }
+  }
+  const proof = message.proof;
+  if (proof !== undefined) {
+    target[at++] = 90;
+    at = writeVarint32(target, at, sizeProof(proof));
+    at = encodeProof(proof, target, at);
+  }
+  checkFits(target, at);
+  return at;
+}
+
+/** Digests of a history up to a file's end. A member shows with them that it has the same data. They hold no key and no value. */
+export interface Proof {
+  readonly revision: number;
+  /** Of the key records, by revision. */
+  readonly records: Spans | undefined;
+  /** Of the changes to users and roles, and of granted and ended leases, by Raft index. Absent without a journal. */
+  readonly state: Spans | undefined;
+  /** Every key that exists at `revision` and whose digest is at most `sampled_digest_max`. */
+  readonly sample: readonly KeyDigest[];
+  readonly sampledDigestMax: number;
+  /** Only of a file that was made from a snapshot. */
+  readonly snapshot: SnapshotDigests | undefined;
+  /** Only beside the encrypted state file of a full backup: the SHA-256 of the full backup as it is stored. */
+  readonly fullSha256: Uint8Array;
+}
+
+export interface ProofInit {
+  readonly revision?: number | undefined;
+  readonly records?: SpansInit | undefined;
+  readonly state?: SpansInit | undefined;
+  readonly sample?: readonly KeyDigestInit[] | undefined;
+  readonly sampledDigestMax?: number | undefined;
+  readonly snapshot?: SnapshotDigestsInit | undefined;
+  readonly fullSha256?: Uint8Array | undefined;
+}
+
+export function createProof(fields: ProofInit = {}): Proof {
+  return {
+    revision: fields.revision ?? 0,
+    records: fields.records === undefined ? undefined : createSpans(fields.records),
+    state: fields.state === undefined ? undefined : createSpans(fields.state),
+    sample: fields.sample?.map((item) => createKeyDigest(item)) ?? [],
+    sampledDigestMax: fields.sampledDigestMax ?? 0,
+    snapshot: fields.snapshot === undefined ? undefined : createSnapshotDigests(fields.snapshot),
+    fullSha256: fields.fullSha256 ?? emptyBytes,
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeProof(bytes: Uint8Array, start = 0, end: number = bytes.length): Proof {
+  beginMessage(bytes, start, end);
+  return readProof(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readProof(bytes: Uint8Array, start: number, end: number): Proof {
+  let revision: number = 0;
+  let recordsStart = -1;
+  let recordsEnd = -1;
+  let stateStart = -1;
+  let stateEnd = -1;
+  let sample: KeyDigest[] | undefined;
+  let sampledDigestMax: number = 0;
+  let snapshotStart = -1;
+  let snapshotEnd = -1;
+  let fullSha256: Uint8Array = emptyBytes;
+  let twice = false;
+  let seen = 0;
+  let repeated = 0;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 8: // revision = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        revision = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 18: // records = 2
+        if (recordsStart >= 0) twice = true;
+        recordsEnd = readLength(bytes, pos, end);
+        recordsStart = cursor;
+        pos = recordsEnd += cursor;
+        break;
+      case 26: // state = 3
+        if (stateStart >= 0) twice = true;
+        stateEnd = readLength(bytes, pos, end);
+        stateStart = cursor;
+        pos = stateEnd += cursor;
+        break;
+      case 34: { // sample = 4
+        const length = readLength(bytes, pos, end);
+        pos = cursor;
+        const item = readKeyDigest(bytes, pos, pos + length);
+        if (sample === undefined) sample = [item];
+        else sample.push(item);
+        pos += length;
+        break;
+      }
+      case 40: // sampled_digest_max = 5
+        repeated |= seen & 2;
+        seen |= 2;
+        sampledDigestMax = readUint64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 50: // snapshot = 6
+        if (snapshotStart >= 0) twice = true;
+        snapshotEnd = readLength(bytes, pos, end);
+        snapshotStart = cursor;
+        pos = snapshotEnd += cursor;
+        break;
+      case 58: // full_sha256 = 7
+        repeated |= seen & 4;
+        seen |= 4;
+        fullSha256 = readBytes(bytes, pos, end);
+        pos = cursor;
+        break;
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (repeated !== 0) noteNotCanonical();
+  if (twice) return readProofMerged(mergeRepeated(bytes, start, end, mergeRulesProof));
+  return {
+    revision,
+    records: recordsStart < 0 ? undefined : readSpans(bytes, recordsStart, recordsEnd),
+    state: stateStart < 0 ? undefined : readSpans(bytes, stateStart, stateEnd),
+    sample: sample ?? [],
+    sampledDigestMax,
+    snapshot: snapshotStart < 0 ? undefined : readSnapshotDigests(bytes, snapshotStart, snapshotEnd),
+    fullSha256,
+  };
+}
+
+const mergeRulesProof: readonly MergeRule[] = [[2, 0], [3, 0], [6, 0]];
+
+function readProofMerged(merged: Uint8Array): Proof {
+  return readProof(merged, 0, merged.length);
+}
+
+/** Bytes that `encodeProof` writes. */
+export function sizeProof(message: ProofInit): number {
+  let size = 0;
+  const revision = message.revision;
+  if (revision !== undefined && revision !== 0) size += 1 + sizeNumber(revision);
+  const records = message.records;
+  if (records !== undefined) size += 1 + sizeLengthPrefixed(sizeSpans(records));
+  const state = message.state;
+  if (state !== undefined) size += 1 + sizeLengthPrefixed(sizeSpans(state));
+  const sample = message.sample;
+  if (sample !== undefined) {
+    for (const item of sample) size += 1 + sizeLengthPrefixed(sizeKeyDigest(item));
+  }
+  const sampledDigestMax = message.sampledDigestMax;
+  if (sampledDigestMax !== undefined && sampledDigestMax !== 0) size += 1 + sizeNumber(sampledDigestMax);
+  const snapshot = message.snapshot;
+  if (snapshot !== undefined) size += 1 + sizeLengthPrefixed(sizeSnapshotDigests(snapshot));
+  const fullSha256 = message.fullSha256;
+  if (fullSha256 !== undefined && fullSha256.length !== 0) size += 1 + sizeLengthPrefixed(fullSha256.length);
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeProof` bytes. */
+export function encodeProof(message: ProofInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const revision = message.revision;
+  if (revision !== undefined && revision !== 0) {
+    target[at++] = 8;
+    at = writeNumber(target, at, revision);
+  }
+  const records = message.records;
+  if (records !== undefined) {
+    target[at++] = 18;
+    at = writeVarint32(target, at, sizeSpans(records));
+    at = encodeSpans(records, target, at);
+  }
+  const state = message.state;
+  if (state !== undefined) {
+    target[at++] = 26;
+    at = writeVarint32(target, at, sizeSpans(state));
+    at = encodeSpans(state, target, at);
+  }
+  const sample = message.sample;
+  if (sample !== undefined) {
+    for (const item of sample) {
+      target[at++] = 34;
+      const end = encodeKeyDigest(item, target, at + 1);
+      target[at] = end - at - 1;
+      at = end;
+    }
+  }
+  const sampledDigestMax = message.sampledDigestMax;
+  if (sampledDigestMax !== undefined && sampledDigestMax !== 0) {
+    target[at++] = 40;
+    at = writeNumber(target, at, sampledDigestMax);
+  }
+  const snapshot = message.snapshot;
+  if (snapshot !== undefined) {
+    target[at++] = 50;
+    const end = encodeSnapshotDigests(snapshot, target, at + 1);
+    target[at] = end - at - 1;
+    at = end;
+  }
+  const fullSha256 = message.fullSha256;
+  if (fullSha256 !== undefined && fullSha256.length !== 0) {
+    target[at++] = 58;
+    at = writeBytes(target, at, fullSha256);
+  }
+  checkFits(target, at);
+  return at;
+}
+
+/** Consecutive ranges of revisions or indexes. The older they are, the longer. */
+export interface Spans {
+  /** The first span begins after it. */
+  readonly after: number;
+  readonly spans: readonly Span[];
+}
+
+export interface SpansInit {
+  readonly after?: number | undefined;
+  readonly spans?: readonly SpanInit[] | undefined;
+}
+
+export function createSpans(fields: SpansInit = {}): Spans {
+  return {
+    after: fields.after ?? 0,
+    spans: fields.spans?.map((item) => createSpan(item)) ?? [],
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeSpans(bytes: Uint8Array, start = 0, end: number = bytes.length): Spans {
+  beginMessage(bytes, start, end);
+  return readSpans(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readSpans(bytes: Uint8Array, start: number, end: number): Spans {
+  let after: number = 0;
+  let spans: Span[] | undefined;
+  let seen = 0;
+  let repeated = 0;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 8: // after = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        after = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 18: { // spans = 2
+        const length = readLength(bytes, pos, end);
+        pos = cursor;
+        const item = readSpan(bytes, pos, pos + length);
+        if (spans === undefined) spans = [item];
+        else spans.push(item);
+        pos += length;
+        break;
+      }
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (repeated !== 0) noteNotCanonical();
+  return {
+    after,
+    spans: spans ?? [],
+  };
+}
+
+/** Bytes that `encodeSpans` writes. */
+export function sizeSpans(message: SpansInit): number {
+  let size = 0;
+  const after = message.after;
+  if (after !== undefined && after !== 0) size += 1 + sizeNumber(after);
+  const spans = message.spans;
+  if (spans !== undefined) {
+    for (const item of spans) size += 1 + sizeLengthPrefixed(sizeSpan(item));
+  }
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeSpans` bytes. */
+export function encodeSpans(message: SpansInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const after = message.after;
+  if (after !== undefined && after !== 0) {
+    target[at++] = 8;
+    at = writeNumber(target, at, after);
+  }
+  const spans = message.spans;
+  if (spans !== undefined) {
+    for (const item of spans) {
+      target[at++] = 18;
+      const end = encodeSpan(item, target, at + 1);
+      target[at] = end - at - 1;
+      at = end;
+    }
+  }
+  checkFits(target, at);
+  return at;
+}
+
+export interface Span {
+  readonly last: number;
+  /** The sum of the digests of what happened in the span. */
+  readonly digest: number;
+}
+
+export interface SpanInit {
+  readonly last?: number | undefined;
+  readonly digest?: number | undefined;
+}
+
+export function createSpan(fields: SpanInit = {}): Span {
+  return {
+    last: fields.last ?? 0,
+    digest: fields.digest ?? 0,
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeSpan(bytes: Uint8Array, start = 0, end: number = bytes.length): Span {
+  beginMessage(bytes, start, end);
+  return readSpan(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readSpan(bytes: Uint8Array, start: number, end: number): Span {
+  let last: number = 0;
+  let digest: number = 0;
+  let seen = 0;
+  let repeated = 0;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 8: // last = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        last = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 16: // digest = 2
+        repeated |= seen & 2;
+        seen |= 2;
+        digest = readUint32(bytes, pos, end);
+        pos = cursor;
+        break;
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (repeated !== 0) noteNotCanonical();
+  return {
+    last,
+    digest,
+  };
+}
+
+/** Bytes that `encodeSpan` writes. */
+export function sizeSpan(message: SpanInit): number {
+  let size = 0;
+  const last = message.last;
+  if (last !== undefined && last !== 0) size += 1 + sizeNumber(last);
+  const digest = message.digest;
+  if (digest !== undefined && digest !== 0) size += 1 + sizeNumber(digest);
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeSpan` bytes. */
+export function encodeSpan(message: SpanInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const last = message.last;
+  if (last !== undefined && last !== 0) {
+    target[at++] = 8;
+    at = writeNumber(target, at, last);
+  }
+  const digest = message.digest;
+  if (digest !== undefined && digest !== 0) {
+    target[at++] = 16;
+    at = writeNumber(target, at, digest);
+  }
+  checkFits(target, at);
+  return at;
+}
+
+export interface KeyDigest {
+  readonly key: number;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly record: number;
+}
+
+export interface KeyDigestInit {
+  readonly key?: number | undefined;
+  readonly createRevision?: number | undefined;
+  readonly modRevision?: number | undefined;
+  readonly record?: number | undefined;
+}
+
+export function createKeyDigest(fields: KeyDigestInit = {}): KeyDigest {
+  return {
+    key: fields.key ?? 0,
+    createRevision: fields.createRevision ?? 0,
+    modRevision: fields.modRevision ?? 0,
+    record: fields.record ?? 0,
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeKeyDigest(bytes: Uint8Array, start = 0, end: number = bytes.length): KeyDigest {
+  beginMessage(bytes, start, end);
+  return readKeyDigest(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readKeyDigest(bytes: Uint8Array, start: number, end: number): KeyDigest {
+  let key: number = 0;
+  let createRevision: number = 0;
+  let modRevision: number = 0;
+  let record: number = 0;
+  let seen = 0;
+  let repeated = 0;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 8: // key = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        key = readUint64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 16: // create_revision = 2
+        repeated |= seen & 2;
+        seen |= 2;
+        createRevision = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 24: // mod_revision = 3
+        repeated |= seen & 4;
+        seen |= 4;
+        modRevision = readInt64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 32: // record = 4
+        repeated |= seen & 8;
+        seen |= 8;
+        record = readUint32(bytes, pos, end);
+        pos = cursor;
+        break;
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (repeated !== 0) noteNotCanonical();
+  return {
+    key,
+    createRevision,
+    modRevision,
+    record,
+  };
+}
+
+/** Bytes that `encodeKeyDigest` writes. */
+export function sizeKeyDigest(message: KeyDigestInit): number {
+  let size = 0;
+  const key = message.key;
+  if (key !== undefined && key !== 0) size += 1 + sizeNumber(key);
+  const createRevision = message.createRevision;
+  if (createRevision !== undefined && createRevision !== 0) size += 1 + sizeNumber(createRevision);
+  const modRevision = message.modRevision;
+  if (modRevision !== undefined && modRevision !== 0) size += 1 + sizeNumber(modRevision);
+  const record = message.record;
+  if (record !== undefined && record !== 0) size += 1 + sizeNumber(record);
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeKeyDigest` bytes. */
+export function encodeKeyDigest(message: KeyDigestInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const key = message.key;
+  if (key !== undefined && key !== 0) {
+    target[at++] = 8;
+    at = writeNumber(target, at, key);
+  }
+  const createRevision = message.createRevision;
+  if (createRevision !== undefined && createRevision !== 0) {
+    target[at++] = 16;
+    at = writeNumber(target, at, createRevision);
+  }
+  const modRevision = message.modRevision;
+  if (modRevision !== undefined && modRevision !== 0) {
+    target[at++] = 24;
+    at = writeNumber(target, at, modRevision);
+  }
+  const record = message.record;
+  if (record !== undefined && record !== 0) {
+    target[at++] = 32;
+    at = writeNumber(target, at, record);
+  }
+  checkFits(target, at);
+  return at;
+}
+
+export interface SnapshotDigests {
+  /** Of the records of all keys that exist. */
+  readonly keys: number;
+  readonly authRevision: number;
+  /** Of all users and roles. */
+  readonly auth: number;
+}
+
+export interface SnapshotDigestsInit {
+  readonly keys?: number | undefined;
+  readonly authRevision?: number | undefined;
+  readonly auth?: number | undefined;
+}
+
+export function createSnapshotDigests(fields: SnapshotDigestsInit = {}): SnapshotDigests {
+  return {
+    keys: fields.keys ?? 0,
+    authRevision: fields.authRevision ?? 0,
+    auth: fields.auth ?? 0,
+  };
+}
+
+/** Byte fields are views of `bytes`. Throws DecodeError. */
+export function decodeSnapshotDigests(bytes: Uint8Array, start = 0, end: number = bytes.length): SnapshotDigests {
+  beginMessage(bytes, start, end);
+  return readSnapshotDigests(bytes, start, end);
+}
+
+/** Reads a message that is part of another one. */
+export function readSnapshotDigests(bytes: Uint8Array, start: number, end: number): SnapshotDigests {
+  let keys: number = 0;
+  let authRevision: number = 0;
+  let auth: number = 0;
+  let seen = 0;
+  let repeated = 0;
+  let pos = start;
+  while (pos < end) {
+    let tag = bytes[pos++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, pos - 1, end);
+      pos = cursor;
+    }
+    switch (tag) {
+      case 8: // keys = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        keys = readUint32(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 16: // auth_revision = 2
+        repeated |= seen & 2;
+        seen |= 2;
+        authRevision = readUint64Number(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 24: // auth = 3
+        repeated |= seen & 4;
+        seen |= 4;
+        auth = readUint32(bytes, pos, end);
+        pos = cursor;
+        break;
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
+  }
+  if (repeated !== 0) noteNotCanonical();
+  return {
+    keys,
+    authRevision,
+    auth,
+  };
+}
+
+/** Bytes that `encodeSnapshotDigests` writes. */
+export function sizeSnapshotDigests(message: SnapshotDigestsInit): number {
+  let size = 0;
+  const keys = message.keys;
+  if (keys !== undefined && keys !== 0) size += 1 + sizeNumber(keys);
+  const authRevision = message.authRevision;
+  if (authRevision !== undefined && authRevision !== 0) size += 1 + sizeNumber(authRevision);
+  const auth = message.auth;
+  if (auth !== undefined && auth !== 0) size += 1 + sizeNumber(auth);
+  return size;
+}
+
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizeSnapshotDigests` bytes. */
+export function encodeSnapshotDigests(message: SnapshotDigestsInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const keys = message.keys;
+  if (keys !== undefined && keys !== 0) {
+    target[at++] = 8;
+    at = writeNumber(target, at, keys);
+  }
+  const authRevision = message.authRevision;
+  if (authRevision !== undefined && authRevision !== 0) {
+    target[at++] = 16;
+    at = writeNumber(target, at, authRevision);
+  }
+  const auth = message.auth;
+  if (auth !== undefined && auth !== 0) {
+    target[at++] = 24;
+    at = writeNumber(target, at, auth);
   }
   checkFits(target, at);
   return at;

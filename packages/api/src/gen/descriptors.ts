@@ -80,6 +80,35 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "hash_compact_revision", jsonName: "hashCompactRevision", property: "hashCompactRevision", number: 8, kind: "int64" },
     { name: "uncertainties", jsonName: "uncertainties", property: "uncertainties", number: 9, kind: "message", repeated: true, type: "backuppb.Uncertainty" },
     { name: "timestamps", jsonName: "timestamps", property: "timestamps", number: 10, kind: "message", repeated: true, type: "backuppb.Timestamp" },
+    { name: "proof", jsonName: "proof", property: "proof", number: 11, kind: "message", presence: true, type: "backuppb.Proof" },
+  ],
+  "backuppb.Proof": [
+    { name: "revision", jsonName: "revision", property: "revision", number: 1, kind: "int64" },
+    { name: "records", jsonName: "records", property: "records", number: 2, kind: "message", presence: true, type: "backuppb.Spans" },
+    { name: "state", jsonName: "state", property: "state", number: 3, kind: "message", presence: true, type: "backuppb.Spans" },
+    { name: "sample", jsonName: "sample", property: "sample", number: 4, kind: "message", repeated: true, type: "backuppb.KeyDigest" },
+    { name: "sampled_digest_max", jsonName: "sampledDigestMax", property: "sampledDigestMax", number: 5, kind: "uint64" },
+    { name: "snapshot", jsonName: "snapshot", property: "snapshot", number: 6, kind: "message", presence: true, type: "backuppb.SnapshotDigests" },
+    { name: "full_sha256", jsonName: "fullSha256", property: "fullSha256", number: 7, kind: "bytes" },
+  ],
+  "backuppb.Spans": [
+    { name: "after", jsonName: "after", property: "after", number: 1, kind: "int64" },
+    { name: "spans", jsonName: "spans", property: "spans", number: 2, kind: "message", repeated: true, type: "backuppb.Span" },
+  ],
+  "backuppb.Span": [
+    { name: "last", jsonName: "last", property: "last", number: 1, kind: "int64" },
+    { name: "digest", jsonName: "digest", property: "digest", number: 2, kind: "uint32" },
+  ],
+  "backuppb.KeyDigest": [
+    { name: "key", jsonName: "key", property: "key", number: 1, kind: "uint64" },
+    { name: "create_revision", jsonName: "createRevision", property: "createRevision", number: 2, kind: "int64" },
+    { name: "mod_revision", jsonName: "modRevision", property: "modRevision", number: 3, kind: "int64" },
+    { name: "record", jsonName: "record", property: "record", number: 4, kind: "uint32" },
+  ],
+  "backuppb.SnapshotDigests": [
+    { name: "keys", jsonName: "keys", property: "keys", number: 1, kind: "uint32" },
+    { name: "auth_revision", jsonName: "authRevision", property: "authRevision", number: 2, kind: "uint64" },
+    { name: "auth", jsonName: "auth", property: "auth", number: 3, kind: "uint32" },
   ],
   "backuppb.Uncertainty": [
     { name: "first_revision", jsonName: "firstRevision", property: "firstRevision", number: 1, kind: "int64" },

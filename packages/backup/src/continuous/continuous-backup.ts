@@ -6,83 +6,51 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Position } from "@etcd-ts/api/backuppb";
 import { type EtcdClient, isCompactedError } from "@etcd-ts/client";
-import { type BackupFile, totalBytesOf } from "../backup-file.js";
-import { BackupRun, type NewHistoryPolicy, outgrownBytesMin, type RunOptions, type RunResult } from "../backup-run.js";
+import { totalBytesOf } from "../backup-file.js";
+import { isOld, outgrownBytesMin } from "../backup-run.js";
+import { positionOf } from "../candidates.js";
 import { type History, lastFileOf } from "../catalogue.js";
 import { BackupError } from "../error.js";
+import { removeExpired, settleRetention } from "../expire.js";
 import { Pacer } from "../pacer.js";
 import type { Repository } from "../repository.js";
-import { removeExpired } from "../retention.js";
-import { SourceMember } from "../source-member.js";
-import { uploadResult } from "../take-backup.js";
 import { withTimeLimit } from "../time-limit.js";
-import { type ChangeSource, FullBackupNeeded, journalSource, PolledSource } from "./change-source.js";
+import { Attacher, type Attachment, type Start } from "./attach.js";
+import { FullBackupNeeded } from "./change-source.js";
+import { type ContinuousListener, type ContinuousOptions, defaults } from "./options.js";
+import { ForeignFileError } from "./other-writers.js";
 import { ReadBack } from "./read-back.js";
 import { BufferFullError } from "./record-buffer.js";
+import { Remover } from "./remover.js";
 import { type Prepared, Shipment } from "./shipment.js";
-import { isRestorable, nextHistoryId, witnessedHistory } from "./takeover.js";
+import { isRestorable } from "./takeover.js";
 
-export interface ContinuousListener {
-  /** Shipping begins or resumes in a history, which is new beside others if there is a reason. */
-  started?(history: string, revision: number, newHistoryReason: string | undefined): void;
-  /** The store has all that the member had applied at a Unix time in milliseconds. */
-  caughtUp?(timeMs: number, revision: number): void;
-  /** `reason` says why a backup is a full one. */
-  stored?(file: BackupFile, reason: string | undefined): void;
-  /** The size of all backups in the store. */
-  listed?(totalBytes: number): void;
-  /** The step is repeated later. */
-  failed?(error: unknown): void;
-}
-
-export interface ContinuousOptions {
-  /** Milliseconds after which a full backup is followed by another, if anything has changed. */
-  readonly fullIntervalMs: number;
-  /** Any revision of the last so many milliseconds can be restored; 0 = nothing is removed. */
-  readonly keptMs: number;
-  /** Default: `same-cluster`. */
-  readonly newHistory?: NewHistoryPolicy | undefined;
-  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
-  readonly predecessor?: string | undefined;
-  /** Milliseconds between two shipments. Default: one second. */
-  readonly intervalMs?: number | undefined;
-  /** Milliseconds between two listings, which find missing and damaged files, a due full backup and expired files. Default: a minute. */
-  readonly listIntervalMs?: number | undefined;
-  /** Milliseconds that the member may take to respond. Default: one minute. */
-  readonly timeoutMs?: number | undefined;
-  /** How many files are merged into one. Default: 60. */
-  readonly mergedFiles?: number | undefined;
-  /** Bytes of changes that wait in memory (8 MiB) and on disk (512 MiB) while the store is slow. */
-  readonly buffer?: { readonly memoryBytes: number; readonly diskBytes: number } | undefined;
-  readonly listener?: ContinuousListener | undefined;
-}
-
-/** A member that is known to continue a history. */
-interface Attachment {
-  readonly member: SourceMember;
-  readonly source: ChangeSource;
-  readonly history: string;
-}
-
-const defaults = { intervalMs: 1000, listIntervalMs: 60_000, timeoutMs: 60_000, mergedFiles: 60 } as const;
-const bufferDefault = { memoryBytes: 8 << 20, diskBytes: 512 << 20 } as const;
 /** Beginning again may take a snapshot, so it is tried less and less often. */
 const beginDelayIntervalsMax = 30;
+/** Time until a listing that has failed is repeated. */
+const relistMs = 5000;
 
 export class ContinuousBackup {
-  readonly #client: EtcdClient;
   readonly #repository: Repository;
   readonly #options: ContinuousOptions;
   readonly #listener: ContinuousListener;
   readonly #closing = new AbortController();
   readonly #pacer = new Pacer(this.#closing.signal);
+  readonly #attacher: Attacher;
   readonly #readBack: ReadBack;
+  readonly #remover: Remover;
   #attachment: Attachment | undefined;
   #shipment: Shipment | undefined;
   /** Why the next step is a full backup. */
   #fullReason: string | undefined;
+  /** Why the member has to leave its history. */
+  #foreignFile: ForeignFileError | undefined;
+  /** What is missing or damaged in the last chain. Only a full backup clears it. */
+  #loss: string | undefined;
+  /** Why the last listing has failed. */
+  #listingFailure: string | undefined;
   #isFinishing = false;
-  #listedAt = Number.NEGATIVE_INFINITY;
+  #listAt = Number.NEGATIVE_INFINITY;
   #stepping: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | undefined;
   #maintaining: Promise<void> | undefined;
@@ -90,11 +58,12 @@ export class ContinuousBackup {
 
   /** The client has one endpoint. The repository stays the caller's, but its scratch directory is used and cleared. */
   constructor(client: EtcdClient, repository: Repository, options: ContinuousOptions) {
-    this.#client = client;
     this.#repository = repository;
-    this.#readBack = new ReadBack(repository);
     this.#options = options;
     this.#listener = options.listener ?? {};
+    this.#attacher = new Attacher(client, repository, options, this.#pacer);
+    this.#readBack = new ReadBack(repository);
+    this.#remover = new Remover(repository, (message) => this.#listener.warned?.(message));
   }
 
   /** Ships at each interval until `close`. Failures go to the listener. */
@@ -134,6 +103,7 @@ export class ContinuousBackup {
     this.#closing.abort(new BackupError("the backup was stopped"));
     await Promise.all([this.#looping, this.#stepping]);
     await this.#endShipment();
+    await this.#attacher.close();
     await this.#repository.clearScratch();
   }
 
@@ -157,16 +127,22 @@ export class ContinuousBackup {
 
   async #step(): Promise<void> {
     for (let isComplete = false; !isComplete; ) {
-      if (this.#fullReason !== undefined) await this.#endShipment();
+      if (this.#fullReason !== undefined || this.#foreignFile !== undefined) await this.#endShipment();
       const shipment = this.#shipment ?? (await this.#begin());
       const startedAt = Date.now();
+      const isRepeated = shipment.hasPrepared;
       const prepared = await this.#prepare(shipment);
       if (prepared === "begin again") continue;
-      const stored = prepared && (await shipment.store(prepared, this.#pacer));
-      if (stored !== undefined) this.#listener.stored?.(stored, undefined);
-      this.#listener.caughtUp?.(prepared?.readAt ?? startedAt, shipment.position.revision);
+      if (prepared !== undefined) {
+        await this.#attachment?.writers.announce(this.#pacer).catch((error: unknown) => this.#noteForeignFile(error));
+        if (this.#foreignFile !== undefined) continue;
+        const stored = await shipment.store(prepared, this.#pacer);
+        this.#listener.stored?.(stored, undefined);
+      }
+      if (this.#doubt === undefined)
+        this.#listener.caughtUp?.(prepared?.readAt ?? startedAt, shipment.position.revision);
       // A file from before a failure of the store is followed at once by what has happened since.
-      isComplete = prepared === undefined || prepared.readAt >= startedAt;
+      isComplete = !isRepeated;
       if (isComplete && !this.#isFinishing) this.#startBackgroundWork(shipment);
     }
   }
@@ -176,8 +152,10 @@ export class ContinuousBackup {
       return await shipment.prepare(this.#pacer);
     } catch (error) {
       await this.#endShipment();
-      if (error instanceof BufferFullError) {
-        this.#startShipment(shipment.position, await this.#repository.scratch());
+      const { position, proof } = shipment;
+      if (error instanceof BufferFullError && this.#attachment !== undefined) {
+        const buffer = await this.#attacher.startBuffer(position.revision);
+        await this.#startShipment({ attachment: this.#attachment, position, proof, buffer });
       } else if (isCompactedError(error)) this.#fullReason = "revisions since the last backup are compacted";
       else if (error instanceof FullBackupNeeded) this.#fullReason = error.message;
       else {
@@ -188,86 +166,29 @@ export class ContinuousBackup {
     }
   }
 
-  /** Finds the history that the member continues, and brings it to a position that the member has the changes after. */
   async #begin(): Promise<Shipment> {
-    const { signal } = this.#closing;
-    const histories = await this.#repository.histories(signal);
-    await this.#repository.clearScratch();
-    const directory = await this.#repository.scratch();
-    const { timeoutMs = defaults.timeoutMs } = this.#options;
-    const member = await SourceMember.open(this.#client, { signal, timeoutMs });
-    const { clusterId, isCurrent } = member.source;
-    // A member that lags behind the last shipper would be taken for another history.
-    if (!isCurrent) throw new BackupError("the member has no quorum, or is a learner");
-    const journal = await member.journalAfter(0);
-    const polled = journal === undefined ? new PolledSource(this.#client, clusterId, { signal, timeoutMs }) : undefined;
-    await polled?.noteAuth();
-    const source = polled ?? journalSource(member, journal?.id ?? 0n);
-    const known = this.#attachment?.source.journalId === source.journalId ? this.#attachment.history : undefined;
-    const witnessed =
-      known === undefined && journal !== undefined ? witnessedHistory(histories, clusterId, journal) : undefined;
-    if (witnessed !== undefined) {
-      this.#attachment = { member, source, history: witnessed.id };
-      this.#fullReason = undefined;
-      this.#listener.started?.(witnessed.id, witnessed.newest.last, undefined);
-      return this.#startShipment(positionOf(witnessed.newest), directory);
+    if (this.#foreignFile !== undefined && this.#attachment !== undefined) {
+      this.#attacher.abandon(this.#attachment.history, this.#foreignFile.message);
+      this.#attachment = undefined;
     }
-    const run = new BackupRun(this.#runOptions(member, histories, directory));
-    const result = known === undefined ? await run.run() : { ...(await run.runFull(known)), reason: this.#fullReason };
-    const end = result.file ?? histories.find(({ id }) => id === result.history)?.newest;
-    if (end === undefined) throw new BackupError("the backup has left no file to continue from");
-    this.#attachment = { member, source, history: result.history };
-    // The watch begins before the upload, which may take long enough for a compaction.
-    const shipment = this.#startShipment(positionOf(end), directory);
-    try {
-      await this.#upload(result, histories);
-    } catch (error) {
-      if (known === undefined) this.#attachment = undefined;
-      await this.#endShipment();
-      throw error;
-    }
+    this.#foreignFile = undefined;
+    const start = await this.#attacher
+      .attach(this.#attachment, this.#fullReason ?? this.#loss)
+      .catch((error: unknown) => {
+        if (error instanceof ForeignFileError) this.#foreignFile = error;
+        throw error;
+      });
+    if (start.attachment.history !== this.#attachment?.history) this.#listAt = Number.NEGATIVE_INFINITY;
+    this.#attachment = start.attachment;
     this.#fullReason = undefined;
-    if (known === undefined)
-      this.#listener.started?.(result.history, end.last, result.isNewHistory ? result.reason : undefined);
-    return shipment;
+    this.#setDoubts(undefined, undefined);
+    return this.#startShipment(start);
   }
 
-  #runOptions(member: SourceMember, histories: readonly History[], directory: string): RunOptions {
-    const { fullIntervalMs, predecessor, newHistory = "same-cluster" } = this.#options;
-    const { location } = this.#repository.store;
-    return {
-      ...{ directory, location, histories, member, fullIntervalMs, pacer: this.#pacer },
-      ...{ isFull: false, recordsIndex: true },
-      newHistory: histories.some(({ id }) => id === predecessor) ? "allow" : newHistory,
-      newHistoryId: nextHistoryId(location, histories, member.source.clusterId),
-    };
-  }
-
-  async #upload(result: RunResult, histories: readonly History[]): Promise<void> {
-    const { signal } = this.#closing;
-    const { predecessor } = this.#options;
-    const isFirstOfCluster = !histories.some(({ clusterId }) => clusterId === result.file?.origin?.clusterId);
-    if (result.isNewHistory && isFirstOfCluster && predecessor !== undefined) {
-      await this.#repository.recordSuccession(result.history, predecessor, signal);
-    }
-    const { file, reason } = await uploadResult(this.#repository, result, signal);
-    if (file?.kind === "full") {
-      const history = histories.find(({ id }) => id === result.history);
-      await this.#repository.recordRecipients(result.history, history?.recipientIds ?? [], signal);
-    }
-    if (file !== undefined) this.#listener.stored?.(file, reason);
-  }
-
-  #startShipment(position: Position, directory: string): Shipment {
-    const {
-      timeoutMs = defaults.timeoutMs,
-      mergedFiles = defaults.mergedFiles,
-      buffer = bufferDefault,
-    } = this.#options;
-    if (this.#attachment === undefined) throw new BackupError("the member continues no history");
-    const ports = { client: this.#client, repository: this.#repository, ...this.#attachment };
-    this.#shipment = new Shipment({ ...ports, directory, position, timeoutMs, mergedFiles, buffer });
-    this.#shipment.start();
+  async #startShipment({ attachment, ...start }: Start): Promise<Shipment> {
+    const { timeoutMs = defaults.timeoutMs, mergedFiles = defaults.mergedFiles } = this.#options;
+    const ports = { repository: this.#repository, remover: this.#remover, directory: await this.#repository.scratch() };
+    this.#shipment = new Shipment({ ...ports, ...attachment, ...start, timeoutMs, mergedFiles });
     return this.#shipment;
   }
 
@@ -286,55 +207,91 @@ export class ContinuousBackup {
       .finally(() => {
         this.#merging = undefined;
       });
-    if (this.#maintaining !== undefined || performance.now() - this.#listedAt < listIntervalMs) return;
-    this.#listedAt = performance.now();
-    this.#maintaining = this.#maintain(shipment)
+    if (this.#maintaining !== undefined || this.#attachment === undefined || performance.now() < this.#listAt) return;
+    this.#listAt = performance.now() + listIntervalMs;
+    this.#maintaining = this.#maintain(this.#attachment, shipment.position)
+      .catch((error: unknown) => this.#noteForeignFile(error))
       .catch((error: unknown) => this.#report(error))
       .finally(() => {
         this.#maintaining = undefined;
       });
   }
 
-  async #maintain({ history: id, position }: Shipment): Promise<void> {
+  async #maintain(attachment: Attachment, shipped: Position): Promise<void> {
     const { signal } = this.#closing;
-    const { keptMs, timeoutMs = defaults.timeoutMs } = this.#options;
     await this.#merging;
-    const histories = await this.#repository.histories(signal);
+    const histories = await this.#list();
+    const history = histories.find(({ id }) => id === attachment.history);
+    const missing = missingOf(history, shipped);
+    if (missing !== undefined) this.#setDoubts(missing, undefined);
+    await attachment.writers.check(history, this.#pacer);
+    this.#setDoubts(this.#loss ?? (await this.#readBack.findDamage(history, signal)), undefined);
+    if (history === undefined || this.#loss !== undefined)
+      return this.#takeFull(attachment, histories, this.#loss ?? "");
+    const keptMs = await this.#settleRetention(attachment, history, histories);
+    const reason = this.#reasonForFull(history);
+    if (reason !== undefined) return this.#takeFull(attachment, histories, reason);
+    if (this.#remover.isPaused) return;
+    await removeExpired(this.#repository, history, keptMs ?? 0, signal, (file) => this.#remover.remove(file, signal));
+  }
+
+  /** An idle cluster uploads nothing, so only the listing shows that its store is still there. */
+  async #list(): Promise<readonly History[]> {
+    const histories = await this.#repository.histories(this.#closing.signal).catch((error: unknown) => {
+      this.#setDoubts(this.#loss, error instanceof Error ? error.message : String(error));
+      this.#listAt = Math.min(this.#listAt, performance.now() + relistMs);
+      throw error;
+    });
     this.#listener.listed?.(totalBytesOf(histories.flatMap(({ files }) => files)));
-    const history = histories.find((each) => each.id === id);
-    const reason = this.#reasonForFull(history, position) ?? (await this.#readBack.findDamage(history, signal));
-    if (reason === undefined) {
-      if (history !== undefined && keptMs > 0) await removeExpired(this.#repository, history, keptMs, signal);
-    } else if (this.#attachment?.source.journalId === 0n) {
-      // Without a journal, files do not have exact indexes, so none may span the full backup.
-      this.#fullReason = reason;
-    } else {
-      const member = await SourceMember.open(this.#client, { signal, timeoutMs });
-      const run = new BackupRun(this.#runOptions(member, histories, await this.#repository.scratch()));
-      const result = await run.runFull(id);
-      // The snapshot is of this history only if the member is still the same.
-      await this.#attachment?.source.after(positionOf(result.file));
-      if (this.#attachment !== undefined) await this.#upload({ ...result, reason }, histories);
+    return histories;
+  }
+
+  async #takeFull(attachment: Attachment, histories: readonly History[], reason: string): Promise<void> {
+    // Without a journal, files do not have exact indexes, so none may span the full backup.
+    if (attachment.source.journalId === 0n) this.#fullReason = reason;
+    else {
+      await this.#attacher.takeFull(attachment, histories, reason);
+      this.#setDoubts(undefined, undefined);
     }
   }
 
-  #reasonForFull(history: History | undefined, shipped: Position): string | undefined {
-    const chain = history?.chains.at(-1);
-    if (
-      history === undefined ||
-      chain === undefined ||
-      !isRestorable(history) ||
-      positionOf(lastFileOf(chain)).index < shipped.index
-    ) {
-      return history?.gaps.at(-1)?.message ?? "files of the last backup are missing";
-    }
-    const { full, changes } = chain;
+  #settleRetention(
+    { writers, hasBegun }: Attachment,
+    history: History,
+    histories: readonly History[],
+  ): Promise<number | undefined> {
+    const markAfter = "continuous";
+    const markBefore = writers.takeHasMetOthers() ? "shared" : markAfter;
+    const writer = { ...this.#options, markBefore: hasBegun ? undefined : markBefore, markAfter };
+    return settleRetention(this.#repository.store, history, histories, writer, this.#closing.signal);
+  }
+
+  /** Of a history that can be restored. */
+  #reasonForFull(history: History): string | undefined {
+    const { full, changes = [] } = history.chains.at(-1) ?? {};
     // Otherwise a restore would need the private key of the earlier recipients too, which may be lost.
     if (!this.#repository.hasRecipientsOf(history)) return "the recipients have changed";
-    if (changes.length > 0 && Date.now() - full.takenAt.getTime() >= this.#options.fullIntervalMs)
-      return "the last full one is old";
+    if (full === undefined || changes.length === 0) return undefined;
+    if (isOld(full, this.#options.fullIntervalMs)) return "the last full one is old";
     const isOutgrown = totalBytesOf(changes) > Math.max(full.sizeBytes, outgrownBytesMin);
     return isOutgrown ? "the changes have outgrown the last full one" : undefined;
+  }
+
+  get #doubt(): string | undefined {
+    return this.#loss ?? this.#listingFailure;
+  }
+
+  #setDoubts(loss: string | undefined, listingFailure: string | undefined): void {
+    const before = this.#doubt;
+    this.#loss = loss;
+    this.#listingFailure = listingFailure;
+    if (this.#doubt !== before && !this.#closing.signal.aborted) this.#listener.doubted?.(this.#doubt);
+  }
+
+  /** Throws all other errors again. */
+  #noteForeignFile(error: unknown): void {
+    if (!(error instanceof ForeignFileError)) throw error;
+    this.#foreignFile = error;
   }
 
   #report(error: unknown): void {
@@ -342,6 +299,10 @@ export class ContinuousBackup {
   }
 }
 
-function positionOf(file: BackupFile | undefined): Position {
-  return { index: file?.origin?.index ?? 0, term: 0, revision: file?.last ?? 0 };
+/** Undefined when a chain leads to all that has been shipped. */
+function missingOf(history: History | undefined, shipped: Position): string | undefined {
+  const chain = history?.chains.at(-1);
+  const { index, revision } = positionOf(chain && lastFileOf(chain));
+  const isWhole = history && isRestorable(history) && index >= shipped.index && revision >= shipped.revision;
+  return isWhole === true ? undefined : (history?.gaps.at(-1)?.message ?? "files of the last backup are missing");
 }

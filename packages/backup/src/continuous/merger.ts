@@ -11,7 +11,8 @@ import { notHashed, type RecordVisitor, readRecords, readState, writeChangesFile
 import { openChecked, openUnchecked } from "../checksum.js";
 import { BackupError } from "../error.js";
 import type { Pacer } from "../pacer.js";
-import { eachConcurrently, type Repository } from "../repository.js";
+import type { Repository } from "../repository.js";
+import type { Remover } from "./remover.js";
 
 /** A file in the store, with its plain local copy. */
 export interface ShippedFile {
@@ -28,10 +29,10 @@ export class Merger {
   readonly #runLength: number;
   /** Consecutive files by how often they have been merged, oldest first. */
   readonly #levels: ShippedFile[][] = Array.from({ length: levelCount }, () => []);
-  /** Stored files that a merged one has replaced. */
-  readonly #replaced = new Set<NamedFile>();
+  readonly #remover: Remover;
 
-  constructor(repository: Repository, runLength: number) {
+  constructor(repository: Repository, remover: Remover, runLength: number) {
+    this.#remover = remover;
     this.#repository = repository;
     this.#runLength = runLength;
   }
@@ -55,10 +56,7 @@ export class Merger {
         await removeLocal(run);
       }
     }
-    await eachConcurrently([...this.#replaced], async (file) => {
-      await this.#repository.remove(file, pacer.signal);
-      this.#replaced.delete(file);
-    });
+    await this.#remover.removeReplaced(pacer.signal);
   }
 
   /** The next file will not continue those that were added. */
@@ -75,7 +73,7 @@ export class Merger {
     let isKept = false;
     try {
       const stored = await this.#repository.upload(local, pacer.signal);
-      for (const file of run) this.#replaced.add(file.stored);
+      this.#remover.addReplaced(run.map((file) => file.stored));
       if (nextLevel === undefined || local.sizeBytes >= runBytesMax) return;
       // After a run that was left as it is, the files of the next level are not consecutive.
       const last = nextLevel.at(-1)?.local;

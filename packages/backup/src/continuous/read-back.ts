@@ -21,13 +21,16 @@ export class ReadBack {
   /** Called for each listing; reads the chain when the budget covers it. Returns a sentence that names a damaged file. */
   async findDamage(history: History | undefined, signal: CancelSignal): Promise<string | undefined> {
     const chain = history?.chains.at(-1);
-    const files = chain === undefined ? [] : filesOf(chain);
+    if (chain === undefined) return undefined;
+    const files = filesOf(chain);
     this.#budgetBytes += bytesPerListing;
     if (this.#budgetBytes < files.reduce((sum, { sizeBytes }) => sum + Math.max(sizeBytes, fileBytesMin), 0))
       return undefined;
     this.#budgetBytes = 0;
     for (const file of files) {
-      const damage = await this.#repository.damageOf(file, signal);
+      const damage = await (file === chain.full
+        ? this.#repository.damageOfFull(chain, signal)
+        : this.#repository.damageOf(file, signal));
       // A file may have been merged meanwhile. If it is lost, the next listing shows the gap.
       if (damage !== undefined && !(damage.cause instanceof MissingObjectError)) return damage.message;
     }

@@ -36,6 +36,8 @@ const recordOverheadBytes = 200;
 const recordEncoder = { size: sizeKeyRecord, encode: encodeKeyRecord };
 
 export class RecordBuffer {
+  /** It holds the revisions after this one, until they are released. */
+  readonly after: number;
   readonly #directory: string;
   readonly #limits: BufferLimits;
   readonly #closing = new AbortController();
@@ -50,8 +52,20 @@ export class RecordBuffer {
   /** It will hold the revisions after `revision`. */
   constructor(directory: string, revision: number, limits: BufferLimits) {
     this.#directory = directory;
+    this.after = revision;
     this.#revision = revision;
     this.#limits = limits;
+  }
+
+  /** The last revision that it has. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Resolves with what has ended the watch. */
+  async ended(): Promise<unknown> {
+    await this.#watching;
+    return this.#failure?.error;
   }
 
   start(client: EtcdClient): void {

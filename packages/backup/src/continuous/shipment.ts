@@ -1,25 +1,28 @@
 /**
  * One uninterrupted run of changes from one member into one history.
  *
- * Nothing fences a shipper. It reads only entries that are committed and applied, so a deposed leader that still ships writes
- * files that overlap its successor's and agree with them.
+ * Shippers of one cluster need not exclude each other. They read only entries that are committed and applied, so a deposed leader
+ * that still ships writes files that overlap its successor's and agree with them.
  */
 
 import { rm } from "node:fs/promises";
-import type { Position, StateChange } from "@etcd-ts/api/backuppb";
+import type { Position, Proof, StateChange } from "@etcd-ts/api/backuppb";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
-import type { EtcdClient } from "@etcd-ts/client";
 import type { NamedFile } from "../backup-file.js";
 import { notHashed } from "../changes-file.js";
+import { BackupError } from "../error.js";
 import type { Pacer } from "../pacer.js";
+import { extendedState, ProofBuilder } from "../proof.js";
 import type { Repository } from "../repository.js";
 import type { SourceMember } from "../source-member.js";
 import { type Advance, type ChangeSource, PolledSource } from "./change-source.js";
 import { Merger, writeScratchChanges } from "./merger.js";
-import { type BufferLimits, RecordBuffer } from "./record-buffer.js";
+import type { RecordBuffer } from "./record-buffer.js";
+import type { Remover } from "./remover.js";
+import { checkRecords, replayedCountMax } from "./takeover.js";
 
 export interface ShipmentOptions {
-  readonly client: EtcdClient;
+  readonly remover: Remover;
   readonly member: SourceMember;
   readonly source: ChangeSource;
   readonly repository: Repository;
@@ -27,17 +30,23 @@ export interface ShipmentOptions {
   readonly history: string;
   /** Where the history ends. */
   readonly position: Position;
+  readonly proof: Proof;
   readonly timeoutMs: number;
   readonly mergedFiles: number;
-  readonly buffer: BufferLimits;
+  /** It is running, has the revisions after `position`, and is the shipment's from now on. */
+  readonly buffer: RecordBuffer;
 }
 
 /** A local file with all changes that the member had applied at `readAt`. */
 export interface Prepared {
   readonly file: NamedFile;
   readonly end: Position;
+  readonly proof: Proof;
   readonly readAt: number;
 }
+
+/** How many revisions that were shipped already a member without a journal is asked for again. */
+const overlapCount = 64;
 
 export class Shipment {
   readonly history: string;
@@ -45,14 +54,16 @@ export class Shipment {
   readonly #options: ShipmentOptions;
   readonly #buffer: RecordBuffer;
   #position: Position;
+  #proof: Proof;
   #prepared: Prepared | undefined;
 
   constructor(options: ShipmentOptions) {
     this.history = options.history;
-    this.merger = new Merger(options.repository, options.mergedFiles);
+    this.merger = new Merger(options.repository, options.remover, options.mergedFiles);
     this.#options = options;
     this.#position = options.position;
-    this.#buffer = new RecordBuffer(options.directory, options.position.revision, options.buffer);
+    this.#buffer = options.buffer;
+    this.#proof = options.proof;
   }
 
   /** Of the last stored file. */
@@ -60,8 +71,14 @@ export class Shipment {
     return this.#position;
   }
 
-  start(): void {
-    this.#buffer.start(this.#options.client);
+  /** Of the last stored file. */
+  get proof(): Proof {
+    return this.#proof;
+  }
+
+  /** Whether a file is waiting that could not be stored. */
+  get hasPrepared(): boolean {
+    return this.#prepared !== undefined;
   }
 
   /** Reads from the member; undefined when nothing is new. A file that could not be stored is returned again. */
@@ -79,19 +96,24 @@ export class Shipment {
     const { clusterId, memberId } = member.source;
     const origin = { clusterId, history, memberId, journalId: source.journalId };
     const header = { ...origin, previous, end, hash: 0, hashCompactRevision: notHashed, uncertainties, timestamps };
-    const file = await writeScratchChanges(directory, header, await this.#changesOf(advance, pacer), (visit) =>
-      this.#buffer.each(previous.revision, end.revision, pacer, visit),
+    const proof = await this.#proofAt(advance, pacer);
+    const file = await writeScratchChanges(
+      directory,
+      { ...header, proof },
+      await this.#changesOf(advance, pacer),
+      (visit) => this.#buffer.each(previous.revision, end.revision, pacer, visit),
     );
     await this.#buffer.release(end.revision);
-    this.#prepared = { file, end, readAt };
+    this.#prepared = { file, end, proof, readAt };
     return this.#prepared;
   }
 
   /** Writes to the store, and may be repeated after a failure. */
-  async store({ file: local, end }: Prepared, pacer: Pacer): Promise<NamedFile> {
+  async store({ file: local, end, proof }: Prepared, pacer: Pacer): Promise<NamedFile> {
     const stored = await this.#options.repository.upload(local, pacer.signal);
     this.#prepared = undefined;
     this.#position = end;
+    this.#proof = proof;
     await this.merger.add({ local, stored });
     return stored;
   }
@@ -100,6 +122,21 @@ export class Shipment {
     await this.#buffer.close();
     await this.merger.clear();
     if (this.#prepared !== undefined) await rm(this.#prepared.file.path, { force: true });
+  }
+
+  async #proofAt({ changes, end }: Advance, pacer: Pacer): Promise<Proof> {
+    const builder = ProofBuilder.after(this.#proof);
+    await this.#buffer.each(this.#position.revision, end.revision, pacer, (record) => void builder.add(record));
+    if (this.#options.source.journalId === 0n) return this.#confirmed(builder.finish(end.revision, undefined), pacer);
+    const entries = { after: this.#position.index, last: end.index };
+    return builder.finish(end.revision, extendedState(this.#proof.state, entries, changes));
+  }
+
+  /** A watch reconnects unnoticed, also to a member that has started again with other data. Go etcd has no journal to tell. */
+  async #confirmed(proof: Proof, pacer: Pacer): Promise<Proof> {
+    const since = Math.max(this.#position.revision - overlapCount, proof.revision - replayedCountMax);
+    if ((await checkRecords({ member: this.#options.member }, proof, since, pacer)).isMatching) return proof;
+    throw new BackupError("the member was replaced");
   }
 
   async #changesOf({ changes, end }: Advance, pacer: Pacer): Promise<readonly StateChange[]> {

@@ -1,28 +1,88 @@
 /**
- * Which history a member can continue from names alone, without a download or a private key.
- *
- * The member's journal says when it was at which position. If it was already running when a history's last file was written,
- * and was at that file's position at that time, the file is of its own cluster. A cluster that started again empty or restored
- * has no journal from that time. In any doubt the caller compares the data instead (lineage.ts).
+ * Compares a running member with a file's proof by its recent changes alone: without a snapshot, a download or a private key.
+ * Where that shows too little, the caller compares a snapshot instead (compare.ts).
  */
 
-import { createHash } from "node:crypto";
-import type { History } from "../catalogue.js";
-import { lastFileOf } from "../catalogue.js";
-import type { MemberJournal } from "../source-member.js";
+import type { FileHeader, Position, Proof } from "@etcd-ts/api/backuppb";
+import { isCompactedError } from "@etcd-ts/client";
+import { type History, lastFileOf } from "../catalogue.js";
+import type { RecordVisitor } from "../changes-file.js";
+import { checkPositions } from "../lineage.js";
+import type { Pacer } from "../pacer.js";
+import { digestOfRecord } from "../proof.js";
+import { checkState, combined, confirms, type Finding, keysDiffer, SpanCheck, silent } from "../proof-check.js";
+import type { MemberJournal, SourceMember } from "../source-member.js";
+import type { RecordBuffer } from "./record-buffer.js";
 
+/** A member that has applied all that the cluster had committed when the file was listed. */
+export interface Witness {
+  readonly member: SourceMember;
+  readonly position: Position;
+  readonly journal: MemberJournal | undefined;
+  /** Changes up to the file's revision that the member may have compacted. */
+  readonly buffer?: RecordBuffer | undefined;
+}
+
+export interface Replayed {
+  readonly finding: Finding;
+  /** A snapshot need not be compared. */
+  readonly isConclusive: boolean;
+}
+
+/** How many of the last revisions are read again. */
+export const replayedCountMax = 20_000;
+/** Two clusters do not make this many equal revisions in a row by chance. */
+const conclusiveCount = 1000;
 /** How far the clocks of members, and the times at which they apply an entry, may be apart. */
 const skewMsMax = 5000;
 
-/** `journal` is the member's whole journal. */
-export function witnessedHistory(
-  histories: readonly History[],
-  clusterId: bigint,
-  journal: MemberJournal,
-): History | undefined {
-  const witnessed = histories.filter((history) => history.clusterId === clusterId && isWitnessed(history, journal));
-  const [history] = witnessed;
-  return witnessed.length === 1 && history !== undefined && isRestorable(history) ? history : undefined;
+/** Compares what followed `since`, as far as the member still has it. Its journal has the changes after that index. */
+export async function replay(
+  witness: Witness,
+  end: Position,
+  header: FileHeader | undefined,
+  since: Pick<Position, "index" | "revision">,
+  pacer: Pacer,
+): Promise<Replayed> {
+  const byPosition = checkPositions(witness, { position: end, header });
+  const proof = header?.proof;
+  if (byPosition.kind !== "silent" || proof === undefined) {
+    return { finding: byPosition, isConclusive: byPosition.kind !== "silent" };
+  }
+  const { journal } = witness;
+  const journaledAfter = Math.max(since.index, journal?.start.index ?? Number.POSITIVE_INFINITY);
+  const spans = await checkRecords(witness, proof, since.revision, pacer);
+  const byKeys = spans.after <= 1 || spans.after < spans.last ? confirms : silent;
+  const finding = combined([
+    spans.isMatching ? byKeys : keysDiffer(proof.revision),
+    checkState(proof, journaledAfter, journal?.changes ?? []),
+  ]);
+  const isAllCompared = spans.after <= 1 && proof.state !== undefined && journaledAfter <= proof.state.after;
+  return { finding, isConclusive: isAllCompared || spans.last - spans.after >= conclusiveCount };
+}
+
+/** Compares the spans of a proof after a revision, as far as they are not compacted. */
+export async function checkRecords(
+  { member, buffer }: Pick<Witness, "member" | "buffer">,
+  proof: Proof,
+  since: number,
+  pacer: Pacer,
+): Promise<SpanCheck> {
+  for (let knownAfter = Math.max(since, buffer?.after ?? 0); ; ) {
+    const check = new SpanCheck(proof.records ?? { after: proof.revision, spans: [] }, knownAfter);
+    const visit: RecordVisitor = (record) => {
+      check.add(record.main, digestOfRecord(record));
+      return pacer.step();
+    };
+    try {
+      if (buffer !== undefined) await buffer.each(check.after, check.last, pacer, visit);
+      else if (check.after < check.last) await member.eachRecord(check.after + 1, check.last, visit);
+      return check;
+    } catch (error) {
+      if (!isCompactedError(error)) throw error;
+      knownAfter = Math.max(error.compactRevision, check.after + 1);
+    }
+  }
 }
 
 /** Whether a chain leads to the history's last file. */
@@ -31,13 +91,12 @@ export function isRestorable({ chains, newest }: History): boolean {
   return chain?.state !== undefined && lastFileOf(chain).origin?.index === newest.origin?.index;
 }
 
-/** Two members that find the same store choose the same id, so a change of leader during the first backup makes no fork. */
-export function nextHistoryId(location: string, histories: readonly History[], clusterId: bigint): string {
-  const known = [location, clusterId, ...histories.map(({ id }) => id).sort()];
-  return createHash("sha256").update(known.join("\n")).digest("hex").slice(0, 8);
-}
-
-function isWitnessed({ newest }: History, { start, end, timestamps }: MemberJournal): boolean {
+/**
+ * Whether an encrypted history without a proof, which an earlier release wrote, is probably the member's: its journal shows that it was at
+ * the last file's position at that file's time. That is not enough to continue the history. It only makes the member's new
+ * history the default of a restore.
+ */
+export function isProbablePredecessor({ newest }: History, { start, end, timestamps }: MemberJournal): boolean {
   const index = newest.origin?.index;
   const time = newest.takenAt.getTime();
   if (index === undefined || index < start.index || index > end.index) return false;

@@ -64,7 +64,15 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
   return histories;
 }
 
-function simpleText({ id, clusterId, sizeBytes, ranges, problems, isEncrypted }: HistoryReport): string {
+function gapTexts({ gaps = [] }: HistoryReport): readonly string[] {
+  return gaps.map(({ firstRevision: first, lastRevision: last }) => {
+    const revisions = first === last ? `revision ${last} was` : `revisions ${first} to ${last} were`;
+    return `${revisions} compacted before a backup, and cannot be restored`;
+  });
+}
+
+function simpleText(history: HistoryReport): string {
+  const { id, clusterId, sizeBytes, ranges, problems, isEncrypted } = history;
   const lines = [`History ${id} of cluster ${clusterText(clusterId)}, ${humanBytes(sizeBytes)}`];
   for (const range of ranges) {
     const { format, firstRevision, lastRevision, fileCount, uncertainties } = range;
@@ -75,6 +83,7 @@ function simpleText({ id, clusterId, sizeBytes, ranges, problems, isEncrypted }:
   }
   if (isEncrypted === true)
     lines.push("  Encrypted: listed from names alone; --identity-file shows what is approximate");
+  lines.push(...gapTexts(history).map((gap) => `  Gap: ${gap}`));
   lines.push(...problems.map((problem) => `  Problem: ${problem}`));
   return `${lines.join("\n")}\n`;
 }
@@ -88,8 +97,9 @@ function tableText(histories: readonly HistoryReport[]): string {
     ]),
   );
   const problems = histories.flatMap(({ id, problems }) => problems.map((text) => `Problem in ${id}: ${text}\n`));
+  const gaps = histories.flatMap((history) => gapTexts(history).map((text) => `Gap in ${history.id}: ${text}\n`));
   const heads = ["history", "cluster", "revisions", "backed up", "files", "size", "partly approximate"];
-  return table(heads, rows) + problems.join("");
+  return table(heads, rows) + gaps.join("") + problems.join("");
 }
 
 function jsonText(histories: readonly HistoryReport[]): string {

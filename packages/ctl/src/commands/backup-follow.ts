@@ -24,12 +24,21 @@ export async function follow(
   const sources = sourcesOf(connected);
   const first = await chooseSource(connected, sources);
   const listener: ContinuousListener = {
-    started: (history, revision) => io.out(`Following history ${history} from revision ${revision}\n`),
+    started: (history, revision, reason) => {
+      io.out(`Following history ${history} from revision ${revision}\n`);
+      if (reason !== undefined)
+        io.error(`Warning: history ${history} is new, and the earlier ones are kept: ${reason}\n`);
+    },
+    doubted: (reason) => {
+      if (reason !== undefined) io.error(`Warning: the latest state may not be restorable: ${reason}\n`);
+    },
+    warned: (message) => io.error(`Warning: ${message}\n`),
     failed: (error) => io.error(`Error: ${messageOf(error)}; trying again\n`),
   };
   await withRepository(location, keys, async (repository) => {
+    const settings = { ...options, listener, refusesClearText: true };
     let source = first;
-    let backup = new ContinuousBackup(source.client, repository, { ...options, listener });
+    let backup = new ContinuousBackup(source.client, repository, settings);
     const interrupted = new Promise((resolve) => signal.addEventListener("abort", resolve));
     try {
       if (signal.aborted) return;
@@ -41,7 +50,7 @@ export async function follow(
         io.error(`${source.endpoint} does not respond or has no leader; continuing with ${next.endpoint}\n`);
         await backup.close();
         source = next;
-        backup = new ContinuousBackup(source.client, repository, { ...options, listener });
+        backup = new ContinuousBackup(source.client, repository, settings);
       }
       await backup.finish(finalShipmentMs);
     } finally {

@@ -66,7 +66,7 @@ All backup commands take s3://bucket/prefix or file:///path in place of the dire
       name: "retention",
       type: "duration",
       default: "168h0m0s",
-      help: "how far back any revision can be restored; older backups of the same history are removed. 0 keeps all",
+      help: "how far back any revision can be restored; older backups of the same history are removed. 0 keeps all. The store records it; without the flag, the recorded one applies",
     },
   ],
   run: backUp,
@@ -92,6 +92,7 @@ async function backUp({ args, flags, connect, io }: Context): Promise<void> {
       isFull: flags.bool("full"),
       fullIntervalMs: flags.durationMs("full-interval"),
       keptMs: flags.durationMs("retention"),
+      isKeptMsDefault: !flags.has("retention"),
       newHistory: flags.bool("new-history") ? "allow" : "refuse",
       copyCommand: flags.string("copy-command"),
       copyTimeoutMs: flags.durationMs("copy-timeout") || undefined,
@@ -124,6 +125,9 @@ function reportText(backup: TakenBackup): string {
   if (isNewHistory) lines.push(`History ${history} is new; the earlier ones are kept, and a restore needs --history`);
   lines.push(...uncertainties.map(uncertaintyText));
   if (removed > 0) lines.push(`Removed ${removed} expired full backups with their changes`);
+  if (backup.isRetentionUnknown === true) {
+    lines.push("Nothing is removed, because the store records no retention; give --retention once to set it");
+  }
   return `${lines.join("\n")}\n`;
 }
 

@@ -29,6 +29,7 @@ export class BackupShipper {
   #timer: Timer | undefined;
   /** Unix time in milliseconds since which this member leads and has changes that the store may lack. */
   #behindSince: number | undefined;
+  #isInDoubt = false;
   #failureLoggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(ports: ShipperPorts) {
@@ -36,7 +37,6 @@ export class BackupShipper {
   }
 
   start(): void {
-    this.#ports.member.metrics.backupState = { kind: "continuous", isFailing: false };
     this.#unsubscribe = this.#ports.member.onLeaderChange(() => this.#update());
     this.#tick();
   }
@@ -67,6 +67,8 @@ export class BackupShipper {
     const now = clock.wallTime();
     this.#behindSince = shouldShip ? (this.#behindSince ?? now) : undefined;
     metrics.backup.lagSeconds = Math.max(0, now - (this.#behindSince ?? now)) / 1000;
+    this.#isInDoubt &&= shouldShip;
+    metrics.backupState = { kind: "continuous", isFailing: this.#isInDoubt };
     if (this.#switching !== undefined || shouldShip === (this.#backup !== undefined)) return;
     if (this.#backup === undefined) {
       this.#backup = this.#ports.create(this.#listener());
@@ -104,6 +106,13 @@ export class BackupShipper {
       listed: (totalBytes) => {
         metrics.backup.bytes = totalBytes;
       },
+      doubted: (reason) => {
+        this.#isInDoubt = reason !== undefined;
+        if (reason !== undefined)
+          logger.log("error", "the latest state may not be restorable from the backup", { reason });
+        this.#update();
+      },
+      warned: (message) => logger.log("warn", message),
       failed: (error) => this.#fail(error),
     };
   }

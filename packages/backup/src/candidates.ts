@@ -1,0 +1,67 @@
+/** The histories that a member may continue, with the proofs at their ends. */
+
+import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
+import type { CancelSignal } from "@etcd-ts/client";
+import { isLater, type NamedFile } from "./backup-file.js";
+import type { History } from "./catalogue.js";
+import type { EndFacts } from "./lineage.js";
+import { type Repository, withStableListing } from "./repository.js";
+import type { SourceMember } from "./source-member.js";
+
+export interface Candidate extends EndFacts {
+  readonly history: History;
+  readonly header: FileHeader | undefined;
+  /** Of the last full backup, whose sample is a fresh one. */
+  readonly fullHeader: FileHeader | undefined;
+}
+
+export interface Survey {
+  readonly histories: readonly History[];
+  readonly member: SourceMember;
+  /** The one that was backed up last comes first. */
+  readonly candidates: readonly Candidate[];
+}
+
+/** Comparing a member with a history may take a download of its last chain. */
+const candidateCountMax = 8;
+
+/** The headers are read at once, because a continuous backup soon merges the last file of its history. */
+export function survey(
+  repository: Repository,
+  openMember: () => Promise<SourceMember>,
+  signal: CancelSignal | undefined,
+): Promise<Survey> {
+  return withStableListing(repository, async () => {
+    // Listed before the member is asked, so that a member that is up to date has all that the store has.
+    const histories = await repository.histories(signal);
+    const member = await openMember();
+    const { clusterId } = member.source;
+    const own = histories.filter((history) => (history.clusterId ?? clusterId) === clusterId);
+    const candidates: Candidate[] = [];
+    for (const history of own.reverse().slice(0, candidateCountMax)) {
+      const { files, newest } = history;
+      const header = await firstHeader(repository, files.filter((file) => !isLater(newest, file)).reverse(), signal);
+      const lastFull = files.filter(({ kind }) => kind !== "changes").slice(-2);
+      const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
+      candidates.push({ history, header, fullHeader, position: header?.end ?? positionOf(newest) });
+    }
+    return { histories, member, candidates };
+  });
+}
+
+/** From the name. */
+export function positionOf(file: Pick<NamedFile, "origin" | "last"> | undefined): Position {
+  return { index: file?.origin?.index ?? 0, term: 0, revision: file?.last ?? 0 };
+}
+
+async function firstHeader(
+  repository: Repository,
+  files: readonly NamedFile[],
+  signal: CancelSignal | undefined,
+): Promise<FileHeader | undefined> {
+  for (const file of files) {
+    const header = await repository.headerOf(file, signal);
+    if (header !== undefined) return header;
+  }
+  return undefined;
+}

@@ -1,0 +1,46 @@
+/** Which states a time may mean when the clock that noted the times was set back. Everything here is pure. */
+
+/** The cluster had reached a position by a time. */
+export interface Stamp {
+  readonly timeMs: number;
+  readonly index: number;
+  readonly revision: number;
+  /** The time in a file's name, which may be well after the position was reached. Others are the member's own, and prompt. */
+  readonly isOfFile: boolean;
+}
+
+/** Times are noted once a second, so a smaller step changes nothing. */
+const stepMsMin = 1000;
+const unseenMsMax = 3_600_000;
+
+/** One stamp for each period in which the clock may have shown the time: the last one that is not after it. Oldest first. */
+export function candidatesAt(stamps: readonly Stamp[], timeMs: number): readonly Stamp[] {
+  const runs = runsOf(stamps);
+  const candidates = runs.flatMap((run, i) => {
+    const endMs = run.reduce((latest, stamp) => Math.max(latest, stamp.timeMs), 0);
+    const nextMs = runs[i + 1]?.[0]?.timeMs;
+    // The clock went on for an unknown time after the run's last change. It is taken to be as long as the step that shows.
+    if (nextMs !== undefined && timeMs > endMs + Math.min(unseenMsMax, endMs - nextMs)) return [];
+    return run.findLast((stamp) => stamp.timeMs <= timeMs) ?? [];
+  });
+  return candidates.filter(
+    (stamp, i) => stamp.index !== candidates[i - 1]?.index || stamp.revision !== candidates[i - 1]?.revision,
+  );
+}
+
+/** Splits the stamps, in the order of their positions, wherever the time goes back. */
+function runsOf(stamps: readonly Stamp[]): readonly (readonly Stamp[])[] {
+  const ordered = stamps.toSorted((a, b) => a.index - b.index || a.revision - b.revision || a.timeMs - b.timeMs);
+  const runs: Stamp[][] = [];
+  let latest = { promptMs: Number.POSITIVE_INFINITY, anyMs: Number.POSITIVE_INFINITY };
+  for (const stamp of ordered) {
+    const { timeMs, isOfFile } = stamp;
+    if (timeMs + stepMsMin < (isOfFile ? latest.anyMs : latest.promptMs)) {
+      runs.push([]);
+      latest = { promptMs: 0, anyMs: 0 };
+    }
+    runs.at(-1)?.push(stamp);
+    latest = { promptMs: Math.max(latest.promptMs, isOfFile ? 0 : timeMs), anyMs: Math.max(latest.anyMs, timeMs) };
+  }
+  return runs;
+}

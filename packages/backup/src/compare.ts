@@ -1,0 +1,151 @@
+/** Compares a member's snapshot with a history: with its data where that can be read, and otherwise with its proofs. */
+
+import type { Proof, SnapshotDigests } from "@etcd-ts/api/backuppb";
+import { isLater } from "./backup-file.js";
+import type { Candidate } from "./candidates.js";
+import { lastFileOf } from "./catalogue.js";
+import { hashOf } from "./key-hash.js";
+import { checkPositions, type Lineage, lineageFrom } from "./lineage.js";
+import type { OpenChain } from "./open-chain.js";
+import { digestOfRow, extendedState, isUserOrRole, ProofBuilder, sum } from "./proof.js";
+import {
+  checkState,
+  confirms,
+  contradicts,
+  type Finding,
+  keysDiffer,
+  LiveKeysDigest,
+  ProofCheck,
+  silent,
+} from "./proof-check.js";
+import type { ReadableChain } from "./readable-chain.js";
+import type { BackupSource, MemberJournal } from "./source-member.js";
+import { type Moment, stateAtIndex } from "./timeline.js";
+import { partOf, type RowDifference, type UnversionedState } from "./unversioned-state.js";
+
+/** A member's snapshot. */
+export interface Capture extends Moment {
+  readonly snapshot: OpenChain;
+  readonly source: BackupSource;
+  /** Up to the snapshot's position. */
+  readonly journal: MemberJournal | undefined;
+}
+
+const nothingLeft = "no key of the last backup is left to recognize its history by";
+const noProof = "the last backup cannot be read, and has no digests to recognize its history by";
+
+/** `end` is undefined when nothing of the history can be read. `known` is what the caller has found out already. */
+export async function lineageOf(
+  capture: Capture,
+  candidate: Candidate,
+  end: ReadableChain | undefined,
+  known: Finding,
+): Promise<Lineage> {
+  const { history, header, fullHeader, position } = candidate;
+  // Of a damaged last file, the file before it tells whether this process has been writing the history.
+  const byPosition = checkPositions(capture, { position, header: header ?? end?.header });
+  if (byPosition.kind !== "silent") {
+    const isEarlier = capture.position.revision < position.revision || capture.position.index < position.index;
+    if (isEarlier && end !== undefined && (await isBehind(capture, end))) return { kind: "behind" };
+    return lineageFrom([byPosition], nothingLeft);
+  }
+  const byData = end === undefined ? silent : await compareData(capture, end);
+  if (end !== undefined && !isLater(history.newest, lastFileOf(end.backup.chain))) {
+    return lineageFrom([byData, known], nothingLeft);
+  }
+  // What precedes the last file can refute the history. It does not show that the member has the history's end.
+  const findings = [byData.kind === "contradicts" ? byData : silent, known];
+  if (header?.proof === undefined) return lineageFrom(findings, noProof);
+  findings.push(await compareProof(capture, header.proof));
+  if (fullHeader?.proof !== undefined && fullHeader.end?.index !== position.index) {
+    const byFull = await compareProof(capture, fullHeader.proof);
+    // Deletions may have emptied the sample that the changes files carry on.
+    const isDepleted = header.proof.sample.length < fullHeader.proof.sample.length / 2;
+    if (byFull.kind === "contradicts" || isDepleted) findings.push(byFull);
+  }
+  return lineageFrom(findings, nothingLeft);
+}
+
+/** The proof for a file that ends with this snapshot's state. */
+export async function proofOfSnapshot({ snapshot, state, position, journal }: Capture): Promise<Proof> {
+  const [builder, keys] = [ProofBuilder.of(state.compactRevision), new LiveKeysDigest()];
+  await snapshot.eachRecord(position.revision, (record) => {
+    builder.add(record);
+    keys.add(record);
+    return undefined;
+  });
+  const spans =
+    journal && extendedState(undefined, { after: journal.start.index, last: position.index }, journal.changes);
+  return { ...builder.finish(position.revision, spans), snapshot: { keys: keys.finish(), ...authDigestsOf(state) } };
+}
+
+/** `compactRevision` is that of the records in `backup`. */
+export async function checkKeys(backup: OpenChain, compactRevision: number, proof: Proof): Promise<Finding> {
+  const check = new ProofCheck(proof, compactRevision);
+  await backup.eachRecord(check.lastRevision, (record) => void check.add(record));
+  return check.finish();
+}
+
+async function compareProof({ snapshot, state, journal }: Capture, proof: Proof): Promise<Finding> {
+  const byJournal = journal === undefined ? silent : checkState(proof, journal.start.index, journal.changes);
+  if (byJournal.kind === "contradicts") return byJournal;
+  const [now, then] = [authDigestsOf(state), proof.snapshot];
+  if (now.authRevision < (then?.authRevision ?? 0)) return contradicts("changes to users and roles have been undone");
+  if (now.authRevision === then?.authRevision && now.auth !== then.auth) return contradicts("users or roles differ");
+  return checkKeys(snapshot, state.compactRevision, proof);
+}
+
+function authDigestsOf(state: UnversionedState): Omit<SnapshotDigests, "keys"> {
+  let auth = 0;
+  for (const { key, value } of state.rows(isUserOrRole)) auth = sum(auth, digestOfRow(key, value));
+  return { authRevision: state.authRevision, auth };
+}
+
+async function compareData(capture: Capture, end: ReadableChain): Promise<Finding> {
+  const { snapshot, state } = capture;
+  if (state.authRevision < end.state.authRevision) return contradicts("changes to users and roles have been undone");
+  if (state.compactRevision < end.state.compactRevision) return contradicts("a compaction has been undone");
+  const reason = await stateContradiction(capture, end);
+  if (reason !== undefined) return contradicts(reason);
+  const { revision } = end.position;
+  if (state.compactRevision <= revision) {
+    return (await haveSameKeys(capture, end, revision)) ? confirms : keysDiffer(revision);
+  }
+  return compareSurvivors(snapshot, state.compactRevision, end);
+}
+
+async function isBehind(capture: Capture, end: ReadableChain): Promise<boolean> {
+  const { source, position, state } = capture;
+  if (source.isCurrent || source.memberId === end.header?.memberId) return false;
+  if (position.revision > end.position.revision) return false;
+  if (Math.max(state.compactRevision, end.fullCompactRevision) > position.revision) return false;
+  return haveSameKeys(capture, end, position.revision);
+}
+
+async function stateContradiction(capture: Capture, end: ReadableChain): Promise<string | undefined> {
+  const { journal, state, snapshot } = capture;
+  const { index } = end.position;
+  if (journal !== undefined && index > 0 && journal.start.index <= index) {
+    const then = await stateAtIndex(capture, journal, index, snapshot.pacer);
+    // Members that are configured differently may store different TTLs for one lease.
+    const counts = ({ bucket, existed, exists }: RowDifference): boolean => bucket !== "lease" || existed !== exists;
+    const difference = (await then.differencesTo(end.state, snapshot.pacer)).find(counts);
+    return difference === undefined ? undefined : `the state of ${partOf(difference)} at the last backup differs`;
+  }
+  if (state.authRevision !== end.state.authRevision) return undefined;
+  const differences = await state.differencesTo(end.state, snapshot.pacer);
+  return differences.some(({ bucket }) => isUserOrRole(bucket)) ? "users or roles differ" : undefined;
+}
+
+async function haveSameKeys({ snapshot, state }: Capture, end: ReadableChain, revision: number): Promise<boolean> {
+  const bounds = { revision, compactRevision: Math.max(state.compactRevision, end.fullCompactRevision) };
+  return (await hashOf(snapshot, bounds)) === (await hashOf(end.backup, bounds));
+}
+
+/** The member has compacted the history's last revision. Its keys are compared with a proof that has every key. */
+async function compareSurvivors(snapshot: OpenChain, compactRevision: number, end: ReadableChain): Promise<Finding> {
+  const { revision } = end.position;
+  const builder = ProofBuilder.of(revision, Number.POSITIVE_INFINITY);
+  await end.backup.eachRecord(revision, (record) => void builder.add(record));
+  return checkKeys(snapshot, compactRevision, builder.finish(revision, undefined));
+}

@@ -1,0 +1,211 @@
+/** Finds the history that a member continues, and brings it to a position that the member has the changes after. */
+
+import type { Position, Proof } from "@etcd-ts/api/backuppb";
+import type { EtcdClient } from "@etcd-ts/client";
+import { BackupRun, type ProvenResult, type RunOptions } from "../backup-run.js";
+import { type Candidate, positionOf, type Survey, survey } from "../candidates.js";
+import type { History } from "../catalogue.js";
+import { BackupError } from "../error.js";
+import type { Pacer } from "../pacer.js";
+import { contradicts, type Finding } from "../proof-check.js";
+import type { Repository } from "../repository.js";
+import { type MemberJournal, SourceMember } from "../source-member.js";
+import { refuseClearText, uploadResult, writesClearText } from "../take-backup.js";
+import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
+import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
+import { OtherWriters } from "./other-writers.js";
+import { RecordBuffer } from "./record-buffer.js";
+import { Standby } from "./standby.js";
+import { isProbablePredecessor, isRestorable, replay, replayedCountMax } from "./takeover.js";
+
+/** A member that is known to continue a history. */
+export interface Attachment {
+  readonly member: SourceMember;
+  readonly source: ChangeSource;
+  readonly history: string;
+  readonly writers: OtherWriters;
+  /** Whether this backup has begun the history. */
+  readonly hasBegun: boolean;
+}
+
+/** Where shipping begins. The buffer is running, and is the caller's. */
+export interface Start {
+  readonly attachment: Attachment;
+  readonly position: Position;
+  readonly proof: Proof;
+  readonly buffer: RecordBuffer;
+}
+
+export class Attacher {
+  readonly #client: EtcdClient;
+  readonly #repository: Repository;
+  readonly #options: ContinuousOptions;
+  readonly #pacer: Pacer;
+  readonly #standby = new Standby();
+  /** Histories that have files of another cluster, by their ids. */
+  readonly #abandoned = new Map<string, Finding>();
+
+  constructor(client: EtcdClient, repository: Repository, options: ContinuousOptions, pacer: Pacer) {
+    this.#client = client;
+    this.#repository = repository;
+    this.#options = options;
+    this.#pacer = pacer;
+  }
+
+  /** With `earlier`, and if the member is still the same process, its history gets a full backup for `fullReason`. */
+  async attach(earlier: Attachment | undefined, fullReason: string | undefined): Promise<Start> {
+    const { signal } = this.#pacer;
+    const { listener, refusesClearText, timeoutMs = defaults.timeoutMs, buffer = bufferDefault } = this.#options;
+    await this.#repository.clearDownloads();
+    if (earlier === undefined) this.#standby.start(this.#client, await this.#repository.scratch(), buffer);
+    const found = await survey(this.#repository, () => this.openMember(), signal);
+    const { histories, member } = found;
+    if (refusesClearText === true) refuseClearText(this.#repository, histories);
+    const journal = await member.journalAfter(0);
+    const { clusterId } = member.source;
+    const polled = journal === undefined ? new PolledSource(this.#client, clusterId, { signal, timeoutMs }) : undefined;
+    await polled?.noteAuth();
+    const source = polled ?? journalSource(member, journal?.id ?? 0n);
+    // Nothing shows that a member of Go etcd is still the same process, so it proves its history again.
+    const known = journal !== undefined && earlier?.source.journalId === journal.id ? earlier : undefined;
+    const result =
+      known === undefined
+        ? await this.#place(found, journal, fullReason)
+        : { ...(await new BackupRun(await this.#runOptions(found)).runFull(known.history)), reason: fullReason };
+    const before = histories.find(({ id }) => id === result.history);
+    const position = positionOf(result.file ?? before?.newest);
+    const { history, proof } = result;
+    if (proof === undefined) throw new BackupError("the backup has left no file to continue from");
+    const paths = before?.files.map(({ path }) => path) ?? [];
+    const writers = known?.writers ?? new OtherWriters(this.#repository, history, paths, () => this.openMember());
+    const attachment = { member, source, history, writers, hasBegun: known?.hasBegun ?? before === undefined };
+    // The watch begins before the upload, which may take long enough for a compaction.
+    const own = result.file === undefined ? await this.#standby.take(position.revision) : undefined;
+    const start = { attachment, position, proof, buffer: own ?? (await this.startBuffer(position.revision)) };
+    try {
+      await this.#upload(result, histories, () =>
+        before ? writers.announce(this.#pacer) : this.#recordSuccession(history, found, journal),
+      );
+    } catch (error) {
+      await start.buffer.close();
+      throw error;
+    }
+    await this.#standby.close();
+    if (earlier?.history !== history || source.journalId !== earlier.source.journalId) {
+      listener?.started?.(history, position.revision, result.isNewHistory ? result.reason : undefined);
+      if (writesClearText(this.#repository, histories)) {
+        listener?.warned?.("the store has encrypted backups, but the new ones are not encrypted: no recipient is set");
+      }
+    }
+    const [first, last] = [(before?.newest.last ?? position.revision) + 1, (proof.records?.after ?? 0) - 1];
+    if (result.file?.kind === "full" && first <= last) {
+      listener?.warned?.(
+        `revisions ${first} to ${last} were compacted before they were backed up, and cannot be restored`,
+      );
+    }
+    return start;
+  }
+
+  /** A full backup beside the shipments. */
+  async takeFull({ history, source }: Attachment, histories: readonly History[], reason: string): Promise<void> {
+    const options = await this.#runOptions({ histories, member: await this.openMember(), candidates: [] });
+    const result = await new BackupRun(options).runFull(history);
+    // The snapshot is of this history only if the member is still the same.
+    await this.#upload(
+      { ...result, reason },
+      histories,
+      async () => void (await source.after(positionOf(result.file))),
+    );
+  }
+
+  /** The member no longer continues the history, whatever its last file says. */
+  abandon(history: string, reason: string): void {
+    this.#abandoned.set(history, contradicts(reason));
+  }
+
+  async startBuffer(revision: number): Promise<RecordBuffer> {
+    const buffer = new RecordBuffer(await this.#repository.scratch(), revision, this.#options.buffer ?? bufferDefault);
+    buffer.start(this.#client);
+    return buffer;
+  }
+
+  /** A member that lags behind the last shipper would be taken for another history. */
+  async openMember(): Promise<SourceMember> {
+    const { timeoutMs = defaults.timeoutMs } = this.#options;
+    const member = await SourceMember.open(this.#client, { signal: this.#pacer.signal, timeoutMs });
+    if (!member.source.isCurrent) throw new BackupError("the member has no quorum, or is a learner");
+    return member;
+  }
+
+  close(): Promise<void> {
+    return this.#standby.close();
+  }
+
+  async #place(
+    found: Survey,
+    journal: MemberJournal | undefined,
+    fullReason: string | undefined,
+  ): Promise<ProvenResult> {
+    const findings = new Map(this.#abandoned);
+    const canResume = ({ history, header, position }: Candidate): boolean =>
+      fullReason === undefined &&
+      header?.proof !== undefined &&
+      journal !== undefined &&
+      journal.start.index <= position.index &&
+      isRestorable(history);
+    if (journal === undefined) await this.#standby.close();
+    for (const candidate of found.candidates) {
+      const { history, header, position } = candidate;
+      if (journal === undefined || findings.has(history.id)) continue;
+      const witness = {
+        member: found.member,
+        position: journal.end,
+        journal,
+        buffer: this.#standby.holding(position.revision),
+      };
+      const since = { index: 0, revision: position.revision - replayedCountMax };
+      const { finding, isConclusive } = await replay(witness, position, header, since, this.#pacer);
+      findings.set(history.id, finding);
+      if (finding.kind === "contradicts") continue;
+      if (!isConclusive || !canResume(candidate)) break;
+      const nothing = { file: undefined, reason: undefined, isNewHistory: false, isCompared: true, uncertainties: [] };
+      return { ...nothing, history: history.id, revision: position.revision, proof: header?.proof };
+    }
+    const options = { ...(await this.#runOptions(found)), findings, canResume, isFull: fullReason !== undefined };
+    const result = await new BackupRun(options).run();
+    await this.#repository.clearDownloads();
+    return result.isNewHistory ? result : { ...result, reason: fullReason ?? result.reason };
+  }
+
+  async #runOptions(found: Survey): Promise<RunOptions> {
+    const { fullIntervalMs, predecessor, newHistory = "same-cluster" } = this.#options;
+    return {
+      ...{ ...found, directory: await this.#repository.scratch(), location: this.#repository.store.location },
+      ...{ fullIntervalMs, pacer: this.#pacer, isFull: false, recordsIndex: true },
+      newHistory: found.histories.some(({ id }) => id === predecessor) ? "allow" : newHistory,
+      hasRecipientsOf: (history) => this.#repository.hasRecipientsOf(history),
+    };
+  }
+
+  /** Of a history that is about to get its first file. */
+  async #recordSuccession(
+    history: string,
+    { histories, candidates }: Survey,
+    journal: MemberJournal | undefined,
+  ): Promise<void> {
+    const { signal } = this.#pacer;
+    const { predecessor, predecessorRevision } = this.#options;
+    const [latest] = candidates;
+    if (latest === undefined && histories.length > 0 && predecessor !== undefined) {
+      await this.#repository.recordSuccession(history, predecessor, signal, predecessorRevision);
+    } else if (latest !== undefined && journal !== undefined && latest.header === undefined) {
+      if (isProbablePredecessor(latest.history, journal))
+        await this.#repository.recordSuccession(history, latest.history.id, signal);
+    }
+  }
+
+  async #upload(result: ProvenResult, histories: readonly History[], prepare: () => Promise<void>): Promise<void> {
+    const { file, reason } = await uploadResult(this.#repository, result, histories, this.#pacer.signal, prepare);
+    if (file !== undefined) this.#options.listener?.stored?.(file, reason);
+  }
+}

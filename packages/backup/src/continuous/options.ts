@@ -1,0 +1,52 @@
+/** The settings of a continuous backup, and what it reports. */
+
+import type { BackupFile } from "../backup-file.js";
+import type { NewHistoryPolicy } from "../backup-run.js";
+
+export interface ContinuousListener {
+  /** Shipping begins or resumes in a history, which is new beside others if there is a reason. */
+  started?(history: string, revision: number, newHistoryReason: string | undefined): void;
+  /** The store has all that the member had applied at a Unix time in milliseconds, and nothing is known to prevent a restore. */
+  caughtUp?(timeMs: number, revision: number): void;
+  /** `reason` says why a backup is a full one. */
+  stored?(file: BackupFile, reason: string | undefined): void;
+  /** The size of all backups in the store. */
+  listed?(totalBytes: number): void;
+  /** Why the latest state is not known to be restorable; undefined when it is again. */
+  doubted?(reason: string | undefined): void;
+  /** The backup goes on, but the operator should know. */
+  warned?(message: string): void;
+  /** The step is repeated later. */
+  failed?(error: unknown): void;
+}
+
+export interface ContinuousOptions {
+  /** Milliseconds after which a full backup is followed by another, if anything has changed. */
+  readonly fullIntervalMs: number;
+  /** Any revision of the last so many milliseconds can be restored; 0 = nothing is removed. */
+  readonly keptMs: number;
+  /** Nobody has chosen `keptMs`. The store's recorded retention applies then, and `keptMs` only if this is its only writer. */
+  readonly isKeptMsDefault?: boolean | undefined;
+  /** Whether it fails, and does not just warn, when it would write in clear into an encrypted store. */
+  readonly refusesClearText?: boolean | undefined;
+  /** Default: `same-cluster`. */
+  readonly newHistory?: NewHistoryPolicy | undefined;
+  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
+  readonly predecessor?: string | undefined;
+  /** The revision of `predecessor` that was restored. */
+  readonly predecessorRevision?: number | undefined;
+  /** Milliseconds between two shipments. Default: one second. */
+  readonly intervalMs?: number | undefined;
+  /** Milliseconds between two listings, which find missing and damaged files, a due full backup and expired files. Default: a minute. */
+  readonly listIntervalMs?: number | undefined;
+  /** Milliseconds that the member may take to respond. Default: one minute. */
+  readonly timeoutMs?: number | undefined;
+  /** How many files are merged into one. Default: 60. */
+  readonly mergedFiles?: number | undefined;
+  /** Bytes of changes that wait in memory (8 MiB) and on disk (512 MiB) while the store is slow. */
+  readonly buffer?: { readonly memoryBytes: number; readonly diskBytes: number } | undefined;
+  readonly listener?: ContinuousListener | undefined;
+}
+
+export const defaults = { intervalMs: 1000, listIntervalMs: 60_000, timeoutMs: 60_000, mergedFiles: 60 } as const;
+export const bufferDefault: NonNullable<ContinuousOptions["buffer"]> = { memoryBytes: 8 << 20, diskBytes: 512 << 20 };

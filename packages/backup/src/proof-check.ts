@@ -1,0 +1,125 @@
+/** Compares data with a proof (proof.ts). Everything here is pure. */
+
+import { latin1FromBytes } from "@etcd-ts/api";
+import type { KeyDigest, KeyRecord, Proof, Spans, StateChange } from "@etcd-ts/api/backuppb";
+import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
+import { digestOfChange, digestOfRecord, keyDigestMax, Sample, sum } from "./proof.js";
+
+/** What one comparison has shown. It is `silent` when there was nothing to compare. */
+export type Finding =
+  | { readonly kind: "confirms" | "silent" }
+  | { readonly kind: "contradicts"; readonly reason: string };
+
+export const confirms: Finding = { kind: "confirms" };
+export const silent: Finding = { kind: "silent" };
+
+export function contradicts(reason: string): Finding {
+  return { kind: "contradicts", reason };
+}
+
+/** One contradiction outweighs all confirmations. */
+export function combined(findings: readonly Finding[]): Finding {
+  const first = (wanted: Finding["kind"]): Finding | undefined => findings.find(({ kind }) => kind === wanted);
+  return first("contradicts") ?? first("confirms") ?? silent;
+}
+
+export function keysDiffer(revision: number): Finding {
+  return contradicts(`the keys at revision ${revision} differ`);
+}
+
+/** Checks the spans that lie wholly after a position. */
+export class SpanCheck {
+  /** What is checked is (after, last]. */
+  readonly after: number;
+  readonly last: number;
+  readonly #spans: Spans["spans"];
+  readonly #sums: number[];
+  #at = 0;
+
+  constructor({ after, spans }: Spans, knownAfter: number) {
+    this.#spans = spans.filter((_, i) => (spans[i - 1]?.last ?? after) >= knownAfter);
+    this.#sums = this.#spans.map(() => 0);
+    this.after = spans[spans.length - this.#spans.length - 1]?.last ?? after;
+    this.last = spans.at(-1)?.last ?? after;
+  }
+
+  /** Positions do not fall from call to call. */
+  add(position: number, digest: number): void {
+    if (position <= this.after || position > this.last) return;
+    while ((this.#spans[this.#at]?.last ?? position) < position) this.#at++;
+    this.#sums[this.#at] = sum(this.#sums[this.#at] ?? 0, digest);
+  }
+
+  get isMatching(): boolean {
+    return this.#spans.every(({ digest }, i) => digest === this.#sums[i]);
+  }
+}
+
+/** `changes` are all that followed the Raft entry `knownAfter`. They can contradict a proof, but do not confirm its keys. */
+export function checkState({ state }: Proof, knownAfter: number, changes: readonly StateChange[]): Finding {
+  if (state === undefined) return silent;
+  const check = new SpanCheck(state, knownAfter);
+  for (const change of changes) check.add(change.index, digestOfChange(change));
+  return check.isMatching ? silent : contradicts("the changes to users, roles or leases differ");
+}
+
+/** One digest of all keys that exist at a revision. Compaction before that revision does not change it. */
+export class LiveKeysDigest {
+  readonly #digests = new Map<string, number>();
+
+  add(record: KeyRecord): void {
+    const key = latin1FromBytes(decodeKeyValue(record.value).key);
+    if (record.isTombstone || key === "") this.#digests.delete(key);
+    else this.#digests.set(key, digestOfRecord(record));
+  }
+
+  finish(): number {
+    let total = 0;
+    for (const digest of this.#digests.values()) total = sum(total, digest);
+    return total;
+  }
+}
+
+/** Compares all records of a store, in the order of their revisions, with a proof. The store has reached the proof's revision. */
+export class ProofCheck {
+  /** Later records are not needed. */
+  readonly lastRevision: number;
+  readonly #proof: Proof;
+  readonly #spans: SpanCheck;
+  readonly #sample: Sample;
+  readonly #keys: LiveKeysDigest | undefined;
+
+  constructor(proof: Proof, compactRevision: number) {
+    this.lastRevision = Math.max(proof.revision, compactRevision);
+    this.#proof = proof;
+    this.#spans = new SpanCheck(proof.records ?? { after: proof.revision, spans: [] }, compactRevision);
+    this.#sample = new Sample(proof.sampledDigestMax, Number.POSITIVE_INFINITY);
+    this.#keys = proof.snapshot !== undefined && compactRevision <= proof.revision ? new LiveKeysDigest() : undefined;
+  }
+
+  add(record: KeyRecord): void {
+    if (record.main > this.lastRevision) return;
+    const digest = digestOfRecord(record);
+    this.#spans.add(record.main, digest);
+    this.#sample.add(record, digest);
+    this.#keys?.add(record);
+  }
+
+  finish(): Finding {
+    const { revision, sample: expected, snapshot } = this.#proof;
+    const backedUp = new Map(expected.map((entry) => [entry.key, entry]));
+    // Keys that were created later say nothing. All others must be the history's.
+    const old = this.#sample.finish().sample.filter(({ createRevision }) => createRevision <= revision);
+    const fits = (now: KeyDigest): boolean => {
+      const then = backedUp.get(now.key);
+      return now.modRevision > revision ? then?.createRevision === now.createRevision : then?.record === now.record;
+    };
+    if (!this.#spans.isMatching || !old.every(fits)) return keysDiffer(revision);
+    // A key that was overwritten shows only that both stores created it at one revision, as a program does after every wipe.
+    if (this.lastRevision > revision) return old.some(({ modRevision }) => modRevision <= revision) ? confirms : silent;
+    if (old.length !== backedUp.size) return keysDiffer(revision);
+    if (this.#keys !== undefined) return this.#keys.finish() === snapshot?.keys ? confirms : keysDiffer(revision);
+    const hasEveryKey = this.#proof.sampledDigestMax === keyDigestMax;
+    return hasEveryKey || old.length > 0 || this.#spans.after < this.#spans.last ? confirms : silent;
+  }
+}
