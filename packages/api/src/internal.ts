@@ -34,6 +34,7 @@ export {
 } from "./diagnosis/findings.js";
 export { formatId, formatMoment } from "./diagnosis/format.js";
 export {
+  admissionSteps,
   type CommandLine,
   etcdctl,
   hasRemedy,

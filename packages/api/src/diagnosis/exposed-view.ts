@@ -20,6 +20,7 @@ export function viewIn(variables: string, metrics: string): MemberView {
   const raft = (JSON.parse(variables) as { readonly "raft.status"?: RaftStatus })["raft.status"];
   if (raft === undefined) throw new Error("/debug/vars has no Raft status");
   const leader = decimal(raft.lead);
+  const clusterSize = Number(/^etcd_ts_auto_membership_cluster_size (\d+)$/m.exec(metrics)?.[1] ?? 0);
   return {
     id: decimal(raft.id),
     version: samples(metrics, "etcd_server_version")[0]?.("server_version") ?? "",
@@ -31,6 +32,7 @@ export function viewIn(variables: string, metrics: string): MemberView {
     committedIndex: raft.commit,
     appliedIndex: raft.applied,
     isQuarantined: samples(metrics, "etcd_ts_quarantined").length > 0,
+    ...(clusterSize > 0 ? { autoMembership: { clusterSize, steps: [] } } : {}),
     connected: samples(metrics, "etcd_network_active_peers").map((label) => decimal(label("Remote"))),
     alarms: samples(metrics, "etcd_debugging_server_alarms").map((label) => ({
       memberId: decimal(label("server_id")),

@@ -1,10 +1,12 @@
 /** What is wrong with a cluster, the worst first. */
 
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
+import { heldCopyFindings, type IdentityFinding, twoClustersFindings } from "./identity.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
 import { isWaiting } from "./waiting.js";
 
 export type Finding =
+  | IdentityFinding
   /** `etcd console` reaches no member. */
   | { readonly kind: "noMember" }
   | { readonly kind: "noQuorum"; readonly up: number; readonly voters: number }
@@ -33,7 +35,7 @@ export interface QuotaUse {
 }
 
 /** Nothing can be written, or data is wrong. */
-const severe = ["noMember", "noQuorum", "noLeader", "isolated", "corrupt", "noSpace"] as const;
+const severe = ["noMember", "twoClusters", "noQuorum", "noLeader", "isolated", "corrupt", "noSpace"] as const;
 
 export type SevereKind = (typeof severe)[number];
 
@@ -66,9 +68,11 @@ export function findingsIn(state: ClusterState, status: QuotaUse | undefined): r
     ({ kind, memberId }): Finding => ({ kind: kind === "CORRUPT" ? "corrupt" : "noSpace", memberId }),
   );
   return [
+    ...twoClustersFindings(state),
     ...leadershipFindings(state),
     ...alarms,
     ...state.members.flatMap((member) => memberFindings(state, member)),
+    ...heldCopyFindings(state),
     ...resourceFindings(state, status),
     ...state.members.flatMap((member) => backupFindings(state, member)),
   ];

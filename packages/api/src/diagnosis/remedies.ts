@@ -3,6 +3,7 @@
 import { type ClusterState, nameOf, type ReportedMember } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
+import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
 import { shellWord } from "./shell.js";
 import { bestSurvivor, hasAutoMembership, isUp } from "./topology.js";
 import { isWaiting } from "./waiting.js";
@@ -32,9 +33,10 @@ export interface CommandLine {
 /** Its value is the member's commit index. Unlike the status, it can be read without signing in. */
 const commitIndexMetric = "etcd_server_proposals_committed_total";
 
-/** Members cannot be replaced without a quorum, so only the steps that restore it are offered then. */
+/** Members cannot be replaced without a quorum, or while it is open which cluster stays, so only those steps are offered then. */
 export function hasRemedy(findings: readonly Finding[], index: number): boolean {
-  if (findings.some(({ kind }) => kind === "noQuorum" || kind === "noLeader")) return index === 0;
+  if (findings.some(({ kind }) => kind === "noQuorum" || kind === "noLeader" || kind === "twoClusters"))
+    return index === 0;
   return findings[index]?.kind !== "noSpace" || findings[index - 1]?.kind !== "noSpace";
 }
 
@@ -43,6 +45,15 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
   const { steps } = words;
   const run = (command: string): string => etcdctl(context, command);
   switch (finding.kind) {
+    case "twoClusters":
+      return [{ text: steps.chooseCluster, commands: [] }];
+    case "copyHeld": {
+      const update = `member update ${formatId(finding.member.id)} --peer-urls=${variable("PEER_URLS")}`;
+      return [
+        { text: steps.emptyCopy, commands: [] },
+        { text: steps.updateUrls, commands: [etcdctl(context, update, finding.member)] },
+      ];
+    }
     case "noQuorum":
       return quorumSteps(context, quorumOf(finding.voters) - finding.up);
     case "noLeader":
@@ -57,7 +68,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       const member = state.members.find(({ id }) => id === finding.memberId);
       return [
         { text: steps.compareHashes, commands: [run("endpoint hashkv --write-out=table")] },
-        replacementStep(context, steps.replaceCorrupt, member),
+        ...replacementSteps(context, steps.replaceCorrupt, member),
         { text: steps.disarm, commands: [etcdctl(context, "alarm disarm", member)] },
       ];
     }
@@ -65,16 +76,16 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       const repair = finding.member.probe.view?.repair;
       if (repair === "copying") return [{ text: steps.repairCopying, commands: [] }];
       if (repair === "no-healthy-peer") return [{ text: steps.restoreBackup, commands: [] }];
-      const replace = replacementStep(context, steps.replaceQuarantined, finding.member);
-      return repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }, replace] : [replace];
+      const replace = replacementSteps(context, steps.replaceQuarantined, finding.member);
+      return repair === "waiting" ? [{ text: steps.repairWaiting, commands: [] }, ...replace] : replace;
     }
     case "unreachable":
       return [
         { text: steps.restart, commands: checks(context, [finding.member]) },
-        replacementStep(context, steps.replace, finding.member),
+        ...replacementSteps(context, steps.replace, finding.member),
       ];
     case "waiting":
-      return [{ text: steps.rejoins, commands: [] }];
+      return waitingSteps(context, finding.member);
     case "unresponsive":
       return [{ text: steps.checkProcess, commands: checks(context, [finding.member]) }];
     case "unstarted":
@@ -135,9 +146,30 @@ function reclaimSteps(context: RemedyContext): readonly Step[] {
   return [{ text: context.words.steps.reclaim, commands }];
 }
 
-function replacementStep(context: RemedyContext, text: string, member: ReportedMember | undefined): Step {
-  if (hasAutoMembership(context.state)) return { text: context.words.steps.replaceAutomatically, commands: [] };
-  return { text, commands: member === undefined ? [] : replacement(context, member) };
+function waitingSteps(context: RemedyContext, member: ReportedMember): readonly Step[] {
+  const { state, words } = context;
+  const isStuck = leaderWithoutJoin(state) !== undefined && leaderCandidate(state) === undefined;
+  const last = isStuck
+    ? { text: words.steps.replaceByHand, commands: replacement(context, member) }
+    : { text: words.steps.rejoins, commands: [] };
+  return [...admissionSteps(context), last];
+}
+
+/** What has to be done before `--join` adds members; nothing when the leader has it. */
+export function admissionSteps(context: RemedyContext): readonly Step[] {
+  const { state, words } = context;
+  const [leader, next] = [leaderWithoutJoin(state), leaderCandidate(state)];
+  if (leader === undefined) return [];
+  if (next === undefined) return [{ text: words.noLeaderWithJoin(nameOf(leader)), commands: [] }];
+  const text = words.moveLeaderToJoin(nameOf(leader), nameOf(next));
+  return [{ text, commands: [etcdctl(context, `move-leader ${formatId(next.id)}`)] }];
+}
+
+function replacementSteps(context: RemedyContext, text: string, member: ReportedMember | undefined): readonly Step[] {
+  if (hasAutoMembership(context.state) && (member === undefined || !lacksJoin(member))) {
+    return [{ text: context.words.steps.replaceAutomatically, commands: [] }, ...admissionSteps(context)];
+  }
+  return [{ text, commands: member === undefined ? [] : replacement(context, member) }];
 }
 
 function replacement(context: RemedyContext, member: ReportedMember): readonly string[] {

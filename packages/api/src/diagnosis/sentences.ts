@@ -2,7 +2,7 @@
 
 import { type ClusterState, nameOf } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
-import { formatMoment } from "./format.js";
+import { formatId, formatMoment } from "./format.js";
 import { lastLeaderOf, nameOfId } from "./topology.js";
 import type { DiagnosisWords } from "./words.js";
 
@@ -11,6 +11,15 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
   switch (finding.kind) {
     case "noMember":
       return words.foundNoMember;
+    case "twoClusters": {
+      const { sign, rival } = finding;
+      if (sign === "other-cluster") return words.foundOtherCluster(name, formatId(rival.clusterId));
+      return sign === "duplicate"
+        ? words.foundDuplicate(name)
+        : words.foundSplit(name, nameOfId(state, rival.memberId));
+    }
+    case "copyHeld":
+      return words.foundCopyHeld(name);
     case "noQuorum":
       return `${words.foundNoQuorum(finding.up, finding.voters, quorumOf(finding.voters))} ${lastLeader(state, words)}`;
     case "noLeader":

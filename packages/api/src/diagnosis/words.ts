@@ -3,6 +3,14 @@
 export const diagnosisWords = {
   foundNoMember:
     "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
+  foundOtherCluster: (member: string, clusterId: string): string =>
+    `There are two clusters: ${member} reaches a member of cluster ${clusterId} that has the same --join token or certificates.`,
+  foundSplit: (member: string, other: string): string =>
+    `There are two clusters with one ID: ${member} reaches ${other}, which runs apart from it. Clients that use both see different data.`,
+  foundDuplicate: (member: string): string =>
+    `A second process runs under the ID of ${member}, on a copy of its data. Acknowledged writes can be lost.`,
+  foundCopyHeld: (member: string): string =>
+    `A process with the data of ${member} waits at another peer URL, and takes no part in the cluster.`,
   foundNoQuorum: (up: number, voters: number, quorum: number): string =>
     `${up} of ${voters} voting members ${up === 1 ? "is" : "are"} reachable, and a quorum needs ${quorum}. Writes and linearizable reads fail.`,
   foundNoLeader:
@@ -49,7 +57,17 @@ export const diagnosisWords = {
     `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories.`,
   checkLink: (member: string): string =>
     `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
+  moveLeaderToJoin: (leader: string, member: string): string =>
+    `The leader ${leader} runs without --join, so it adds no member. Make ${member} the leader:`,
+  noLeaderWithJoin: (leader: string): string =>
+    `The leader ${leader} runs without --join, so it adds no member, and no other voter with it can take over. Restart the voters one by one as etcd-ts with --join.`,
   steps: {
+    chooseCluster:
+      "Stop the clients, and find out which side has the data that you need. Stop the processes of the other side and keep a copy of their data directories, which may hold acknowledged writes. Then add those machines again with empty data directories.",
+    emptyCopy: "If it runs on a copy, stop it, and start it with an empty data directory or not at all.",
+    updateUrls: "Only if the member has moved and no longer runs at its old URL, set PEER_URLS to its new ones:",
+    replaceByHand:
+      "Or replace it by hand: stop it, run these commands, and start it with an empty data directory and the settings that the second one prints, in place of the --join flags.",
     checkPeers:
       "If it lasts, check the connections in the table below, and each member's log for slow disks. To see every member's state:",
     reclaim:
@@ -70,7 +88,7 @@ export const diagnosisWords = {
     replace:
       "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
     replaceAutomatically:
-      "Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again. It rejoins by itself under a new ID.",
+      "Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again with --join. It rejoins by itself under a new ID.",
     rejoins: "It rejoins by itself under a new ID, and needs no restart. If it goes on waiting, its log says what for.",
     checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
     startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",

@@ -12,6 +12,7 @@ export const healthWords = {
       degraded: "Degraded",
       stale: "No response",
       noMember: "Unreachable",
+      twoClusters: "Two clusters",
       noQuorum: "No quorum",
       noLeader: "No leader",
       isolated: "Isolated",
@@ -24,6 +25,7 @@ export const healthWords = {
       degraded: "降级",
       stale: "无响应",
       noMember: "无法连接",
+      twoClusters: "存在两个集群",
       noQuorum: "失去多数派",
       noLeader: "没有 leader",
       isolated: "已隔离",
@@ -38,6 +40,7 @@ export const healthWords = {
       degraded: "The cluster is degraded",
       stale: "The state of the cluster is unknown",
       noMember: "No member is reachable",
+      twoClusters: "There are signs of two clusters",
       noQuorum: "The cluster has lost quorum",
       noLeader: "The cluster has no leader",
       isolated: "This member is cut off from the leader",
@@ -50,6 +53,7 @@ export const healthWords = {
       degraded: "集群已降级",
       stale: "集群状态未知",
       noMember: "无法连接任何成员",
+      twoClusters: "有迹象表明存在两个集群",
       noQuorum: "集群已失去多数派",
       noLeader: "集群没有 leader",
       isolated: "本成员与 leader 断开",
@@ -87,6 +91,24 @@ export const healthWords = {
   foundNoMember: both(
     english.foundNoMember,
     "所有端点的 /debug/vars 和 /metrics 都没有响应，错误详情见日志。请检查成员是否在运行，以及 etcd console 的 --endpoints 和证书是否正确。",
+  ),
+  foundOtherCluster: both(
+    english.foundOtherCluster,
+    (member, clusterId) =>
+      `存在两个集群：${member} 连接到了集群 ${clusterId} 的一个成员，对方使用相同的 --join 令牌或证书。`,
+  ),
+  foundSplit: both(
+    english.foundSplit,
+    (member, other) =>
+      `存在两个 ID 相同的集群：${member} 能连接到 ${other}，但两者各自独立运行。同时使用两者的客户端会看到不同的数据。`,
+  ),
+  foundDuplicate: both(
+    english.foundDuplicate,
+    (member) => `另一个进程正以 ${member} 的 ID 在其数据副本上运行，已确认的写入可能丢失。`,
+  ),
+  foundCopyHeld: both(
+    english.foundCopyHeld,
+    (member) => `一个持有 ${member} 数据的进程正在另一个 peer URL 上等待，未参与集群。`,
   ),
   foundNoQuorum: both(
     english.foundNoQuorum,
@@ -171,7 +193,22 @@ export const healthWords = {
       `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。`,
   ),
   checkLink: both(english.checkLink, (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`),
+  moveLeaderToJoin: both(
+    english.moveLeaderToJoin,
+    (leader, member) => `leader ${leader} 没有设置 --join，因此不会添加成员。请让 ${member} 成为 leader：`,
+  ),
+  noLeaderWithJoin: both(
+    english.noLeaderWithJoin,
+    (leader) =>
+      `leader ${leader} 没有设置 --join，因此不会添加成员，也没有设置了该参数的投票成员可以接任。请以带 --join 的 etcd-ts 逐个重启投票成员。`,
+  ),
   steps: both(english.steps, {
+    chooseCluster:
+      "先停止客户端，确认哪一方拥有所需的数据。停止另一方的进程并保留其数据目录的副本，其中可能有已确认的写入。然后以空数据目录重新添加这些机器。",
+    emptyCopy: "如果它运行在副本上，请停止它；如仍需要，再以空数据目录启动。",
+    updateUrls: "仅当该成员已迁移且不再在旧 URL 上运行时：将 PEER_URLS 设为其新的 URL，然后执行：",
+    replaceByHand:
+      "或者手动替换：停止该成员，执行以下命令，再以空数据目录启动它，并用第二条命令输出的设置代替 --join 相关参数。",
     checkPeers: "如果持续如此，请检查下表中的连接情况，并查看各成员日志中是否有磁盘过慢的记录。查看各成员状态：",
     reclaim:
       "删除不需要的键，或调大 --quota-backend-bytes（若成员日志中有 “memory quota exceeded”，则调大内存上限）。然后清除全部历史并回收空间：",
@@ -185,7 +222,7 @@ export const healthWords = {
     restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
     replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
     replaceAutomatically:
-      "仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后重新启动。它会以新的 ID 自动重新加入。",
+      "仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后带 --join 重新启动。它会以新的 ID 自动重新加入。",
     rejoins: "它会以新的 ID 自动重新加入，无需重启。如果一直在等待，其日志会说明原因。",
     checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
     startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",

@@ -1,6 +1,7 @@
 /** The checks of quorum, members and alarms. The findings and their remedies are those of the console. */
 
 import {
+  admissionSteps,
   bestSurvivor,
   diagnosisWords,
   type Finding,
@@ -8,6 +9,7 @@ import {
   formatId,
   hasAutoMembership,
   hasRemedy,
+  heldAtStart,
   isSevere,
   leaderOf,
   nameOf,
@@ -23,6 +25,8 @@ import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
 
 const checkNames: Partial<Record<Finding["kind"], string>> = {
+  twoClusters: "identity",
+  copyHeld: "identity",
   noQuorum: "quorum",
   noLeader: "quorum",
   corrupt: "alarms",
@@ -58,7 +62,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   });
   const leader = leaderOf(state);
   const leadership = leader === undefined ? [] : [result("quorum", "ok", `${nameOfId(state, leader)} is the leader.`)];
-  return [...leadership, ...results, ...checkEndpoints(survey), ...checkSize(survey)];
+  return [...leadership, ...results, ...checkEndpoints(survey), ...checkSize(context)];
 }
 
 function noMember({ given, state }: Survey): CheckResult {
@@ -68,6 +72,9 @@ function noMember({ given, state }: Survey): CheckResult {
     return result("quorum", "critical", message, { text: "Start the others, or give client URLs.", commands: [] });
   }
   const errors = given.map(({ endpoint, error = "it is not a member" }) => `${endpoint}: ${error}`);
+  if (given.some(({ error }) => error?.startsWith(heldAtStart))) {
+    return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`);
+  }
   if (given.some(({ error }) => error?.startsWith(waitingToJoin))) {
     const text =
       "Start all founders, with the same --join and join token. If the cluster existed before, start its members that have data.";
@@ -115,7 +122,8 @@ function checkEndpoints({ given, state, probes }: Survey): readonly CheckResult[
   return [...results, result("endpoints", "unknown", `No member list was given, so members are shown by ID. ${why}.`)];
 }
 
-function checkSize({ state }: Survey): readonly CheckResult[] {
+function checkSize(context: RemedyContext): readonly CheckResult[] {
+  const { state } = context;
   const automatic = viewsIn(state).flatMap(({ autoMembership }) => autoMembership ?? []);
   if (automatic.length === 0) return [];
   const size = Math.max(...automatic.map(({ clusterSize }) => clusterSize));
@@ -134,6 +142,7 @@ function checkSize({ state }: Survey): readonly CheckResult[] {
       "size",
       voters === size && isAgreed ? "ok" : "warning",
       waiting ? `${message} The next step waits: ${waiting}` : message,
+      ...(voters < size ? admissionSteps(context) : []),
     ),
   ];
 }

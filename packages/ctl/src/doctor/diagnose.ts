@@ -6,6 +6,7 @@ import { checkAvailability } from "./availability.js";
 import { readCertificates } from "./certificates.js";
 import { checkCertificates, checkMetrics, checkVersions, type Measured } from "./condition.js";
 import { commandLineIn } from "./endpoint-probe.js";
+import { checkIdentity } from "./identity.js";
 import { gauge } from "./metric-values.js";
 import type { Diagnosis } from "./output.js";
 import { type Survey, surveyCluster } from "./survey.js";
@@ -33,6 +34,7 @@ export async function diagnose(invocation: Context, connected: Connected): Promi
   const condition =
     viewsIn(state).length === 0 ? [] : [...checkMetrics(measured, context, nowMs), ...checkVersions(state.members)];
   const results = [
+    ...checkIdentity(survey),
     ...availability,
     // The cluster report says more about a failing backup than the metrics do.
     ...condition.filter(({ check }) => !availability.some((each) => each.check === check)),

@@ -10,6 +10,7 @@ import {
   type ClusterMember,
   type ClusterReport,
   type CommandLine,
+  heldAtStart,
   type MemberView,
   viewIn,
   waitingToJoin,
@@ -84,7 +85,7 @@ async function probeHttp(endpoint: string, connected: Connected): Promise<Parts>
   const variables = await get("/debug/vars");
   if (variables === undefined) {
     const { status, text: members } = await getResponse(new URL("/members", base), options);
-    if (status === 503 && members.startsWith(waitingToJoin)) {
+    if (status === 503 && [waitingToJoin, heldAtStart].some((text) => members.startsWith(text))) {
       return { isPeerPort: true, error: members.slice(0, reasonLengthMax).trim() };
     }
     if (status !== 200) return {};

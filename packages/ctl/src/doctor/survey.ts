@@ -20,6 +20,8 @@ export interface Survey {
   readonly state: ClusterState;
   /** Of `--endpoints`. */
   readonly given: readonly EndpointProbe[];
+  /** Of the other URLs in the member list. */
+  readonly discovered: readonly EndpointProbe[];
   /** By member id: the probe that reached the member directly. */
   readonly probes: ReadonlyMap<string, EndpointProbe>;
 }
@@ -56,7 +58,8 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     .filter(({ id }) => !given.some(({ view }) => view?.id === id))
     .flatMap(({ clientUrls, peerUrls }) => (usesPeerPorts ? peerUrls : clientUrls))
     .filter((url) => !connected.endpoints.includes(url));
-  const all = [...furthest, ...(await probeAll([...new Set(others)].slice(0, advertisedUrlsMax)))];
+  const discovered = await probeAll([...new Set(others)].slice(0, advertisedUrlsMax));
+  const all = [...furthest, ...discovered];
   const probes = new Map<string, EndpointProbe>();
   for (const { id } of listed) {
     const probe = all.find(({ view }) => view?.id === id);
@@ -73,7 +76,7 @@ async function surveyOnce(connected: Connected): Promise<Survey> {
     ...{ isProxied: false, isRedacted: false, members, lastHour: undefined },
     alarms: furthest.find(({ alarms }) => alarms)?.alarms ?? views[0]?.alarms ?? [],
   };
-  return { state, given, probes };
+  return { state, given, discovered, probes };
 }
 
 /** Without a token there is no member list, and only the ids are known. */

@@ -1,0 +1,55 @@
+/** What members with `--join` report of processes that do not fit into their cluster, and who can admit new members. */
+
+import type { ClusterReport, ReportedMember, Rival } from "./cluster-state.js";
+import { leaderOf } from "./topology.js";
+
+export type RivalSign = Exclude<Rival["kind"], "held">;
+
+export type IdentityFinding =
+  /** `member` reports the process `rival`. */
+  | { readonly kind: "twoClusters"; readonly member: ReportedMember; readonly sign: RivalSign; readonly rival: Rival }
+  /** A process with this member's files waits at another peer URL. */
+  | { readonly kind: "copyHeld"; readonly member: ReportedMember };
+
+/** Each process is named once, however many members report it. */
+export function twoClustersFindings({ members }: ClusterReport): readonly IdentityFinding[] {
+  const findings = new Map<string, IdentityFinding>();
+  for (const member of members) {
+    for (const rival of rivalsReportedBy(member)) {
+      const sign = rival.kind;
+      const key = `${sign} ${sign === "other-cluster" ? rival.clusterId : rival.memberId}`;
+      if (sign !== "held" && !findings.has(key)) findings.set(key, { kind: "twoClusters", member, sign, rival });
+    }
+  }
+  return [...findings.values()];
+}
+
+export function heldCopyFindings({ members }: ClusterReport): readonly IdentityFinding[] {
+  const held = members.flatMap(rivalsReportedBy).filter(({ kind }) => kind === "held");
+  return members
+    .filter(({ id }) => held.some(({ memberId }) => memberId === id))
+    .map((member) => ({ kind: "copyHeld", member }));
+}
+
+/** The leader, if it is known to run without `--join`, so that it admits nobody. */
+export function leaderWithoutJoin(report: ClusterReport): ReportedMember | undefined {
+  const leader = report.members.find(({ id }) => id === leaderOf(report));
+  return leader !== undefined && lacksJoin(leader) ? leader : undefined;
+}
+
+/** It responds, as Go etcd, as an earlier release or without the flag. */
+export function lacksJoin({ probe }: ReportedMember): boolean {
+  return probe.kind === "responded" && probe.view?.autoMembership === undefined;
+}
+
+/** A voter with `--join` that can take over the leadership. */
+export function leaderCandidate({ members }: ClusterReport): ReportedMember | undefined {
+  return members.find(
+    ({ isLearner, probe: { view } }) =>
+      !isLearner && view?.autoMembership !== undefined && !view.isQuarantined && view.leader !== "0",
+  );
+}
+
+function rivalsReportedBy({ probe }: ReportedMember): readonly Rival[] {
+  return probe.view?.autoMembership?.rivals ?? [];
+}
