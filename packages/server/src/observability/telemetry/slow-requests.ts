@@ -158,9 +158,11 @@ export class SlowRequests {
     let lastMs = beganMs;
     const texts: string[] = [];
     for (const [name, untilMs] of steps) {
-      if (untilMs === undefined || untilMs < lastMs) continue;
-      texts.push(`'${name}' (duration: ${formatDuration(untilMs - lastMs)})`);
-      lastMs = untilMs;
+      if (untilMs === undefined) continue;
+      // A step that was over before the previous one added no time.
+      const durationMs = Math.max(0, untilMs - lastMs);
+      texts.push(`'${name}' (duration: ${formatDuration(durationMs)})`);
+      lastMs += durationMs;
     }
     const wallTime = (ms: number): string => new Date(clock.wallTime() - (endedMs - ms)).toISOString();
     logger.log("info", "trace", {
