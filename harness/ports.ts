@@ -1,26 +1,40 @@
 /**
- * Ports for servers that a test starts, and starts again: below those that the system gives to outgoing connections, any
- * of which could be there before the server is. A process takes each port once, beginning at a place of its own.
+ * Ports for servers that a test starts, and starts again. They lie below those that the system gives to outgoing
+ * connections and to `listen(0)`, so nothing takes one by chance while its server is down.
+ *
+ * Test processes share the range in blocks. A process owns a block while it listens on the block's first port, so the
+ * kernel decides who gets it and releases it when the process ends.
  */
 
-import { createServer } from "node:net";
+import { createServer, type Server } from "node:net";
 
 const first = 10_000;
-/** Source: Linux net.ipv4.ip_local_port_range begins at 32768; elsewhere it is 49152. */
-const count = 22_000;
+const blockSize = 20;
+/** The range ends at 32,000. Source: Linux's net.ipv4.ip_local_port_range begins at 32768; elsewhere it is 49152. */
+const blockCount = 1100;
+/** A process that needs more, such as a long soak, uses its oldest ports again. */
+const ownedBlocksMax = 100;
 /** Prime, so that processes with neighbouring ids begin far apart. */
 const stride = 7919;
 
-let next = (process.pid * stride) % count;
+const unused: number[] = [];
+const used: number[] = [];
+let nextBlock = (process.pid * stride) % blockCount;
 
-/** A port that nobody listens at on 127.0.0.1. */
+/** A port that nobody listens on at 127.0.0.1, and that no other test process is given while this one lives. */
 export async function freePort(): Promise<number> {
-  for (let tried = 0; tried < count; tried++) {
-    const port = first + next;
-    next = (next + 1) % count;
-    if (await isFree(port)) return port;
+  for (let tried = 0; tried < blockCount * blockSize; tried++) {
+    const port = unused.shift() ?? (used.length >= ownedBlocksMax * (blockSize - 1) ? used.shift() : undefined);
+    if (port === undefined) {
+      await tryNextBlock();
+      continue;
+    }
+    used.push(port);
+    // Programs other than our tests, and servers left behind by a killed test, know nothing of the blocks.
+    const probe = await listen(port);
+    if (probe !== undefined) return new Promise((resolve) => probe.close(() => resolve(port)));
   }
-  throw new Error(`no port from ${first} to ${first + count - 1} is free`);
+  throw new Error(`no port from ${first} to ${first + blockCount * blockSize - 1} is free`);
 }
 
 export async function freePorts(howMany: number): Promise<readonly number[]> {
@@ -29,10 +43,20 @@ export async function freePorts(howMany: number): Promise<readonly number[]> {
   return ports;
 }
 
-function isFree(port: number): Promise<boolean> {
+async function tryNextBlock(): Promise<void> {
+  const base = first + nextBlock * blockSize;
+  nextBlock = (nextBlock + 1) % blockCount;
+  const lock = await listen(base);
+  if (lock === undefined) return;
+  lock.unref();
+  for (let port = base + 1; port < base + blockSize; port++) unused.push(port);
+}
+
+/** Undefined when the port is taken. */
+function listen(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+    const server = createServer((socket) => socket.destroy());
+    server.once("error", () => resolve(undefined));
+    server.listen(port, "127.0.0.1", () => resolve(server));
   });
 }

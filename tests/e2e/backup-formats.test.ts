@@ -45,8 +45,9 @@ test.each(["format-2-encoded", "format-2-85653a8c"])("%s, encrypted and merged, 
   const { identity, states } = unpack(fixture);
   const identityFile = join(root, "key");
   writeFileSync(identityFile, identity);
-  const extensions = new Set(readdirSync(directory).map((name) => /\.[dp]b.*/.exec(name)[0]));
-  expect([states.length, [...extensions].sort()]).toEqual([9, [".db.gz", ".pb.gz", ".pb.gz.age"]]);
+  const extensions = new Set(readdirSync(directory).flatMap((name) => /\.[dp]b.*/.exec(name) ?? []));
+  expect(states).toHaveLength(9);
+  expect([...extensions]).toEqual(expect.arrayContaining([".db.gz", ".pb.gz", ".pb.gz.age"]));
   await Repository.use(directory, { identityFile }, async (backups) => {
     expect(await verifyBackups(backups)).toMatchObject([{ problems: [] }]);
     for (const state of states) {

@@ -3,6 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { nodeIo, run } from "@etcd-ts/ctl";
 import { expect, test } from "vitest";
 import { repository } from "../../harness/repository.js";
 
@@ -30,30 +31,37 @@ test.each(pages)("the links of %s lead to files and headings that exist", (page)
   expect(broken.map(([link]) => link)).toEqual([]);
 });
 
-function help(program: string, words: string[]): string {
-  return execFileSync(process.execPath, [join(repository, "bin", program), ...words], { encoding: "utf8" }).trim();
+/** etcdctl has a hundred commands, and is called without a process for each. */
+async function help(program: string, words: string[]): Promise<string> {
+  if (program !== "etcdctl") {
+    return execFileSync(process.execPath, [join(repository, "bin", program), ...words], { encoding: "utf8" }).trim();
+  }
+  const pieces: Buffer[] = [];
+  expect(await run(words, { ...nodeIo(), out: (piece) => void pieces.push(Buffer.from(piece)) })).toBe(0);
+  return Buffer.concat(pieces).toString().trim();
 }
 
 /** The help of a command and of all commands below it. Global flags are shown once, at the top of the page. */
-function sections(program: string, words: string[]): string[] {
-  const text = help(program, [...words, "--help"]);
+async function sections(program: string, words: string[]): Promise<string[]> {
+  const text = await help(program, [...words, "--help"]);
   const lists = text.match(/^\S.*[Cc]ommands:?\n(?: {2}\S.*\n)+/gm)?.join("") ?? "";
   const names = [...lists.matchAll(/^ {2}(\S+)/gm)].map(([, name]) => name!);
   const own = text.replace(/\n\nGlobal Flags:(\n .*)+/, "").replace(/\n+Use ".*/g, "");
+  const below = names.filter((name) => name !== "help").map((name) => sections(program, [...words, name]));
   return [
     `${words.length > 1 ? "###" : "##"} ${[program, ...words].join(" ")}\n\n\`\`\`text\n${own}\n\`\`\`\n`,
-    ...names.filter((name) => name !== "help").flatMap((name) => sections(program, [...words, name])),
+    ...(await Promise.all(below)).flat(),
   ];
 }
 
 test.each(["etcdctl", "etcdutl"])("docs/reference/%s.md is the program's help", async (program) => {
   const options =
-    program === "etcdctl" ? [`## Global flags\n\n\`\`\`text\n${help(program, ["options"])}\n\`\`\`\n`] : [];
+    program === "etcdctl" ? [`## Global flags\n\n\`\`\`text\n${await help(program, ["options"])}\n\`\`\`\n`] : [];
   const page = [
     `# ${program} reference\n`,
     "This page is generated from `--help`: `npx vitest run tests/e2e/manual.test.ts -u` rewrites it.\n",
     ...options,
-    ...sections(program, []),
+    ...(await sections(program, [])),
   ];
   await expect(page.join("\n")).toMatchFileSnapshot(join(repository, `docs/reference/${program}.md`));
 });

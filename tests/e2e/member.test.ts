@@ -29,9 +29,12 @@ async function urlFlags(): Promise<string[]> {
   ];
 }
 
+const failToStart = async (...flags: string[]) =>
+  failureOf(process.execPath, [launcher, ...(await urlFlags()), ...flags]);
+
 /** A start that fails: its exit code, and what its last line says. */
-async function failToStart(...flags: string[]): Promise<{ status: number | null; error: string; lines: number }> {
-  const { status, stderr } = spawnSync(process.execPath, [launcher, ...(await urlFlags()), ...flags], {
+function failureOf(program: string, words: string[]): { status: number | null; error: string; lines: number } {
+  const { status, stderr } = spawnSync(program, words, {
     encoding: "utf8",
     cwd: directory,
     timeout: 60_000,
@@ -162,17 +165,22 @@ test("a data directory that others may read is warned of", async () => {
   });
 });
 
-test("a data directory that cannot be written is refused with its path", async () => {
+test("a data directory below a file is refused with its path", async () => {
   const file = join(directory, "file");
   writeFileSync(file, "");
   const below = await failToStart("--data-dir", join(file, "data"));
   expect(below).toMatchObject({ status: 1, lines: 1 });
   expect(below.error).toMatch(/file.*: ENOTDIR: not a directory$/);
+});
+
+test("a data directory that cannot be written is refused with its path", async ({ skip }) => {
+  // The superuser may write everywhere, unless it gives up that capability.
+  const unprivileged = process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-all"] : [];
+  const [program, ...words] = [...unprivileged, process.execPath];
+  skip(spawnSync(program, [...words, "--version"]).status !== 0, "root needs setpriv to lose its right to write");
   const closed = join(directory, "closed");
   mkdirSync(closed, { mode: 0o500 });
-  // The superuser may write everywhere.
-  if (process.getuid?.() === 0) return;
-  const refused = await failToStart("--data-dir", join(closed, "data"));
+  const refused = failureOf(program, [...words, launcher, ...(await urlFlags()), "--data-dir", join(closed, "data")]);
   expect(refused).toMatchObject({ status: 1, lines: 1 });
   expect(refused.error).toMatch(/closed.*: EACCES: permission denied$/);
 });

@@ -265,7 +265,7 @@ describe("a message field that comes twice", () => {
     // level would double the work.
     const nested = (levels: number, core: Uint8Array): Uint8Array => {
       let body = core;
-      for (let i = 0; i < levels; i++) body = field(0x12, Uint8Array.from([...field(0x22, body), 0x22, 0x00]));
+      for (let i = 0; i < levels; i++) body = field(0x12, Buffer.concat([field(0x22, body), hex("22 00")]));
       return body;
     };
     expect(decodeTxnRequest(nested(300, new Uint8Array(0))).success.length).toBe(1);

@@ -78,17 +78,24 @@ test("a torn meta leaves the other one in force, two torn ones are refused", () 
   expect(() => reader(bytes)).toThrow(ImageFormatError);
 });
 
-test("a damaged page gives an error or the same rows, never an endless walk", () => {
+test("a damaged page gives an error or a bounded number of rows, never an endless walk", () => {
   const bytes = image(new Map([["b", numbered(200, 4)]]));
+  const counts: number[] = [];
+  let refused = 0;
   for (let at = 2048; at < bytes.length; at += 7) {
-    const damaged = bytes.slice();
+    // A Buffer's `slice` would share its bytes, and the damage would add up.
+    const damaged = Uint8Array.from(bytes);
     damaged[at] = (damaged[at] ?? 0) ^ 0x41;
     try {
-      expect(rowsOf(reader(damaged), "b").length).toBeLessThanOrEqual(5000);
+      counts.push(rowsOf(reader(damaged), "b").length);
     } catch (error) {
       expect(error).toBeInstanceOf(ImageFormatError);
+      refused++;
     }
   }
+  expect(refused).toBeGreaterThan(0);
+  expect(counts).toContain(200);
+  expect(Math.max(...counts)).toBeLessThanOrEqual(5000);
 });
 
 /** A page whose elements are nothing but the ids of their children; without any it is a leaf. */
@@ -113,7 +120,7 @@ test("pages that name each other again and again do not keep the reader busy", (
   expect(() => rowsOf(read, "key")).toThrow(ImageFormatError);
 });
 
-test("who reads all rows asks for the pages in the order of the file", () => {
+test("reading all rows requests the pages in the order of the file", () => {
   const bytes = image(
     new Map([
       ["alarm", []],
@@ -129,7 +136,7 @@ test("who reads all rows asks for the pages in the order of the file", () => {
       return bytes.subarray(offset, offset + length);
     }),
   );
-  for (const bucket of ["alarm", "key", "meta"]) expect(rowsOf(read, bucket).length).toBeGreaterThanOrEqual(0);
+  expect(["alarm", "key", "meta"].map((bucket) => rowsOf(read, bucket).length)).toEqual([0, 3001, 3]);
   expect(offsets.length).toBeGreaterThan(100);
   expect(offsets).toEqual(offsets.toSorted((a, b) => a - b));
 });

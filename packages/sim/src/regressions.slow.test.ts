@@ -6,9 +6,6 @@ import { hunt } from "./regression/hunt.js";
 import { regressionOverrides } from "./regression/recorded-runs.js";
 import { simulate } from "./simulation.js";
 
-/** A seed is of one commit: those behind it find the bug too when the code has moved on. */
-const seedsMax = 40;
-
 /**
  * What the simulator has found in this server; each is fixed and kept as a regression bug: with the bug the recorded
  * run fails, without it passes.
@@ -64,16 +61,11 @@ test("a bug that does not parse is an error", () => {
   expect(() => compileModule("const = 1;", { path: "raft/src/x.ts" })).toThrow("raft/src/x.ts does not parse");
 });
 
-/** A sample. `npm run regressions -- --recorded` replays all, and checks that each run passes without its bug. */
-describe("past bugs", () => {
-  const replayed = bugs.filter(({ unitTest }) => unitTest === undefined);
-  for (const bug of replayed.filter((_, position) => position % 4 === 0)) {
-    const { replay } = bug;
-    if (replay === undefined) continue;
-    test(`${bug.name} is found again`, async () => {
-      const { seed, overrides } = replay;
-      const { found } = await hunt(bug, { firstSeed: seed, seedsMax, overrides, skipsCleanRun: true });
-      expect(found).toBeDefined();
-    });
-  }
+/** Shows that the machinery works. `npm run regressions -- --recorded` replays every bug. */
+test("a past bug is found again", async () => {
+  const bug = bugs.find(({ name }) => name === "commit-without-quorum")!;
+  const { seed, overrides } = bug.replay!;
+  // A seed belongs to one commit, so the seeds after it are tried too.
+  const { found } = await hunt(bug, { firstSeed: seed, seedsMax: 40, overrides, skipsCleanRun: true });
+  expect(found).toBeDefined();
 });

@@ -30,13 +30,13 @@ describe("FrameReader", () => {
         const seen: unknown[] = [];
         const reader = new FrameReader({
           onFrame: (type, flags, streamId, from, start, end) => {
-            seen.push({ type, flags, streamId, payload: from.slice(start, end) });
+            seen.push({ type, flags, streamId, payload: Buffer.from(from.subarray(start, end)).toString("hex") });
             return true;
           },
           onFrameTooLarge: () => expect.unreachable(),
         });
         for (const chunk of cut(bytes, at)) reader.push(chunk, 0);
-        expect(seen).toEqual(frames);
+        expect(seen).toEqual(frames.map((f) => ({ ...f, payload: Buffer.from(f.payload).toString("hex") })));
         expect(reader.midFrame).toBe(false);
       }),
     );

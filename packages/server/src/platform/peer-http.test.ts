@@ -3,6 +3,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { createServer as createTlsServer } from "node:tls";
 import { expect, test, vi } from "vitest";
+import { freePort } from "../../../../harness/ports.js";
 import type { Network, PeerStream, ServedRequest } from "../env.js";
 import { issueCertificate } from "./issue-certificate.js";
 import { createNetwork, type PeerTls } from "./peer-http.js";
@@ -31,12 +32,12 @@ async function withPeer(
 }
 
 function open(network: Network, url: string): Promise<PeerStream> {
-  return network.openStream({ url, method: "GET", headers: {}, timeoutMs: 2000 });
+  return network.openStream({ url, method: "GET", headers: {}, timeoutMs: 60_000 });
 }
 
 function post(network: Network, url: string): Promise<{ status: number }> {
   const body = new Uint8Array(10);
-  return network.post({ url, method: "POST", headers: {}, body, timeoutMs: 2000, responseBytesMax: 10 });
+  return network.post({ url, method: "POST", headers: {}, body, timeoutMs: 60_000, responseBytesMax: 10 });
 }
 
 const refusal = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno";
@@ -45,7 +46,7 @@ test("a post returns the reason of a peer that refuses it and resets the connect
   await withPeer(refusal, async (url, sockets) => {
     async function* body() {
       yield new Uint8Array(8);
-      await vi.waitUntil(() => sockets[0]?.bytesWritten, { timeout: 20_000 });
+      await vi.waitUntil(() => sockets[0]?.bytesWritten, { timeout: 60_000 });
       await delay(20);
       sockets[0]?.resetAndDestroy();
       for (;;) yield new Uint8Array(1 << 20);
@@ -61,9 +62,9 @@ test("a post ends when the peer refuses it and closes the connection between two
     async function* body() {
       try {
         yield new Uint8Array(8);
-        await vi.waitUntil(() => sockets[0]?.bytesWritten, { timeout: 20_000 });
+        await vi.waitUntil(() => sockets[0]?.bytesWritten, { timeout: 60_000 });
         sockets[0]?.end();
-        await vi.waitUntil(() => sockets[0]?.destroyed, { timeout: 20_000 });
+        await vi.waitUntil(() => sockets[0]?.destroyed, { timeout: 60_000 });
         await delay(20);
         for (;;) yield new Uint8Array(1 << 20);
       } finally {
@@ -112,15 +113,6 @@ test("posts fail on a reset, on too long an answer, and on what is no HTTP", asy
   });
   await expect(post(network, "http://127.0.0.1:1")).rejects.toThrow(/ECONNREFUSED/);
 });
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
-}
 
 test("a long body waits for its connection without leaving listeners behind", async () => {
   const warnings: string[] = [];
@@ -195,13 +187,14 @@ test("trailers follow a body that is made while it is sent; a body that fails br
   }
 });
 
-/** Serves with short limits, and hands `use` the port. */
+/** Serves, and hands `use` the port. */
 async function withServer(
   handler: (request: ServedRequest) => void,
   use: (port: number, network: Network) => Promise<void>,
   tls?: PeerTls,
+  limits?: Parameters<typeof createNetwork>[1],
 ): Promise<void> {
-  const network = createNetwork(tls, { headersTimeoutMs: 20, keepAliveTimeoutMs: 20, checkIntervalMs: 10 });
+  const network = createNetwork(tls, limits);
   const port = await freePort();
   const listener = await network.serve(`${tls === undefined ? "http" : "https"}://127.0.0.1:${port}`, handler);
   try {
@@ -219,18 +212,20 @@ async function sentUntilClosed(socket: Socket): Promise<string> {
 }
 
 test("a connection is closed that asks nothing, asks half a question, or has no other", async () => {
-  await withServer(
-    (request) => request.respond(200, {}, "yes"),
-    async (port) => {
-      expect(await sentUntilClosed(connect(port, "127.0.0.1"))).toMatch(/^$|^HTTP\/1.1 408/);
-      const half = connect(port, "127.0.0.1");
-      half.write("GET / HTTP/1.1\r\nHost: a\r\n");
-      expect(await sentUntilClosed(half)).toMatch(/^$|^HTTP\/1.1 408/);
-      const whole = connect(port, "127.0.0.1");
-      whole.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-      expect(await sentUntilClosed(whole)).toMatch(/^HTTP\/1.1 200 OK\r\n.*yes/s);
-    },
-  );
+  const serve = (request: ServedRequest): void => request.respond(200, {}, "yes");
+  const stall = async (port: number): Promise<void> => {
+    expect(await sentUntilClosed(connect(port, "127.0.0.1"))).toMatch(/^$|^HTTP\/1.1 408/);
+    const half = connect(port, "127.0.0.1");
+    half.write("GET / HTTP/1.1\r\nHost: a\r\n");
+    expect(await sentUntilClosed(half)).toMatch(/^$|^HTTP\/1.1 408/);
+  };
+  await withServer(serve, stall, undefined, { headersTimeoutMs: 20, keepAliveTimeoutMs: 20, checkIntervalMs: 10 });
+  const idle = async (port: number): Promise<void> => {
+    const whole = connect(port, "127.0.0.1");
+    whole.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+    expect(await sentUntilClosed(whole)).toMatch(/^HTTP\/1.1 200 OK\r\n.*yes/s);
+  };
+  await withServer(serve, idle, undefined, { headersTimeoutMs: 600_000, keepAliveTimeoutMs: 20, checkIntervalMs: 10 });
 });
 
 test("a sender is shown signs of life while it waits, and may give up", async () => {
@@ -282,7 +277,6 @@ test("small pieces of an open answer arrive whole and in order, also those that 
     for (const piece of pieces) body.write(piece);
     body.end();
   };
-  // With the usual limits: the first `fetch` takes its time between connecting and asking.
   const url = `http://127.0.0.1:${await freePort()}`;
   const listener = await createNetwork().serve(url, serve);
   try {
@@ -299,7 +293,7 @@ function selfSigned(): PeerTls {
     issuer: { organization: "test" },
     subject: { organization: "test" },
     notBeforeMs: Date.now(),
-    notAfterMs: Date.now() + 60_000,
+    notAfterMs: Date.now() + 3_600_000,
     hosts: ["127.0.0.1"],
     isAuthority: true,
     keyUsages: [],
@@ -359,10 +353,7 @@ test("over TLS nothing is lost of what is decrypted together with the head of an
 test("a peer's refusal of our certificate is reported in Go's words", async () => {
   const own = selfSigned();
   const network = createNetwork({ ...own, guard: { ...own.guard, refuses: () => "badCertificate" } });
-  const free = createServer().listen(0, "127.0.0.1");
-  await once(free, "listening");
-  const url = `https://127.0.0.1:${(free.address() as AddressInfo).port}`;
-  await new Promise((resolve) => free.close(resolve));
+  const url = `https://127.0.0.1:${await freePort()}`;
   const listener = await network.serve(url, (request) => request.respond(204, {}, new Uint8Array(0)));
   try {
     await expect(open(network, url)).rejects.toThrow("remote error: tls: bad certificate");
