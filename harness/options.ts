@@ -1,5 +1,8 @@
 /** The number behind `name` among command-line words. */
 export function option(args: readonly string[], name: string, otherwise: number): number {
   const at = args.indexOf(name);
-  return at < 0 ? otherwise : Number(args[at + 1]);
+  if (at < 0) return otherwise;
+  const value = Number(args[at + 1]);
+  if (!Number.isFinite(value)) throw new Error(`${name} needs a number`);
+  return value;
 }

@@ -5,11 +5,9 @@
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { report, type Totals } from "../harness/checks.js";
 
-export interface SoakResult {
-  readonly passed: number;
-  readonly failed: number;
-}
+export type SoakResult = Totals;
 
 const here = dirname(fileURLToPath(import.meta.url));
 const directory = join(here, "soak");
@@ -30,9 +28,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const module = (await import(pathToFileURL(join(directory, `${name}.js`)).href)) as {
     run(args: string[]): Promise<SoakResult>;
   };
-  const result = await module.run(args);
-  console.log(`${name}: ${result.passed} passed, ${result.failed} failed`);
-  return result.failed === 0 ? 0 : 1;
+  return report(await module.run(args), name);
 }
 
 // A socket or a process that a check has left behind must not keep the run from ending.

@@ -41,7 +41,7 @@ export async function run(args: string[]): Promise<SoakResult> {
     const sides = (["server", "client"] as const).filter((side) => values.side === undefined || values.side === side);
     const wanted = new RegExp(values.run);
     const names = tests.functions().filter((name) => wanted.test(name));
-    const totals = { passed: 0, failed: 0 };
+    const totals = { passed: 0, failed: 0, skipped: 0 };
     const work = async (): Promise<void> => {
       for (let name = names.shift(); name !== undefined; name = names.shift()) {
         await compare(tests, name, sides, totals);
@@ -71,7 +71,7 @@ async function compare(
   tests: TestPackage,
   name: string,
   sides: readonly Side[],
-  totals: { passed: number; failed: number },
+  totals: { passed: number; failed: number; skipped: number },
 ): Promise<void> {
   const exception = exceptions[name];
   const able = sides.filter((side) => side !== "server" || exception === undefined);
@@ -80,8 +80,9 @@ async function compare(
   if (able.length > 0) {
     const expected = await tests.run(name, "go");
     parts.push(describeOutcome("go", expected));
-    // What fails with Go's own programs is the machine's affair, or needs what is not here.
-    for (const side of expected.result === "failed" ? [] : able) {
+    // A function that does not pass with Go's own programs needs something that this machine lacks.
+    if (expected.result !== "passed") totals.skipped += able.length;
+    for (const side of expected.result === "passed" ? able : []) {
       const outcome = await tests.run(name, side);
       parts.push(describeOutcome(side, outcome));
       const same = outcome.result === expected.result;
@@ -90,6 +91,7 @@ async function compare(
     }
   }
   if (able.length < sides.length && exception !== undefined) {
+    totals.skipped++;
     parts.push(`${programs.server} cannot: it ${exception.reason} (instead: ${exception.instead})`);
   }
   console.log([`${name}: ${parts.join(", ")}`, ...failures].join("\n"));

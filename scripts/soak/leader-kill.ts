@@ -1,6 +1,6 @@
 /**
- * The leader of three is killed under load again and again: nothing acknowledged may be lost, and for how long no put
- * was acknowledged is printed.
+ * The leader of three is killed under load again and again: nothing acknowledged may be lost, and the 99th percentile
+ * of the time without an acknowledged put is at most 3 s.
  *
  *   node build/scripts/soak.js leader-kill [--kills 100]
  */
@@ -12,6 +12,7 @@ import { option } from "../../harness/options.js";
 /** Kills of one cluster, before a new one is begun: what is checked after each kill grows with the load so far. */
 const killsPerCluster = 20;
 const writers = 40;
+const gapP99MaxMs = 3000;
 /**
  * Milliseconds. A put that a follower passed on to the dead leader is lost, and its writer waits. Different and short
  * ones let some writer try again at any time, so that the gap ends when puts are possible, not when all writers wake at
@@ -33,6 +34,10 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
       }
     }
     console.log(`${gaps.length} kills passed, ${failed} failed; ${describe(gaps)}`);
+  }
+  if (quantile(gaps, 0.99) > gapP99MaxMs) {
+    failed++;
+    console.log(`✗ the 99th percentile of the gaps is above ${gapP99MaxMs} ms`);
   }
   return { passed: gaps.length, failed };
 }
@@ -82,9 +87,12 @@ async function killLeaders(kills: number): Promise<(number | string)[]> {
   return outcomes;
 }
 
-function describe(gaps: readonly number[]): string {
+function quantile(gaps: readonly number[], fraction: number): number {
   const sorted = gaps.toSorted((a, b) => a - b);
-  const at = (fraction: number): string =>
-    ((sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? 0) / 1000).toFixed(2);
+  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? 0;
+}
+
+function describe(gaps: readonly number[]): string {
+  const at = (fraction: number): string => (quantile(gaps, fraction) / 1000).toFixed(2);
   return `gap in s: p50 ${at(0.5)}, p90 ${at(0.9)}, p99 ${at(0.99)}, longest ${at(1)}`;
 }

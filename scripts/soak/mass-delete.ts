@@ -28,21 +28,15 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
     directory,
   });
   try {
-    const filled = await new Side(trio).fill(keys);
+    await new Side(trio).fill(keys);
     for (const follower of trio.followers) await trio.caughtUp(follower);
     const before = await leaderChanges(trio.members);
-    const startedMs = performance.now();
     const range = new MessageWriter(64).span(1, Buffer.from("/bench/")).span(2, Buffer.from("/bench0")).finish();
     await callOnce(trio, { path: "/etcdserverpb.KV/DeleteRange", message: range });
-    const latencyMs = performance.now() - startedMs;
     for (const follower of trio.followers) await trio.caughtUp(follower);
-    const appliedMs = performance.now() - startedMs;
     const after = await leaderChanges(trio.members);
-    console.log(
-      `${keys} puts in ${filled.seconds.toFixed(0)} s; deleted in one call, which took ${latencyMs.toFixed(0)} ms, ` +
-        `applied by all after ${appliedMs.toFixed(0)} ms; leader changes seen before ${before}, after ${after}`,
-    );
-    const isSame = before.join() === after.join();
+    console.log(`${keys} keys deleted in one call; leader changes seen before ${before}, after ${after}`);
+    const isSame = before.every((count) => count >= 1) && before.join() === after.join();
     return { passed: isSame ? 1 : 0, failed: isSame ? 0 : 1 };
   } finally {
     await trio.close();

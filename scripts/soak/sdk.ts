@@ -12,16 +12,21 @@ import { Member } from "../../harness/member.js";
 import { option } from "../../harness/options.js";
 import { CuttableProxy } from "../../harness/proxy.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
+import type { SoakResult } from "../soak.js";
 
-export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
+export async function run(args: string[]): Promise<SoakResult> {
   const calls = option(args, "--calls", 100_000);
   const oracle = join(foreignPrograms, "etcd");
-  const servers: [name: string, command: string[]][] = [["ours", [process.execPath, join(repository, "bin/etcd")]]];
-  if (existsSync(oracle)) servers.push(["go", [oracle]]);
-  const totals = { passed: 0, failed: 0 };
+  const servers = { ours: [process.execPath, join(repository, "bin/etcd")], go: [oracle] };
+  const totals = { passed: 0, failed: 0, skipped: 0 };
   const only = args[args.indexOf("--only") + 1];
-  for (const [name, command] of servers) {
+  for (const [name, command] of Object.entries(servers)) {
     if (args.includes("--only") && name !== only) continue;
+    if (name === "go" && !existsSync(oracle)) {
+      totals.skipped++;
+      console.log("go: skipped, because tests/interop/build.sh has not built it");
+      continue;
+    }
     const member = await Member.start({ name, command });
     const { connections, events } = await callAgainAndAgain(member, calls);
     await member.close();

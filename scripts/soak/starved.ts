@@ -1,12 +1,13 @@
 /**
- * Fifty puts a second on a machine whose other processes want more than it has: does the leader stay, and how long do
- * writes take? Our cluster of three and Go's run side by side, so that they share the same minutes.
+ * Fifty puts a second on a machine whose other processes want more than it has: the leader must stay, and writes
+ * must be answered. Our cluster of three and Go's run side by side, so that they share the same minutes.
  *
  *   node build/scripts/soak.js starved [--minutes 10] [--busy 0,16,40]
  *
- * Fails if an acknowledged put is lost, or our leader changes where Go's does not. Times are only shown.
+ * Fails if an acknowledged put is lost, or if our cluster has more changes of leader or unanswered puts than Go's.
  */
 
+import assert from "node:assert";
 import { startBusy, stopBusy } from "../../harness/busy.js";
 import { Cluster, type Kind } from "../../harness/cluster/cluster.js";
 import { Load } from "../../harness/cluster/load.js";
@@ -20,14 +21,9 @@ const pauseMs = 200;
 /** Longer than etcd's own limit for a request, so that none is given up that is still to be answered. */
 const timeoutMs = 20_000;
 
-/** Counters of a cluster's members. */
-interface Counts {
-  readonly leaderChanges: number;
-  readonly lateHeartbeats: number;
-}
-
 interface Report {
   readonly leaderChanges: number;
+  readonly unanswered: number;
   readonly wrong: readonly string[];
 }
 
@@ -59,9 +55,10 @@ async function beside(busyProcesses: number, durationMs: number): Promise<boolea
     const [ours, go] = await Promise.all(
       clusters.map((cluster, i) => observe(cluster, { name: kinds[i] ?? "", durationMs, stop })),
     );
-    const wrong = [...(ours?.wrong ?? []), ...(go?.wrong ?? [])];
+    assert(ours !== undefined && go !== undefined);
+    const wrong = [...ours.wrong, ...go.wrong];
     for (const text of wrong) console.log(`✗ ${text}`);
-    return wrong.length === 0 && (ours?.leaderChanges ?? 0) <= (go?.leaderChanges ?? 0);
+    return wrong.length === 0 && ours.leaderChanges <= go.leaderChanges && ours.unanswered <= go.unanswered;
   } finally {
     stopBusy(busy);
     await Promise.all(clusters.map((cluster) => cluster.close()));
@@ -73,35 +70,23 @@ async function observe(
   cluster: Cluster,
   { name, durationMs, stop }: { readonly name: string; readonly durationMs: number; readonly stop: () => void },
 ): Promise<Report> {
-  const before = await countsOf(cluster);
+  const before = await leaderChangesOf(cluster);
   const clients = cluster.members.map(({ client }) => client);
   const load = new Load({ clients: () => clients, writers, prefix: "starved/", timeoutMs, pauseMs });
   load.start();
   await new Promise((resolve) => setTimeout(resolve, durationMs));
   await load.stop();
   stop();
-  const after = await countsOf(cluster);
-  const took = [...load.acknowledged.values()].map(({ tookMs }) => tookMs).sort((a, b) => a - b);
-  const at = (part: number): string => (took[Math.floor((took.length - 1) * part)] ?? Number.NaN).toFixed(1);
-  const meanMs = took.reduce((sum, ms) => sum + ms, 0) / took.length;
-  const leaderChanges = after.leaderChanges - before.leaderChanges;
-  const figures = [
-    `${leaderChanges} changes of the leader`,
-    `${after.lateHeartbeats - before.lateHeartbeats} late heartbeats`,
-    `${took.length} puts, ${load.failures} without a response`,
-    `mean ${meanMs.toFixed(1)}, p50 ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)} ms`,
-  ];
-  console.log(`  ${name}: ${figures.join("; ")}`);
-  const wrong = [];
+  const leaderChanges = (await leaderChangesOf(cluster)) - before;
+  const puts = load.acknowledged.size;
+  console.log(`  ${name}: ${leaderChanges} changes of the leader; ${puts} puts, ${load.failures} without a response`);
+  const wrong = puts === 0 ? ["no put was acknowledged"] : [];
   for (const { client } of cluster.members) wrong.push(...(await load.check(client)));
-  return { leaderChanges, wrong: wrong.slice(0, 5).map((text) => `${name}: ${text}`) };
+  return { leaderChanges, unanswered: load.failures, wrong: wrong.slice(0, 5).map((text) => `${name}: ${text}`) };
 }
 
 /** Of the member that has seen the most changes; each new leader is seen by all of them. */
-async function countsOf(cluster: Cluster): Promise<Counts> {
+async function leaderChangesOf(cluster: Cluster): Promise<number> {
   const all = await Promise.all(cluster.endpoints.map((endpoint) => readExposition(`http://${endpoint}/metrics`)));
-  return {
-    leaderChanges: Math.max(...all.map((each) => each.value("etcd_server_leader_changes_seen_total"))),
-    lateHeartbeats: all.reduce((sum, each) => sum + each.value("etcd_server_heartbeat_send_failures_total"), 0),
-  };
+  return Math.max(...all.map((each) => each.value("etcd_server_leader_changes_seen_total")));
 }

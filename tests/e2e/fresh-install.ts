@@ -4,15 +4,18 @@
  * embedded, etcdctl and the SDK talk to it. A release of somebody else that breaks new installs is found here and not by their
  * owners.
  *
- * Without `--all` it installs the packages that users import or run, and from git into a project only.
+ * Without `--all` it installs the packages that users import or run, and from git into a project only. With `--sample`
+ * it makes the last install alone.
  *
- *   npm run build && node build/tests/e2e/fresh-install.js [--all]
+ *   npm run build && node build/tests/e2e/fresh-install.js [--all | --sample]
  */
 
 import { strictEqual } from "node:assert";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { Checks, report } from "../../harness/checks.js";
 import { Member } from "../../harness/member.js";
 import { install, pack, run } from "../../harness/packed.js";
 import { repository } from "../../harness/repository.js";
@@ -103,24 +106,33 @@ function checkTypes(project: string): void {
   run(project, process.execPath, compiler, ...options, "typed.ts");
 }
 
-const isAll = process.argv.includes("--all");
+async function checkPackages(checks: Checks, parent: string, { isAll }: { readonly isAll: boolean }): Promise<void> {
+  const tarballs = pack(parent, published);
+  const projects = new Map<string, string>();
+  for (const [name, file] of tarballs) {
+    if (!isAll && !["server", "client", "ctl"].includes(name)) continue;
+    await checks.run(`@etcd-ts/${name} alone`, () => projects.set(name, installLibrary(parent, name, file)));
+  }
+  const server = projects.get("server") ?? "";
+  console.log(`with ${releases(server).join(", ")}`);
+  await checks.run("an embedded member", () => strictEqual(runScript(server, embedding), "green\n"));
+  await checks.run("the programs", () => checkPrograms(projects));
+  await checks.run("the client's types", () => checkTypes(projects.get("client") ?? ""));
+  await checks.run("the tarball of etcd-ts, publint and attw", async () => {
+    const tarball = await checkTarball(parent);
+    const imported = isAll ? [tarball, tarballs.get("client") ?? "", tarballs.get("server") ?? ""] : [tarball];
+    await lintTarballs(parent, [tarball, ...tarballs.values()], imported);
+  });
+}
+
+const { values } = parseArgs({ options: { all: { type: "boolean" }, sample: { type: "boolean" } } });
+const isAll = values.all === true;
 const parent = mkdtempSync(join(tmpdir(), "etcd-fresh-install-"));
 try {
-  const tarballs = pack(parent, published);
-  const installed = [...tarballs].filter(([name]) => isAll || ["server", "client", "ctl"].includes(name));
-  const projects = new Map(installed.map(([name, file]) => [name, installLibrary(parent, name, file)]));
-  console.log(`with ${releases(projects.get("server") ?? "").join(", ")}`);
-  strictEqual(runScript(projects.get("server") ?? "", embedding), "green\n");
-  await checkPrograms(projects);
-  checkTypes(projects.get("client") ?? "");
-  const tarball = await checkTarball(parent);
-  await lintTarballs(
-    parent,
-    [tarball, ...tarballs.values()],
-    isAll ? [tarball, tarballs.get("client") ?? "", tarballs.get("server") ?? ""] : [tarball],
-  );
-  const fromGit = await checkGitInstalls(parent, { isAll });
-  console.log(`${projects.size + 5 + fromGit} passed, 0 failed`);
+  const checks = new Checks();
+  if (values.sample !== true) await checkPackages(checks, parent, { isAll });
+  await checkGitInstalls(checks, parent, { isAll });
+  process.exitCode = report(checks);
 } finally {
   rmSync(parent, { recursive: true, force: true });
 }

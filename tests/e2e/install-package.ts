@@ -9,6 +9,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import type { Checks } from "../../harness/checks.js";
 import { Member } from "../../harness/member.js";
 import { install, run } from "../../harness/packed.js";
 import { repository } from "../../harness/repository.js";
@@ -91,14 +92,17 @@ async function byNpx(parent: string, url: string): Promise<void> {
   await checkPrograms(join(cache, "_npx", installed, "node_modules/.bin"), parent);
 }
 
-/** Returns how many ways were checked. Each builds the project again, which takes about a minute. */
-export async function checkGitInstalls(parent: string, { isAll }: { readonly isAll: boolean }): Promise<number> {
+const gitInstalls = { "into a project": intoProject, globally, "by npx": byNpx };
+
+/** Each way builds the project again, which takes about a minute. Without `isAll`, only the first is checked. */
+export async function checkGitInstalls(
+  checks: Checks,
+  parent: string,
+  { isAll }: { readonly isAll: boolean },
+): Promise<void> {
   const url = gitUrl(parent);
-  const results = await Promise.allSettled(
-    [intoProject, ...(isAll ? [globally, byNpx] : [])].map((way) => way(parent, url)),
-  );
-  for (const result of results) if (result.status === "rejected") throw result.reason;
-  return results.length;
+  const ways = Object.entries(gitInstalls).slice(0, isAll ? undefined : 1);
+  await Promise.all(ways.map(([name, way]) => checks.run(`from git, ${name}`, () => way(parent, url))));
 }
 
 /** Packs what is built, and returns the tarball. */

@@ -13,6 +13,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parse } from "yaml";
+import { Checks, report } from "../../harness/checks.js";
 import { environmentOf, filesOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { repository } from "../../harness/repository.js";
 
@@ -125,12 +126,15 @@ function checkVersions(): void {
 
 try {
   fillRoot();
-  checkVersions();
-  await runCluster(composition());
-  await runCluster(statefulSet());
-  match(call("etcdutl", "snapshot", "status", "/tmp/saved.db", "-w", "json"), /"totalKey":1,/);
-  call("etcdutl", "snapshot", "restore", "/tmp/saved.db", "--data-dir=/var/lib/restored");
-  console.log("4 passed, 0 failed");
+  const checks = new Checks();
+  await checks.run("versions", checkVersions);
+  await checks.run("the compose file's cluster", () => runCluster(composition()));
+  await checks.run("the StatefulSet's cluster", () => runCluster(statefulSet()));
+  await checks.run("restoring a snapshot", () => {
+    match(call("etcdutl", "snapshot", "status", "/tmp/saved.db", "-w", "json"), /"totalKey":1,/);
+    call("etcdutl", "snapshot", "restore", "/tmp/saved.db", "--data-dir=/var/lib/restored");
+  });
+  process.exitCode = report(checks);
 } finally {
   rmSync(root, { recursive: true, force: true });
 }

@@ -2,18 +2,14 @@
  * Clusters of our members and Go's: each side leads, members are replaced by the other kind while puts go on, and at
  * every pause all members hold the same.
  *
- *   node build/tests/interop/mixed.js
+ *   node build/tests/interop/mixed.js [--sample]
  */
 
 import { EtcdClient } from "@etcd-ts/client";
+import { Checks, report, type Totals } from "../../harness/checks.js";
 import { Cluster, type ClusterMember, type Kind, statusOf, until } from "../../harness/cluster/cluster.js";
 import { Load, WatchRecord } from "../../harness/cluster/load.js";
 import { changeUsers } from "./mixed-users.js";
-
-interface Totals {
-  passed: number;
-  failed: number;
-}
 
 /** Fails with what is wrong with the members now. */
 async function pause(cluster: Cluster): Promise<void> {
@@ -73,7 +69,7 @@ async function versionIs(cluster: Cluster, expected: string): Promise<void> {
 }
 
 /** One member after the other is replaced by the other kind, twice, under load. */
-async function replaced(totals: Totals): Promise<void> {
+async function replaced(checks: Checks): Promise<void> {
   const cluster = await Cluster.start({ kinds: ["go", "go", "go"] });
   const watching = new EtcdClient({ endpoints: cluster.endpoints });
   const watch = new WatchRecord(watching, "replace/");
@@ -90,7 +86,7 @@ async function replaced(totals: Totals): Promise<void> {
       ["ours", "go"],
     ] as const) {
       for (const leaving of cluster.members.filter(({ kind }) => kind === from)) {
-        await check(totals, `${leaving.name} is replaced by one of ${to}`, async () => {
+        await checks.run(`${leaving.name} is replaced by one of ${to}`, async () => {
           load.start();
           const learner = await cluster.add(to, { learner: true });
           await until(`promotion of ${learner.name}`, 30_000, async () => {
@@ -123,37 +119,24 @@ async function replaced(totals: Totals): Promise<void> {
   }
 }
 
-async function check(totals: Totals, name: string, work: () => Promise<void>): Promise<void> {
-  const startedAt = performance.now();
-  try {
-    await work();
-    totals.passed++;
-    console.log(`✓ ${name} (${((performance.now() - startedAt) / 1000).toFixed(1)} s)`);
-  } catch (error) {
-    totals.failed++;
-    console.log(`✗ ${name}\n    ${error instanceof Error ? error.stack : String(error)}`);
-  }
-}
-
 /** `changes` are made to users and roles in each cluster that has them changed. */
-export async function run({ changes = 200, seed = 1 } = {}): Promise<Totals> {
-  const totals = { passed: 0, failed: 0 };
-  await check(totals, "one of three is Go's, each leads", () => eachLeads(["ours", "ours", "go"]));
-  await check(totals, "two of three are Go's, each leads", () => eachLeads(["go", "ours", "go"]));
+export async function run({ changes = 200, seed = 1, isSample = false } = {}): Promise<Totals> {
+  const checks = new Checks();
+  await checks.run("one of three is Go's, each leads", () => eachLeads(["ours", "ours", "go"]));
+  if (isSample) return checks;
+  await checks.run("two of three are Go's, each leads", () => eachLeads(["go", "ours", "go"]));
   for (const kinds of [
     ["ours", "ours", "go"],
     ["go", "ours", "go"],
   ] as const) {
-    await check(totals, `${changes} changes of users and roles on ${kinds.join(", ")}`, () =>
+    await checks.run(`${changes} changes of users and roles on ${kinds.join(", ")}`, () =>
       changeUsers(kinds, { changes, seed }),
     );
   }
-  await check(totals, "a cluster of Go's becomes one of ours and goes back", () => replaced(totals));
-  return totals;
+  await checks.run("a cluster of Go's becomes one of ours and goes back", () => replaced(checks));
+  return checks;
 }
 
 if (import.meta.filename === process.argv[1]) {
-  const { passed, failed } = await run();
-  console.log(`${passed} passed, ${failed} failed`);
-  process.exitCode = failed === 0 ? 0 : 1;
+  process.exitCode = report(await run({ isSample: process.argv.includes("--sample") }));
 }
