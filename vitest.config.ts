@@ -1,21 +1,16 @@
 import { defineConfig } from "vitest/config";
+import { builtCode, builtFiles } from "./harness/built-code.js";
 
-// Tests import the packages' sources, not their builds, so that a test run never meets a stale build.
-// "import" and "require" are added where they hold: given here, they would hold for both.
-const conditions = ["@etcd-ts/source", "node"];
-/** Tests that need what npm does not bring: Go programs, a C compiler, a browser. CI runs them; `npm test` does not. */
+/** Tests that need what npm does not bring: Go programs, a C compiler, a browser. `.ci/full` runs them. */
 const foreign = [
   "tests/interop/**/*.test.ts",
   "tests/console/**/*.test.ts",
   "tests/contract/{codec-go,grpc-oracle,http-oracle}.test.ts",
   "tests/robustness/{power-loss,member}.test.ts",
 ];
-/** Tests that take long or hold a bound on real time. `.ci/full` runs them; `npm test` does not. */
-const long = ["tests/long/**/*.test.ts"];
-/**
- * Contracts that our member meets in `npm test` and Go etcd in the foreign tests: they hold what we think of etcd to
- * it.
- */
+/** Tests that take long or hold a bound on real time. `.ci/full` runs them. */
+const long = ["tests/long/**/*.test.ts", "tests/contract/{examples,sdk-faults,sdk-outages}.test.ts"];
+/** Contracts that our member meets, and Go etcd in the foreign tests: they hold what we think of etcd to it. */
 const contracts = [
   "tests/contract/{auth,auth-streams,certificates,client,client-services,compat-etcd3,examples,sdk,sdk-auth,sdk-faults}.test.ts",
   "tests/contract/{mirror,sdk-outages,sdk-recipes}.test.ts",
@@ -25,59 +20,52 @@ const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];
 /** Unit tests that replace a module, and so need a process of their own. */
 const mocking = ["packages/client/src/socket-transport.test.ts"];
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
-const resolve = { conditions };
-const ssr = { resolve: { conditions, externalConditions: conditions } };
+
+/** These limits only end a test that hangs. No test may need the machine to be fast to stay within them. */
+const patience = { testTimeout: 300_000, hookTimeout: 300_000, expect: { poll: { timeout: 120_000 } } };
+
+/** A project that imports the packages' sources. */
+function fromSources(test: object, alias: Record<string, string> = {}) {
+  // "import" and "require" are added where they hold: given here, they would hold for both.
+  const conditions = ["@etcd-ts/source", "node"];
+  return {
+    resolve: { conditions, alias },
+    ssr: { resolve: { conditions, externalConditions: conditions } },
+    test: { ...patience, ...test },
+  };
+}
+
+/** A project that imports the packages as they are built. The programs in `bin/` need `npm run build`, too. */
+function fromBuild(test: object, alias: Record<string, string> = {}) {
+  const server = { deps: { external: [builtFiles, /raft-mutations-/] } };
+  return {
+    plugins: [builtCode],
+    resolve: { alias },
+    test: { ...patience, globalSetup: "harness/built-code.ts", server, ...test },
+  };
+}
 
 export default defineConfig({
   test: {
     // By default one core is left to vitest itself, which is half of two.
     maxWorkers: "100%",
     projects: [
-      {
-        resolve,
-        ssr,
-        test: {
-          name: "unit",
-          include: ["packages/*/src/**/*.test.ts"],
-          exclude: ["**/*.slow.test.ts", ...mocking],
-          // Loading the sources again for each file would take longer than the tests.
-          isolate: false,
-          testTimeout: 30_000,
-        },
-      },
-      {
-        resolve,
-        ssr,
-        test: { name: "slow", include: ["packages/*/src/**/*.slow.test.ts", ...mocking], testTimeout: 300_000 },
-      },
-      {
-        resolve,
-        ssr,
-        test: {
-          name: "system",
-          include: ["tests/**/*.test.ts"],
-          exclude: [...foreign, ...long],
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-        },
-      },
-      { resolve, ssr, test: { name: "long", include: long, testTimeout: 300_000, hookTimeout: 300_000 } },
-      {
-        resolve: { conditions, alias: ourEtcd3 },
-        ssr,
-        test: { name: "etcd3", include: etcd3Contracts, testTimeout: 120_000, hookTimeout: 120_000 },
-      },
-      {
-        resolve: { conditions, alias: ourEtcd3 },
-        ssr,
-        test: {
-          name: "foreign",
-          include: [...foreign, ...contracts, ...etcd3Contracts],
-          env: { CONTRACT_SUBJECT: "go" },
-          testTimeout: 300_000,
-          hookTimeout: 300_000,
-        },
-      },
+      fromSources({
+        name: "unit",
+        include: ["packages/*/src/**/*.test.ts"],
+        exclude: ["**/*.slow.test.ts", ...mocking],
+        // Loading the sources again for each file would take longer than the tests.
+        isolate: false,
+      }),
+      fromSources({ name: "mocking", include: mocking }),
+      fromBuild({ name: "slow", include: ["packages/*/src/**/*.slow.test.ts"] }),
+      fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [...foreign, ...long] }),
+      fromBuild({ name: "etcd3", include: etcd3Contracts }, ourEtcd3),
+      fromBuild({ name: "long", include: long }),
+      fromBuild(
+        { name: "foreign", include: [...foreign, ...contracts, ...etcd3Contracts], env: { CONTRACT_SUBJECT: "go" } },
+        ourEtcd3,
+      ),
     ],
   },
 });

@@ -1,29 +1,57 @@
-// Says once more what failed, so that the end of a long output tells it, and sums what the runners reported: the JSON report
-// of each vitest run, and the last line of each other step, if it is `N passed, N failed`.
-import { readdirSync, readFileSync } from "node:fs";
+// Repeats what failed, so that the end of a long output shows it, prints each step's duration, and adds up the results:
+// the JSON report of a vitest step, or the last line of another step if it is `N passed, N failed`.
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
+/** @typedef {{ passed: number, failed: number, skipped: number }} Counts */
+
 const ansiColor = new RegExp(`${String.fromCharCode(27)}\\[[0-9;]*m`, "g");
-const directory = process.argv[2];
+const closingLine = /(?:^|\s)(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
 const messageLinesMax = 15;
 const logLinesMax = 40;
-let passed = 0;
-let failed = 0;
-for (const name of readdirSync(directory).filter((name) => name.endsWith(".log"))) {
-  const plain = readFileSync(join(directory, name), "utf8").replaceAll(ansiColor, "");
-  const last = /(?:^|\s)(\d+) passed, (\d+) failed$/.exec(plain.trimEnd());
-  if (last === null) continue;
-  passed += Number(last[1]);
-  failed += Number(last[2]);
-  if (Number(last[2]) > 0)
-    say(`the end of step ${name.replace(".log", "")}`, plain.trimEnd().split("\n").slice(-logLinesMax));
+const directory = process.argv[2];
+
+const steps = readFileSync(join(directory, "steps"), "utf8").trimEnd().split("\n").map(readStep);
+const total = (field) => steps.reduce((sum, step) => sum + step[field], 0);
+process.stdout.write("\n");
+for (const step of steps) {
+  process.stdout.write(`${step.name.padEnd(16)}${`${step.seconds} s`.padStart(7)}  ${step.verdict}\n`);
 }
-const vitestReports = readdirSync(directory).filter((name) => name.endsWith(".json"));
-for (const name of vitestReports) {
-  const report = JSON.parse(readFileSync(join(directory, name), "utf8"));
-  passed += report.numPassedTests;
-  // A file that cannot be loaded fails without a test of its own.
-  failed += report.numFailedTests > 0 ? report.numFailedTests : report.numFailedTestSuites;
+process.stdout.write(`${"all".padEnd(16)}${`${total("seconds")} s`.padStart(7)}\n`);
+if (total("skipped") > 0) process.stdout.write(`\n${total("skipped")} steps or tests were skipped.\n`);
+process.stdout.write(`\n${total("passed")} passed, ${total("failed")} failed\n`);
+process.exitCode = total("failed") === 0 ? 0 : 1;
+
+/** @param {string} line */
+function readStep(line) {
+  const [number, name, code, seconds, reason] = line.split("\t");
+  const step = { name, seconds: Number(seconds), passed: 0, failed: 0, skipped: 0 };
+  if (code === "skipped") return { ...step, skipped: 1, verdict: `SKIPPED: ${reason}` };
+  const log = readFileSync(join(directory, `${number}.log`), "utf8")
+    .replaceAll(ansiColor, "")
+    .trimEnd();
+  const report = join(directory, `${number}.json`);
+  const counts = existsSync(report) ? countsOfVitest(report) : countsOfLog(log);
+  Object.assign(step, counts);
+  const checkedNothing = counts !== undefined && counts.passed + counts.failed === 0;
+  const isExplained = step.failed > 0 && existsSync(report);
+  if (code !== "0" || checkedNothing) step.failed = Math.max(step.failed, 1);
+  if (step.failed > 0 && !isExplained) say(`the end of step ${name}`, log.split("\n").slice(-logLinesMax));
+  const details =
+    counts === undefined ? "" : ` (passed ${step.passed}, failed ${step.failed}, skipped ${step.skipped})`;
+  return { ...step, verdict: `${step.failed > 0 ? "FAILED" : "ok"}${details}` };
+}
+
+/** @param {string} log @returns {Counts | undefined} */
+function countsOfLog(log) {
+  const last = closingLine.exec(log);
+  if (last === null) return undefined;
+  return { passed: Number(last[1]), failed: Number(last[2]), skipped: Number(last[3] ?? 0) };
+}
+
+/** Also prints the failures. @param {string} path @returns {Counts} */
+function countsOfVitest(path) {
+  const report = JSON.parse(readFileSync(path, "utf8"));
   for (const file of report.testResults) {
     if (file.status === "failed" && file.message) say(file.name, file.message.split("\n").slice(0, messageLinesMax));
     for (const test of file.assertionResults.filter((test) => test.status === "failed")) {
@@ -31,10 +59,13 @@ for (const name of vitestReports) {
       say(`${file.name}: ${test.fullName}`, lines);
     }
   }
+  return {
+    passed: report.numPassedTests,
+    // A file that cannot be loaded fails without a test of its own.
+    failed: report.numFailedTests > 0 ? report.numFailedTests : report.numFailedTestSuites,
+    skipped: report.numPendingTests + report.numTodoTests,
+  };
 }
-if (!vitestReports.includes("npm-test.json")) failed += 1;
-process.stdout.write(`\n${passed} passed, ${failed} failed\n`);
-process.exit(failed === 0 ? 0 : 1);
 
 /** @param {string} title @param {string[]} lines */
 function say(title, lines) {
