@@ -12,6 +12,9 @@ export const streamBytesMax: number = 8 * 1024 * 1024;
 export const mergedEventsMax = 1000;
 export const mergedBytesMax: number = 1024 * 1024;
 
+/** Bytes of events in a response with several revisions: with its header and watch id it stays within 1 MiB. */
+export const responseEventBytesMax: number = mergedBytesMax - 64;
+
 /** Replies to requests that may wait on a stream before its requests are no longer read. */
 export const streamRepliesMax = 16;
 
@@ -21,7 +24,10 @@ export const streamWatchersMax = 100_000;
 /** How many watchers catch up together in one round. */
 export const syncWatchersMax = 512;
 
-/** One catch-up step ends, at the end of a revision, after this many rows, revisions, or bytes of events. */
+/**
+ * One catch-up step ends after this many rows, revisions, or bytes of events. It covers whole revisions, or a part of one
+ * that is larger than that.
+ */
 export const syncRowsMax = 1000;
 export const syncRevisionsMax = 1000;
 export const syncBytesMax: number = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { describeAll, take } from "./testing/client.js";
+import { describeAll, take, takeAll } from "./testing/client.js";
 import { FakeSource, type Write } from "./testing/fake-source.js";
 import { fakeStore, runScenarios } from "./testing/run-scenarios.js";
 import { WatchHub, type WatchHubOptions } from "./watch-hub.js";
@@ -123,7 +123,7 @@ describe("live events", () => {
     const counts: number[] = [];
     for (let response = take(stream); response !== undefined; response = take(stream))
       counts.push(response.events.length);
-    expect(counts).toEqual([2, 2, 2, 2, 2, 2]);
+    expect(counts).toEqual([2, 1, 2, 1, 2, 1, 2, 1]);
   });
 
   it("are filtered", () => {
@@ -298,7 +298,9 @@ describe("catching up", () => {
     world.sync();
     expect(take(stream)?.watchId).toBe(2n);
     world.sync();
-    expect(describeAll(stream)).toEqual(["1@3 +a=1(2) +b=1(2) +c=1(2) +d=1(3)"]);
+    expect(describeAll(stream)).toEqual(["1@2 +a=1(2) +b=1(2) +c=1(2)"]);
+    world.sync();
+    expect(describeAll(stream)).toEqual(["1@3 +d=1(3)"]);
   });
 });
 
@@ -319,11 +321,12 @@ describe("a revision with too many changes to be told", () => {
     expect(world.hub.syncStep(6)).toBe(true);
     expect(describeAll(stream)).toEqual([]);
     world.write("x=1", "k4=2");
+    expect(world.hub.syncStep(6)).toBe(true);
     expect(world.hub.syncStep(6)).toBe(false);
     const deleted = Array.from({ length: 10 }, (_, n) => `-k${n}(3){1(2)}`);
     expect(describeAll(stream).sort()).toEqual([
       `1@4 ${deleted.join(" ")} +k4=2(4)`,
-      "2@4 -k3(3)",
+      "2@3 -k3(3)",
       "3@4 +x=1(4)",
       "5@4 +k4=2(4)",
     ]);
@@ -353,6 +356,33 @@ describe("a revision with too many changes to be told", () => {
 });
 
 describe("catching up many", () => {
+  it("counts previous values among the bytes of a step", () => {
+    const world = new World({ syncBytesMax: 1000 });
+    const stream = world.open();
+    for (let n = 0; n < 20; n++) world.write(`k${n}=${"x".repeat(400)}`);
+    const startRevision = world.source.currentRevision() + 1;
+    for (let n = 0; n < 20; n++) world.write(`k${n}=1`);
+    world.watch(stream, { id: 1n, kind: "range", key: "k", end: "l", prevKv: true, startRevision });
+    world.hub.syncStep();
+    expect(stream.queuedEvents).toBe(3);
+    world.sync();
+    expect(takeAll(stream).flatMap(({ events }) => events)).toHaveLength(20);
+  });
+
+  it("does not make a watcher wait for the end of another's long history", () => {
+    const world = new World({ syncRevisionsMax: 10 });
+    const [far, near, late] = [world.open(), world.open(), world.open()];
+    for (let n = 1; n <= 1000; n++) world.write(`a=${n}`);
+    world.watch(far, { id: 1n, startRevision: 2 });
+    world.watch(near, { id: 1n, startRevision: 997 });
+    for (let step = 0; step < 3; step++) world.hub.syncStep();
+    expect(near.queuedEvents).toBe(5);
+    world.watch(late, { id: 1n, startRevision: 997 });
+    for (let step = 0; step < 3; step++) world.hub.syncStep();
+    expect(late.queuedEvents).toBe(5);
+    expect(far.queuedEvents).toBeGreaterThanOrEqual(20);
+  });
+
   it("reads history once for all watchers of a round", () => {
     const world = new World();
     const stream = world.open();

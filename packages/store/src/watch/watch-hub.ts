@@ -21,6 +21,7 @@
 
 import { assert } from "@etcd-ts/api";
 import { DeadlineHeap } from "../deadline-heap.js";
+import { CatchUpQueue } from "./catch-up-queue.js";
 import { EventSlab } from "./event-slab.js";
 import {
   packedBytesMin,
@@ -62,13 +63,11 @@ export class WatchHub {
   readonly #streams = new Set<WatchStream>();
   readonly #progressDeadlines = new DeadlineHeap<WatchStream>();
   readonly #synced = new WatcherGroup();
-  /** Behind, in the order they will be taken. */
-  readonly #waiting = new Set<Watcher>();
-  /** The current catch-up round, and its index. */
-  readonly #round = new Set<Watcher>();
-  readonly #roundGroup = new WatcherGroup();
-  /** The row at which the last step of the round stopped, if that was within a revision: what is collected stays so. */
-  #within: { readonly main: number; readonly sub: number } | undefined;
+  /** Watchers that are behind by less than a step, and the others. The two queues get steps alternately. */
+  readonly #near = new CatchUpQueue();
+  readonly #far = new CatchUpQueue();
+  /** The one that has the current step, or had the last. */
+  #queue = this.#far;
   /** Everything up to here was given to synced watchers. */
   #revision: number;
   #watcherCount = 0;
@@ -227,8 +226,10 @@ export class WatchHub {
         this.#becomeWaiting(watcher);
       }
     }
-    this.#within = undefined;
-    for (const watcher of this.#round) forgetCollected(watcher);
+    for (const queue of [this.#near, this.#far]) {
+      queue.within = undefined;
+      for (const watcher of queue.round) forgetCollected(watcher);
+    }
     this.#revision = current;
   }
 
@@ -239,10 +240,12 @@ export class WatchHub {
    * `rowsMax`: how many rows of history to read.
    */
   syncStep(rowsMax: number = syncRowsMax): boolean {
-    this.#fillRound();
+    const other = this.#queue === this.#near ? this.#far : this.#near;
+    if (!other.isEmpty) this.#queue = other;
+    this.#queue.fillRound(this.#syncWatchersMax);
     const lo = this.#sortOutRound();
     if (lo !== undefined) this.#catchUp(lo, rowsMax);
-    return this.#round.size > 0 || this.#waiting.size > 0;
+    return !this.#near.isEmpty || !this.#far.isEmpty;
   }
 
   /** Queues the progress notifications that are due. */
@@ -310,19 +313,6 @@ export class WatchHub {
 
   // Catching up.
 
-  /** Starts a round when the last one is over. */
-  #fillRound(): void {
-    if (this.#round.size > 0) return;
-    this.#within = undefined;
-    for (const watcher of this.#waiting) {
-      if (this.#round.size >= this.#syncWatchersMax) return;
-      this.#waiting.delete(watcher);
-      watcher.state = "syncing";
-      this.#round.add(watcher);
-      this.#roundGroup.add(watcher);
-    }
-  }
-
   /**
    * Sends away from the round who cannot catch up now (its stream is full, unless a revision is half collected), never
    * (compacted), or has nothing to catch up. Returns the lowest revision the others want.
@@ -331,17 +321,17 @@ export class WatchHub {
     const current = this.#source.currentRevision();
     const compacted = this.#source.compactRevision();
     let lo: number | undefined;
-    for (const watcher of this.#round) {
+    for (const watcher of this.#queue.round) {
       if (watcher.minRevision < compacted) {
-        this.#leaveRound(watcher);
+        this.#leaveQueue(watcher);
         watcher.state = "compacted";
         this.#watcherCount--;
         watcher.stream.pushCompacted(watcher, compacted);
       } else if (watcher.minRevision > current) {
-        this.#leaveRound(watcher);
+        this.#leaveQueue(watcher);
         this.#becomeSynced(watcher);
-      } else if (watcher.stream.isFull && this.#within === undefined) {
-        this.#leaveRound(watcher);
+      } else if (watcher.stream.isFull && this.#queue.within === undefined) {
+        this.#leaveQueue(watcher);
         watcher.state = "parked";
         watcher.stream.parked.add(watcher);
       } else if (lo === undefined || watcher.minRevision < lo) lo = watcher.minRevision;
@@ -355,12 +345,12 @@ export class WatchHub {
     const next = this.#collect(lo, { current, rowsMax });
     if (next === undefined) return this.#packRound();
     assert(next > lo, "a catch-up step covers a revision at least");
-    for (const watcher of this.#round) {
+    for (const watcher of this.#queue.round) {
       if (watcher.minRevision >= next) continue;
       watcher.minRevision = next;
-      if (!this.#deliver(watcher)) this.#leaveRound(watcher);
+      if (!this.#deliver(watcher)) this.#leaveQueue(watcher);
       else if (next > current) {
-        this.#leaveRound(watcher);
+        this.#leaveQueue(watcher);
         this.#becomeSynced(watcher);
       }
     }
@@ -368,12 +358,13 @@ export class WatchHub {
 
   /**
    * Collects the events of the round's watchers; returns the first revision that was not read, undefined when the step
-   * ended within one: nothing is delivered before its end.
+   * ended within one: nothing is delivered before its end. A revision that takes several steps shares none of them with
+   * another, because what is packed cannot be split into responses again.
    */
   #collect(lo: number, limits: { current: number; rowsMax: number }): number | undefined {
-    const within = this.#within !== undefined && this.#within.main >= lo ? this.#within : undefined;
+    const within = this.#queue.within !== undefined && this.#queue.within.main >= lo ? this.#queue.within : undefined;
     const from = within ?? { main: lo, sub: 0 };
-    this.#within = undefined;
+    this.#queue.within = undefined;
     let main = within?.main ?? 0;
     let rows = 0;
     let revisions = 0;
@@ -383,9 +374,9 @@ export class WatchHub {
     this.#source.scanRecords(from.main, from.sub, next, (rowMain, sub, tombstone, value) => {
       const isNewRevision = rowMain !== main;
       const isSpent = rows >= limits.rowsMax || bytes >= this.#syncBytesMax;
-      if (isSpent || (isNewRevision && revisions >= this.#syncRevisionsMax)) {
-        next = isNewRevision ? rowMain : undefined;
-        if (!isNewRevision) this.#within = { main, sub };
+      if (isSpent || (isNewRevision && (within !== undefined || revisions >= this.#syncRevisionsMax))) {
+        next = isNewRevision || revisions > 1 ? rowMain : undefined;
+        if (next === undefined) this.#queue.within = { main, sub };
         return false;
       }
       if (isNewRevision) {
@@ -396,7 +387,7 @@ export class WatchHub {
       const key = keyOfRow(value);
       let event: WatchEvent | undefined;
       let isPreviousWanted = false;
-      this.#roundGroup.visit(key, (watcher) => {
+      this.#queue.group.visit(key, (watcher) => {
         if (watcher.minRevision > rowMain || !watcher.wants(tombstone)) return;
         event ??= WatchEvent.ofRow({ main: rowMain, key, tombstone, value }, this.#slab);
         watcher.collected ??= [];
@@ -409,8 +400,22 @@ export class WatchHub {
       return true;
     });
     // The store cannot be asked for them during a scan, and for all of a large revision it would take too long.
-    for (const event of withPrevious) event.loadPrevious(this.#source, this.#slab);
+    next = this.#loadPreviousWithin(withPrevious) ?? next;
+    if (next !== undefined && next <= main) for (const watcher of this.#queue.round) forgetFrom(watcher, next);
     return next;
+  }
+
+  /** Loads previous values until they use up the bytes of a step. Returns the revision that is left for the next, if any. */
+  #loadPreviousWithin(events: readonly WatchEvent[]): number | undefined {
+    let bytes = 0;
+    let revision = 0;
+    for (const event of events) {
+      if (event.revision !== revision && bytes >= this.#syncBytesMax) return event.revision;
+      revision = event.revision;
+      event.loadPrevious(this.#source, this.#slab);
+      bytes += event.bytes(true).length;
+    }
+    return undefined;
   }
 
   /**
@@ -447,7 +452,7 @@ export class WatchHub {
 
   /** The step ended within a revision: of many events only the bytes are kept, unless they have to be counted again. */
   #packRound(): void {
-    for (const watcher of this.#round) {
+    for (const watcher of this.#queue.round) {
       if (watcher.packed === undefined) {
         if (watcher.fragment || watcher.collectedBytes < this.#packedBytesMin) continue;
         watcher.packed = new PackedEvents();
@@ -475,21 +480,21 @@ export class WatchHub {
 
   #becomeWaiting(watcher: Watcher): void {
     watcher.state = "waiting";
-    const isFirst = this.#waiting.size === 0 && this.#round.size === 0;
-    this.#waiting.add(watcher);
+    const isFirst = this.#near.isEmpty && this.#far.isEmpty;
+    const isNear = this.#source.currentRevision() - watcher.minRevision < this.#syncRevisionsMax;
+    (isNear ? this.#near : this.#far).add(watcher);
     if (isFirst) this.#onWork();
   }
 
-  #leaveRound(watcher: Watcher): void {
-    this.#round.delete(watcher);
-    this.#roundGroup.delete(watcher);
+  #leaveQueue(watcher: Watcher): void {
+    this.#near.delete(watcher);
+    this.#far.delete(watcher);
     forgetCollected(watcher);
   }
 
   #leave(watcher: Watcher): void {
     if (watcher.state === "synced") this.#synced.delete(watcher);
-    else if (watcher.state === "waiting") this.#waiting.delete(watcher);
-    else if (watcher.state === "syncing") this.#leaveRound(watcher);
+    else if (watcher.state === "waiting" || watcher.state === "syncing") this.#leaveQueue(watcher);
   }
 }
 
@@ -497,6 +502,15 @@ function forgetCollected(watcher: Watcher): void {
   watcher.collected = undefined;
   watcher.collectedBytes = 0;
   watcher.packed = undefined;
+}
+
+/** Drops the events from a revision on; the next step reads them again. */
+function forgetFrom(watcher: Watcher, revision: number): void {
+  const { collected = [] } = watcher;
+  for (let last = collected.at(-1); last !== undefined && last.revision >= revision; last = collected.at(-1)) {
+    watcher.collectedBytes -= last.bytes(false).length;
+    collected.pop();
+  }
 }
 
 /** Adds what was collected for the watcher, with its previous values if it wants them. */

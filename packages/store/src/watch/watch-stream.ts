@@ -11,7 +11,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { mergedBytesMax, mergedEventsMax, streamRepliesMax } from "./limits.js";
+import { mergedBytesMax, mergedEventsMax, responseEventBytesMax, streamRepliesMax } from "./limits.js";
 import { PackedEvents } from "./packed-events.js";
 import type { HeaderFields } from "./response-headers.js";
 import type { WatchEvent } from "./watch-event.js";
@@ -55,7 +55,7 @@ export interface EventBatch {
   readonly revision: number;
 }
 
-/** The same, of many. */
+/** The same, of one large revision. */
 export interface PackedBatch {
   readonly events: PackedEvents;
   readonly bytes: number;
@@ -71,7 +71,7 @@ export interface StreamOwner {
 }
 
 const everyWatcher = -1n;
-const defaultResponseLimits: ResponseLimits = { eventsMax: Number.POSITIVE_INFINITY, bytesMax: mergedBytesMax };
+const defaultResponseLimits: ResponseLimits = { eventsMax: Number.POSITIVE_INFINITY, bytesMax: responseEventBytesMax };
 
 export class WatchStream {
   readonly progressIntervalMs: number;

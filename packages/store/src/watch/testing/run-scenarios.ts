@@ -35,7 +35,8 @@ export function runScenarios(
   fc.assert(
     fc.property(limits, commands, (each, steps) => {
       const scenario = new Scenario(newStore(), each);
-      scenario.run({ kind: "open", eventsMax: 2, bytesMax: 1000, fragmentBytes: 100 });
+      const responseLimits = { eventsMax: 4, bytesMax: 120 };
+      scenario.run({ kind: "open", eventsMax: 2, bytesMax: 1000, fragmentBytes: 100, responseLimits });
       for (const step of steps) scenario.run(step);
       scenario.finish();
       total.commands += steps.length;

@@ -5,12 +5,13 @@
  * resumable, reliable, is-create, prev-kv. Source: tests/robustness/validate/watch.go.
  */
 
-import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
+import { bytesFromLatin1, latin1FromBytes, watch } from "@etcd-ts/api";
 import { createWatchRequest, type WatchRequestInit, type WatchResponse } from "@etcd-ts/api/etcdserverpb";
 import type { Event } from "@etcd-ts/api/mvccpb";
 import fc from "fast-check";
 import type { Change, WatchSource } from "../source.js";
 import { WatchHub } from "../watch-hub.js";
+import type { ResponseLimits } from "../watch-message.js";
 import { WatchSession } from "../watch-session.js";
 import type { WatchStream } from "../watch-stream.js";
 import { describe, take } from "./client.js";
@@ -26,11 +27,18 @@ export interface ScenarioStore {
   compact(revision: number): void;
 }
 
+interface StreamShape {
+  readonly eventsMax: number;
+  readonly bytesMax: number;
+  readonly fragmentBytes: number;
+  readonly responseLimits: ResponseLimits;
+}
+
 export type Command =
   /** `isTold`: the hub is given the changes, as if they were few. */
   | { readonly kind: "write"; readonly writes: readonly Write[]; readonly isTold: boolean }
   | { readonly kind: "compact"; readonly share: number }
-  | { readonly kind: "open"; readonly eventsMax: number; readonly bytesMax: number; readonly fragmentBytes: number }
+  | ({ readonly kind: "open" } & StreamShape)
   | { readonly kind: "close"; readonly stream: number }
   | {
       readonly kind: "create";
@@ -79,6 +87,10 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       eventsMax: fc.constantFrom(1, 2, 5, 1000),
       bytesMax: fc.constantFrom(1, 100, 100_000),
       fragmentBytes: fc.constantFrom(1, 60, 100, 1 << 20),
+      responseLimits: fc.record({
+        eventsMax: fc.constantFrom(1, 3, 1000),
+        bytesMax: fc.constantFrom(1, 60, 150, 1 << 20),
+      }),
     }),
   },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("close" as const), stream }) },
@@ -152,6 +164,7 @@ class Tracker {
 
 interface Client {
   readonly stream: WatchStream;
+  readonly responseLimits: ResponseLimits;
   readonly session: WatchSession;
   /** Expected replies to creates, in order; undefined = a refusal. */
   readonly creates: (Tracker | undefined)[];
@@ -255,7 +268,7 @@ export class Scenario {
     if (this.#hub.syncStep(rows)) this.#hasWork = true;
   }
 
-  #open(options: { eventsMax: number; bytesMax: number; fragmentBytes: number }): void {
+  #open(options: StreamShape): void {
     if (this.#clients.length >= 4) return;
     const opened = this.#hub.openStream({ nowMs: this.#now, progressIntervalMs: 2000, ...options });
     const session = new WatchSession(this.#hub, opened, {
@@ -264,6 +277,7 @@ export class Scenario {
     });
     this.#clients.push({
       stream: opened,
+      responseLimits: options.responseLimits,
       session,
       creates: [],
       active: new Map(),
@@ -396,6 +410,7 @@ export class Scenario {
       this.#checkProgress(tracker, revision);
       return;
     }
+    checkSize(response.events, client.responseLimits);
     this.#checkEvents(tracker, response, revision);
   }
 
@@ -468,6 +483,12 @@ export class Scenario {
       tracker.nextRow++;
     }
   }
+}
+
+function checkSize(events: readonly Event[], { eventsMax, bytesMax }: ResponseLimits): void {
+  if (events[0]?.kv?.modRevision === events.at(-1)?.kv?.modRevision) return;
+  check(events.length <= eventsMax, "several revisions have no more events than the limit");
+  check(watch.watch.response.size({ events }) <= bytesMax, "several revisions have no more bytes than the limit");
 }
 
 function request(client: Client, requestUnion: WatchRequestInit["requestUnion"]): void {
