@@ -55,6 +55,22 @@ describe("watches", () => {
     expect(await revisionsOf(a)).toEqual([13]);
   });
 
+  it("take no progress for their own that was reported before they were registered", async () => {
+    const server = new ScriptedServer();
+    const streams = server.stream(watch.watch);
+    server.client.watch("a");
+    await settle();
+    accept(streams[0]!, 1n, 9);
+    server.client.requestProgress();
+    const [fresh, replaying] = [server.client.watch("b"), server.client.watch("c", { startRevision: 2 })];
+    streams[0]!.send({ header: { revision: 9 }, watchId: -1n });
+    accept(streams[0]!, 2n, 9);
+    accept(streams[0]!, 3n, 9);
+    streams[0]!.send({ header: { revision: 9 }, watchId: 3n, events: events(5) });
+    expect(await revisionsOf(replaying)).toEqual([5]);
+    expect(fresh.nextRevision).toBe(10);
+  });
+
   it("go on where they stopped when the stream breaks, without a gap or a repetition", async () => {
     const server = new ScriptedServer();
     const streams = server.stream(watch.watch);

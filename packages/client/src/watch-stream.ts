@@ -232,7 +232,10 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   }
 
   #onProgress(header: ResponseHeader): void {
-    for (const watcher of this.#byId.values()) {
+    const [firstPending = this.#nextId] = this.#pendingIds;
+    for (const [id, watcher] of this.#byId) {
+      // The server has not seen this registration yet, so the progress says nothing about it.
+      if (id >= firstPending) continue;
       watcher.progressed(header);
       if (this.#progressWanted) watcher.tellProgress(header);
     }
