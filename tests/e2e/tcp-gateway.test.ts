@@ -1,8 +1,10 @@
 /** `etcd gateway start`: clients that know one address reach whichever member is there. */
 
 import { spawnSync } from "node:child_process";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
+import { GrpcChannel, GrpcServer } from "@etcd-ts/grpc";
 import { afterEach, expect, it } from "vitest";
 import { ourServer } from "../../harness/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
@@ -41,6 +43,26 @@ it("passes connections to a member that is there, and finds one that comes later
   const second = await Member.start({ name: "later", command: splitCommand(ourServer), clientPort: dead });
   closers.push(() => second.close());
   expect(await log.logged("activated")).toContain(`127.0.0.1:${dead}`);
+});
+
+it("offers a connection that one member refuses to the next, and passes the refusal on when all do", async () => {
+  const reasons: (string | undefined)[] = ["the first refuses", undefined];
+  const endpoints = await Promise.all(
+    reasons.map(async (_, index) => {
+      const server = new GrpcServer({ services: new Map(), refusal: () => reasons[index] });
+      closers.push(() => server.close(0));
+      return `127.0.0.1:${((await server.listen({ host: "127.0.0.1", port: 0 })) as AddressInfo).port}`;
+    }),
+  );
+  const target = { host: "127.0.0.1", port: await freePort() };
+  const flags = [`--listen-addr=127.0.0.1:${target.port}`, `--endpoints=${endpoints}`];
+  const gateway = await ProgramBeside.start(["gateway", "start", ...flags], "ready to proxy");
+  closers.push(() => gateway.close());
+  for (let i = 0; i < 3; i++) await new GrpcChannel({ target }).connect();
+  reasons[1] = "the second refuses";
+  await expect(new GrpcChannel({ target }).connect()).rejects.toThrow(/the (first|second) refuses/);
+  reasons[0] = undefined;
+  for (let i = 0; i < 3; i++) await new GrpcChannel({ target }).connect();
 });
 
 it("says what is wrong with its addresses", async () => {

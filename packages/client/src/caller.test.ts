@@ -46,6 +46,19 @@ describe("a call", () => {
     expect(ranges.length).toBe(1);
   });
 
+  it("that reads is tried once for each endpoint after DATA_LOSS, and one that writes is not repeated", async () => {
+    const server = new ScriptedServer(["one", "two", "three"]);
+    const ranges = server.unary(kv.range, refusal("corrupt"));
+    const puts = server.unary(kv.put, refusal("corrupt"), {});
+    const read = expect(server.client.kv.get("k")).rejects.toMatchObject({ reason: "corrupt" });
+    await server.clock.advance(100);
+    await read;
+    // The others are probes of the member.
+    expect(ranges.filter(({ countOnly }) => !countOnly)).toHaveLength(3);
+    await expect(server.client.kv.put("k", "v")).rejects.toMatchObject({ reason: "corrupt", outcome: "unknown" });
+    expect(puts).toHaveLength(1);
+  });
+
   it("is sent to another server when a learner refuses it, also a write", async () => {
     const server = new ScriptedServer(["one", "two"]);
     const puts = server.unary(kv.put, refusal("notSupportedForLearner"), { header: { revision: 7 } });

@@ -38,7 +38,8 @@ export class QuarantineGate {
   /** Why gRPC is refused; undefined while it is served. This holds from within the read that finds the damage. */
   get refusal(): string | undefined {
     const { quarantine, alarms } = this.#member;
-    if (!quarantine.isActive || quarantine.isOnlyVoter || quarantine.repairState === "no-healthy-peer") return undefined;
+    if (!quarantine.isActive || quarantine.isOnlyVoter || quarantine.repairState === "no-healthy-peer")
+      return undefined;
     return alarms.has(AlarmType.CORRUPT) ? undefined : reason;
   }
 
