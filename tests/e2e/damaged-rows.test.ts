@@ -107,7 +107,10 @@ test("a running leader sends no damaged snapshot: it is quarantined, and a healt
 test.each<[string, (member: ClusterMember) => Promise<unknown>]>([
   ["a get", ({ client }) => client.kv.get("victim")],
   ["a range", ({ client }) => client.kv.get("", { prefix: true })],
-  ["a watch", ({ client }) => new Promise((_, onInterrupted) => client.watch("victim", { startRevision: 1, onInterrupted }))],
+  [
+    "a watch",
+    ({ client }) => new Promise((_, onInterrupted) => client.watch("victim", { startRevision: 1, onInterrupted })),
+  ],
   ["a snapshot", ({ client }) => drain(client.maintenance.snapshot())],
   ["a defragmentation", ({ client }) => client.maintenance.defragment()],
 ])("the only member fails %s that meets the row, raises the alarm and serves the other rows", async (_name, read) => {

@@ -26,7 +26,9 @@ interface State {
 
 /** True for status codes that say nothing good about the member. Any other error is a response from a working one. */
 export function isUnserved(code: number): boolean {
-  return code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled || code === Code.dataLoss;
+  return (
+    code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled || code === Code.dataLoss
+  );
 }
 
 export class MemberHealth {

@@ -43,7 +43,10 @@ export interface RetryRules {
 }
 
 /** True when the call may be made again. The caller looks after its own deadline and signal. */
-export function mayRetry({ error, unprocessed }: Failure, { repeatable, endpointCount, attempt = 0 }: RetryRules): boolean {
+export function mayRetry(
+  { error, unprocessed }: Failure,
+  { repeatable, endpointCount, attempt = 0 }: RetryRules,
+): boolean {
   if (unprocessed && error.code === Code.unavailable) return true;
   if (error.reason !== undefined && refusedHere.has(error.reason)) return endpointCount > 1;
   if (!repeatable) return false;

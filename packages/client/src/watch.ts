@@ -54,7 +54,8 @@ export class WatchClient {
       filter === undefined
         ? []
         : [filter === "noPut" ? WatchCreateRequest_FilterType.NOPUT : WatchCreateRequest_FilterType.NODELETE];
-    const stream = this.#stream(options);
+    const name = streamName(options);
+    const stream = this.#stream(name, options);
     const request = { ...wireRange(key, options), startRevision, prevKv, progressNotify, filters };
     const onAbort = (): void => watcher.end(signal === undefined ? undefined : abortReason(signal));
     const watcher = new Watcher(request, {
@@ -63,7 +64,8 @@ export class WatchClient {
       remove: (removed) => {
         signal?.removeEventListener("abort", onAbort);
         stream.remove(removed);
-        this.#forgetEmpty();
+        // Metadata such as tokens come and go: streams that carry nothing are not kept.
+        if (stream.isEmpty && this.#streams.get(name) === stream) this.#streams.delete(name);
       },
       requestProgress: () => stream.requestProgress(),
       setBusy: this.#setBusy,
@@ -90,13 +92,7 @@ export class WatchClient {
     for (const stream of this.#streams.values()) stream.endAll(closedError());
   }
 
-  /** Metadata such as tokens come and go: streams that carry nothing are not kept. */
-  #forgetEmpty(): void {
-    for (const [name, stream] of this.#streams) if (stream.isEmpty) this.#streams.delete(name);
-  }
-
-  #stream({ requireLeader = true, metadata }: WatchOptions): WatchStream {
-    const name = JSON.stringify([requireLeader, metadata?.map(([key, value]) => [key, String(value)]) ?? []]);
+  #stream(name: string, { requireLeader = true, metadata }: WatchOptions): WatchStream {
     let stream = this.#streams.get(name);
     if (stream === undefined) {
       stream = new WatchStream(this.#caller, { requireLeader, metadata });
@@ -104,4 +100,8 @@ export class WatchClient {
     }
     return stream;
   }
+}
+
+function streamName({ requireLeader = true, metadata }: WatchOptions): string {
+  return JSON.stringify([requireLeader, metadata?.map(([key, value]) => [key, String(value)]) ?? []]);
 }

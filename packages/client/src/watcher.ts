@@ -29,6 +29,9 @@ export const waitingBytesMax: number = 16 * 1024 * 1024;
 /** What an event costs in memory besides its bytes. */
 const eventBytes = 300;
 
+/** The events of a response to a progress request, recognised by identity. */
+const requestedProgress: readonly Event[] = [];
+
 /** What a watcher asks of the stream that carries it. */
 export interface WatcherHost {
   /** The consumer has left, or the watcher has ended: forget it. */
@@ -180,7 +183,16 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
 
   /** Called by the stream: tells the consumer how far the watch is, who has asked for it. */
   tellProgress(header: ResponseHeader): void {
-    if (!this.#ended && !this.#parked) this.#queue.push({ header, events: [] });
+    if (!this.#ended && !this.#parked) this.#queue.push({ header, events: requestedProgress });
+  }
+
+  /**
+   * Whether a response answers a progress request, as opposed to the notifications of `progressNotify`.
+   *
+   * @internal
+   */
+  isRequestedProgress({ events }: WatchResponse): boolean {
+    return events === requestedProgress;
   }
 
   /**
