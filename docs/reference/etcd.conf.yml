@@ -265,6 +265,12 @@ restore-history:
 # File with the private age key of the backups in --restore-from.
 restore-identity-file:
 
+# Which revision of --restore-from. 0 means the latest.
+restore-revision: 0
+
+# In place of --restore-revision: the state at a time with its zone, such as 2026-12-24T09:30:00Z.
+restore-time:
+
 # Number of largest prefixes to report in the metrics, up to 100. This exposes key prefixes to anyone who can read the metrics. 0 disables it.
 metrics-largest-prefixes: 0
 

@@ -53,9 +53,12 @@ spec:
           annotations: { summary: More than 1% of the WAL fsyncs of an etcd member take over 100 ms. }
         {{- if .Values.backup.url }}
         - alert: etcdBackupLagging
-          expr: max by (namespace, job) (etcd_ts_backup_lag_seconds{{ $of }}) > 60
+          # The lag starts at 0 on each new leader. The time of the last success does not.
+          expr: >-
+            max by (namespace, job) (etcd_ts_backup_lag_seconds{{ $of }}) > 60
+            or time() - max by (namespace, job) (etcd_ts_backup_last_success_timestamp_seconds{{ $of }}) > 300
           for: 5m
           labels: { severity: critical }
-          annotations: { summary: The continuous backup of etcd is more than a minute behind. }
+          annotations: { summary: The continuous backup of etcd is more than a minute behind or cannot be restored. }
         {{- end }}
 {{- end }}

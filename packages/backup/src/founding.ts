@@ -16,7 +16,7 @@ export interface FoundingBackup {
   /** Of the history, the Raft index, the revision and the keys. Founders with the same one have the same state. */
   readonly fingerprint: string;
   /** What the new cluster adds to the revision, to be above every revision in the store. */
-  readonly bumpRevision?: number | undefined;
+  readonly bumpRevision: number;
 }
 
 export interface FoundingChoice {

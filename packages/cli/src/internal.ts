@@ -2,3 +2,4 @@
 
 export { escapeControls, printable } from "./printable.js";
 export { hidden, isSecretFlag, shownArgument, withoutSecrets } from "./secrets.js";
+export { absoluteTime, parsePastTime } from "./time.js";

@@ -7,10 +7,10 @@ import {
   humanBytes,
   type Invocation,
   ProgressBar,
-  parseTime,
   stringFlag,
   textOf,
 } from "@etcd-ts/cli";
+import { parsePastTime } from "@etcd-ts/cli/internal";
 import {
   checkStoppedMember,
   convertToGo,
@@ -33,9 +33,6 @@ import { parentOf, type ToolEnv } from "./tool-env.js";
 
 /** What etcd's database would reserve; ours grows with its data. */
 const mapSizeBytes = 10 * 2 ** 30;
-
-/** Of a restore by time: more revisions than the old cluster can have made since. */
-const bumpRevisionDefault = 1_000_000_000;
 
 const restoreFlags: readonly FlagSpec[] = [
   stringFlag("data-dir", "Path to the output data directory"),
@@ -95,8 +92,8 @@ export function snapshotCommand(env: ToolEnv): Command<Invocation> {
 A directory of "etcdctl backup" may stand in the place of the file; --revision=N says which of its revisions, by default
 the last, and --history=ID which of its histories, if "etcdctl backup list" shows several. --time=2026-12-24T09:30:00Z or
 --time=-15m restores the state at a time. s3://bucket/prefix and file:///path may stand there too, with
---identity-file=FILE if the backups are encrypted. A restore by time or from a URL bumps the revision unless
---bump-revision is given. --for-go writes a directory that Go etcd starts from.`,
+--identity-file=FILE if the backups are encrypted. A restore by time or from a URL starts above every
+revision in the backups, unless --bump-revision is given. --for-go writes a directory that Go etcd starts from.`,
         flags: restoreFlags,
         run: (invocation) => restore(env, invocation),
       },
@@ -190,7 +187,7 @@ function checkUrls(flags: FlagValues): void {
 function timeOf(flags: FlagValues, nowMs: number): Date | undefined {
   if (!flags.has("time")) return undefined;
   const text = flags.string("time");
-  const time = parseTime(text, nowMs);
+  const time = parsePastTime(text, nowMs);
   const cluster = parseInitialCluster(flags.string("initial-cluster"));
   // Members that restore at different moments would start with different data.
   if (text.startsWith("-") && cluster.kind !== "invalid" && cluster.cluster.size > 1) {
@@ -210,9 +207,9 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     bar.show(size, total);
   };
   const bumpsByDefault = (time !== undefined || isUrl) && !flags.has("bump-revision");
-  const bumpRevision = bumpsByDefault ? bumpRevisionDefault : flags.number("bump-revision");
   const markCompacted = bumpsByDefault || flags.bool("mark-compacted");
-  if (bumpRevision > 0 !== markCompacted) throw badArguments("--mark-compacted required if --revision-bump > 0");
+  if (!bumpsByDefault && flags.number("bump-revision") > 0 !== markCompacted)
+    throw badArguments("--mark-compacted required if --revision-bump > 0");
   const name = flags.string("name");
   const dataDir = flags.string("data-dir") || `${name}.etcd`;
   const options = {
@@ -227,7 +224,8 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     dataDir,
     walDir: flags.string("wal-dir") || undefined,
     skipHashCheck: flags.bool("skip-hash-check"),
-    bumpRevision,
+    bumpRevision: flags.number("bump-revision"),
+    bumpsAboveBackups: bumpsByDefault,
     markCompacted,
   };
   checkUrls(flags);
@@ -236,7 +234,7 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
     if (!isUrl && !(await env.disk.exists(path))) throw new Error(`open ${path}: no such file or directory`);
     return restoreSnapshot(env, { ...options, file: path }).finally(() => bar?.end());
   };
-  const { revision, backup } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
+  const { revision, backup, bumpRevision = 0 } = await withFile(env, file, flags, restoreFrom, [parentOf(dataDir)]);
   const restored = directoriesOf(dataDir, flags.string("wal-dir"));
   await checkRestored(env, restored, file);
   if (flags.bool("for-go")) await convertToGo(env, restored);

@@ -52,7 +52,7 @@ export interface BackupView {
   readonly ageSeconds?: number | undefined;
   /** Since the continuous backup last had all changes. */
   readonly lagSeconds: number;
-  /** The last scheduled backup failed. */
+  /** The last scheduled backup failed, or the latest state is not known to be restorable from the continuous one. */
   readonly isFailing: boolean;
   readonly failures: number;
   readonly revision: number;

@@ -47,7 +47,7 @@ export class ContinuousBackup {
   #foreignFile: ForeignFileError | undefined;
   /** What is missing or damaged in the last chain. Only a full backup clears it. */
   #loss: string | undefined;
-  /** Why the last listing has failed. */
+  /** Why the last listing, or the search for the history, has failed. */
   #listingFailure: string | undefined;
   #isFinishing = false;
   #listAt = Number.NEGATIVE_INFINITY;
@@ -176,6 +176,7 @@ export class ContinuousBackup {
       .attach(this.#attachment, this.#fullReason ?? this.#loss)
       .catch((error: unknown) => {
         if (error instanceof ForeignFileError) this.#foreignFile = error;
+        this.#setDoubts(this.#loss, messageOf(error));
         throw error;
       });
     if (start.attachment.history !== this.#attachment?.history) this.#listAt = Number.NEGATIVE_INFINITY;
@@ -238,7 +239,7 @@ export class ContinuousBackup {
   /** An idle cluster uploads nothing, so only the listing shows that its store is still there. */
   async #list(): Promise<readonly History[]> {
     const histories = await this.#repository.histories(this.#closing.signal).catch((error: unknown) => {
-      this.#setDoubts(this.#loss, error instanceof Error ? error.message : String(error));
+      this.#setDoubts(this.#loss, messageOf(error));
       this.#listAt = Math.min(this.#listAt, performance.now() + relistMs);
       throw error;
     });
@@ -297,6 +298,10 @@ export class ContinuousBackup {
   #report(error: unknown): void {
     if (!this.#closing.signal.aborted) this.#listener.failed?.(error);
   }
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 /** Undefined when a chain leads to all that has been shipped. */

@@ -1,7 +1,8 @@
 /** `etcdctl backup restore`: the keys under a prefix, from a directory of backups back into the running cluster. */
 
 import type { FoundRestorePoint, KeyAction, PrefixPlan } from "@etcd-ts/backup";
-import { badArguments, ExitCode, ExitError, flag, intFlag, parseTime, quote, stringFlag } from "@etcd-ts/cli";
+import { badArguments, ExitCode, ExitError, flag, intFlag, quote, stringFlag } from "@etcd-ts/cli";
+import { parsePastTime } from "@etcd-ts/cli/internal";
 import { argumentBytes } from "../arguments.js";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
@@ -48,7 +49,7 @@ const actionTexts: Readonly<Record<KeyAction, string>> = {
 async function restorePrefix({ args, flags, connect, io }: Context): Promise<void> {
   const [directory] = args;
   if (directory === undefined || args.length > 1) throw badArguments("backup restore expects one argument <directory>");
-  const time = flags.has("time") ? parseTime(flags.string("time"), Date.now()) : undefined;
+  const time = flags.has("time") ? parsePastTime(flags.string("time"), Date.now()) : undefined;
   const { client, endpoints, timed } = await connect();
   const { applyPrefixRestore, findRestorePoint, planPrefixRestore } = await import("@etcd-ts/backup");
   try {

@@ -57,7 +57,8 @@ test.each([
   ["backup", { etcd_ts_backup_failures_total: 2 }, "warning"],
   ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 60 }, "ok"],
   ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 2 * day }, "warning"],
-  ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 90, etcd_ts_backup_lag_seconds: 90 }, "warning"],
+  ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 90, etcd_ts_backup_lag_seconds: 90 }, "critical"],
+  ["backup", { etcd_ts_backup_last_success_timestamp_seconds: now - 20, etcd_ts_backup_lag_seconds: 20 }, "warning"],
 ])("%s of %j is %s", (check, values, expected) => {
   expect(severityOf(check, values)).toBe(expected);
 });

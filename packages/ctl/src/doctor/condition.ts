@@ -31,7 +31,8 @@ const freeBytesMax = 100 << 20;
 const certificateWarningMs = 30 * dayMs;
 /** A daily backup may be an hour late. */
 const backupAgeMsMax = dayMs + 3_600_000;
-const backupLagSecondsMax = 60;
+/** Changes are shipped every second. The critical lag is that of the chart's alert. */
+const backupLagSeconds = { warning: 10, critical: 60 } as const;
 
 /** Each returns no result if the metrics lack what it needs. `nowMs` is Unix time. */
 export function checkMetrics(all: readonly Measured[], context: RemedyContext, nowMs: number): readonly CheckResult[] {
@@ -154,8 +155,9 @@ function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckRes
   const highest = (name: string): number => Math.max(0, ...all.map(({ metrics }) => gauge(metrics, name) ?? 0));
   const step = { text: 'The members log the cause as "failed to take a backup".', commands: [] };
   const lag = highest("etcd_ts_backup_lag_seconds");
-  if (lag > backupLagSecondsMax) {
-    return [result("backup", "warning", `The continuous backup is ${wholeSeconds(lag * 1000)} behind.`, step)];
+  if (lag > backupLagSeconds.warning) {
+    const severity = lag > backupLagSeconds.critical ? "critical" : "warning";
+    return [result("backup", severity, `The continuous backup is ${wholeSeconds(lag * 1000)} behind.`, step)];
   }
   const lastMs = highest("etcd_ts_backup_last_success_timestamp_seconds") * 1000;
   if (lastMs > 0) {

@@ -1,11 +1,12 @@
 /**
- * `--restore-from`: a founder of a new cluster gets its data directory from the latest backup.
+ * `--restore-from`: a founder of a new cluster gets its data directory from a backup, by default the latest.
  *
  * The backup's fingerprint is part of the cluster token, and so of the cluster id and the member ids. Founders that have
  * restored different states are therefore different clusters, and refuse each other's messages.
  */
 
 import { findFoundingBackup, Repository } from "@etcd-ts/backup";
+import { parsePastTime } from "@etcd-ts/cli/internal";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { checkedInitialCluster, newCluster } from "../config/initial-cluster.js";
 import type { MemberConfig } from "../config/member-config.js";
@@ -16,8 +17,6 @@ import { Wal } from "../storage/wal/wal.js";
 import { type ExistingCluster, fetchCluster } from "./join.js";
 import { writeRestoredHistory } from "./restored-history.js";
 
-/** More revisions than the old cluster can have made since its last backup. */
-const bumpRevision = 1_000_000_000;
 const peerTimeoutMs = 2000;
 
 /** Does nothing for a member that has data or joins a cluster. Rejects with `BootstrapError`. */
@@ -70,12 +69,17 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
   const staging = `${dataDir}/restoring`;
   await disk.remove(staging);
   await disk.makeDirectory(staging);
-  logger.log("info", "restoring the latest backup");
+  const what = config.restoreRevision || config.restoreTime ? "the chosen backup" : "the latest backup";
+  logger.log("info", `restoring ${what}`);
   const options = { identityFile: config.restoreIdentityFile || undefined, scratchParent: staging };
   try {
     await Repository.use(config.restoreFrom ?? "", options, async (backups) => {
-      const choice = { history: config.restoreHistory || undefined, runningClusterId: running[0]?.clusterId };
-      const { point, fingerprint } = await findFoundingBackup(backups, choice);
+      const { point, fingerprint, bumpRevision } = await findFoundingBackup(backups, {
+        history: config.restoreHistory || undefined,
+        revision: config.restoreRevision || undefined,
+        time: config.restoreTime ? parsePastTime(config.restoreTime, env.clock.wallTime()) : undefined,
+        runningClusterId: running[0]?.clusterId,
+      });
       const token = `${config.initialClusterToken}/${fingerprint}`;
       const { clusterId } = newCluster(env.digest, cluster, { name, token });
       const { revision, history, takenAt } = point;
@@ -91,12 +95,12 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
         ...{ ...founders, initialClusterToken: token, dataDir: `${staging}/data`, walDir },
         ...{ file: backups.store.location, point, skipHashCheck: false, bumpRevision, markCompacted: true },
       });
-      await writeRestoredHistory(disk, `${staging}/data/member`, history.id);
+      await writeRestoredHistory(disk, `${staging}/data/member`, { history: history.id, revision });
       await disk.remove(`${dataDir}/member/LOCK`);
       await disk.rename(`${staging}/data/member`, `${dataDir}/member`);
       await disk.syncDirectory(dataDir);
       for (const warning of point.warnings) logger.log("warn", warning, { revision });
-      logger.log("info", "restored the latest backup", {
+      logger.log("info", `restored ${what}`, {
         ...{ "source-cluster-id": history.clusterId?.toString(16) ?? "unknown", history: history.id, revision },
         ...{ "backup-time": takenAt.toISOString(), "cluster-id": hexId(clusterId) },
       });

@@ -1,5 +1,6 @@
 /** Which settings of backups go together. */
 
+import { absoluteTime } from "@etcd-ts/cli/internal";
 import type { FlagValues } from "./flag-values.js";
 
 /** Undefined when they are valid. */
@@ -12,10 +13,16 @@ export function backupSettingsFault(values: FlagValues): string | undefined {
     return "--backup-url cannot be combined with --backup-copy-command";
   if (!hasUrl && values.get("backup-recipient").length > 0) return "--backup-recipient needs --backup-url";
   if (values.get("restore-from") === "") {
-    const stray = (["restore-history", "restore-identity-file"] as const).find((name) => values.get(name) !== "");
+    const names = ["restore-history", "restore-identity-file", "restore-revision", "restore-time"] as const;
+    const stray = names.find((name) => Boolean(values.get(name)));
     return stray && `--${stray} needs --restore-from`;
   }
   if (values.get("memory")) return "--restore-from cannot be combined with --memory";
   if (values.get("discovery-token") !== "") return "--restore-from cannot be combined with --discovery-token";
-  return undefined;
+  const time = values.get("restore-time");
+  if (time === "") return undefined;
+  if (values.get("restore-revision") !== 0) return "--restore-time cannot be combined with --restore-revision";
+  const isValid = !Number.isNaN(absoluteTime(time).getTime());
+  // Founders start at different moments, so a duration would give them different states.
+  return isValid ? undefined : "--restore-time must be a time with its zone, such as 2026-12-24T09:30:00Z";
 }

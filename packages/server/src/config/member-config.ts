@@ -145,6 +145,10 @@ export interface MemberConfig {
   /** "" = the only current history. */
   readonly restoreHistory?: string;
   readonly restoreIdentityFile?: string;
+  /** 0 = the latest. */
+  readonly restoreRevision?: number;
+  /** In place of a revision: a time with its zone; "" = none. */
+  readonly restoreTime?: string;
   /** Undefined = no traces. */
   readonly tracing: TracingConfig | undefined;
 }

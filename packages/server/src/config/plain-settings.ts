@@ -120,6 +120,8 @@ function buildBackupSettings(
     restoreFrom: values.get("restore-from"),
     restoreHistory: values.get("restore-history"),
     restoreIdentityFile: values.get("restore-identity-file"),
+    restoreRevision: values.get("restore-revision"),
+    restoreTime: values.get("restore-time"),
   };
 }
 

@@ -36,9 +36,10 @@ export async function openContinuousBackup(
         await disk.makeDirectory(scratchParent);
       }
       const client = trustedOwnClient(member, config);
-      const predecessor = await readRestoredHistory(disk, `${dataDir}/member`);
+      const restored = await readRestoredHistory(disk, `${dataDir}/member`);
+      const origin = { predecessor: restored?.history, predecessorRevision: restored?.revision };
       // A member in memory is another cluster at each start.
-      const options = { fullIntervalMs, keptMs, predecessor, newHistory: memory ? "allow" : "same-cluster" } as const;
+      const options = { fullIntervalMs, keptMs, ...origin, newHistory: memory ? "allow" : "same-cluster" } as const;
       shipper = new BackupShipper({
         member,
         create: (listener) => new ContinuousBackup(client, repository, { ...options, listener }),

@@ -107,9 +107,9 @@ export class BackupShipper {
         metrics.backup.bytes = totalBytes;
       },
       doubted: (reason) => {
+        const isNew = reason !== undefined && !this.#isInDoubt;
         this.#isInDoubt = reason !== undefined;
-        if (reason !== undefined)
-          logger.log("error", "the latest state may not be restorable from the backup", { reason });
+        if (isNew) logger.log("error", "the latest state may not be restorable from the backup", { reason });
         this.#update();
       },
       warned: (message) => logger.log("warn", message),

@@ -9,6 +9,7 @@
 import { bytesFromLatin1, emptyBytes, encodeUtf8, messageBytes } from "@etcd-ts/api";
 import { encodeConfChange, sizeConfChange } from "@etcd-ts/api/raftpb";
 import { eachRow, type FoundRestorePoint, findRestorePoint, Repository, type RepositoryOptions } from "@etcd-ts/backup";
+import { bumpForRestore } from "@etcd-ts/backup/internal";
 import { ImageFile } from "@etcd-ts/bbolt";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import {
@@ -55,6 +56,8 @@ export interface RestoreOptions {
   readonly skipHashCheck: boolean;
   /** How far revisions jump ahead, so that none the old cluster gave out is given out again; 0 = not at all. */
   readonly bumpRevision: number;
+  /** In place of `bumpRevision`, for backups: far enough to be above every revision that they have. */
+  readonly bumpsAboveBackups?: boolean | undefined;
   /** Whether everything before the jump is compacted, so that watchers notice. */
   readonly markCompacted: boolean;
 }
@@ -68,6 +71,8 @@ const confChangeAddNode = 0;
 export interface Restored {
   /** The last revision of the source, before any bump. */
   readonly revision: number;
+  /** What was added to it. */
+  readonly bumpRevision?: number;
   /** Undefined when the source is a snapshot. */
   readonly backup: FoundRestorePoint | undefined;
 }
@@ -85,7 +90,8 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
   if (options.walDir !== undefined && (await disk.exists(options.walDir))) {
     throw new BootstrapError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
-  const source = await openSource(env, options);
+  const source = await openSource(env, options, cluster);
+  const { bumpRevision = options.bumpRevision } = source;
   try {
     const member = `${dataDir}/member`;
     await disk.makeDirectory(member);
@@ -93,10 +99,16 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
     await disk.makeDirectory(directory);
     try {
       const metadata = newLogMetadata(env.random, { nodeId: cluster.self.id, clusterId: cluster.clusterId });
-      const revision = await fillDatabase(env, directory, source, { ...cluster, metadata }, options);
+      const revision = await fillDatabase(
+        env,
+        directory,
+        source,
+        { ...cluster, metadata },
+        { ...options, bumpRevision },
+      );
       await createLog(env, options.walDir ?? `${member}/wal`, { ...cluster, metadata });
       await switchDatabase(disk, member, directory);
-      return { revision, backup: source.backup };
+      return { revision, bumpRevision, backup: source.backup };
     } catch (error) {
       await disk.remove(member);
       if (options.walDir !== undefined) await disk.remove(options.walDir);
@@ -113,11 +125,12 @@ type RestoredCluster = NewCluster & { readonly metadata: Uint8Array };
 /** What is restored. */
 interface Source {
   readonly backup?: FoundRestorePoint;
+  readonly bumpRevision?: number;
   fill(database: Database): Promise<unknown>;
   close(): Promise<void>;
 }
 
-async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Source> {
+async function openSource(env: RestoreEnv, options: RestoreOptions, cluster: NewCluster): Promise<Source> {
   const { file: path, revision, history, time, skipHashCheck } = options;
   const { clock, digest, disk } = env;
   const sourceOf = (point: FoundRestorePoint, close: () => Promise<void>): Source => ({
@@ -132,11 +145,16 @@ async function openSource(env: RestoreEnv, options: RestoreOptions): Promise<Sou
   }
   if (isDirectory) {
     const backups = await Repository.open(path, options.repository);
-    const point = await findRestorePoint(backups, revision, { history, time }).catch(async (error: unknown) => {
+    try {
+      const point = await findRestorePoint(backups, revision, { history, time });
+      const source = sourceOf(point, () => backups.close());
+      if (options.bumpsAboveBackups !== true) return source;
+      const founders = { clusterId: cluster.clusterId, memberCount: cluster.members.length };
+      return { ...source, bumpRevision: await bumpForRestore(backups, point, founders) };
+    } catch (error) {
       await backups.close();
       throw error;
-    });
-    return sourceOf(point, () => backups.close());
+    }
   }
   const file = await disk.open(path, "read");
   try {
