@@ -57,7 +57,7 @@ export class Authority {
   }
 
   /** Path of a list, in DER, that revokes these certificates. Source: RFC 5280 §5.1. */
-  revoke(...certificates: readonly SignedFiles[]): string {
+  revoke(...certificates: readonly Pick<SignedFiles, "serial">[]): string {
     const { notBeforeMs, notAfterMs } = validity();
     const entries = certificates.map(({ serial }) => der(derTag.sequence, derInteger(serial), derTime(notBeforeMs)));
     const body = der(

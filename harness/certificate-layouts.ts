@@ -32,6 +32,7 @@ interface Request {
   readonly validity?: readonly [number, number];
   /** Without any it has version 1. */
   readonly extensions: readonly Uint8Array[];
+  readonly serial?: Uint8Array;
   readonly hash?: keyof typeof ecdsaIds;
 }
 
@@ -83,7 +84,7 @@ function issue({
       : sequence(derObjectId(isEdwards ? "1.3.101.112" : ecdsaIds[hash]));
   const body = sequence(
     ...(extensions.length > 0 ? [der(0xa0, derInteger(Uint8Array.of(2)))] : []),
-    derInteger(randomBytes(8)),
+    derInteger(rest.serial ?? randomBytes(8)),
     algorithm,
     derName({ commonName: issuer?.name ?? name }),
     sequence(...validity.map((days) => derTime(Date.now() + days * 86_400_000))),
@@ -368,6 +369,19 @@ export function refusedLayouts(): readonly Layout[] {
       { extensions: [names(dns("localhost"), ip(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, 127, 0, 0, 1))] },
     ),
   ];
+}
+
+/** A root and an intermediate in the CA file, which both number their certificates from 0x1000, as OpenSSL's guides do. */
+export function numberedLayouts(): Readonly<Record<"first" | "second" | "secondWithChain", Layout>> {
+  const numbered = (low: number): Partial<Request> => ({ serial: Uint8Array.of(0x10, low) });
+  const root = authority();
+  const middle = authority({ issuer: root, ...numbered(0) });
+  const second = leaf(middle, numbered(1));
+  return {
+    first: layout("the first client", [root, middle], [leaf(middle, numbered(0))]),
+    second: layout("the second client", [root, middle], [second]),
+    secondWithChain: layout("the second client with its intermediate", [root, middle], [second, middle]),
+  };
 }
 
 /** A leaf that has `host` only as its common name, under a root that may sign for names in `domain`. */

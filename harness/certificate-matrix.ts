@@ -1,6 +1,6 @@
 /** Holds a member and etcdctl, ours or Go's, to the verdicts of `certificate-layouts.ts`. */
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
@@ -22,14 +22,27 @@ export interface Outcome {
   readonly alert: string | undefined;
 }
 
-/** A member that trusts the authorities of all layouts on its client and peer ports. */
+type Endpoint = "client" | "peer" | "proxy";
+
+interface Parts {
+  readonly member: Member;
+  readonly proxy: ChildProcess;
+  readonly ports: Readonly<Record<Endpoint, number>>;
+  readonly authority: Authority;
+}
+
+/** A member that trusts the authorities of all layouts on its client and peer ports, and a gRPC proxy that does too. */
 export class VerifyingMember {
   readonly #member: Member;
-  readonly #ports: Readonly<Record<"client" | "peer", number>>;
+  readonly #proxy: ChildProcess;
+  readonly #ports: Parts["ports"];
+  readonly #authority: Authority;
 
-  private constructor(member: Member, ports: Readonly<Record<"client" | "peer", number>>) {
+  private constructor({ member, proxy, ports, authority }: Parts) {
     this.#member = member;
+    this.#proxy = proxy;
     this.#ports = ports;
+    this.#authority = authority;
   }
 
   static async start(
@@ -39,26 +52,52 @@ export class VerifyingMember {
   ): Promise<VerifyingMember> {
     const ca = join(directory, "layouts.crt");
     writeFileSync(ca, layouts.map((layout) => layout.ca).join(""));
-    const own = new Authority(directory, "own").sign("member");
-    const [plain, client, peer] = [await freePort(), await freePort(), await freePort()];
+    const authority = new Authority(directory, "own");
+    const [own, list] = [authority.sign("member"), authority.revoke()];
+    const [plain, client, peer, proxied] = [await freePort(), await freePort(), await freePort(), await freePort()];
+    const files = (prefix: string): string[] => [
+      ...[`${prefix}cert-file`, own.certificate, `${prefix}key-file`, own.key, `${prefix}trusted-ca-file`, ca],
+      ...[prefix === "--" ? "--client-crl-file" : "--peer-crl-file", list],
+    ];
     const peerUrl = `https://127.0.0.1:${peer}`;
     const flags = [
       ...["--listen-client-urls", `http://127.0.0.1:${plain},https://127.0.0.1:${client}`],
       ...["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", `m=${peerUrl}`],
       "--peer-skip-client-san-verification",
-      ...["--", "--peer-"].flatMap((prefix) => [
-        ...[`${prefix}cert-file`, own.certificate, `${prefix}key-file`, own.key, `${prefix}trusted-ca-file`, ca],
-      ]),
+      ...["--", "--peer-"].flatMap(files),
     ];
-    return new VerifyingMember(await Member.start({ name: "m", command, clientPort: plain, flags }), { client, peer });
+    const member = await Member.start({ name: "m", command, clientPort: plain, flags });
+    const [program = "", ...args] = [
+      ...[...command, "grpc-proxy", "start", `--endpoints=127.0.0.1:${plain}`, `--listen-addr=127.0.0.1:${proxied}`],
+      ...[`--data-dir=${join(directory, "proxy")}`, ...files("--")],
+    ];
+    const proxy = spawn(program, args, { stdio: ["ignore", "ignore", "pipe"] });
+    await new Promise((resolve, reject) => {
+      let log = "";
+      proxy.on("close", () => reject(new Error(`the proxy ended: ${log}`)));
+      proxy.stderr.on("data", (chunk: Buffer) => {
+        log += chunk.toString();
+        if (log.includes("started gRPC proxy")) resolve(undefined);
+      });
+    });
+    return new VerifyingMember({ member, proxy, ports: { client, peer, proxy: proxied }, authority });
+  }
+
+  /** Replaces the revocation list of all ports. Serial numbers are in hex. */
+  revoke(...serials: readonly string[]): void {
+    this.#authority.revoke(...serials.map((serial) => ({ serial: Buffer.from(serial, "hex") })));
+  }
+
+  async admits(layout: Pick<Layout, "cert" | "key">, endpoint: Endpoint): Promise<boolean> {
+    return (await this.#request(layout, endpoint, "TLSv1.3")).failure === undefined;
   }
 
   /** Presents a certificate, or none, and requests `/version`. */
-  async present(
+  async #request(
     layout: Pick<Layout, "cert" | "key"> | undefined,
-    endpoint: "client" | "peer",
+    endpoint: Endpoint,
     maxVersion: SecureVersion,
-  ): Promise<Outcome> {
+  ): Promise<{ readonly address: string; readonly failure: string | undefined }> {
     const own = layout && { cert: layout.cert, key: layout.key };
     const socket = connect({
       host: "127.0.0.1",
@@ -70,13 +109,23 @@ export class VerifyingMember {
     });
     await once(socket, "connect");
     const address = `"remote-addr":"127.0.0.1:${socket.localPort}"`;
-    const logged = readFileSync(this.#member.logFile, "utf8").length;
     socket.write("GET /version HTTP/1.1\r\nhost: localhost\r\n\r\n");
     const failure = await new Promise<string | undefined>((resolve) => {
       socket.on("data", () => resolve(undefined)).on("error", ({ message }) => resolve(message));
       socket.on("close", () => resolve("closed"));
     });
     socket.destroy();
+    return { address, failure };
+  }
+
+  /** Presents a certificate, or none, and finds the reason of a refusal in the member's log. */
+  async present(
+    layout: Pick<Layout, "cert" | "key"> | undefined,
+    endpoint: "client" | "peer",
+    maxVersion: SecureVersion,
+  ): Promise<Outcome> {
+    const logged = readFileSync(this.#member.logFile, "utf8").length;
+    const { address, failure } = await this.#request(layout, endpoint, maxVersion);
     if (failure === undefined) return { reason: undefined, alert: undefined };
     for (let waits = 0; waits < 2000; waits++, await delay(5)) {
       const lines = readFileSync(this.#member.logFile, "utf8").slice(logged).split("\n").slice(0, -1);
@@ -89,6 +138,7 @@ export class VerifyingMember {
   }
 
   close(): Promise<void> {
+    this.#proxy.kill("SIGKILL");
     return this.#member.close();
   }
 }

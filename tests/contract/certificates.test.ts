@@ -1,16 +1,18 @@
 /** Each certificate layout gets Go's verdict, reason and alert. Runs on our programs, and on Go's among the foreign tests. */
 
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
 import { clientTlsSource, dial, presentedChain } from "@etcd-ts/grpc/internal";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import {
   certificateLayouts,
   commonNameLayout,
   type Layout,
+  numberedLayouts,
   refusedLayouts,
 } from "../../harness/certificate-layouts.js";
 import { alertFor, goClientVerdict, presentingServer, VerifyingMember } from "../../harness/certificate-matrix.js";
@@ -19,11 +21,12 @@ const root = new URL("../..", import.meta.url).pathname;
 const isGo = process.env["CONTRACT_SUBJECT"] === "go";
 const directory = mkdtempSync(join(tmpdir(), "etcd-certificates-"));
 const layouts = certificateLayouts();
+const numbered = numberedLayouts();
 let member: VerifyingMember;
 
 beforeAll(async () => {
   const command = isGo ? [join(root, "tests/interop/bin/etcd")] : [process.execPath, join(root, "bin/etcd")];
-  member = await VerifyingMember.start(command, layouts, directory);
+  member = await VerifyingMember.start(command, [...layouts, numbered.first], directory);
 });
 
 afterAll(async () => {
@@ -48,6 +51,31 @@ test.each([
     alert: version === "TLSv1.3" ? "certificate required" : "handshake failure",
   });
 });
+
+const serialsIn = (pem: string) =>
+  pem.split(/(?=-----BEGIN)/).map((block) => new X509Certificate(block).serialNumber.padStart(18, "0"));
+
+test.each(["client", "peer", "proxy"] as const)(
+  "on the %s port a revocation hits who sends the certificate",
+  async (endpoint) => {
+    onTestFinished(() => member.revoke());
+    for (const layout of layouts.filter(({ asClient }) => asClient === undefined)) {
+      const sent = serialsIn(layout.cert);
+      const unsent = serialsIn(layout.ca).filter((serial) => !sent.includes(serial));
+      for (const revoked of [unsent, ...sent.map((serial) => [serial])]) {
+        member.revoke("01", ...revoked);
+        const name = `${layout.name}; revoked at ${sent.indexOf(revoked[0] ?? "")}`;
+        expect.soft(await member.admits(layout, endpoint), name).toBe(revoked === unsent);
+      }
+    }
+    // 0x1000 is the number of the first client and of the intermediate.
+    member.revoke("1000");
+    const { first, second, secondWithChain } = numbered;
+    const admitted = [];
+    for (const layout of [first, second, secondWithChain, second]) admitted.push(await member.admits(layout, endpoint));
+    expect(admitted).toEqual([false, true, false, true]);
+  },
+);
 
 /** Through the function that all our programs connect with. A refused server must get no byte of a request. */
 async function ourClientVerdict(layout: Layout, settings = {}) {

@@ -10,6 +10,7 @@ export { ServerConnection, type ServerConnectionConfig } from "./core/server-con
 export { TimerWheel } from "./core/timer-wheel.js";
 export { type ClientTlsSettings, clientTlsSource } from "./sockets/client-tls.js";
 export { type DialTls, dial, httpDialer } from "./sockets/dial.js";
+export { decodeResponse, encodeQuery, recordType } from "./sockets/dns/message.js";
 export { Resolver, systemResolver } from "./sockets/dns/resolver.js";
 export { parseHosts, parseResolvConf } from "./sockets/dns/system-files.js";
 export { addressBytes, canonicalAddress, joinHostPort } from "./sockets/ip-address.js";
@@ -25,6 +26,8 @@ export { nodeGunzip } from "./sockets/node-gunzip.js";
 export { isRefusal, isRefusalText } from "./sockets/refusal.js";
 export type { TlsAlert } from "./sockets/tls-alert.js";
 export { type Certificate, parseCertificate, parseCertificates } from "./sockets/x509/certificate.js";
+export { chainError } from "./sockets/x509/chain.js";
 export { derElements, derValue } from "./sockets/x509/der.js";
 export { commonNameOf, hostnameError } from "./sockets/x509/names.js";
+export { revokedSerial } from "./sockets/x509/revocation.js";
 export { presentedChain, TrustStore } from "./sockets/x509/trust.js";

@@ -16,6 +16,7 @@ import {
   hostnameError,
   joinHostPort,
   presentedChain,
+  revokedSerial,
   type TlsAlert,
   TrustStore,
 } from "@etcd-ts/grpc/internal";
@@ -24,7 +25,6 @@ import type { Env } from "../env.js";
 import { disallowed, misplaced, revoked, type ShownCertificate } from "../tls/certificate-rules.js";
 import { openSslCiphers } from "../tls/cipher-suites.js";
 import { handshakeFault } from "../tls/handshake-faults.js";
-import { serialText } from "../tls/revocation-list.js";
 import type { PeerTls } from "./peer-http.js";
 import { WatchedFiles } from "./watched-files.js";
 
@@ -135,7 +135,7 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
     },
     async admits(socket) {
       if (!verifiesClients(files)) return true;
-      const error = await laterRefusal(socket, files, env, options).catch(String);
+      const error = await laterRefusal(socket, files, trust(), env, options).catch(String);
       if (error !== undefined) logRefusal(socket, error, "warn");
       return error === undefined;
     },
@@ -175,44 +175,39 @@ function handshakeRefusal(
 async function laterRefusal(
   socket: TLSSocket,
   files: TlsFiles,
+  trust: TrustStore,
   env: TlsEnv,
   options: GuardOptions,
 ): Promise<string | undefined> {
-  // Verification may have found further intermediates, which may be revoked.
-  if (files.crlFile !== "") shown.delete(socket);
   const certificate = shownBy(socket);
   if (certificate === undefined || !socket.authorized) return "tls: the client's certificate was not verified";
   if (options.checksAddress) {
     const error = await misplaced(certificate, canonicalAddress(socket.remoteAddress ?? ""), env.dns);
     if (error !== undefined) return error;
   }
-  return files.crlFile === "" ? undefined : revoked(certificate, readFileSync(files.crlFile));
+  if (files.crlFile === "") return undefined;
+  return revoked(readFileSync(files.crlFile), (serials) => revokedSerial(socket, trust, serials));
 }
 
-/** Each connection's chain is parsed once. */
+/** Each connection's certificate is parsed once. */
 const shown = new WeakMap<TLSSocket, ShownCertificate>();
 
 /** Undefined when the client presented no certificate that can be parsed. */
 function shownBy(socket: TLSSocket): ShownCertificate | undefined {
   try {
-    const [leaf, ...issuers] = shown.has(socket) ? [] : presentedChain(socket);
-    if (leaf !== undefined) shown.set(socket, describe(leaf, issuers));
+    const [leaf] = shown.has(socket) ? [] : presentedChain(socket);
+    if (leaf !== undefined) shown.set(socket, describe(leaf));
     return shown.get(socket);
   } catch {
     return undefined;
   }
 }
 
-function describe(leaf: Certificate, issuers: readonly Certificate[] = []): ShownCertificate {
-  // A root at the end of the chain comes from our own file.
-  const chain = [leaf, ...issuers.filter(({ subject, issuer }) => subject !== issuer)];
+function describe(leaf: Certificate): ShownCertificate {
   return {
     commonName: commonNameOf(leaf),
     dnsNames: leaf.dnsNames,
     ipAddresses: leaf.ipAddresses,
-    serials: chain.map(({ x509: { serialNumber: hex } }) =>
-      serialText(Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, "hex")),
-    ),
     isValidFor: (host) => hostnameError(leaf, host) === undefined,
   };
 }

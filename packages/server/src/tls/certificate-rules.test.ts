@@ -8,7 +8,6 @@ function certificate(facts: Partial<ShownCertificate>): ShownCertificate {
     commonName: undefined,
     dnsNames: [],
     ipAddresses,
-    serials: [],
     isValidFor: (host) => [...ipAddresses, ...(facts.dnsNames ?? [])].includes(host),
     ...facts,
   };
@@ -43,15 +42,15 @@ function list(version: number, ...serials: readonly Uint8Array[]): Uint8Array {
 
 test("a certificate is revoked if it or one shown with it is on the list", () => {
   const long = Uint8Array.of(0x80, ...new Array<number>(200).fill(7));
-  const shown = certificate({ serials: ["80ff", "1234"] });
-  expect(revoked(shown, list(1))).toBeUndefined();
-  expect(revoked(shown, list(1, Uint8Array.of(0x12), long))).toBeUndefined();
-  expect(revoked(shown, list(1, long, Uint8Array.of(0x12, 0x34)))).toBe("transport: certificate serial 1234 revoked");
-  expect(revoked(shown, list(1, Uint8Array.of(0, 0x80, 0xff)))).toBe("transport: certificate serial 80ff revoked");
-  expect(revoked(shown, list(0, Uint8Array.of(0x12, 0x34)))).toBe("x509: unsupported crl version");
+  const sent = (serials: ReadonlySet<string>) => ["80ff", "1234"].find((serial) => serials.has(serial));
+  expect(revoked(list(1), sent)).toBeUndefined();
+  expect(revoked(list(1, Uint8Array.of(0x12), long), sent)).toBeUndefined();
+  expect(revoked(list(1, long, Uint8Array.of(0x12, 0x34)), sent)).toBe("transport: certificate serial 1234 revoked");
+  expect(revoked(list(1, Uint8Array.of(0, 0x80, 0xff)), sent)).toBe("transport: certificate serial 80ff revoked");
+  expect(revoked(list(0, Uint8Array.of(0x12, 0x34)), sent)).toBe("x509: unsupported crl version");
   const whole = list(1, Uint8Array.of(0x12, 0x34));
   for (let length = 0; length < whole.length; length++) {
-    expect(revoked(shown, whole.subarray(0, length))).toBe("x509: malformed crl");
+    expect(revoked(whole.subarray(0, length), sent)).toBe("x509: malformed crl");
   }
 });
 

@@ -13,8 +13,6 @@ export interface ShownCertificate {
   readonly commonName: string | undefined;
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
-  /** Its own serial number, and those of the certificates shown with it: lower-case hex without leading zeros. */
-  readonly serials: readonly string[];
   /** Whether it is valid for a host name or an IP address. */
   isValidFor(host: string): boolean;
 }
@@ -36,8 +34,14 @@ export function disallowed(certificate: ShownCertificate, rules: CertificateRule
   return isAllowed ? undefined : "client certificate authentication failed";
 }
 
-/** Why a certificate is revoked, or whether it is cannot be told; undefined when it is not. */
-export function revoked(certificate: ShownCertificate, list: Uint8Array): string | undefined {
+/**
+ * Why a client is revoked, or why that cannot be told; undefined when it is not. `findSent` returns the first of the given
+ * serial numbers that the client has sent.
+ */
+export function revoked(
+  list: Uint8Array,
+  findSent: (serials: ReadonlySet<string>) => string | undefined,
+): string | undefined {
   let serials: ReadonlySet<string> | undefined;
   try {
     serials = revokedSerials(list);
@@ -45,7 +49,7 @@ export function revoked(certificate: ShownCertificate, list: Uint8Array): string
     return "x509: malformed crl";
   }
   if (serials === undefined) return "x509: unsupported crl version";
-  const serial = certificate.serials.find((shown) => serials.has(shown));
+  const serial = findSent(serials);
   return serial === undefined ? undefined : `transport: certificate serial ${serial} revoked`;
 }
 

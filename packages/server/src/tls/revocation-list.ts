@@ -22,7 +22,7 @@ export function revokedSerials(list: Uint8Array): ReadonlySet<string> | undefine
 }
 
 /** A serial number's bytes as lower-case hex without leading zeros. */
-export function serialText(bigEndian: Uint8Array): string {
+function serialText(bigEndian: Uint8Array): string {
   return Array.from(bigEndian, (byte) => byte.toString(16).padStart(2, "0"))
     .join("")
     .replace(/^(00)+/, "");
