@@ -5,13 +5,16 @@ import { flags, revocationList, urls } from "./targets/configuration.js";
 import { databaseImage, logRecords, logSegment } from "./targets/disk.js";
 import { gatewayRequests } from "./targets/gateway.js";
 import { hpack, http2Client, http2Server } from "./targets/http2.js";
+import { certificate, dnsResponse, resolverFiles } from "./targets/names.js";
 import { appendStream, memberTable, messageStream } from "./targets/peers.js";
 import { entrySpans, protobuf } from "./targets/protobuf.js";
 import { tokens } from "./targets/tokens.js";
 
 export const targets: Readonly<Record<string, FuzzTarget>> = {
   "append-stream": appendStream,
+  certificate,
   "database-image": databaseImage,
+  "dns-response": dnsResponse,
   "entry-spans": entrySpans,
   flags,
   gateway: gatewayRequests,
@@ -23,6 +26,7 @@ export const targets: Readonly<Record<string, FuzzTarget>> = {
   "member-table": memberTable,
   "message-stream": messageStream,
   protobuf,
+  "resolver-files": resolverFiles,
   "revocation-list": revocationList,
   tokens,
   urls,
