@@ -22,6 +22,7 @@ const pollMs = 500;
 
 export const replaceCommand: Command = {
   name: "replace",
+  escapesOutput: true,
   usage: "<memberID> [newMemberName] [options]",
   short: "Replaces a member by a new one, in the order that keeps the quorum",
   long: `Replaces a member by a new one, in the order that keeps the quorum.

@@ -5,7 +5,7 @@
  */
 
 import { type Command, ExitCode, ExitError, flag, type Invocation, stringFlag, textOf } from "@etcd-ts/cli";
-import { inForeground, systemResolver } from "@etcd-ts/grpc/internal";
+import { systemResolver } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import { notifyReady } from "@etcd-ts/server/internal";
 import { discover, hostAndPort } from "../addresses.js";
@@ -82,7 +82,7 @@ async function refuseRing(own: { readonly host: string; readonly port: number },
 async function addressesOf(host: string, failure: string): Promise<readonly string[]> {
   if (host === "") return [];
   try {
-    return await inForeground(systemResolver.addresses(host));
+    return await systemResolver.addresses(host);
   } catch (error) {
     throw new ExitError(ExitCode.error, `${failure} ${host} (${textOf(error)})`);
   }
