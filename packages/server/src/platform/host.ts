@@ -1,10 +1,12 @@
 import { networkInterfaces, totalmem } from "node:os";
+import { cgroupMemoryLimit } from "./cgroup-memory.js";
 
-/** Bytes of memory that this process may use: the machine's, or its container's. */
+let memoryBytesFound: number | undefined;
+
+/** Bytes of memory that this process may use: the machine's, or its container's, as at the first call. */
 export function memoryBytes(): number {
-  // 0, or more than there is, when nothing constrains it.
-  const constrained = process.constrainedMemory();
-  return constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();
+  memoryBytesFound ??= Math.min(cgroupMemoryLimit(), totalmem());
+  return memoryBytesFound;
 }
 
 /** First address of this host that others can reach; undefined when there is none. */
