@@ -1,6 +1,7 @@
 /** Why the member did not do what a client asked for. */
 
 import { errorSpecs, type Reason } from "@etcd-ts/api";
+import type { ClientLimit } from "./observability/limit-log.js";
 
 /**
  * A gRPC code and text that are not in etcd's error table, because in a Go member they come from its libraries and not
@@ -16,6 +17,26 @@ export type Refusal = Reason | PlainStatus;
 /** The code and text that a client gets. Every refusal passes here, so that each reason has one code and one text. */
 export function plainStatusOf(refusal: Refusal): PlainStatus {
   return typeof refusal === "string" ? errorSpecs[refusal] : refusal;
+}
+
+/** A status that is counted and logged under the label of the limit that caused it. */
+export interface LimitStatus extends PlainStatus {
+  readonly limit: ClientLimit;
+}
+
+const limitsByReason: Readonly<Partial<Record<Reason, ClientLimit>>> = {
+  leaseTTLTooLarge: "lease-ttl",
+  noSpace: "space",
+  requestTooLarge: "request-size",
+  requestTooManyRequests: "request-queue",
+  tooManyLearners: "learners",
+  tooManyOps: "txn-ops",
+};
+
+/** The limit that caused a refusal, if one did. Quota rules count and log their own. */
+export function limitOf(refusal: Refusal | LimitStatus): ClientLimit | undefined {
+  if (typeof refusal === "string") return limitsByReason[refusal];
+  return "limit" in refusal ? refusal.limit : undefined;
 }
 
 /** The time for the request was over before raft had taken its proposal. Source: grpc-go. */

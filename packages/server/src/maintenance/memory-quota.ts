@@ -30,6 +30,8 @@ export interface MemoryQuotaParts {
 
 /** The program itself, the Raft log, caches and requests in flight. */
 const reservedBytes = 256 << 20;
+/** What must be left beside a single large response: the program, and earlier responses that V8 has not collected yet. */
+const programBytes = 160 << 20;
 /** Of the rest. What remains is for garbage, for the history of deletions, and for large responses. */
 const stateShare = 0.6;
 /** Of what the index and the leases leave of the rest. */
@@ -61,9 +63,18 @@ export class MemoryQuota {
   }
 
   /** What the reads under way may gather for their responses together. */
-  get readBytesMax(): number {
+  get sharedBytesMax(): number {
+    return this.#readBytesBeside(reservedBytes);
+  }
+
+  /** What one read may gather while the others wait. */
+  get aloneBytesMax(): number {
+    return this.#readBytesBeside(programBytes);
+  }
+
+  #readBytesBeside(keptBytes: number): number {
     const { totalBytes } = this.#limits;
-    const freeBytes = totalBytes - reservedBytes - this.#indexBytes - this.#parts.lessor.sizeBytes;
+    const freeBytes = totalBytes - keptBytes - this.#indexBytes - this.#parts.lessor.sizeBytes;
     return Math.floor(Math.max(totalBytes / 8, freeBytes * readShare));
   }
 

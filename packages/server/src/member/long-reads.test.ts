@@ -124,7 +124,7 @@ test("one too many is refused, and holds nothing", () => {
 
 test("reads that do not fit into memory together take turns, and one that does not fit alone is refused", () => {
   const slices = { defer: (work) => void deferred.push(work) } as WorkQueue;
-  reads = new LongReads(slices, new FairQueue("long-reads"), () => 1000);
+  reads = new LongReads(slices, new FairQueue("long-reads"), { sharedBytesMax: 1000, aloneBytesMax: 1000 });
   const ended: string[] = [];
   const started = Object.entries({ a: 900, b: 900, huge: 5000, c: 900 }).map(([name, bytes]) => {
     const drop = () => {
@@ -143,6 +143,42 @@ test("reads that do not fit into memory together take turns, and one that does n
   });
   for (; deferred.length > 0; turn()) {
     expect(started.reduce((sum, read) => sum + read.keptBytes, 0)).toBeLessThanOrEqual(1050);
+  }
+  expect(ended.sort()).toEqual(["a", "b", "c", "huge refused"]);
+});
+
+test("reads that are larger than their shared memory run alone, each after the response before it has left", () => {
+  const slices = { defer: (work) => void deferred.push(work) } as WorkQueue;
+  reads = new LongReads(slices, new FairQueue("long-reads"), { sharedBytesMax: 1000, aloneBytesMax: 3000 });
+  const ended: string[] = [];
+  const resumes: (() => void)[] = [];
+  let unsentBytes = 0;
+  const started = Object.entries({ a: 2900, b: 2900, huge: 5000, c: 2900 }).map(([name, bytes]) => {
+    const drop = () => {
+      read.keptBytes = 0;
+    };
+    const step = () => {
+      read.keptBytes += 50;
+      if (read.keptBytes < bytes) return undefined;
+      drop();
+      unsentBytes += bytes;
+      return name;
+    };
+    const read = { keptBytes: 0, step, suspend: drop, cancel: drop };
+    const budget = {
+      isAvailable: () => unsentBytes === 0,
+      wait: (resume: () => void) => void resumes.push(resume),
+      refuseSize: () => void ended.push(`${name} refused`),
+    };
+    reads.run(read as unknown as SlicedRead<string>, (result) => ended.push(String(result)), budget);
+    return read;
+  });
+  while (deferred.length > 0) {
+    for (; deferred.length > 0; turn()) {
+      expect(started.reduce((sum, read) => sum + read.keptBytes, unsentBytes)).toBeLessThanOrEqual(3200);
+    }
+    unsentBytes = 0;
+    for (const resume of resumes.splice(0)) resume();
   }
   expect(ended.sort()).toEqual(["a", "b", "c", "huge refused"]);
 });

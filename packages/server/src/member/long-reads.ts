@@ -3,11 +3,12 @@
  * beforehand, so a few run at once and the others wait. A read that ends in its first slice, as most do, never waits.
  *
  * When the running reads have gathered more than the memory allows, the oldest goes on, and the others start over later.
+ * The oldest alone may take more than they share, but only while the responses before it have not used up their budget.
  */
 
 import { StatusCode } from "@etcd-ts/grpc";
 import type { SlicedRead } from "@etcd-ts/store";
-import type { PlainStatus } from "../refusal.js";
+import type { LimitStatus } from "../refusal.js";
 import { type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
 import { longReads, quantumMs } from "../scheduler/limits.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
@@ -24,10 +25,20 @@ export interface ReadBudget {
   refuseSize?(bytesMax: number): void;
 }
 
-export function responseTooLarge(bytesMax: number): PlainStatus {
+export function responseTooLarge(bytesMax: number): LimitStatus {
   const message = `etcdserver: the response exceeds the ${bytesMax} bytes that the member's memory allows; read the range in pages, with a limit`;
-  return { code: StatusCode.resourceExhausted, message };
+  return { code: StatusCode.resourceExhausted, message, limit: "response-memory" };
 }
+
+/** Bytes that reads may gather for their responses. */
+export interface ReadMemory {
+  /** All reads together. */
+  readonly sharedBytesMax: number;
+  /** One read while the others wait; at least as much. */
+  readonly aloneBytesMax: number;
+}
+
+const unlimited: ReadMemory = { sharedBytesMax: Number.POSITIVE_INFINITY, aloneBytesMax: Number.POSITIVE_INFINITY };
 
 export class LongReads {
   readonly #slices: WorkQueue;
@@ -39,10 +50,10 @@ export class LongReads {
   readonly #gathering = new Set<SlicedRead<unknown>>();
   /** The steps of those that wait for the memory of another. */
   readonly #paused: (() => void)[] = [];
-  readonly #bytesMax: () => number;
+  readonly #memory: ReadMemory;
 
-  constructor(slices: WorkQueue, waiting: FairQueue<() => void>, bytesMax: () => number = () => Infinity) {
-    this.#bytesMax = bytesMax;
+  constructor(slices: WorkQueue, waiting: FairQueue<() => void>, memory: ReadMemory = unlimited) {
+    this.#memory = memory;
     this.#slices = slices;
     this.#waiting = waiting;
   }
@@ -75,13 +86,14 @@ export class LongReads {
       const result = stepOf(read, sliceUnits);
       this.#waiting.charge(flow, quantumMs);
       if (result === undefined) {
-        const bytesMax = this.#bytesMax();
-        if (budget?.refuseSize === undefined || read.keptBytes <= bytesMax) {
-          return this.#continue(read, () => this.#slices.defer(step, flow));
+        const { sharedBytesMax, aloneBytesMax } = this.#memory;
+        if (budget?.refuseSize === undefined || read.keptBytes <= aloneBytesMax) {
+          if (read.keptBytes > sharedBytesMax && budget?.isAvailable() === false) return waitForBudget(budget);
+          return this.#continue(read, (isPaused) => this.#slices.defer(isPaused ? begin : step, flow));
         }
         isOver = true;
         read.cancel();
-        budget.refuseSize(bytesMax);
+        budget.refuseSize(aloneBytesMax);
       } else {
         isOver = true;
         done(result);
@@ -90,10 +102,13 @@ export class LongReads {
       this.#end(flow, read);
     };
     const begin = (): void => {
-      if (isOver || budget?.isAvailable() !== false) return step();
+      if (isOver || budget?.isAvailable() !== false) step();
+      else waitForBudget(budget);
+    };
+    const waitForBudget = (usedUp: ReadBudget): void => {
       // A slow client must not hold back compaction, nor the reads of other clients.
       read.suspend();
-      budget.wait(enqueue);
+      usedUp.wait(enqueue);
       this.#end(flow, read);
     };
     const enqueue = (): void => {
@@ -108,16 +123,16 @@ export class LongReads {
     };
   }
 
-  #continue(read: SlicedRead<unknown>, next: () => void): void {
+  #continue(read: SlicedRead<unknown>, next: (isPaused: boolean) => void): void {
     const gathering = this.#gathering;
     if (read.keptBytes > 0) gathering.add(read);
     let bytes = 0;
     for (const { keptBytes } of gathering) bytes += keptBytes;
     const [oldest] = gathering;
-    if (bytes <= this.#bytesMax() || read === oldest || !gathering.has(read)) return next();
+    if (bytes <= this.#memory.sharedBytesMax || read === oldest || !gathering.has(read)) return next(false);
     read.suspend();
     gathering.delete(read);
-    this.#paused.push(next);
+    this.#paused.push(() => next(true));
   }
 
   #end(flow: Flow, read: SlicedRead<unknown>): void {

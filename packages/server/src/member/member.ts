@@ -179,11 +179,11 @@ export class Member {
       expiryClock: this.#expiryClock,
     };
     this.authentication = makeAuthentication(wiring, propose);
+    this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
     this.requests = this.#makeRequests();
     this.leases = makeLeases(wiring);
     this.#leaseLoop = makeLeaseLoop(wiring, (id, revision) => this.onLeaseExpired?.(id, revision));
     this.#autoCompactor = makeAutoCompactor(wiring);
-    this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
   }
 
   // What earlier releases offered.
@@ -561,7 +561,7 @@ export class Member {
       metrics: metrics.queues,
       writes: this.#writes,
       queueBytesMax: memoryPlan(this.#parts.memoryLimits?.totalBytes).queueBytes,
-      readBytesMax: () => this.#memoryQuota?.readBytesMax ?? Number.POSITIVE_INFINITY,
+      readMemory: this.#memoryQuota,
       applyMs: () => this.#applyMs,
       appliedAtMs: () => this.#consensus.applier.appliedAtMs,
       auth,

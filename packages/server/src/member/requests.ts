@@ -33,7 +33,7 @@ import { writes as writeLimits } from "../scheduler/limits.js";
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import type { WriteQueue, WriteTicket } from "../scheduler/write-queue.js";
-import { LongReads, responseTooLarge } from "./long-reads.js";
+import { LongReads, type ReadMemory, responseTooLarge } from "./long-reads.js";
 import type { Caller, RequestContext } from "./request-context.js";
 
 /** The outcome of that kind; several kinds may share a type. */
@@ -112,8 +112,7 @@ export interface RequestPorts {
   readonly writes: WriteQueue;
   /** See `MemoryPlan.queueBytes`. */
   readonly queueBytesMax?: number;
-  /** See `MemoryQuota.readBytesMax`. */
-  readonly readBytesMax?: () => number;
+  readonly readMemory?: ReadMemory | undefined;
   /** How long applying the last entry took. */
   applyMs(): number;
   readonly lessor: Pick<Lessor, "keysTask">;
@@ -137,7 +136,7 @@ export class Requests {
     this.#longReads = new LongReads(
       scheduler.queues.bulk,
       new FairQueue("long-reads", clock, metrics, ports.queueBytesMax),
-      ports.readBytesMax,
+      ports.readMemory,
     );
   }
 

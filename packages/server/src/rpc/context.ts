@@ -4,7 +4,8 @@ import type { ServerCall } from "@etcd-ts/grpc";
 import type { Authentication, Credentials } from "../auth/authentication.js";
 import type { Logger } from "../env.js";
 import type { Caller, RequestContext } from "../member/request-context.js";
-import type { Refusal } from "../refusal.js";
+import type { ClientLimit } from "../observability/limit-log.js";
+import { limitOf, type Refusal } from "../refusal.js";
 import type { Flow } from "../scheduler/fair-queue.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { flowHeader, flowOfPeer } from "./flow.js";
@@ -26,8 +27,8 @@ export interface ResponseBudget {
     keptBytes: number,
     then: { readonly goOn: () => void; readonly refuse: () => void },
   ): void;
-  /** The call is refused because a queue of the member is full. */
-  reportOverload?(call: ServerCall): void;
+  /** The call is refused with `message`, because of a limit. */
+  reportRefusal?(call: ServerCall, limit: ClientLimit, message: string): void;
 }
 
 export class Context implements RequestContext {
@@ -97,8 +98,10 @@ export class Context implements RequestContext {
   }
 
   refuse(refusal: Refusal): void {
-    if (refusal === "requestTooManyRequests") this.#member.room?.reportOverload?.(this.call);
-    this.call.end(statusOf(refusal));
+    const status = statusOf(refusal);
+    const limit = limitOf(refusal);
+    if (limit !== undefined) this.#member.room?.reportRefusal?.(this.call, limit, status.message);
+    this.call.end(status);
   }
 
   failed(error: unknown): void {

@@ -41,7 +41,7 @@ import type { Clock } from "../env.js";
 import type { MemberHeaders } from "../member/member-headers.js";
 import type { LongRead, Requests } from "../member/requests.js";
 import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
-import type { Refusal } from "../refusal.js";
+import type { LimitStatus, Refusal } from "../refusal.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Context } from "./context.js";
 import { type Handlers, unary } from "./method.js";
@@ -196,12 +196,16 @@ function readOnlyTxn(member: KvMember, context: Context, request: TxnRequest, ke
 /** What only reads attaches nothing. */
 const noLeases = { keysOf: (): readonly string[] => [] };
 
-function respondTxn(member: KvMember, { call }: Context, result: TxnResult): void {
+function respondTxn(member: KvMember, context: Context, result: TxnResult): void {
+  const { call } = context;
   member.onTxnRan?.(call, result.succeeded);
   const header = member.headers.parts;
   const sizeBytes = sizeTxnResponse(header, result);
   // Not left to the transport: a call within the process has no limit, and would be given ranges that were not read.
-  if (sizeBytes > answerBytesMax) return call.end(tooLargeToSend(sizeBytes, answerBytesMax));
+  if (sizeBytes > answerBytesMax) {
+    const refusal: LimitStatus = { ...tooLargeToSend(sizeBytes, answerBytesMax), limit: "response-size" };
+    return context.refuse(refusal);
+  }
   respondResult(call, result, sizeBytes, (target, offset, splices) => {
     encodeTxnResponse(header, result, target, offset, splices);
   });

@@ -1,0 +1,46 @@
+/** Lists that are large for the memory limit, as kube-apiserver sends them when it starts. */
+
+import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { EtcdClient } from "@etcd-ts/client";
+import { expect, onTestFinished, test } from "vitest";
+import { Member } from "../../harness/member.js";
+import { repository } from "../../harness/repository.js";
+
+const limitBytes = 256 << 20;
+
+test("with 256 MiB, lists of 50 and 70 MB are served within the limit, and one of 100 MB is refused and reported", async () => {
+  const command = [process.execPath, `${repository}/bin/etcd`];
+  const member = await Member.start({ name: "m", command, flags: [`--memory-limit-bytes=${limitBytes}`] });
+  onTestFinished(() => member.close());
+  const clients = [0, 1, 2].map(() => new EtcdClient({ endpoints: [member.endpoint] }));
+  onTestFinished(() => clients.forEach((client) => void client.close()));
+  const list = async ({ kv }) =>
+    (await kv.get("/registry/secrets/", { prefix: true, limit: 10_000, timeoutMs: 120_000 })).kvs.length;
+  let count = 0;
+  const fillTo = async (total) => {
+    while (count < total) {
+      const keys = Array.from({ length: 20 }, () => `/registry/secrets/default/${count++}`);
+      await Promise.all(keys.map((key) => clients[0].kv.put(key, randomBytes(50_000))));
+    }
+  };
+  // Pages of the mapped database do not count: the kernel drops them under a limit.
+  let peakBytes = 0;
+  const sampler = setInterval(() => {
+    const kibibytes = /RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, "latin1"))[1];
+    peakBytes = Math.max(peakBytes, kibibytes * 1024);
+  }, 5);
+  try {
+    for (const expected of [1000, 1400]) {
+      await fillTo(expected);
+      for (let i = 0; i < 2; i++) expect(await Promise.all(clients.map(list))).toEqual([expected, expected, expected]);
+    }
+    await fillTo(2000);
+    for (let i = 0; i < 2; i++) await expect(list(clients[0])).rejects.toThrow("read the range in pages");
+  } finally {
+    clearInterval(sampler);
+  }
+  expect(peakBytes).toBeLessThan(limitBytes);
+  expect((await member.get("/metrics")).body).toContain('limits_reached_total{limit="response-memory"} 2\n');
+  expect(readFileSync(member.logFile, "utf8").match(/"limit":"response-memory"/g)).toHaveLength(1);
+});
