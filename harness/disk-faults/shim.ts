@@ -61,12 +61,22 @@ export class FaultyDisk {
     renameSync(next, this.#control);
   }
 
+  /** The path of each sync that a process on this disk has made on its event loop. */
+  loopSyncs(): string[] {
+    return existsSync(this.#loopSyncs) ? readFileSync(this.#loopSyncs, "utf8").split("\n").slice(0, -1) : [];
+  }
+
+  get #loopSyncs(): string {
+    return `${this.#control}.loop-syncs`;
+  }
+
   /** Variables to add to the environment of the process. Needs gcc, the first time. */
   environment(): Record<string, string> {
     return {
       LD_PRELOAD: shimLibrary("disk-faults"),
       SHIM_DIRECTORY: this.#directory,
       SHIM_CONTROL: this.#control,
+      SHIM_LOOP_SYNCS: this.#loopSyncs,
       UV_USE_IO_URING: "0",
     };
   }

@@ -7,6 +7,7 @@
  *                     slow MS   a sync takes as much longer
  *                     full      writes fail with ENOSPC
  *                   anything else, or no file: nothing
+ *   SHIM_LOOP_SYNCS a file that gets the path of every file, wherever it is, that the main thread syncs
  */
 
 #define _GNU_SOURCE
@@ -23,7 +24,7 @@
 
 static char directory[PATH_MAX];
 static size_t directory_length;
-static const char *control;
+static const char *control, *loop_syncs;
 
 #define NEXT(name) \
   static __typeof__(&name) real; \
@@ -32,6 +33,7 @@ static const char *control;
 __attribute__((constructor)) static void start(void) {
   const char *dir = getenv("SHIM_DIRECTORY");
   control = getenv("SHIM_CONTROL");
+  loop_syncs = getenv("SHIM_LOOP_SYNCS");
   if (!dir || !control) return;
   snprintf(directory, sizeof directory, "%s", dir);
   directory_length = strlen(directory);
@@ -67,9 +69,22 @@ static int is_full(int fd) {
   return 1;
 }
 
+static void note_loop_sync(int fd) {
+  if (!loop_syncs || syscall(SYS_gettid) != getpid()) return;
+  char link[64], line[PATH_MAX + 1];
+  snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+  ssize_t length = readlink(link, line, PATH_MAX);
+  if (length < 0) return;
+  line[length] = '\n';
+  int log = (int)syscall(SYS_openat, AT_FDCWD, loop_syncs, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  syscall(SYS_write, log, line, length + 1);
+  syscall(SYS_close, log);
+}
+
 static void wait_for_disk(int fd) {
   char word[16];
   int number;
+  note_loop_sync(fd);
   if (!is_watched(fd)) return;
   while (fault(word, &number) && strcmp(word, "hold") == 0) usleep(5000);
   if (fault(word, &number) && strcmp(word, "slow") == 0) usleep((useconds_t)number * 1000);

@@ -12,6 +12,7 @@ import type { MemberConfig } from "../config/member-config.js";
 import { applyUnitsPerTurn } from "../consensus/applier.js";
 import { LogLostError } from "../consensus/log-lost-error.js";
 import { noPacing, type PacingLimits, pacingLimits } from "../consensus/pacing.js";
+import { isAlone } from "../consensus/write-place.js";
 import type { DiskLock, Env } from "../env.js";
 import { type MemoryPlan, memoryPlan } from "../maintenance/memory-plan.js";
 import { memoryLimitsOf } from "../maintenance/memory-quota.js";
@@ -24,6 +25,7 @@ import type { Database } from "../storage/backend/database.js";
 import { withOwner } from "../storage/backend/owner.js";
 import type { CheckpointLimits } from "../storage/checkpoint/checkpointer.js";
 import { isDamage } from "../storage/checksums/damage.js";
+import { DiskSpace } from "../storage/disk-space.js";
 import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
@@ -124,14 +126,17 @@ async function openUnderLock(
 ): Promise<Omit<OpenedMember, "lock"> & Pick<OpenedLog, "wal">> {
   const memoryLimits = memoryLimitsOf(given.process, config.memoryLimitBytes);
   const plan = memoryPlan(memoryLimits?.totalBytes);
+  let member: Member | undefined;
+  const mayBlockLoop = (): boolean =>
+    member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
+  const databaseOptions = { cacheBytes: plan.blockCacheBytes, mayBlockLoop };
   const env: Env = {
     ...given,
-    openDatabase: (directory, wanted) => given.openDatabase(directory, { cacheBytes: plan.blockCacheBytes, ...wanted }),
+    openDatabase: (directory, wanted) => given.openDatabase(directory, { ...databaseOptions, ...wanted }),
   };
   const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   env.disk.onSynced = syncedWrites(options.metrics);
-  let member: Member | undefined;
   const makeLive = (database: Database): ReturnType<typeof liveDatabase> => {
     const commitFailed = (error: Error): void => {
       // Damage in a database that was replaced meanwhile does not matter any more.
@@ -161,6 +166,7 @@ async function openUnderLock(
     failed: options.failed,
   });
   const checkpoints = { env, memberDirectory, owner: log.wal.metadata, loaded: opened.checkpoint };
+  const diskSpace = new DiskSpace(env, memberDirectory);
   member = new Member({
     ...env,
     ...state,
@@ -171,11 +177,12 @@ async function openUnderLock(
     settings: { ...settingsOf(config, options.limits), logMemoryBytesMax: plan.raftLogBytes },
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
-    received: new ReceivedSnapshots(ownedEnv, memberDirectory),
-    defragmentation: new Defragmentation(ownedEnv, memberDirectory),
+    received: new ReceivedSnapshots(ownedEnv, memberDirectory, undefined, diskSpace),
+    defragmentation: new Defragmentation(ownedEnv, memberDirectory, diskSpace),
+    diskSpace,
     checkpoints: config.memory ? undefined : { ...checkpoints, limits: options.limits?.checkpoint },
     memoryLimits,
-    repairFiles: new RepairFiles(ownedEnv, memberDirectory),
+    repairFiles: new RepairFiles(ownedEnv, memberDirectory, diskSpace),
     forgetTokens: () => login.assigned?.forgetAll(),
     metrics: options.metrics,
     transport: options.makeTransport?.(log),
@@ -185,6 +192,11 @@ async function openUnderLock(
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
   return { member, peers, log: log.log, wal: log.wal, placeholder };
+}
+
+/** Whether the flags describe a new cluster of one. */
+function foundsAlone({ initialCluster, initialClusterState }: MemberConfig): boolean {
+  return initialClusterState === "new" && initialCluster !== "" && !initialCluster.includes(",");
 }
 
 /** Passes a failure on, after it has recorded any loss of log records that the next start has to know of. */

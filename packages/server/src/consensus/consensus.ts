@@ -6,15 +6,7 @@
  */
 
 import type { InternalField } from "@etcd-ts/api";
-import {
-  type ConfChange,
-  type ConfState,
-  isLocalTarget,
-  type Message,
-  MessageType,
-  none,
-  type Status,
-} from "@etcd-ts/raft";
+import { type ConfChange, isLocalTarget, type Message, MessageType, none, type Status } from "@etcd-ts/raft";
 import type { Outcome, Sender } from "@etcd-ts/store";
 import { OperationTimes } from "../observability/metrics/operation-times.js";
 import type { Refusal } from "../refusal.js";
@@ -34,6 +26,7 @@ import { type ReadDone, ReadIndexLoop } from "./read-index.js";
 import { RequestIds } from "./request-ids.js";
 import { Ticker } from "./ticker.js";
 import { type Stages, Timeline } from "./timeline.js";
+import { isAlone } from "./write-place.js";
 
 /** Watch events that take the loop as long as a read. */
 const eventsPerRead = 20;
@@ -308,7 +301,7 @@ export class Consensus {
         machine,
         membership,
         backend: () => ports.backend(),
-        applyConfChange: (change) => this.#applyConfChange(change),
+        applyConfChange: (change) => this.#loop.applyConfChange(change),
         wantsResult: (id) => this.#proposals.isAwaited(id),
         applied: (entry, outcome, ms) => {
           if (machine.requestField !== undefined) this.#times.applied(machine.requestField, outcome, ms);
@@ -316,7 +309,10 @@ export class Consensus {
         },
         settle: (id, outcome) => ports.applied(id, outcome),
         settleConfChange: (id, outcome) => this.#proposals.settleConfChange(id, outcome),
-        membershipChanged: (effect) => ports.membershipChanged(effect),
+        membershipChanged: (effect) => {
+          this.#lookForPeers();
+          ports.membershipChanged(effect);
+        },
         termBegan: () => {
           ports.termBegan();
           this.#reads.firstCommitInTerm();
@@ -416,12 +412,6 @@ export class Consensus {
     this.#ports.ticked(now);
   }
 
-  #applyConfChange(change: ConfChange): ConfState {
-    const confState = this.#loop.applyConfChange(change);
-    this.#lookForPeers();
-    return confState;
-  }
-
   /**
    * A new leader takes none before it has applied what came before its term: raft puts an empty entry in place of it,
    * and its client would wait in vain.
@@ -432,6 +422,6 @@ export class Consensus {
   }
 
   #lookForPeers(): void {
-    this.#loop.hasPeers = this.#parts.membership.members().length > 1;
+    this.#loop.hasPeers = !isAlone(this.#parts.membership, this.#parts.memberId);
   }
 }

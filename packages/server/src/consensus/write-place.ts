@@ -10,6 +10,17 @@
  * The disk's own latency is visible only on the loop, so an occasional write is done there to measure it.
  */
 
+import type { Membership } from "@etcd-ts/store";
+
+/**
+ * Whether a member is known to have no peers, and so may sync on the event loop. One that has joined and not yet applied
+ * its own addition finds no member, or only another one, in its table.
+ */
+export function isAlone(membership: Pick<Membership, "members">, memberId: bigint): boolean {
+  const members = membership.members();
+  return members.length === 1 && members[0]?.id === memberId;
+}
+
 /** What one event-loop iteration has to write, and what else it does. */
 export interface IterationLoad {
   readonly entries: number;

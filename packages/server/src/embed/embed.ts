@@ -1,6 +1,6 @@
 /** A member with its listeners, in this process: what `etcd` runs and what a program embeds (`embedded.ts`). */
 
-import { flushResponses, type TlsSource } from "@etcd-ts/grpc";
+import { flushResponses, StatusCode, type TlsSource } from "@etcd-ts/grpc";
 import { CrashCounter } from "../bootstrap/crash-counter.js";
 import { withDiscoveredCluster } from "../bootstrap/discovery-srv.js";
 import { markAsOurs } from "../bootstrap/go-directory.js";
@@ -211,7 +211,9 @@ async function defragmentAtStart(member: Member, { bootstrapDefragThresholdBytes
     return;
   }
   const refusal = await member.defragment();
-  if (refusal !== undefined) throw new BootstrapError(plainStatusOf(refusal).message);
+  const failure = refusal && plainStatusOf(refusal);
+  // Without room for the copy the member serves as it is; the defragmentation has logged that.
+  if (failure !== undefined && failure.code !== StatusCode.resourceExhausted) throw new BootstrapError(failure.message);
 }
 
 /** Compares the data with the others' and joins them; from then on the member votes, applies and watches over itself. */

@@ -1,10 +1,12 @@
 /** Defragmentation as a member is asked for it: what is logged, measured and answered around it. */
 
+import { StatusCode } from "@etcd-ts/grpc";
 import type { Clock, Logger } from "../env.js";
 import type { Live } from "../member/member-parts.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
 import { isDamage } from "../storage/checksums/damage.js";
+import { isLackOfSpace } from "../storage/disk-space.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
 
 export interface DefragmentParts {
@@ -29,7 +31,9 @@ export async function defragment(
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
     logger.log("warn", "failed to defragment", { error: text });
-    return isDamage(error) ? "corrupt" : { code: 2, message: text };
+    return isDamage(error)
+      ? "corrupt"
+      : { code: isLackOfSpace(error) ? StatusCode.resourceExhausted : StatusCode.unknown, message: text };
   } finally {
     metrics.defragInflight = defragmentation.isRunning ? 1 : 0;
   }

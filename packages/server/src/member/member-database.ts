@@ -7,10 +7,12 @@
 import { bytesFromLatin1, decodeUtf8 } from "@etcd-ts/api";
 import type { Consensus } from "../consensus/consensus.js";
 import { defragment } from "../maintenance/defragment.js";
+import { LimitLog } from "../observability/limit-log.js";
 import type { Refusal } from "../refusal.js";
 import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
 import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
+import type { FileSpace } from "../storage/snapshot/readers.js";
 import { StateJournal } from "../storage/state-journal.js";
 import type { Live, MemberParts } from "./member-parts.js";
 import type { Quarantine } from "./quarantine.js";
@@ -50,7 +52,8 @@ export class MemberDatabase {
     this.installer = this.#makeInstaller();
     this.#checkpointer = this.#makeCheckpointer();
     parts.live.backend.observer = this.journal;
-    parts.live.database.onDamage = (error) => quarantine.damaged(error);
+    this.#observe(parts.live.database);
+    parts.defragmentation.endReads = () => this.images.readers.freeSpace();
     quarantine.onChange(() => {
       if (quarantine.isActive) this.images.abort();
     });
@@ -138,12 +141,28 @@ export class MemberDatabase {
     await this.#checkpointer?.stop();
   }
 
+  #observe(database: Live["database"]): void {
+    const { diskSpace } = this.#parts;
+    database.onDamage = (error) => this.#ports.quarantine.damaged(error);
+    database.beforeCommit = (batchBytes) => this.images.readers.beforeCommit(batchBytes);
+    if (diskSpace !== undefined) database.makeRoom = () => diskSpace.reclaim();
+  }
+
+  #fileSpace(): FileSpace | undefined {
+    const freeBytes = this.database.diskFreeBytes();
+    if (freeBytes === undefined) return undefined;
+    const { sizeBytes, fileBytes = sizeBytes, unusedBytes = 0 } = this.database.size();
+    return { fileBytes, unusedBytes, freeBytes };
+  }
+
   #makeImages(): ImageMaker {
     const { clock, digest, machine, metrics, mvcc } = this.#parts;
     return new ImageMaker({
       clock,
       digest,
       counts: metrics,
+      limits: new LimitLog(this.#parts, metrics),
+      fileSpace: () => this.#fileSpace(),
       mvcc,
       backend: () => this.backend,
       appliedIndex: () => machine.applied.index,
@@ -188,7 +207,7 @@ export class MemberDatabase {
     const previous = this.#live;
     this.#live = live;
     previous.database.onDamage = () => {};
-    live.database.onDamage = (error) => quarantine.damaged(error);
+    this.#observe(live.database);
     quarantine.databaseReplaced();
     this.journal.restartAt({ ...machine.applied, revision: mvcc.currentRevision() });
     live.backend.observer = this.journal;

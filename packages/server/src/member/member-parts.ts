@@ -25,6 +25,7 @@ import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Database } from "../storage/backend/database.js";
 import type { LiveDatabase } from "../storage/backend/live-database.js";
 import type { CheckpointerOptions } from "../storage/checkpoint/checkpointer.js";
+import type { DiskSpace } from "../storage/disk-space.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import type { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import type { Wal } from "../storage/wal/wal.js";
@@ -104,6 +105,8 @@ export interface MemberParts extends MemberState {
   readonly watch: Omit<WatchHubOptions, "onWork">;
   readonly received: ReceivedSnapshots;
   readonly defragmentation: Defragmentation;
+  /** @internal Shared by all that build a second database. */
+  readonly diskSpace?: DiskSpace;
   readonly repairFiles?: RepairFiles;
   /** Without it the index has no checkpoint. */
   readonly checkpoints?: CheckpointerOptions | undefined;

@@ -26,6 +26,8 @@ export interface WorkerData extends CommitOptions {
 
 /** One at a time; `undefined` ends the thread. The buffers of a batch go with it, and come back with the response. */
 export type WorkerRequest =
+  /** Does nothing; the response shows that the database is open and has its tables. */
+  | { readonly kind: "open" }
   /** With a root, the batch has rows that are first turned into blocks. */
   | { readonly kind: "commit"; readonly batch: Batch; readonly root: Root | undefined; readonly isStaged: boolean }
   | {
@@ -36,6 +38,7 @@ export type WorkerRequest =
     };
 
 export interface WorkerResults {
+  readonly open: { readonly isOpen: true };
   readonly commit: {
     readonly stats: readonly TableStats[];
     readonly took: CommitTimes;
@@ -47,7 +50,7 @@ export interface WorkerResults {
 
 export type WorkerResponse =
   | WorkerResults[keyof WorkerResults]
-  | { readonly error: string; readonly isBlockDamage: boolean };
+  | { readonly error: string; readonly isBlockDamage: boolean; readonly isShortage: boolean };
 
 /**
  * The thread's program: in a bundle, among the compiled files or, when tests run the sources, in their build. Undefined

@@ -4,7 +4,7 @@
  */
 
 import { parentPort, workerData } from "node:worker_threads";
-import { open } from "lmdb";
+import { type Database, open } from "lmdb";
 import { BatchWriter } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
 import { BlockDamage } from "../storage/blocks/block.js";
@@ -12,14 +12,17 @@ import type { BlockSource } from "../storage/blocks/block-source.js";
 import { scrubBlocks } from "../storage/blocks/scrub.js";
 import { writeBlocks } from "../storage/blocks/tree-writer.js";
 import type { WorkerData, WorkerRequest, WorkerResponse, WorkerResults } from "./commit-worker.js";
-import { checkSpace, commitBatch, type TableStats } from "./lmdb-commit.js";
+import { checkSpace, commitBatch, SpaceShortage, type TableStats } from "./lmdb-commit.js";
 import { nodeCodec } from "./lz4.js";
 
 const { gate, directory, tableNames, maxDbs, mapSize, freeMin }: WorkerData = workerData;
 const binary = { keyEncoding: "binary", encoding: "binary" } as const;
 const lmdb = passGate(gate, () => {
-  const root = open<Uint8Array, Uint8Array>(directory, { ...binary, noSubdir: false, maxDbs, mapSize });
-  return { root, tables: tableNames.map((name) => root.openDB<Uint8Array, Uint8Array>(name, binary)) };
+  // As in lmdb-database.ts: others may not read a file that this thread creates.
+  const options = { ...binary, noSubdir: false, maxDbs, mapSize, permissionsMode: 0o600 };
+  const root = open<Uint8Array, Uint8Array>(directory, options);
+  const openTables = (): Database<Uint8Array, Uint8Array>[] => tableNames.map((name) => root.openDB(name, binary));
+  return { root, tables: root.transactionSync(openTables) };
 });
 const outputBuffers = new BufferPool<Uint8Array>(4);
 const source: BlockSource = {
@@ -44,12 +47,14 @@ parentPort?.on("message", (request: WorkerRequest | undefined) => {
 
 function respond(request: WorkerRequest): WorkerResponse {
   try {
+    if (request.kind === "open") return { isOpen: true };
     if (request.kind === "commit") return commit(request);
     return scrubBlocks(source, request.root, request.from, request.bytesMax);
   } catch (error) {
     return {
       error: error instanceof Error ? error.message : String(error),
       isBlockDamage: error instanceof BlockDamage,
+      isShortage: error instanceof SpaceShortage,
     };
   } finally {
     // The next request must see the last commit, and an open read would keep pages from being used again.

@@ -42,7 +42,8 @@ export const pooledCalls: FileCalls = {
 export const blockingCalls: FileCalls = {
   open: async (path, flags, mode) => fs.openSync(path, flags, mode),
   close: async (fd) => fs.closeSync(fd),
-  fsync: async (fd) => fs.fsyncSync(fd),
+  // A member that waits to join serves probes and peers meanwhile, and a sync may take seconds.
+  fsync: pooledCalls.fsync,
   // Not by `throwIfNoEntry`, which in later versions of Node also passes over a file on the way.
   stat: (path) => unlessMissing(statNow(path), undefined),
   readFile: async (path) => fs.readFileSync(path),

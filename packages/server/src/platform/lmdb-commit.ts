@@ -16,29 +16,34 @@ export interface TableStats {
   readonly free: Omit<TableStats, "root" | "free" | "lastPageNumber">;
 }
 
+/** Thrown by `checkSpace`. */
+export class SpaceShortage extends Error {}
+
 /**
- * lmdb-js may abort the process when a full disk refuses a page, so a commit that might not fit is not begun. What is
- * new takes twice its bytes at most, in pages half full; besides, each operation changes a page that is there already,
- * which is written elsewhere, and for all of them together those are the whole file at most.
+ * lmdb-js may abort the process when a full disk refuses a page, so a commit that might not fit is not begun. A small
+ * row takes twice its bytes at most, in pages half full, and a large one has pages of its own, of which only the last is
+ * not full. Besides, each operation changes a page that is there already, which is written elsewhere, and for all of
+ * them together those are the whole file at most.
  */
 export function checkSpace(
   batch: Batch,
   root: { getStats(): unknown },
   { directory, freeMin }: { readonly directory: string; readonly freeMin: number },
 ): void {
+  const { lastPageNumber, pageSize } = root.getStats() as TableStats;
   let bytes = 0;
   let operations = 0;
   for (const block of batch) {
     const header = new DataView(block.buffer, block.byteOffset, block.byteLength);
-    bytes += block.length;
     for (let at = 0; at < block.length; operations++) {
-      at += 7 + header.getUint16(at + 1, true) + header.getUint32(at + 3, true);
+      const size = 7 + header.getUint16(at + 1, true) + header.getUint32(at + 3, true);
+      bytes += size + Math.min(size, 2 * pageSize);
+      at += size;
     }
   }
-  const { lastPageNumber, pageSize } = root.getStats() as TableStats;
-  const needed = 2 * bytes + Math.min(operations * pageSize, (lastPageNumber + 1) * pageSize) + freeMin;
+  const needed = bytes + Math.min(operations * pageSize, (lastPageNumber + 1) * pageSize) + freeMin;
   const free = diskFreeBytes(directory);
-  if (free !== undefined && free < needed) throw new Error(`No space left on device: ${free} bytes free of ${needed}`);
+  if (free !== undefined && free < needed) throw new SpaceShortage(`${free} bytes are free of ${needed}`);
 }
 
 /** For this user; undefined where the file system does not report it. */

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Worker } from "node:worker_threads";
@@ -205,5 +205,20 @@ test("the loop commits until that would hold it up for long, then a thread does"
   } finally {
     clock.mockRestore();
     process.off("worker", note);
+  }
+});
+
+test("where the loop must not block, a thread creates the database, as private as the loop would", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-ts-lmdb-"));
+  const started = vi.fn();
+  process.on("worker", started);
+  try {
+    const database = await openLmdbDatabase(directory, { format: 2, mayBlockLoop: () => false });
+    await database.close();
+    expect([started.mock.calls.length, database.format]).toEqual([1, 2]);
+    expect(statSync(join(directory, "data.mdb")).mode & 0o777).toBe(0o600);
+  } finally {
+    process.off("worker", started);
+    rmSync(directory, { recursive: true, force: true });
   }
 });

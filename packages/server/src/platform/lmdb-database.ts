@@ -1,8 +1,8 @@
 /**
  * The raw database port over LMDB, with the tables of either format. Reads are made here, on the loop, from one read transaction. Batches are carried out each
  * in one `transactionSync` with default flags, which alone returns only when the transaction is on disk: by a worker
- * thread once one would hold the loop up for long. Until then the loop does it, as the thread takes 8 MB, and to start as
- * much CPU time as a hundred puts.
+ * thread. Only where the loop may block (`mayBlockLoop`) does it commit by itself, and only until a commit would hold it up
+ * for long: the thread takes 8 MB, and to start as much CPU time as a hundred puts.
  *
  * lmdb-js keeps the read transaction until a timer turn; `refresh` resets it, so that what was just committed is seen.
  * No iterator outlives `scan`, as an open one would keep its own.
@@ -12,9 +12,8 @@ import { constants, unlink, writeFile } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { promisify } from "node:util";
-import type { Worker } from "node:worker_threads";
+import { assert } from "@etcd-ts/api";
 import { type Database as LmdbTable, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from "lmdb";
-import { DiskError } from "../env.js";
 import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
 import {
@@ -28,21 +27,16 @@ import {
   type ScrubPosition,
   storedTableNames,
 } from "../storage/backend/database.js";
-import { BlockDamage } from "../storage/blocks/block.js";
 import type { BlockStore, StageOption } from "../storage/blocks/block-database.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
 import { blockTableNames, type Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
 import { keyTable, type StampedDatabase } from "../storage/checksums/verify-tables.js";
-import {
-  commitWorkerFile,
-  startCommitWorker,
-  type WorkerRequest,
-  type WorkerResponse,
-  type WorkerResults,
-} from "./commit-worker.js";
+import { CommitThread } from "./commit-thread.js";
+import { commitWorkerFile } from "./commit-worker.js";
 import { pooledCalls, unlessMissing } from "./file-calls.js";
 import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-commit.js";
+import { databaseError } from "./lmdb-errors.js";
 import { checkLmdbFiles, dataFile } from "./lmdb-files.js";
 import { availableAddressSpace, checkAddressSpace, initialMapSize } from "./lmdb-map-size.js";
 import { TruncationGuard } from "./truncation-guard.js";
@@ -99,6 +93,12 @@ const databaseOptions = {
   permissionsMode: 0o600,
 };
 
+/**
+ * Settles when no thread is closing a database. lmdb-js syncs the file then, under a lock that opening or closing any
+ * other database takes too, so the loop waits here and not for the lock.
+ */
+let closing: Promise<unknown> = Promise.resolve();
+
 export type RawLmdb = StampedDatabase & BlockStore & { readonly format: DataFormat };
 
 export interface LmdbOptions extends DatabaseOptions {
@@ -111,21 +111,35 @@ export interface LmdbOptions extends DatabaseOptions {
  * is given. Rejects with `DatabaseFileError` or `DiskError`.
  */
 export async function openLmdbDatabase(directory: string, options: LmdbOptions = {}): Promise<RawLmdb> {
-  const { mustExist = false, isThorough = false } = options;
+  const { mustExist = false, isThorough = false, mayBlockLoop = () => true } = options;
   const fileBytes = await checkLmdbFiles(directory, { mustExist, isThorough });
   const freeMin = options.freeBytesMin ?? freeBytesMin;
+  const workerFile = commitWorkerFile();
+  let thread: CommitThread | undefined;
   try {
-    const mapSize = options.mapSizeBytes ?? initialMapSize(fileBytes);
-    if (fileBytes === 0) await probeSpace(join(directory, probeFile));
-    const root = open<Uint8Array, Uint8Array>(directory, { ...databaseOptions, mapSize });
+    const limits = { mapSize: options.mapSizeBytes ?? initialMapSize(fileBytes), freeMin };
+    const startThread =
+      workerFile === undefined
+        ? undefined
+        : (format: DataFormat) =>
+            new CommitThread(workerFile, { directory, tableNames: tableNamesOf(format), maxDbs, ...limits });
+    if (fileBytes === 0) {
+      await probeSpace(join(directory, probeFile));
+      // Creating the tables is a commit.
+      if (!mayBlockLoop()) thread = startThread?.(options.format ?? 1);
+      await thread?.request({ kind: "open" });
+    }
+    await closing;
+    const root = open<Uint8Array, Uint8Array>(directory, { ...databaseOptions, mapSize: limits.mapSize });
     const format = storedFormat(root) ?? options.format ?? 1;
     // Or each new table would be a transaction of its own, with two syncs.
     const tables = root.transactionSync(() =>
       tableNamesOf(format).map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions)),
     );
     await syncFile(join(directory, dataFile));
-    return new LmdbDatabase(directory, format, { mapSize, freeMin }, root, tables);
+    return new LmdbDatabase(directory, format, limits, { root, tables }, { thread, startThread, mayBlockLoop });
   } catch (error) {
+    await thread?.close();
     throw databaseError("open", directory, await reasonOf(directory, error));
   }
 }
@@ -182,9 +196,13 @@ interface Limits {
   readonly freeMin: number;
 }
 
-interface Pending {
-  readonly resolve: (result: WorkerResults[keyof WorkerResults]) => void;
-  readonly reject: (error: Error) => void;
+/** Where commits are made. */
+interface Threading {
+  /** Present if it was started to create the database. */
+  readonly thread: CommitThread | undefined;
+  /** Undefined when the thread's program is missing. */
+  readonly startThread: ((format: DataFormat) => CommitThread) | undefined;
+  readonly mayBlockLoop: () => boolean;
 }
 
 class LmdbDatabase implements RawLmdb {
@@ -196,12 +214,9 @@ class LmdbDatabase implements RawLmdb {
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables: readonly LmdbTable<Uint8Array, Uint8Array>[];
   readonly #guard: TruncationGuard;
-  readonly #workerFile = commitWorkerFile();
+  readonly #threading: Threading;
   /** Started by the first commit that is not for the loop. */
-  #worker: Worker | undefined;
-  #workerExited: Promise<unknown> = Promise.resolve();
-  #workerFailure: DiskError | undefined;
-  #pending: Pending | undefined;
+  #thread: CommitThread | undefined;
   /** In the loop, in a row; see `loopShareMax`. */
   #greedyCommits = 0;
   #committedAtMs = Number.NEGATIVE_INFINITY;
@@ -211,9 +226,17 @@ class LmdbDatabase implements RawLmdb {
     directory: string,
     format: DataFormat,
     limits: Limits,
-    root: RootDatabase<Uint8Array, Uint8Array>,
-    tables: readonly LmdbTable<Uint8Array, Uint8Array>[],
+    {
+      root,
+      tables,
+    }: {
+      readonly root: RootDatabase<Uint8Array, Uint8Array>;
+      readonly tables: readonly LmdbTable<Uint8Array, Uint8Array>[];
+    },
+    threading: Threading,
   ) {
+    this.#threading = threading;
+    this.#thread = threading.thread;
     this.#directory = directory;
     this.format = format;
     this.#guard = new TruncationGuard(join(directory, dataFile));
@@ -268,8 +291,8 @@ class LmdbDatabase implements RawLmdb {
   scrubOffLoop(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined {
     this.#guard.checkNow();
     if (!this.#canUseWorker) return undefined;
-    if (this.#worker === undefined && this.#guard.fileBytes <= loopScrubBytesMax) return undefined;
-    return this.#request({ kind: "scrub", root, from, bytesMax }, []);
+    if (this.#thread === undefined && this.#guard.fileBytes <= loopScrubBytesMax) return undefined;
+    return this.#startedThread().request({ kind: "scrub", root, from, bytesMax });
   }
 
   async #commitInWorker(
@@ -293,22 +316,19 @@ class LmdbDatabase implements RawLmdb {
       took,
       root,
       batch: returned,
-    } = await this.#request({ kind: "commit", batch: copies, root: before, isStaged }, buffersOf(copies));
+    } = await this.#startedThread().request(
+      { kind: "commit", batch: copies, root: before, isStaged },
+      buffersOf(copies),
+    );
     for (const buffer of buffersOf(returned)) if (buffer.byteLength === pooledBytes) this.#pool.give(buffer);
     this.#guard.checkNow();
     return { ...databaseSize(stats), took, ...(root === undefined ? {} : { root }) };
   }
 
-  #request<Request extends WorkerRequest>(
-    request: Request,
-    transferred: ArrayBuffer[],
-  ): Promise<WorkerResults[Request["kind"]]> {
-    return new Promise((resolve, reject) => {
-      if (this.#workerFailure !== undefined) return reject(this.#workerFailure);
-      this.#pending = { resolve: resolve as Pending["resolve"], reject };
-      this.#worker ??= this.#start();
-      this.#worker.postMessage(request, transferred);
-    });
+  #startedThread(): CommitThread {
+    this.#thread ??= this.#threading.startThread?.(this.format);
+    assert(this.#thread !== undefined, "the thread is used only if it can be started");
+    return this.#thread;
   }
 
   /** A commit that may outgrow the map is not begun unless there is address space for a larger one. */
@@ -325,12 +345,12 @@ class LmdbDatabase implements RawLmdb {
 
   /** A new worker opens the file by its path, and would make an empty database where that leads to none. */
   get #canUseWorker(): boolean {
-    return this.#workerFile !== undefined && (this.#worker !== undefined || this.#guard.isInPlace);
+    return this.#threading.startThread !== undefined && (this.#thread !== undefined || this.#guard.isInPlace);
   }
 
   #isForLoop(costBytes: () => number): boolean {
     if (!this.#canUseWorker) return true;
-    if (this.#worker !== undefined || this.#workerFailure !== undefined) return false;
+    if (this.#thread !== undefined || !this.#threading.mayBlockLoop()) return false;
     if (this.#greedyCommits >= greedyCommitsMax) return false;
     return costBytes() <= loopBytesMax;
   }
@@ -404,10 +424,11 @@ class LmdbDatabase implements RawLmdb {
     }
   }
 
+  /** The last thread that closes a database syncs it, so the loop goes first. */
   async close(): Promise<void> {
-    this.#worker?.postMessage(undefined);
-    await this.#workerExited;
-    await this.#root.close();
+    const closed = closing.then(() => this.#root.close()).finally(() => this.#thread?.close());
+    closing = Promise.allSettled([closed]).then(() => undefined);
+    await closed;
     this.#guard.close();
   }
 
@@ -415,30 +436,6 @@ class LmdbDatabase implements RawLmdb {
     const store = this.#tables[table];
     if (store === undefined) throw new Error(`no table ${table}`);
     return store;
-  }
-
-  #start(): Worker {
-    const worker = startCommitWorker(this.#workerFile as string, {
-      directory: this.#directory,
-      tableNames: tableNamesOf(this.format),
-      maxDbs,
-      ...this.#limits,
-    });
-    this.#workerExited = new Promise((resolve) => worker.once("exit", resolve));
-    worker.on("message", (response: WorkerResponse) => {
-      const pending = this.#pending;
-      this.#pending = undefined;
-      if (!("error" in response)) pending?.resolve(response);
-      else if (response.isBlockDamage) pending?.reject(new BlockDamage(response.error));
-      else pending?.reject(databaseError("commit", this.#directory, response.error));
-    });
-    worker.on("error", (error) => {
-      const pending = this.#pending;
-      this.#pending = undefined;
-      this.#workerFailure = databaseError("commit", this.#directory, error);
-      pending?.reject(this.#workerFailure);
-    });
-    return worker;
   }
 }
 
@@ -480,6 +477,7 @@ function databaseSize(tables: readonly TableStats[]): DatabaseSize {
   return {
     sizeBytes: (first.lastPageNumber + 1) * pageSize,
     sizeInUseBytes: used * pageSize,
+    unusedBytes: Math.max(0, first.lastPageNumber + 1 - used) * pageSize,
     dataBytes: data * pageSize,
   };
 }
@@ -490,20 +488,3 @@ function databaseSize(tables: readonly TableStats[]): DatabaseSize {
 function view(bytes: Uint8Array, length: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
 }
-
-/** LMDB names system errors by their text or number only. */
-function databaseError(operation: string, directory: string, error: unknown): DiskError {
-  const message = error instanceof Error ? error.message : String(error);
-  const code = systemErrors.find(([text]) => message.includes(text))?.[1] ?? message;
-  return new DiskError(operation, directory, code, error);
-}
-
-const systemErrors = [
-  // What a read meets once a write or sync of LMDB's has failed, of which nothing may be known here yet.
-  ["MDB_PANIC", "EIO"],
-  ["No space left on device", "ENOSPC"],
-  ["Input/output error", "EIO"],
-  ["Permission denied", "EACCES"],
-  ["Read-only file system", "EROFS"],
-  ["Disk quota exceeded", "EDQUOT"],
-] as const;

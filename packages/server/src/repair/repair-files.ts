@@ -15,6 +15,7 @@ import {
   receivedDatabase,
   switchDatabase,
 } from "../storage/backend/directory.js";
+import type { DiskSpace } from "../storage/disk-space.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 
 /** A transfer leaves half of the free space, within these bounds: what the log writes ahead, and its next segment. */
@@ -25,10 +26,12 @@ export class RepairFiles {
   readonly #env: Env;
   readonly #member: string;
   readonly #staging: string;
+  readonly #space: DiskSpace | undefined;
   #receiving: ReceivedSnapshots | undefined;
 
   /** Databases that `env` creates must belong to the member's log. */
-  constructor(env: Env, memberDirectory: string) {
+  constructor(env: Env, memberDirectory: string, space?: DiskSpace) {
+    this.#space = space;
     this.#env = env;
     this.#member = memberDirectory;
     this.#staging = `${memberDirectory}/repair`;
@@ -36,7 +39,7 @@ export class RepairFiles {
 
   /** Builds a durable database from the image at `index`. Rejects as `ReceivedSnapshots.receive`. */
   async receive(body: AsyncIterable<Uint8Array>, index: number, rows: RestoringIndex): Promise<void> {
-    const receiving = new ReceivedSnapshots(this.#env, this.#staging);
+    const receiving = new ReceivedSnapshots(this.#env, this.#staging, undefined, this.#space);
     this.#receiving = receiving;
     await this.discard();
     await this.#env.disk.makeDirectory(this.#staging);

@@ -41,6 +41,8 @@ export interface DatabaseSize {
   readonly dataBytes?: number;
   /** The size of the file, where the other sizes are those before compression. */
   readonly fileBytes?: number;
+  /** The pages of the file that hold no current data; absent where there is no file. */
+  readonly unusedBytes?: number | undefined;
 }
 
 /** Of a set of rows, whatever their order and however they are stored: see checksums/table-digest.ts. */
@@ -137,6 +139,7 @@ export interface Database {
   digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined;
   /**
    * Carries out a batch in one transaction; resolves once it is durable. One at a time. Reads see it after `refresh`.
+   * Any failure but `CommitRefusedError` is final.
    */
   commit(batch: Batch): Promise<Committed>;
   /**
@@ -174,4 +177,6 @@ export interface DatabaseOptions {
   readonly freeBytesMin?: number;
   /** Bytes of decoded blocks that are kept in memory at most. */
   readonly cacheBytes?: number;
+  /** Whether the event loop may wait for a sync now. Default: always. */
+  readonly mayBlockLoop?: () => boolean;
 }

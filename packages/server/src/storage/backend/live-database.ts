@@ -12,6 +12,7 @@
 import { assert, emptyBytes } from "@etcd-ts/api";
 import type { DatabaseDamagedError } from "../checksums/damage.js";
 import { BatchWriter } from "./batch.js";
+import { CommitRefusedError } from "./commit-refused-error.js";
 import {
   type Batch,
   type Committed,
@@ -95,6 +96,10 @@ export class LiveDatabase implements Database {
   readonly keySizeMax: number;
   /** Called whenever a read of the database that is live finds damage, before the read throws. */
   onDamage: (error: DatabaseDamagedError) => void = () => {};
+  /** Called right before each commit, with the size of its batch. */
+  beforeCommit: (batchBytes: number) => void = () => {};
+  /** Called when a commit does not fit on the disk. The commit is tried once more when this has resolved. */
+  makeRoom: () => Promise<void> = () => Promise.resolve();
   #place: Place;
   /** Where transactions go as well, while a move is under way. */
   #copy: Database | undefined;
@@ -149,12 +154,12 @@ export class LiveDatabase implements Database {
   }
 
   commit(batch: Batch): Promise<Committed> {
-    return this.#enqueue(() => this.#commit(batch, { isStaged: false }));
+    return this.#commitOrMakeRoom(batch, { isStaged: false });
   }
 
   get stage(): Database["stage"] {
     if (this.#place.database.stage === undefined) return undefined;
-    return (batch) => this.#enqueue(() => this.#commit(batch, { isStaged: true }));
+    return (batch) => this.#commitOrMakeRoom(batch, { isStaged: true });
   }
 
   refresh(): void {
@@ -211,8 +216,18 @@ export class LiveDatabase implements Database {
     }
   }
 
+  /** The room is made outside the queue, through which a move must pass to give up its copy. */
+  #commitOrMakeRoom(batch: Batch, options: { readonly isStaged: boolean }): Promise<Committed> {
+    const commit = (): Promise<Committed> => this.#enqueue(() => this.#commit(batch, options));
+    return commit().catch((error: unknown) => {
+      if (!(error instanceof CommitRefusedError)) throw error;
+      return this.makeRoom().then(commit);
+    });
+  }
+
   async #commit(batch: Batch, { isStaged }: { readonly isStaged: boolean }): Promise<Committed> {
     if (this.#failure !== undefined) throw this.#failure;
+    this.beforeCommit(batch.reduce((sum, { length }) => sum + length, 0));
     const copy = this.#copy;
     const { database } = this.#place;
     const size = await (isStaged ? database.stage?.(batch) : database.commit(batch));

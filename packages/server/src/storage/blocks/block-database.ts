@@ -11,6 +11,7 @@
  */
 
 import { emptyBytes } from "@etcd-ts/api";
+import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import {
   type Batch,
   type Committed,
@@ -194,9 +195,8 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   close(): Promise<void> {
     return this.#enqueue(() => {
       this.#isClosed = true;
-      // Only a failed commit leaves one.
-      if (this.#beforeCommit !== undefined) release(this.#beforeCommit);
-      this.#beforeCommit = undefined;
+      // A failed commit leaves its pin.
+      this.#endCommit();
       return this.#store.close();
     });
   }
@@ -238,17 +238,26 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
       this.#reader = new TreeReader({ raw: pin.raw, codec: this.#source.codec }, this.#latestRoot, this.#cache);
       const { root, ...committed } = await (this.#store.commitOffLoop?.(this.#latestRoot, batch, options) ??
         this.#commitOnLoop(batch, options));
-      this.#beforeCommit = undefined;
-      release(pin);
+      this.#endCommit();
       this.#store.refresh();
       if (options.isStaged !== true) this.#root = root;
       this.#latestRoot = root;
       this.#reader = this.#readerOf(root);
       return { ...committed, ...this.#sizeOf(committed) };
     } catch (error) {
+      if (error instanceof CommitRefusedError) {
+        this.#endCommit();
+        this.#reader = this.#readerOf(this.#latestRoot);
+        throw error;
+      }
       this.#failure = this.#reported(error);
       throw this.#failure;
     }
+  }
+
+  #endCommit(): void {
+    if (this.#beforeCommit !== undefined) release(this.#beforeCommit);
+    this.#beforeCommit = undefined;
   }
 
   async #commitOnLoop(rows: Batch, options: StageOption): Promise<Committed & { readonly root: Root }> {
@@ -278,6 +287,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
       sizeInUseBytes: inPages(data),
       dataBytes: data,
       fileBytes: raw.sizeBytes,
+      unusedBytes: raw.unusedBytes,
     };
   }
 

@@ -63,6 +63,8 @@ export const changeLogBytesMax: number = 32 << 20;
 const changesFilesMax = 64;
 /** A base is synced in parts, because one large sync would delay those of the WAL. */
 const syncBytes = 2 << 20;
+/** With less on the disk the checkpoint is given up, which leaves room for a full commit. */
+const freeBytesMin = 16 << 20;
 /** How long a stop waits for the first base. */
 const stopMsMax = 5000;
 const pollMs = 5;
@@ -267,6 +269,7 @@ export class Checkpointer {
     this.#appendedAt = this.#options.env.clock.now();
     this.#appendedPutBytes = mvcc.counts.putBytes;
     await backend().whenDurable(index);
+    this.#checkSpace();
     const isNewFile = current.changes === undefined;
     current.changes ??= await this.#create(changesName(changes.fromRevision), current);
     await current.changes.append([changes.fromRevision, changes.toRevision, index], changes.bytes);
@@ -327,6 +330,7 @@ export class Checkpointer {
     let syncedBytes = 0;
     let compactionSeenAt: number | undefined;
     for (const piece of mvcc.indexPieces(revision, this.#limits.pieceBytes)) {
+      this.#checkSpace();
       await file.append([baseFrame.piece, 0, 0], piece);
       if (file.offset - syncedBytes >= syncBytes) {
         await file.sync();
@@ -346,6 +350,12 @@ export class Checkpointer {
     this.#checkBase(current);
     await file.append([baseFrame.end, index, 0]);
     await file.sync();
+  }
+
+  /** A checkpoint holds no claim (disk-space.ts): it waits for commits, so a commit cannot wait for its removal. */
+  #checkSpace(): void {
+    const freeBytes = this.#options.env.disk.freeBytes?.(this.#directory) ?? freeBytesMin;
+    if (freeBytes < freeBytesMin) throw new Error(`only ${freeBytes} bytes are free on the disk of ${this.#directory}`);
   }
 
   /** Throws when the base is not worth finishing. A stop does not wait for it if there is an older one. */

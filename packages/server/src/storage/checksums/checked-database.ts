@@ -12,6 +12,7 @@
 
 import { assert, compareBytes } from "@etcd-ts/api";
 import { BatchWriter, deletionFlag, operationHeaderBytes } from "../backend/batch.js";
+import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import {
   type Batch,
   type Committed,
@@ -66,6 +67,8 @@ export class CheckedDatabase implements Database, DatabaseIntegrity {
   /** The digests of the commit under way, and their row. */
   #pending: { readonly digests: readonly TableDigest[]; readonly row: Uint8Array } | undefined;
   /** After a failed commit the checksums are ahead of the rows, so no other commit may follow. */
+  /** Its operations are recorded, but it was not committed. */
+  #refusedBatch: Batch | undefined;
   #failure: unknown;
 
   constructor(database: StampedDatabase, verified: VerifiedTables, options: CheckedDatabaseOptions) {
@@ -113,18 +116,10 @@ export class CheckedDatabase implements Database, DatabaseIntegrity {
   async commit(batch: Batch): Promise<Committed> {
     if (this.#failure !== undefined) throw this.#failure;
     try {
-      const digests = this.#digests.map((digest) => digest.copy());
-      let units = 0;
-      for (const block of batch) {
-        for (let at = 0; at < block.length; ) {
-          const end = this.#recordOperation(block, at, digests);
-          units += 1 + ((end - at) >>> 10);
-          at = end;
-          if (units < 4 * unitsPerSlice) continue;
-          units = 0;
-          await this.#options.pause();
-        }
-      }
+      const refused = this.#refusedBatch;
+      assert(refused === undefined || refused === batch, "a refused batch is the next one");
+      this.#refusedBatch = undefined;
+      const digests = (refused && this.#pending?.digests) ?? (await this.#recordBatch(batch));
       const row = encodeDigests({ commitId: this.#database.lastCommitId() + 1, tables: digests });
       const last = new BatchWriter();
       last.add(checksumsTable, digestsKey, row);
@@ -136,6 +131,10 @@ export class CheckedDatabase implements Database, DatabaseIntegrity {
       this.#pending = undefined;
       return committed;
     } catch (error) {
+      if (error instanceof CommitRefusedError) {
+        this.#refusedBatch = batch;
+        throw error;
+      }
       this.#failure = isStructureError(error) ? this.#damaged(`a commit failed (${error.message})`, error) : error;
       throw this.#failure;
     }
@@ -196,6 +195,23 @@ export class CheckedDatabase implements Database, DatabaseIntegrity {
   }
 
   /** Notes the operation that begins at `at` (see batch.ts) in the checksums and in `digests`; returns its end. */
+  /** Returns the digests of the tables after it. */
+  async #recordBatch(batch: Batch): Promise<TableDigest[]> {
+    const digests = this.#digests.map((digest) => digest.copy());
+    let units = 0;
+    for (const block of batch) {
+      for (let at = 0; at < block.length; ) {
+        const end = this.#recordOperation(block, at, digests);
+        units += 1 + ((end - at) >>> 10);
+        at = end;
+        if (units < 4 * unitsPerSlice) continue;
+        units = 0;
+        await this.#options.pause();
+      }
+    }
+    return digests;
+  }
+
   #recordOperation(block: Uint8Array, at: number, digests: readonly TableDigest[]): number {
     const operation = block[at] as number;
     const keyAt = at + operationHeaderBytes;

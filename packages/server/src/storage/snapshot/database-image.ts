@@ -3,7 +3,8 @@
  * over one pinned read. Its index, term and configuration are read from that very transaction, so that they are exactly
  * those of the rows in it.
  *
- * A pinned read keeps LMDB's pages from being used again: an image has a deadline, and whoever takes it must close it.
+ * A pinned read keeps LMDB's pages from being used again: an image that makes no progress is given up, and
+ * whoever takes it must close it.
  *
  * Source: etcd server/storage/backend (Snapshot), bbolt tx.go WriteTo.
  */
@@ -15,7 +16,7 @@ import type { Clock } from "../../env.js";
 import { queueOf, Slices, timeSlices, whenDone } from "../../scheduler/slices.js";
 import { readUint64 } from "../../uint64.js";
 import type { PinnedDatabase } from "../backend/database.js";
-import { graceMs, type ImageAbortedError, Pin } from "./pin.js";
+import { bytesPerSecondMin, graceMs, type ImageAbortedError, Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
 
 export interface ImageFacts {
@@ -27,10 +28,11 @@ export interface ImageFacts {
   readonly storageVersion: string;
 }
 
-/** A reader that takes less than this per second keeps too much from being freed. */
-export const bytesPerSecondMin: number = 1024 * 1024;
 /** Pages are handed out in pieces of about this size. */
 const pieceBytes = 32 * 1024;
+
+/** Passes pieces on, and may watch how they are taken. */
+type PieceFilter = (pieces: AsyncGenerator<Uint8Array>) => AsyncGenerator<Uint8Array>;
 
 export class DatabaseImage implements ImageFacts {
   readonly index: number;
@@ -42,8 +44,9 @@ export class DatabaseImage implements ImageFacts {
   readonly #layout: ImageLayout;
   readonly #rows: PinnedRows;
   readonly #pin: Pin;
+  readonly #filter: PieceFilter;
 
-  private constructor(clock: Clock, pin: Pin, rows: PinnedRows, layout: ImageLayout) {
+  private constructor(clock: Clock, pin: Pin, rows: PinnedRows, layout: ImageLayout, filter: PieceFilter) {
     const facts = readFacts(rows);
     this.index = facts.index;
     this.term = facts.term;
@@ -52,6 +55,7 @@ export class DatabaseImage implements ImageFacts {
     this.sizeBytes = layout.sizeBytes;
     this.#clock = clock;
     this.#pin = pin;
+    this.#filter = filter;
     this.#rows = rows;
     this.#layout = layout;
   }
@@ -60,7 +64,12 @@ export class DatabaseImage implements ImageFacts {
    * Lays the image out. Takes over `pinned`, and releases it when the image is closed, aborted, or too slow.
    * Rejects with `ImageAbortedError`.
    */
-  static async open(clock: Clock, pinned: PinnedDatabase, aborted: AbortSignal): Promise<DatabaseImage> {
+  static async open(
+    clock: Clock,
+    pinned: PinnedDatabase,
+    aborted: AbortSignal,
+    filter: PieceFilter = (pieces) => pieces,
+  ): Promise<DatabaseImage> {
     const pin = new Pin(clock, pinned, aborted);
     try {
       const rows = new PinnedRows(pinned);
@@ -73,7 +82,7 @@ export class DatabaseImage implements ImageFacts {
         return layOut();
       });
       pin.allow(graceMs + (layout.sizeBytes / bytesPerSecondMin) * 1000);
-      return new DatabaseImage(clock, pin, rows, layout);
+      return new DatabaseImage(clock, pin, rows, layout, filter);
     } catch (error) {
       pin.release();
       throw error;
@@ -81,7 +90,11 @@ export class DatabaseImage implements ImageFacts {
   }
 
   /** The bytes of the file, in order, once. Pieces are the caller's. Throws `ImageAbortedError`. */
-  async *pieces(): AsyncGenerator<Uint8Array> {
+  pieces(): AsyncGenerator<Uint8Array> {
+    return this.#filter(this.#pieces());
+  }
+
+  async *#pieces(): AsyncGenerator<Uint8Array> {
     const slices = new Slices(this.#clock, "transfers");
     let pages: Uint8Array[] = [];
     let bytes = 0;

@@ -10,6 +10,7 @@ import { Slices } from "../../scheduler/slices.js";
 import type { DataFormat } from "../backend/database.js";
 import { currentDatabase, nextDatabase, switchDatabase } from "../backend/directory.js";
 import type { FormerDatabase, LiveDatabase } from "../backend/live-database.js";
+import { DiskSpace, reserveBytesMin, type SpaceClaim } from "../disk-space.js";
 
 export class DefragmentationAbortedError extends Error {
   override readonly name = "DefragmentationAbortedError";
@@ -21,15 +22,21 @@ export const migrationReserveBytes: number = 80 << 20;
 type DefragmentationEnv = Pick<Env, "clock" | "disk" | "logger" | "openDatabase">;
 
 export class Defragmentation {
+  /** Called when the disk needs the space of a former database that is still read: ends those reads. */
+  endReads: () => void = () => {};
   readonly #env: DefragmentationEnv;
+  readonly #space: DiskSpace;
   readonly #member: string;
   #running: Promise<void> | undefined;
   #abortReason: string | undefined;
-  /** Settles when the last database moved away from is gone. */
-  #cleaning: Promise<void> = Promise.resolve();
+  /** Settles when the databases moved away from are gone. */
+  #cleaning: Promise<unknown> = Promise.resolve();
+  /** How many of them are still read. */
+  #pinnedCount = 0;
 
   /** `member`: the directory that holds the databases. */
-  constructor(env: DefragmentationEnv, member: string) {
+  constructor(env: DefragmentationEnv, member: string, space: DiskSpace = new DiskSpace(env, member)) {
+    this.#space = space;
     this.#env = env;
     this.#member = member;
   }
@@ -40,7 +47,8 @@ export class Defragmentation {
 
   /**
    * Resolves when the live database has moved to a copy without free pages; who asks while one is under way waits for
-   * that one. Rejects with `DiskError` or `DefragmentationAbortedError`; the live database then serves on as it was.
+   * that one. Rejects with `DiskError`, `NoRoomError` or `DefragmentationAbortedError`; the live database then serves on
+   * as it was.
    */
   run(live: LiveDatabase, format: DataFormat = 2): Promise<void> {
     this.#running ??= this.#run(live, format).finally(() => {
@@ -64,7 +72,19 @@ export class Defragmentation {
   }
 
   async #run(live: LiveDatabase, format: DataFormat): Promise<void> {
-    await this.#cleaning;
+    // A slow reader of the last file must not hold this up.
+    if (this.#pinnedCount === 0) await this.#cleaning;
+    const isMigration = live.format === 1 && format !== 1;
+    const claim = this.#space.claim({ reserveBytes: isMigration ? migrationReserveBytes : undefined });
+    try {
+      claim.check();
+      await this.#move(live, format, claim);
+    } finally {
+      claim.release();
+    }
+  }
+
+  async #move(live: LiveDatabase, format: DataFormat, claim: SpaceClaim): Promise<void> {
     const { clock, disk, openDatabase } = this.#env;
     const previous = await currentDatabase(disk, this.#member);
     const directory = await nextDatabase(disk, this.#member);
@@ -73,7 +93,6 @@ export class Defragmentation {
       await disk.remove(directory);
       throw error;
     });
-    const isMigration = live.format === 1 && format !== 1;
     let isSwitching = false;
     let former: FormerDatabase;
     try {
@@ -81,9 +100,7 @@ export class Defragmentation {
         pace: new Slices(clock, "transfers"),
         checkpoint: () => {
           this.#checkRunning();
-          if (isMigration && (live.diskFreeBytes() ?? migrationReserveBytes) < migrationReserveBytes) {
-            throw new DefragmentationAbortedError(`less than ${migrationReserveBytes} bytes are left on the disk`);
-          }
+          claim.check();
         },
         switchOver: () => {
           isSwitching = true;
@@ -97,17 +114,25 @@ export class Defragmentation {
       throw error;
     }
     // A file that somebody has put in its place is left for the next start to examine.
-    this.#cleaning = this.#clean(former, former.database.isInPlace?.() === false ? undefined : previous);
+    const cleaning = this.#clean(former, former.database.isInPlace?.() === false ? undefined : previous);
+    this.#cleaning = Promise.all([this.#cleaning, cleaning]).then(() => undefined);
   }
 
   async #clean({ database, unpinned }: FormerDatabase, directory: string | undefined): Promise<void> {
     const { disk, logger } = this.#env;
+    let isRead = true;
+    const claim = this.#space.claim({ reserveBytes: reserveBytesMin, onRevoked: () => isRead && this.endReads() });
+    this.#pinnedCount++;
     await unpinned;
+    this.#pinnedCount--;
+    isRead = false;
     try {
       await database.close();
       if (directory !== undefined) await disk.remove(directory);
     } catch (error) {
       logger.log("warn", "a database that was moved away from is left until the next start", { error: String(error) });
+    } finally {
+      claim.release();
     }
   }
 

@@ -1,24 +1,20 @@
-/**
- * Who may read the whole database, to make an image of it or a hash, and when: one at a time for clients and one for
- * other members, so that a slow client does not keep a follower from being caught up. The others wait, as many as
- * `waitingMax`.
- */
+/** Reads the whole database, to make an image of it or a hash. readers.ts decides when, and for how long. */
 
 import type { Mvcc } from "@etcd-ts/store";
-import type { Clock, Compression, Digest } from "../../env.js";
+import type { Compression, Digest } from "../../env.js";
 import type { MemberMetrics } from "../../observability/metrics/member-metrics.js";
 import { Slices } from "../../scheduler/slices.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
 import type { PinnedDatabase } from "../backend/database.js";
 import { pinCompared } from "./compared-rows.js";
 import { hashDatabase } from "./database-hash.js";
-import { bytesPerSecondMin, DatabaseImage, type ImageFacts, readFacts } from "./database-image.js";
-import { graceMs, ImageAbortedError, Pin } from "./pin.js";
+import { DatabaseImage, type ImageFacts, readFacts } from "./database-image.js";
+import { bytesPerSecondMin, graceMs, ImageAbortedError, Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
+import { type ImageConsumer, type Reader, Readers, type ReadersOptions } from "./readers.js";
 import { writeRowStream } from "./row-stream.js";
 
-export interface ImageMakerOptions {
-  readonly clock: Clock;
+export interface ImageMakerOptions extends ReadersOptions {
   readonly digest: Digest;
   readonly counts: Pick<MemberMetrics, "backendSnapshotSeconds" | "hashSeconds">;
   /** The live database. */
@@ -31,21 +27,17 @@ export interface ImageMakerOptions {
   readonly quarantine?: { readonly isActive: boolean };
 }
 
-/** Waiting for an image at most. Source: etcd server.go maxInFlightMsgSnap. */
-const waitingMax = 16;
-
-export type ImageConsumer = "client" | "member";
-
 /** The database in either form in which it is sent to a member. */
 export type SentImage = ImageFacts & Pick<DatabaseImage, "pieces">;
 
 export class ImageMaker {
   readonly #options: ImageMakerOptions;
-  readonly #lanes: Readonly<Record<ImageConsumer, Lane>> = { client: new Lane(), member: new Lane() };
-  #aborted = new AbortController();
+  /** @internal */
+  readonly readers: Readers;
 
   constructor(options: ImageMakerOptions) {
     this.#options = options;
+    this.readers = new Readers(options);
   }
 
   /**
@@ -53,104 +45,77 @@ export class ImageMaker {
    * the promise of `use` settles. Rejects as `use` does, and with `ImageAbortedError` when too many wait or the
    * database goes.
    */
-  async withImage<Result>(consumer: ImageConsumer, use: (image: DatabaseImage) => Promise<Result>): Promise<Result> {
-    const release = await this.#lanes[consumer].enter();
-    try {
+  withImage<Result>(consumer: ImageConsumer, use: (image: DatabaseImage) => Promise<Result>): Promise<Result> {
+    return this.readers.run(consumer, async (reader) => {
       const { clock, counts, quarantine } = this.#options;
       if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
-      const aborted = this.#aborted.signal;
-      const pinned = await this.#pin();
+      const pinned = await this.#pin(reader);
       const startedAt = clock.now();
-      const image = await DatabaseImage.open(clock, pinned, aborted);
+      const image = await DatabaseImage.open(clock, pinned, reader.signal, (pieces) => reader.measured(pieces));
       try {
-        const givenUp = new Promise<never>((_resolve, reject) => {
-          image.onGivenUp(reject);
-        });
-        return await Promise.race([use(image), givenUp]);
+        return await Promise.race([use(image), this.#whenGivenUp(image, reader, consumer)]);
       } finally {
         image.close();
         counts.backendSnapshotSeconds.observe((clock.now() - startedAt) / 1000);
       }
-    } finally {
-      release();
-    }
+    });
   }
 
   /** As `withImage` for a member, with the rows as a stream (row-stream.ts) in place of the bbolt file. */
-  async withRowStream<Result>(compression: Compression, use: (image: SentImage) => Promise<Result>): Promise<Result> {
-    const release = await this.#lanes.member.enter();
-    try {
+  withRowStream<Result>(compression: Compression, use: (image: SentImage) => Promise<Result>): Promise<Result> {
+    return this.readers.run("member", async (reader) => {
       const { clock, counts, digest, backend, quarantine } = this.#options;
       if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
-      const aborted = this.#aborted.signal;
       const sizeBytes = backend().sizeInUseBytes();
-      const pinned = await this.#pin();
+      const pinned = await this.#pin(reader);
       const startedAt = clock.now();
-      const pin = new Pin(clock, pinned, aborted);
+      const pin = new Pin(clock, pinned, reader.signal);
       try {
         pin.check();
         pin.allow(graceMs + (sizeBytes / bytesPerSecondMin) * 1000);
         const rows = new PinnedRows(pinned);
         const pace = { slices: new Slices(clock, "transfers"), check: () => pin.check() };
-        const image = { ...readFacts(rows), pieces: () => writeRowStream({ digest, compression }, rows, pace) };
-        return await Promise.race([use(image), new Promise<never>((_resolve, reject) => pin.onGivenUp(reject))]);
+        const pieces: SentImage["pieces"] = () => reader.measured(writeRowStream({ digest, compression }, rows, pace));
+        return await Promise.race([use({ ...readFacts(rows), pieces }), this.#whenGivenUp(pin, reader, "member")]);
       } finally {
         pin.release();
         counts.backendSnapshotSeconds.observe((clock.now() - startedAt) / 1000);
       }
-    } finally {
-      release();
-    }
+    });
   }
 
   /** The hash of `Maintenance.Hash` of what is applied now or a little later. Rejects with `ImageAbortedError`. */
-  async hash(): Promise<number> {
-    const release = await this.#lanes.client.enter();
-    try {
+  hash(): Promise<number> {
+    return this.readers.run("client", async (reader) => {
       const { clock, counts } = this.#options;
-      const aborted = this.#aborted.signal;
       const startedAt = clock.now();
-      const pinned = await this.#pin();
-      const hash = await hashDatabase(this.#options, pinned, aborted);
+      const hash = await hashDatabase(this.#options, await this.#pin(reader), reader.signal);
       counts.hashSeconds.observe((clock.now() - startedAt) / 1000);
       return hash;
-    } finally {
-      release();
-    }
+    });
   }
 
-  #pin(): Promise<PinnedDatabase> {
+  /** The database is going to be closed: nobody may read it any more. */
+  abort(): void {
+    this.readers.abort();
+  }
+
+  #pin({ signal }: Reader): Promise<PinnedDatabase> {
     const { clock, mvcc, backend, appliedIndex } = this.#options;
-    const aborted = this.#aborted.signal;
     const pin = (): Promise<PinnedDatabase> => {
-      if (aborted.aborted) throw new ImageAbortedError("the database is closed or replaced");
+      if (signal.aborted) throw new ImageAbortedError("the database is closed or replaced");
       return backend().pinDurable(appliedIndex());
     };
     return mvcc === undefined ? pin() : pinCompared(clock, mvcc, pin);
   }
 
-  /** The database is going to be closed: nobody may read it any more. */
-  abort(): void {
-    this.#aborted.abort();
-    this.#aborted = new AbortController();
-  }
-}
-
-class Lane {
-  readonly #waiting: (() => void)[] = [];
-  #busy = false;
-
-  /** Resolves with what ends the turn. */
-  async enter(): Promise<() => void> {
-    if (this.#busy) {
-      if (this.#waiting.length >= waitingMax) throw new ImageAbortedError("too many wait for an image of the database");
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    }
-    this.#busy = true;
-    return () => {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#busy = false;
-      else next();
-    };
+  /** Rejects when the read has to end. Unless it was aborted, it has made no progress for too long. */
+  #whenGivenUp(read: Pick<Pin, "onGivenUp">, { signal }: Reader, consumer: ImageConsumer): Promise<never> {
+    return new Promise((_resolve, reject) =>
+      read.onGivenUp((error) => {
+        if (!signal.aborted) this.#options.limits?.reached("slow-snapshots", { consumer });
+        reject(error);
+      }),
+    );
   }
 }

@@ -8,7 +8,9 @@ export class ImageAbortedError extends Error {
   override readonly name = "ImageAbortedError";
 }
 
-/** What a reader is allowed at first, milliseconds. */
+/** The rate below which a receiver counts as slow. */
+export const bytesPerSecondMin: number = 1024 * 1024;
+/** How long a read may make no progress, milliseconds. */
 export const graceMs: number = 5 * 60 * 1000;
 
 export class Pin {
@@ -18,21 +20,23 @@ export class Pin {
   readonly #onAbort = (): void => this.#giveUp();
   #givenUp: (error: ImageAbortedError) => void = () => {};
   #deadline: Timer;
+  #checkedAtMs: number;
   #released = false;
 
   constructor(clock: Clock, pinned: PinnedDatabase, aborted: AbortSignal) {
     this.#clock = clock;
     this.#pinned = pinned;
     this.#aborted = aborted;
-    this.#deadline = clock.setTimer(graceMs, this.#onAbort);
+    this.#checkedAtMs = clock.now();
+    this.#deadline = clock.setTimer(graceMs, () => this.#deadlinePassed());
     aborted.addEventListener("abort", this.#onAbort);
     if (aborted.aborted) this.release();
   }
 
-  /** From now on it may take this long. */
+  /** From now on it may take this long, and longer while it makes progress. */
   allow(milliseconds: number): void {
     this.#deadline.cancel();
-    this.#deadline = this.#clock.setTimer(milliseconds, this.#onAbort);
+    this.#deadline = this.#clock.setTimer(milliseconds, () => this.#deadlinePassed());
   }
 
   /** Calls back when the read has to end before its reader wants it to. */
@@ -40,15 +44,29 @@ export class Pin {
     this.#givenUp = callback;
   }
 
-  /** Throws `ImageAbortedError` once nothing can be read any more. */
+  /** To be called at each step. Throws `ImageAbortedError` once nothing can be read any more. */
   check(): void {
-    if (this.#released) throw abortedError();
+    if (this.#released) throw this.#error();
+    this.#checkedAtMs = this.#clock.now();
+  }
+
+  #deadlinePassed(): void {
+    const leftMs = this.#checkedAtMs + graceMs - this.#clock.now();
+    if (leftMs >= 1) this.allow(leftMs);
+    else this.#giveUp();
+  }
+
+  #error(): ImageAbortedError {
+    const { reason } = this.#aborted;
+    return reason instanceof ImageAbortedError
+      ? reason
+      : new ImageAbortedError("the image of the database was given up");
   }
 
   #giveUp(): void {
     if (this.#released) return;
     this.release();
-    this.#givenUp(abortedError());
+    this.#givenUp(this.#error());
   }
 
   /** Ends the read; a second time it does nothing. */
@@ -59,8 +77,4 @@ export class Pin {
     this.#aborted.removeEventListener("abort", this.#onAbort);
     this.#pinned.release();
   }
-}
-
-function abortedError(): ImageAbortedError {
-  return new ImageAbortedError("the image of the database was given up");
 }

@@ -283,10 +283,10 @@ test.each([
   expect(readFileSync(`${target}/CURRENT`, "utf8")).toBe(`${live} 2\n`);
 });
 
-test("images are made one at a time, and given up when the database goes", async () => {
+test("images are made four at a time, and given up when the database goes", async () => {
   const images = maker(source);
   let begun = 0;
-  const waiting = Array.from({ length: 3 }, () =>
+  const waiting = Array.from({ length: 6 }, () =>
     images.withImage("client", async (image) => {
       begun++;
       await new Promise<never>((_resolve, reject) => image.onGivenUp(reject));
@@ -295,10 +295,10 @@ test("images are made one at a time, and given up when the database goes", async
   const ended = Promise.allSettled(waiting);
   await maker(source).withImage("member", () => Promise.resolve());
   while (begun < 1) await new Promise((resolve) => setImmediate(resolve));
-  for (let expected = 1; expected <= 3; expected++) {
+  for (const expected of [4, 6]) {
     while (begun < expected) await new Promise((resolve) => setImmediate(resolve));
     expect(begun).toBe(expected);
     images.abort();
   }
-  expect((await ended).map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected"]);
+  expect((await ended).map(({ status }) => status)).toEqual(Array(6).fill("rejected"));
 });

@@ -24,6 +24,7 @@ import {
   receivedImagePath,
   switchDatabase,
 } from "../backend/directory.js";
+import { DiskSpace } from "../disk-space.js";
 import { type ImportedFacts, importImage, importRowStream } from "./import-image.js";
 import { Reception } from "./reception.js";
 import { BodyReader } from "./row-stream.js";
@@ -69,13 +70,20 @@ export class ReceivedSnapshots {
   readonly #env: Env;
   readonly #member: string;
   readonly #imageBytesMax: number;
+  readonly #space: DiskSpace;
   #received: Received | undefined;
   /** The one that is coming in, or waits for the one before to end. */
   #reception: Reception | undefined;
   #stopped = false;
 
   /** `member`: the directory that holds the databases. A longer image than `imageBytesMax` is refused. */
-  constructor(env: Env, member: string, imageBytesMax: number = defaultImageBytesMax) {
+  constructor(
+    env: Env,
+    member: string,
+    imageBytesMax: number = defaultImageBytesMax,
+    space: DiskSpace = new DiskSpace(env, member),
+  ) {
+    this.#space = space;
     this.#env = env;
     this.#member = member;
     this.#imageBytesMax = imageBytesMax;
@@ -89,8 +97,8 @@ export class ReceivedSnapshots {
   /**
    * Takes an image or a row stream. When its database is complete and durable, raft is told; if raft does not want it, it is removed
    * again. One that is still coming in is given up for it: its sender may be gone without a word, or has given it up.
-   * Rejects with `SnapshotRefusedError`, `ImageFormatError`, `DiskError` or what ended the body; nothing is left on
-   * disk then.
+   * Rejects with `SnapshotRefusedError`, `ImageFormatError`, `DiskError`, `NoRoomError` or what ended the body;
+   * nothing is left on disk then.
    */
   async receive(body: AsyncIterable<Uint8Array>, { term, index, rows, offer }: ReceivedMessage): Promise<void> {
     if (this.#stopped) throw new SnapshotRefusedError("the member is stopped");
@@ -98,7 +106,8 @@ export class ReceivedSnapshots {
     if (previous !== undefined && previous.term > term) {
       throw new SnapshotRefusedError("a snapshot of a newer leader is being received");
     }
-    const reception = new Reception(term);
+    const claim = this.#space.claim({ onRevoked: (error) => reception.giveUp(error) });
+    const reception: Reception = new Reception(term, () => claim.check());
     this.#reception = reception;
     previous?.giveUp(new SnapshotRefusedError("a newer snapshot replaces it"));
     await previous?.ended;
@@ -113,6 +122,7 @@ export class ReceivedSnapshots {
       if (!offer()) await this.#forget(received);
     } finally {
       if (this.#reception === reception) this.#reception = undefined;
+      claim.release();
       reception.end();
     }
   }

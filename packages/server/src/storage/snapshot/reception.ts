@@ -12,8 +12,11 @@ export class Reception {
   #reason: Error | undefined;
   /** Ends the wait for the next piece. */
   #interrupt: (reason: Error) => void = () => {};
+  readonly #checkSpace: () => void;
 
-  constructor(term: number) {
+  /** `checkSpace` throws when the disk has no room for more. */
+  constructor(term: number, checkSpace: () => void) {
+    this.#checkSpace = checkSpace;
     this.term = term;
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -28,6 +31,7 @@ export class Reception {
   /** Throws the reason once it is given up. */
   check(): void {
     if (this.#reason !== undefined) throw this.#reason;
+    this.#checkSpace();
   }
 
   end(): void {

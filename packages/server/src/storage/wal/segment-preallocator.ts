@@ -5,6 +5,7 @@
  */
 
 import type { Disk, DiskFile } from "../../env.js";
+import { isLackOfSpace } from "../disk-space.js";
 import { joinPath } from "./names.js";
 
 const zeroPieceBytes = 1 << 20;
@@ -12,7 +13,7 @@ const zeroPieceBytes = 1 << 20;
 export interface PreallocatedSegment {
   readonly path: string;
   readonly file: DiskFile;
-  /** Its length; all of it is zeros. */
+  /** How many zeros it has at least; it holds nothing else. */
   readonly filled: number;
 }
 
@@ -77,7 +78,7 @@ export class SegmentPreallocator {
       if (this.#dueBytes <= filled) await this.#untilDue();
       else {
         const length = Math.min(zeroPieceBytes, this.#sizeBytes - filled);
-        await file.zero(filled, length);
+        if (!(await zeroIfRoom(file, filled, length))) break;
         filled += length;
       }
     }
@@ -89,5 +90,16 @@ export class SegmentPreallocator {
     return new Promise((resolve) => {
       this.#whenDue = resolve;
     });
+  }
+}
+
+/** A full disk is no failure yet: by the time the log needs the space, a copy of the database may have been removed. */
+async function zeroIfRoom(file: DiskFile, offset: number, length: number): Promise<boolean> {
+  try {
+    await file.zero(offset, length);
+    return true;
+  } catch (error) {
+    if (isLackOfSpace(error)) return false;
+    throw error;
   }
 }

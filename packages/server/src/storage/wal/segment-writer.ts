@@ -7,6 +7,7 @@
  */
 
 import type { DiskFile, DiskLock, FileState } from "../../env.js";
+import { isLackOfSpace } from "../disk-space.js";
 import type { SegmentName } from "./names.js";
 
 const zeroPieceBytes = 1 << 20;
@@ -134,7 +135,8 @@ export class SegmentWriter {
       },
       (error: unknown) => {
         this.#filling = undefined;
-        this.#failure = error;
+        // The zeros only save time. The next write tries again, by when a copy of the database may have been removed.
+        if (!isLackOfSpace(error)) this.#failure = error;
       },
     );
   }

@@ -1,0 +1,144 @@
+/** Stalled readers and second databases on volumes that are too small for them. Needs root. */
+
+import { randomBytes } from "node:crypto";
+import { EtcdClient } from "@etcd-ts/client";
+import { expect, onTestFinished, test } from "vitest";
+import { until } from "../../harness/cluster/cluster.js";
+import { removeFiller, SmallVolume } from "../../harness/disk-faults/small-volume.js";
+import { Member } from "../../harness/member.js";
+import { freePort } from "../../harness/ports.js";
+import { repository } from "../../harness/repository.js";
+
+const mebibyte = 1 << 20;
+const quota = `--quota-backend-bytes=${24 * mebibyte}`;
+
+function connect(member) {
+  const client = new EtcdClient({ endpoints: [member.endpoint] });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+async function start(options) {
+  const volume = await SmallVolume.start(options);
+  onTestFinished(() => volume.close());
+  return { volume, member: volume.member, client: connect(volume.member) };
+}
+
+/** Writes that much to the same keys as before, and removes their history. */
+async function write({ kv }, mebibytes, prefix = "key") {
+  const puts = Array.from({ length: mebibytes * 8 }, (_, i) => kv.put(`${prefix}/${i}`, randomBytes(mebibyte / 8)));
+  const revisions = (await Promise.all(puts)).map(({ header }) => header.revision);
+  await kv.compact(Math.max(...revisions), { physical: true });
+}
+
+async function reached(member, limit) {
+  const { body } = await member.get("/metrics");
+  return Number(new RegExp(`limits_reached_total{limit="${limit}"} (\\d+)`).exec(body)[1]);
+}
+
+/** A snapshot of which one message is read. Returns a function that reads the rest. */
+async function stalledSnapshot(member) {
+  const messages = connect(member).maintenance.snapshot()[Symbol.asyncIterator]();
+  await messages.next();
+  return async () => {
+    while (!(await messages.next()).done);
+  };
+}
+
+test("stalled snapshots are ended before the disk is full, however many follow each other", async () => {
+  const { volume, member, client } = await start({ mebibytes: 60, flags: [quota] });
+  await write(client, 14, "kept");
+  for (let round = 1; round <= 6; round++) {
+    const readRest = await stalledSnapshot(member);
+    for (let i = 0; i < 8; i++) await write(client, 4);
+    expect(await reached(member, "snapshot-space")).toBe(round);
+    await expect(readRest()).rejects.toThrow("the member's disk was filling up");
+    expect(volume.freeBytes).toBeGreaterThan(12 * mebibyte);
+  }
+  expect(member.logTail()).toContain("it keeps space from being reused");
+});
+
+test("a stalled snapshot delays no other reader and no defragmentation, and is completed while there is room", async () => {
+  const { member, client } = await start({ mebibytes: 300, flags: [quota] });
+  await write(client, 14, "kept");
+  const readRest = await stalledSnapshot(member);
+  for (let i = 0; i < 10; i++) await write(client, 4);
+  await (await stalledSnapshot(member))();
+  await client.maintenance.hash();
+  await client.maintenance.defragment();
+  await client.maintenance.defragment();
+  await readRest();
+});
+
+test("a stalled snapshot gives up a replaced database when the disk needs its space", async () => {
+  const { volume, member, client } = await start({ mebibytes: 80 });
+  await write(client, 20);
+  const readRest = await stalledSnapshot(member);
+  await client.maintenance.defragment();
+  volume.fill(mebibyte);
+  await write(client, 2);
+  expect(volume.databases()).toHaveLength(1);
+  await expect(readRest()).rejects.toThrow("the member's disk was filling up");
+});
+
+/** Runs `work` beside a client that keeps writing. */
+async function whileWriting(client, work) {
+  let isDone = false;
+  const writing = async () => {
+    while (!isDone) await client.kv.put("busy", randomBytes(2000));
+    await client.kv.compact((await client.kv.put("busy", "")).header.revision, { physical: true });
+  };
+  await Promise.all([writing(), work().finally(() => (isDone = true))]);
+}
+
+test.each([
+  { mebibytes: 60, holdsWal: false },
+  { mebibytes: 115, holdsWal: true },
+])("a defragmentation without room fails and the member lives: %o", async (options) => {
+  const { volume, client } = await start(options);
+  for (let i = 0; i < 9; i++) await write(client, 4, `kept${i}`);
+  await whileWriting(client, async () => {
+    for (let i = 0; i < 3; i++) await expect(client.maintenance.defragment()).rejects.toThrow("no space left");
+  });
+  expect(volume.databases()).toHaveLength(1);
+});
+
+test("a defragmentation fails and the member lives when something else fills the disk meanwhile", async () => {
+  const { volume, client } = await start({ mebibytes: 250, flags: ["--backend-batch-interval=2ms"] });
+  for (let i = 0; i < 20; i++) await write(client, 4, `kept${i}`);
+  for (let round = 0; round < 5; round++) {
+    await whileWriting(client, async () => {
+      const before = volume.freeBytes;
+      const failing = expect(client.maintenance.defragment()).rejects.toThrow("no space left");
+      await until("a part of the copy", 60_000, async () => volume.freeBytes < before - 12 * mebibyte || undefined);
+      // lmdb-js may abort when space vanishes in the midst of a commit, so what one needs is left.
+      process.kill(volume.member.pid, "SIGSTOP");
+      volume.fill(3 * mebibyte);
+      process.kill(volume.member.pid, "SIGCONT");
+      await failing;
+    });
+    removeFiller(volume.member);
+  }
+  await client.maintenance.defragment();
+  expect((await client.kv.get("kept", { prefix: true, countOnly: true })).count).toBe(640);
+});
+
+test("a follower without room for a snapshot lives, and takes it once there is room", async () => {
+  const log = ["--snapshot-count=10", "--snapshot-catchup-entries=5"];
+  const leader = await Member.start({ name: "a", command: [process.execPath, `${repository}/bin/etcd`], flags: log });
+  onTestFinished(() => leader.close());
+  const client = connect(leader);
+  for (let i = 0; i < 9; i++) await write(client, 4, `kept${i}`);
+  const peerPort = await freePort();
+  await client.cluster.memberAdd([`http://127.0.0.1:${peerPort}`], { learner: true });
+  const cluster = `--initial-cluster=a=http://127.0.0.1:${leader.peerPort},small=http://127.0.0.1:${peerPort}`;
+  const flags = [cluster, "--initial-cluster-state=existing"];
+  let refusals = 0;
+  const onLog = (piece, member) => {
+    if (piece.includes("for a second database") && ++refusals === 2) removeFiller(member);
+  };
+  const follower = await start({ mebibytes: 130, fillerMebibytes: 90, holdsWal: true, peerPort, flags, onLog });
+  expect(refusals).toBeGreaterThanOrEqual(2);
+  const { count } = await follower.client.kv.get("kept", { prefix: true, countOnly: true, serializable: true });
+  expect(count).toBe(288);
+});
