@@ -7,6 +7,7 @@ import {
   commonNameOf,
   decodeResponse,
   derElements,
+  derValue,
   encodeQuery,
   hostnameError,
   parseCertificate,
@@ -16,7 +17,7 @@ import {
   recordType,
 } from "@etcd-ts/grpc/internal";
 import { certificateLayouts, refusedLayouts } from "../../certificate-layouts.js";
-import { der } from "../../der.js";
+import { der, derTag } from "../../der.js";
 import type { SeededRandom } from "../../random-messages.js";
 import { type FuzzTarget, latin1 } from "../target.js";
 
@@ -124,12 +125,16 @@ export const certificate: FuzzTarget = {
   },
 };
 
+function signedPart(encoded: Uint8Array): Buffer {
+  return Buffer.from(derValue(derValue(encoded, derTag.sequence), derTag.sequence));
+}
+
 /** Uses a certificate as a leaf and as the authority of its former children, where its constraints count. */
 function examine(parsed: Certificate): void {
   commonNameOf(parsed);
   for (const host of ["localhost", "a.example.", "127.0.0.1"]) hostnameError(parsed, host);
   const options = { intermediates: [], role: "client", nowMs: Date.now(), areSubjectsVerified: false } as const;
-  const isOriginal = certificates().some(({ x509 }) => x509.raw.equals(parsed.x509.raw));
+  const isOriginal = certificates().some(({ x509 }) => signedPart(x509.raw).equals(signedPart(parsed.x509.raw)));
   const error = chainError(parsed, { ...options, anchors: certificates() });
   assert.ok(isOriginal || error !== undefined, "a changed certificate is trusted");
   for (const child of certificates().filter(({ issuer }) => issuer === parsed.subject)) {

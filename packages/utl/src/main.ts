@@ -69,9 +69,9 @@ const root: Command<Invocation> = {
     makeCompletionCommand("etcdutl"),
     migrateCommand(env),
     convertCommand(env),
-    dumpCommand(env),
-    verifyCommand(env),
-    salvageCommand(env),
+    { ...dumpCommand(env), escapesOutput: true },
+    { ...verifyCommand(env), escapesOutput: true },
+    { ...salvageCommand(env), escapesOutput: true },
     helpCommand,
   ],
 };

@@ -79,17 +79,21 @@ async function migrate(env: OfflineEnv, database: Database, { target, directory,
   if (current.major === target.major && current.minor === target.minor) {
     return logger.log("info", "storage version up-to-date", { "storage-version": shown(target) });
   }
+  const isMarked = target.major > 3 || target.minor >= firstMarked;
+  let isForced = false;
   try {
     await check(env, current, target, directory);
   } catch (error) {
     if (!force) throw error;
-    logger.log("warn", "the storage version is set by force", { error: textOf(error) });
+    isForced = true;
+    logger.log("info", "normal migrate failed, trying with force", { error: textOf(error) });
   }
   const batch = new BatchWriter();
-  const isMarked = target.major > 3 || target.minor >= firstMarked;
   batch.add(metaTable, versionKey, isMarked ? encodeUtf8(`${shown(target)}.0`) : undefined);
   await database.commit(batch.upTo(batch.place));
-  logger.log("info", "updated storage version", { "new-storage-version": `${shown(target)}.0` });
+  if (!isForced) logger.log("info", "updated storage version", { "new-storage-version": `${shown(target)}.0` });
+  else if (isMarked) logger.log("warn", "forcefully set storage version", { "storage-version": shown(target) });
+  else logger.log("warn", "forcefully cleared storage version");
 }
 
 function currentVersion(database: Database): Version {
