@@ -9,6 +9,7 @@ import type { KeyHash } from "./key-hash.js";
 import { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
 import { withTimeLimit } from "./time-limit.js";
 import type { Journal } from "./timeline.js";
+import { watchMember } from "./watch-member.js";
 
 /** What a backup is a backup of. */
 export interface BackupSource {
@@ -118,7 +119,7 @@ export class SourceMember {
     return this.#whileResponding("its changes", async (signal, progressed) => {
       let record: KeyRecord | undefined;
       // Responses have whole revisions, and each revision has an event.
-      for await (const { events } of this.#client.watch("", { prefix: true, startRevision: first, signal })) {
+      for await (const { events } of watchMember(this.#client, { startRevision: first, signal })) {
         for (const event of events) {
           progressed();
           record = recordOfEvent(event, record);

@@ -14,6 +14,7 @@ import { BackupError } from "../error.js";
 import { MessageReader, MessageWriter } from "../message-file.js";
 import type { Pacer } from "../pacer.js";
 import { withTimeLimit } from "../time-limit.js";
+import { watchMember } from "../watch-member.js";
 
 export interface BufferLimits {
   readonly memoryBytes: number;
@@ -126,10 +127,10 @@ export class RecordBuffer {
   }
 
   async #watch(client: EtcdClient): Promise<void> {
-    const options = { prefix: true, startRevision: this.#revision + 1, requireLeader: false };
+    const options = { startRevision: this.#revision + 1, requireLeader: false };
     let record: KeyRecord | undefined;
     // Responses have whole revisions, and each revision has an event.
-    for await (const { events } of client.watch("", { ...options, signal: this.#closing.signal })) {
+    for await (const { events } of watchMember(client, { ...options, signal: this.#closing.signal })) {
       if (events.length === 0) continue;
       const segment = this.#open ?? { records: [], path: undefined, last: 0, sizeBytes: 0 };
       if (this.#open === undefined) this.#segments.push(segment);

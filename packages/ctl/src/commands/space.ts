@@ -154,7 +154,7 @@ async function readAll(client: EtcdClient, usage: SpaceUsage): Promise<void> {
   const compacted = await compactedRevision(client);
   if (compacted > 0) await readKeys(client, compacted, usage);
   if (revision <= compacted) return;
-  for await (const { events } of client.watch("", { prefix: true, startRevision: compacted + 1 })) {
+  for await (const { events } of history(client, compacted + 1)) {
     for (const { type, kv } of events) {
       if (kv === undefined) continue;
       if (type === 0) usage.put(kv);
@@ -164,10 +164,19 @@ async function readAll(client: EtcdClient, usage: SpaceUsage): Promise<void> {
   }
 }
 
+/** It ends when the member reports corrupt data, where the SDK would wait without a limit. */
+function history(client: EtcdClient, startRevision: number): ReturnType<EtcdClient["watch"]> {
+  const onInterrupted = (error: unknown): void => {
+    if (isEtcdError(error) && error.reason === "corrupt") watcher.end(error);
+  };
+  const watcher = client.watch("", { prefix: true, startRevision, onInterrupted });
+  return watcher;
+}
+
 /** 0 = the store was never compacted. */
 async function compactedRevision(client: EtcdClient): Promise<number> {
   try {
-    for await (const _ of client.watch("", { prefix: true, startRevision: 1 })) break;
+    for await (const _ of history(client, 1)) break;
     return 0;
   } catch (error) {
     if (isCompactedError(error)) return error.compactRevision;
