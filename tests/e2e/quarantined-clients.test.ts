@@ -57,7 +57,15 @@ test("a member refuses gRPC until it is repaired, and browsers and our tools sti
   expect(health).toContain("is unhealthy: failed to commit proposal: etcdserver: corrupt cluster");
   expect(doctor).toContain("quarantined");
 
-  await Promise.all(peers.map((peer) => peer.boot()));
+  // A member that starts damaged does not keep clients waiting either.
+  await victim.stop({ force: true });
+  const restarting = victim.boot();
+  await until("the client port", 60_000, () => victim.get("/version"));
+  await expect(new GrpcChannel({ target, tls: { ca } }).connect()).rejects.toThrow("no application protocol");
+  expect((await victim.post("/v3/cluster/member/list", "{}"))?.body).toContain("this member is quarantined");
+  expect(await etcdctl(...flags, "doctor")).toContain("quarantined");
+
+  await Promise.all([restarting, ...peers.map((peer) => peer.boot())]);
   expect(Buffer.from((await read).kvs[0]!.value).toString()).toBe(damagedValue);
 });
 

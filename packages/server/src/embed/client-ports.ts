@@ -1,14 +1,29 @@
 /** What clients, and who scrapes metrics, connect to: the member's services over gRPC and HTTP, and its listeners. */
 
-import { limits as apiLimits } from "@etcd-ts/api";
+import { limits as apiLimits, errorSpecs } from "@etcd-ts/api";
 import type { ClusterReport } from "@etcd-ts/api/internal";
-import { GrpcServer, type PortService, type ServiceTable, serverLimits, type TlsSource } from "@etcd-ts/grpc";
+import {
+  GrpcServer,
+  type HttpExchange,
+  type HttpHandler,
+  type PortService,
+  type ServiceTable,
+  StatusCode,
+  serverLimits,
+  type TlsSource,
+} from "@etcd-ts/grpc";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { AccessOptions } from "../http/access.js";
-import { createClientHandler, createMetricsHandler, type HandlerParts } from "../http/client-handler.js";
+import {
+  type ClientHandlerParts,
+  createClientHandler,
+  createMetricsHandler,
+  type HandlerParts,
+} from "../http/client-handler.js";
 import { createConsole, reportHandler, revisionsHandler } from "../http/console.js";
 import { createGateway } from "../http/gateway.js";
+import { refuseExchange } from "../http/gateway-call.js";
 import { hostRule } from "../http/hosts.js";
 import { scheduled } from "../http/scheduled.js";
 import { withWebSockets } from "../http/websocket.js";
@@ -43,7 +58,7 @@ import { HealthService } from "../rpc/health.js";
 import { reflectionServices } from "../rpc/reflection.js";
 import { memberServices } from "../rpc/services.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
-import { QuarantineGate } from "./quarantine-gate.js";
+import { QuarantineGate, quarantineReason } from "./quarantine-gate.js";
 
 /** Scrapers and probes need few. */
 const metricsConnectionsMax = 1024;
@@ -63,6 +78,7 @@ export class ClientPorts {
   readonly #health = new HealthService();
   readonly #server: GrpcServer;
   #isServing = false;
+  #arePortsOpen = false;
   readonly #metricsServer: GrpcServer;
   readonly #ports: MemberPorts;
   readonly #tls: TlsSource | undefined;
@@ -120,7 +136,8 @@ export class ClientPorts {
       times: (revisions) => JSON.stringify(revisionTimes(member.journal, revisions, env.clock.wallTime())),
       cluster: clusterSurvey(member, env.network),
       consoleQueue: member.share.scheduler.queues.console,
-      refusal: () => this.#gate.refusal,
+      refusal: () => (this.#isServing ? this.#gate.refusal : quarantineReason),
+      isServing: () => this.#isServing,
     });
     this.#metricsServer = new GrpcServer({
       services: new Map(),
@@ -139,16 +156,23 @@ export class ClientPorts {
     );
   }
 
+  /**
+   * From now on a quarantine also opens the client ports, to turn clients away and report its state. Otherwise they would
+   * wait for the end of the repair, and those behind a TCP proxy would not try another member.
+   */
   serveMetrics(): void {
     for (const port of this.#ports.metrics) this.#metricsServer.serve(port.port, this.#serviceOf(port));
+    this.#gate.start(() => {
+      this.#openPorts();
+      this.#server.dismissRefused();
+    });
   }
 
   serve(): void {
     this.#isServing = true;
     this.#quotas.start();
-    this.#gate.start(() => this.#server.dismissRefused());
+    this.#openPorts();
     for (const port of this.#ports.clients) {
-      this.#server.serve(port.port, this.#serviceOf(port));
       const fields = { traffic: port.only ?? "grpc+http", address: port.address };
       if (port.isPlain) this.#env.logger.log("info", servingInsecurely, fields);
       if (port.isSecure) this.#env.logger.log("info", "serving client traffic securely", fields);
@@ -163,6 +187,12 @@ export class ClientPorts {
     this.#quotas.stop();
     await this.#auditLines?.close();
     await (await this.#spans)?.close();
+  }
+
+  #openPorts(): void {
+    if (this.#arePortsOpen) return;
+    this.#arePortsOpen = true;
+    for (const port of this.#ports.clients) this.#server.serve(port.port, this.#serviceOf(port));
   }
 
   /** Who tells of each call. */
@@ -217,17 +247,19 @@ interface ClientServerParts {
   readonly cluster: () => Promise<ClusterReport>;
   readonly consoleQueue: WorkQueue;
   readonly refusal: () => string | undefined;
+  /** False while the ports are open only because the member has started in quarantine. */
+  readonly isServing: () => boolean;
 }
 
 function clientServer(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour, times, cluster, consoleQueue, refusal }: ClientServerParts,
+  { services, parts, lastHour, times, cluster, consoleQueue, refusal, isServing }: ClientServerParts,
 ): GrpcServer {
   const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
   const gatewayOptions = { services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer };
-  const http = createClientHandler({
+  const handlerParts: ClientHandlerParts = {
     ...parts,
     access: {
       cors: config.cors,
@@ -260,7 +292,11 @@ function clientServer(
             }),
           )
         : undefined,
-  });
+  };
+  const serving = createClientHandler(handlerParts);
+  // A member without its database knows no users, so it serves nothing that needs a permission.
+  const starting = createClientHandler({ ...handlerParts, gateway: refuseAsQuarantined, console: refuseAsQuarantined });
+  const http: HttpHandler = (exchange) => (isServing() ? serving : starting)(exchange);
   const limits = {
     streamsMax: config.maxConcurrentStreams,
     receiveMessageBytesMax: requestBytesMax,
@@ -287,6 +323,13 @@ function clientServer(
       configured: config.maxClientConnections,
     }),
     connectionsPerAddressMax: config.maxConnectionsPerAddress,
+  });
+}
+
+function refuseAsQuarantined(exchange: HttpExchange): undefined {
+  refuseExchange(exchange, {
+    code: StatusCode.dataLoss,
+    message: `${errorSpecs.corrupt.message}: ${quarantineReason}`,
   });
 }
 

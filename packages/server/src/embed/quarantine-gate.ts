@@ -23,7 +23,7 @@ export interface GatedMember {
 const checkEveryMs = 100;
 
 /** Clients that have not authenticated read this, so it leaves the finding out. */
-const reason = "this member is quarantined because its data is corrupt";
+export const quarantineReason = "this member is quarantined because its data is corrupt";
 
 export class QuarantineGate {
   readonly #member: GatedMember;
@@ -40,7 +40,7 @@ export class QuarantineGate {
     const { quarantine, alarms } = this.#member;
     if (!quarantine.isActive || quarantine.isOnlyVoter || quarantine.repairState === "no-healthy-peer")
       return undefined;
-    return alarms.has(AlarmType.CORRUPT) ? undefined : reason;
+    return alarms.has(AlarmType.CORRUPT) ? undefined : quarantineReason;
   }
 
   /** `dismiss` is called again and again while gRPC is refused, never from within a read. */
