@@ -196,10 +196,10 @@ max-learners: 1
 # Entries kept in the raft log after a snapshot, for slow followers. 0 means the default.
 snapshot-catchup-entries: 5000
 
-# Start as the only member of a new cluster with the existing data.
+# Start as the only member of a new cluster with the existing data. With --join it is ignored while a quorum runs, and when it is left over from an earlier start.
 force-new-cluster: false
 
-# Let a voter that has lost its data join as --initial-cluster-state=existing. It has forgotten its votes, so committed data can be lost: remove the member and add it again instead.
+# Let a voter that has lost its data join as --initial-cluster-state=existing. It has forgotten its votes, so committed data can be lost: remove the member and add it again instead. With --join it also lets a member start at a peer URL that no peer has confirmed.
 unsafe-rejoin: false
 
 # Keep all data in memory; nothing is written to disk and the data is lost on exit. For a cluster of one member.
@@ -238,7 +238,7 @@ backup-url:
 # Public age keys (age1...) that the files in --backup-url are encrypted to.
 backup-recipient: []
 
-# Found or join a cluster, and replace members, automatically. Either the domain under which members are named PREFIX-0, PREFIX-1 and so on, or the peer URLs of the founders.
+# Found or join a cluster, and replace members, automatically. Either the domain under which members are named PREFIX-0, PREFIX-1 and so on, or the peer URLs of the founders, best as many as --cluster-size.
 join:
 
 # Number of voting members that --join keeps, from 1 to 9.
