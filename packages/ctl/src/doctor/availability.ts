@@ -22,6 +22,7 @@ import {
 } from "@etcd-ts/api/internal";
 import { gauge } from "./metric-values.js";
 import { type CheckResult, result } from "./result.js";
+import { checkAllDamaged, salvageSteps } from "./salvage.js";
 import type { Survey } from "./survey.js";
 
 const checkNames: Partial<Record<Finding["kind"], string>> = {
@@ -38,7 +39,8 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
 
 export function checkAvailability(survey: Survey, shared: RemedyContext): readonly CheckResult[] {
   const { state } = survey;
-  if (viewsIn(state).length === 0) return [noMember(survey)];
+  if (viewsIn(state).length === 0) return [noMember(survey, shared)];
+  const allDamaged = checkAllDamaged(survey, shared);
   const words = {
     ...diagnosisWords,
     forceNewCluster: (name: string) => forceNewCluster(name, survey, shared),
@@ -48,7 +50,8 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   const results = findings.map((finding, index) => {
     const member = "member" in finding ? finding.member : undefined;
     const error = member?.probe.error;
-    const steps = hasRemedy(findings, index) ? remedyFor(finding, context) : [];
+    // The other remedies need a member with intact data.
+    const steps = allDamaged === undefined && hasRemedy(findings, index) ? remedyFor(finding, context) : [];
     if (finding.kind === "waiting") {
       return result("members", "warning", `${nameOf(finding.member)} does not take part: ${error}.`, ...steps);
     }
@@ -62,10 +65,17 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   });
   const leader = leaderOf(state);
   const leadership = leader === undefined ? [] : [result("quorum", "ok", `${nameOfId(state, leader)} is the leader.`)];
-  return [...leadership, ...results, ...checkEndpoints(survey), ...checkSize(context)];
+  return [
+    ...(allDamaged === undefined ? [] : [allDamaged]),
+    ...leadership,
+    ...results,
+    ...checkEndpoints(survey),
+    ...checkSize(context),
+  ];
 }
 
-function noMember({ given, state }: Survey): CheckResult {
+function noMember(survey: Survey, context: RemedyContext): CheckResult {
+  const { given, state } = survey;
   const running = state.members.filter(({ probe }) => probe.kind === "responded").map(nameOf);
   if (running.length > 0) {
     const message = `Of ${state.members.length} members, these respond at their peer ports: ${running.join(", ")}. Go etcd does not give its state there.`;
@@ -83,7 +93,8 @@ function noMember({ given, state }: Survey): CheckResult {
   const text =
     "Check that the members are running, and check --endpoints and the certificates. A member that has had no quorum " +
     "since its start accepts connections but does not respond: give its peer URL as --endpoints, with a peer certificate if it needs one.";
-  return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] });
+  const salvage = salvageSteps(survey, context, "Only if every member logs that its database is damaged: ");
+  return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`, { text, commands: [] }, ...salvage);
 }
 
 function forceNewCluster(name: string, { state, probes }: Survey, { commandLineOf }: RemedyContext): string {

@@ -88,8 +88,10 @@ async function probeHttp(endpoint: string, connected: Connected): Promise<Parts>
     if (status === 503 && [waitingToJoin, heldAtStart].some((text) => members.startsWith(text))) {
       return { isPeerPort: true, error: members.slice(0, reasonLengthMax).trim() };
     }
-    if (status !== 200) return {};
-    return { isPeerPort: true, members: peerListIn(members), view: await getJson<MemberView>("/members/view") };
+    // A member that has started without its damaged database gives its view, but no list.
+    const view = status === 200 || status === 503 ? await getJson<MemberView>("/members/view") : undefined;
+    if (status === 200) return { isPeerPort: true, members: peerListIn(members), view };
+    return view?.isQuarantined === true ? { isPeerPort: true, view } : {};
   }
   const [metrics, report] = await Promise.all([get("/metrics"), getJson<ClusterReport>("/console/cluster.json")]);
   if (metrics === undefined) return {};

@@ -6,7 +6,7 @@ import { withAdvice } from "../recovery-advice.js";
 
 const recovery =
   'if the other members have a quorum, replace this member ("etcdctl member replace"); otherwise restore a backup ' +
-  '("etcdutl snapshot restore"); see docs/operations/corruption.md';
+  '("etcdutl snapshot restore"), or save what is intact ("etcdutl salvage"); see docs/operations/corruption.md';
 
 export class DatabaseDamagedError extends Error {
   override readonly name = "DatabaseDamagedError";

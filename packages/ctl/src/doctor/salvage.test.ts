@@ -1,0 +1,56 @@
+import { diagnosisWords } from "@etcd-ts/api/internal";
+import { expect, test } from "vitest";
+import { checkAvailability } from "./availability.js";
+
+const running = (id, isQuarantined) => ({
+  kind: "responded",
+  view: {
+    id,
+    isQuarantined,
+    leader: "0",
+    lastLeader: "0",
+    vote: "0",
+    term: 2,
+    connected: ["1", "2", "3"],
+    committedIndex: 5,
+    appliedIndex: 5,
+  },
+});
+
+function stepsFor(probes, { given = [{ members: [] }], dataDirOf = () => undefined } = {}) {
+  const members = probes.map((probe, at) => ({
+    ...{ id: `${at + 1}`, name: `m${at + 1}`, peerUrls: [], clientUrls: [], isLearner: false, probe },
+  }));
+  const state = { members, servedBy: "1", alarms: [] };
+  const commandLineOf = (member) => dataDirOf(member) && { flags: [], dataDir: dataDirOf(member) };
+  const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false, commandLineOf };
+  const results = checkAvailability({ state, given, probes: new Map() }, context);
+  return results.flatMap(({ steps }) => steps.flatMap(({ text, commands }) => [text, ...commands])).join("\n");
+}
+
+const damaged = ["1", "2", "3"].map((id) => running(id, true));
+const withVariables = /etcdutl salvage salvaged.db( --data-dir="\$\{DATA_DIR_[123]:\?\}"){3}$/m;
+
+test("when all members are damaged, doctor prints a salvage over all their directories", () => {
+  expect(stepsFor(damaged, { dataDirOf: ({ name }) => `/my data/${name}` })).toContain(
+    "etcdutl salvage salvaged.db --data-dir='/my data/m1' --data-dir='/my data/m2' --data-dir='/my data/m3'",
+  );
+  expect(stepsFor(damaged, { dataDirOf: () => "/var/lib/etcd" })).toMatch(withVariables);
+});
+
+test("a member that is down may be healthy, and no new cluster is forced from damaged data", () => {
+  const down = { kind: "failed", error: "refused" };
+  const steps = stepsFor([damaged[0], down, down]);
+  expect(steps).toMatch(/^Start m2, m3 first/);
+  expect(steps).toMatch(withVariables);
+  expect(steps).not.toContain("force-new-cluster");
+});
+
+test("one healthy member needs no salvage", () => {
+  expect(stepsFor(damaged.with(2, running("3", false)))).not.toContain("salvage");
+});
+
+test("members that refuse to start get the command too", () => {
+  const given = ["a", "b", "c"].map((endpoint) => ({ endpoint, error: "connection refused" }));
+  expect(stepsFor([], { given })).toMatch(withVariables);
+});

@@ -1,0 +1,59 @@
+/** What to do when no member has intact data from which the others could repair themselves. */
+
+import { nameOf, type RemedyContext, type Step, shellWord, viewsIn } from "@etcd-ts/api/internal";
+import { type CheckResult, result } from "./result.js";
+import type { Survey } from "./survey.js";
+
+const snapshot = "salvaged.db";
+
+/** Undefined unless every member that gives its state is quarantined. */
+export function checkAllDamaged(survey: Survey, context: RemedyContext): CheckResult | undefined {
+  const { state, given } = survey;
+  const views = viewsIn(state);
+  if (views.length === 0 || views.some(({ isQuarantined, repair }) => !isQuarantined || repair === "copying"))
+    return undefined;
+  // A Go member responds without a view, and may be healthy.
+  if (state.members.some(({ probe }) => probe.kind === "responded" && probe.view === undefined)) return undefined;
+  const silent = state.members.filter(({ probe }) => probe.view === undefined).map(nameOf);
+  // A member without its database does not know the others.
+  const hasList = given.some(({ members }) => members !== undefined);
+  const first = silent.length > 0 ? `Start ${silent.join(", ")}` : hasList ? undefined : "Start any other members";
+  const start = {
+    text: `${first} first: the damaged members repair themselves from one that is healthy.`,
+    commands: [],
+  };
+  const condition = first === undefined ? "" : "Only if all are damaged or lost: ";
+  const message = "Every member that responds has damaged data, so none can repair the others.";
+  return result(
+    "data",
+    "critical",
+    message,
+    ...(first === undefined ? [] : [start]),
+    ...salvageSteps(survey, context, condition),
+  );
+}
+
+/** `condition`: empty, or the beginning of the first sentence. */
+export function salvageSteps(
+  { state, given }: Survey,
+  { commandLineOf }: RemedyContext,
+  condition: string,
+): readonly Step[] {
+  const known = state.members.map((member) => commandLineOf?.(member)?.dataDir);
+  const count = known.length > 1 ? known.length : Math.max(1, given.length);
+  // Members on different hosts mostly use the same path, and their copies need others.
+  const isKnown = new Set(known.filter((path) => path !== undefined)).size === count;
+  const paths = Array.from({ length: count }, (_, at) =>
+    isKnown ? shellWord(known[at] ?? "") : `"\${DATA_DIR_${at + 1}:?}"`,
+  );
+  const save =
+    `${condition}${condition === "" ? "Stop" : "stop"} all members, and copy or mount the data directory of each on one host. ` +
+    "This takes each damaged row from a directory that has it intact, changes none of them, and lists what is lost:";
+  const restore =
+    "Restore that snapshot on every member, or a backup if it loses less. Add each member's --name, --initial-cluster and " +
+    "--initial-advertise-peer-urls:";
+  return [
+    { text: save, commands: [`etcdutl salvage ${snapshot} ${paths.map((path) => `--data-dir=${path}`).join(" ")}`] },
+    { text: restore, commands: [`etcdutl snapshot restore ${snapshot} --data-dir="\${NEW_DATA_DIR:?}"`] },
+  ];
+}

@@ -1,0 +1,51 @@
+/** The only member has damaged data and no backup. packages/server/src/salvage/ tests the kinds of damage. */
+
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { expect, onTestFinished, test } from "vitest";
+import { Cluster } from "../../harness/cluster/cluster.js";
+import { flipBitIn } from "../../harness/damage.js";
+import { etcdutl, fingerprint, flipBitsAt, startFromSnapshot } from "../../harness/tools.js";
+
+test("damage that would keep the member from starting is not accepted, and a salvage gets the rest", async () => {
+  const output = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
+  onTestFinished(() => rmSync(output, { recursive: true }));
+  const cluster = await Cluster.start({ kinds: ["ours"] });
+  onTestFinished(() => cluster.close());
+  const { client, process } = cluster.members[0]!;
+  const large = randomBytes(3000);
+  await client.kv.put("key", "superseded");
+  await client.kv.put("key", "current");
+  await client.kv.put("large", "older");
+  await client.kv.put("large", large);
+  const directory = ["--data-dir", process.dataDirectory];
+  const file = `${output}/salvaged.db`;
+  expect(etcdutl("salvage", file, ...directory)).toEqual({ status: 1, output: expect.stringContaining("is in use") });
+  await process.stop();
+  flipBitsAt(process.dataDirectory, "\x2a\x0asuperseded", 0, 0x40);
+  flipBitIn(process.dataDirectory, large);
+  const before = fingerprint(process.dataDirectory);
+
+  expect(etcdutl("verify", "--accept-damage", ...directory)).toEqual({
+    status: 1,
+    output: expect.stringMatching(/cannot be accepted: the row of revision 2.0 .*etcdutl salvage/),
+  });
+  const inside = `${process.dataDirectory}/salvaged.db`;
+  expect(etcdutl("salvage", inside, ...directory).output).toContain("which salvage must not change");
+  expect(existsSync(inside)).toBe(false);
+  const salvage = etcdutl("salvage", file, ...directory);
+  expect(salvage).toEqual({ status: 0, output: expect.stringContaining('lost: key "large": the row of revision 5.0') });
+  expect(fingerprint(process.dataDirectory)).toEqual(before);
+  expect(readdirSync(output)).toEqual(["salvaged.db"]);
+
+  const restored = await startFromSnapshot(file);
+  onTestFinished(() => restored.close());
+  const { kv } = restored.members[0]!.client;
+  const { kvs, header } = await kv.get("", { prefix: true });
+  expect(kvs.map(({ key, value, version }) => `${Buffer.from(key)}=${Buffer.from(value)} ${version}`)).toEqual([
+    "key=current 2",
+  ]);
+  expect(header.revision).toBeGreaterThan(1_000_000_000);
+  await expect(kv.get("key", { revision: 3 })).rejects.toThrow("compacted");
+});

@@ -1,0 +1,45 @@
+/** Go's etcdutl restores what ours has salvaged, and Go etcd serves it. */
+
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { Cluster, commands } from "../../harness/cluster/cluster.js";
+import { flipBitIn } from "../../harness/damage.js";
+import { Member } from "../../harness/member.js";
+import { etcdutl, runTool } from "../../harness/tools.js";
+
+const go = (name: string) => join(import.meta.dirname, "bin", name);
+
+test("a salvaged snapshot has its keys, leases and users in Go etcd", async () => {
+  const output = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
+  onTestFinished(() => rmSync(output, { recursive: true }));
+  const cluster = await Cluster.start({ kinds: ["ours"] });
+  onTestFinished(() => cluster.close());
+  const { client, process } = cluster.members[0]!;
+  const large = randomBytes(3000);
+  await client.lease.grant(1000, { id: 77n });
+  await client.kv.put("leased", "v", { lease: 77n });
+  await client.kv.put("large", large);
+  await client.auth.userAdd("root", "secret");
+  await client.auth.userGrantRole("root", "root");
+  await client.auth.enable();
+  await process.stop();
+  flipBitIn(process.dataDirectory, large);
+  const file = `${output}/salvaged.db`;
+  expect(etcdutl("salvage", file, "--data-dir", process.dataDirectory).status).toBe(0);
+  expect(runTool([go("etcdutl"), "snapshot", "status", file]).output).toContain(", 1000000004, ");
+
+  const directory = ["--data-dir", `${output}/restored`];
+  expect(runTool([go("etcdutl"), "snapshot", "restore", file, ...directory]).status).toBe(0);
+  const restored = await Member.start({ name: "default", command: commands.go, flags: directory });
+  onTestFinished(() => restored.close());
+  const etcdctl = (...args: string[]) => runTool([go("etcdctl"), "--endpoints", restored.endpoint, ...args]).output;
+  expect(etcdctl("get", "leased")).toContain("user name is empty");
+  const asRoot = (...args: string[]) => etcdctl("--user=root:secret", ...args);
+  expect(asRoot("get", "", "--prefix")).toBe("leased\nv\n");
+  expect(asRoot("lease", "timetolive", "4d", "--keys")).toContain("[leased]");
+  expect(asRoot("put", "new", "v", "-w", "json")).toContain('"revision":1000000005');
+  expect(asRoot("get", "leased", "--rev=2")).toContain("compacted");
+});
