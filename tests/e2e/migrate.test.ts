@@ -9,11 +9,15 @@ import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 
 test("migrate reports in etcd's words and format", async () => {
-  const member = await Member.start({ name: "m", command: [process.execPath, join(repository, "bin/etcd")] });
+  const command = [process.execPath, join(repository, "bin/etcd")];
+  const member = await Member.start({ name: "m", command, flags: ["--log-level=info"] });
   onTestFinished(() => member.close());
   await expect
     .poll(() => readFileSync(member.logFile, "utf8"), { timeout: 60_000 })
     .toContain("updated storage version");
+  // A defragmentation writes the version from the log to the database.
+  const response = await fetch(`http://${member.endpoint}/v3/maintenance/defragment`, { method: "POST", body: "{}" });
+  expect(response.status).toBe(200);
   await member.stop();
   const migrate = async (...flags: string[]) => {
     const args = [join(repository, "bin/etcdutl"), "migrate", `--data-dir=${member.dataDirectory}`, ...flags];
