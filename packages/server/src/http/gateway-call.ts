@@ -100,9 +100,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.arrivedMs = arrivedMs;
     this.#observer = observer;
     this.metadata = head.metadata;
-    // A client certificate's name does not count here: the gateway is a client of its own. Who has one is refused
-    // before (`AccessOptions.refusesCommonName`).
-    this.peer = { ...exchange.peer, commonName: undefined, isGateway: true };
+    this.peer = { ...exchange.peer, isGateway: true };
     this.timeoutMs = head.timeoutMs;
     this.#method = method;
     this.#exchange = exchange;

@@ -198,7 +198,9 @@ export class Requests {
   ): void {
     const { propose, appliedAtMs, applyMs, slow, writes } = this.#ports;
     const { arrivedMs, caller } = requester;
+    requester.isProposed = true;
     const respond: ProposalDone = (outcome) => {
+      requester.isProposed = false;
       try {
         const ms = appliedAtMs() - arrivedMs;
         if (ms > slow.msMax && outcome.kind !== "failed") slow.write(requester.call, ms);

@@ -1,7 +1,7 @@
 /** A call behind admission: who asks, the call itself, and the ways to end it without a result. */
 
 import type { ServerCall } from "@etcd-ts/grpc";
-import type { Authentication, Credentials } from "../auth/authentication.js";
+import { type Authentication, type Credentials, clientName } from "../auth/authentication.js";
 import type { Logger } from "../env.js";
 import type { Caller, RequestContext } from "../member/request-context.js";
 import type { ClientLimit } from "../observability/limit-log.js";
@@ -33,6 +33,7 @@ export interface ResponseBudget {
 
 export class Context implements RequestContext {
   readonly call: ServerCall;
+  isProposed = false;
   readonly #member: ContextMember;
   readonly #credentials: Credentials;
   /** Who asks, as `identify` found; it holds while the permissions are still these. */
@@ -65,9 +66,14 @@ export class Context implements RequestContext {
       : authentication.callerOf(this.#credentials);
   }
 
+  /** See `clientName`. In the member's own calls it is that of the client for whom they are made. */
+  get clientName(): string {
+    return clientName(this.caller, this.#credentials);
+  }
+
   get flow(): Flow {
-    const username = this.caller?.username ?? "";
-    if (username !== "") return username;
+    const name = this.clientName;
+    if (name !== "") return name;
     // Only the member's own calls have separate credentials, and only they may name a flow.
     return (this.#credentials === this.call ? undefined : this.call.header(flowHeader)) ?? flowOfPeer(this.call.peer);
   }

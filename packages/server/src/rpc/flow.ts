@@ -8,9 +8,8 @@ export const flowHeader = "caller-flow";
 const unnamed = new WeakMap<PeerInfo, Flow>();
 let unnamedCount = 0;
 
-/** The flow of a call without a user: the name in its certificate, else its connection. */
+/** The flow of an anonymous client is its connection. */
 export function flowOfPeer(peer: PeerInfo): Flow {
-  if (peer.commonName !== undefined) return peer.commonName;
   if (peer.address !== "@" || peer.isGateway === true) return peer.address;
   if (!unnamed.has(peer)) unnamed.set(peer, `@${++unnamedCount}`);
   return unnamed.get(peer) as Flow;

@@ -21,11 +21,6 @@ const rateLimited: ReadonlySet<string> = new Set(
   ].map(({ path }) => path),
 );
 
-/** The user, else the common name of the client's certificate; empty for an anonymous client. */
-export function userOf({ caller, call }: Pick<Context, "call" | "caller">): string {
-  return caller?.username || (call.peer.commonName ?? "");
-}
-
 /** As a listener it charges responses to the rate limits. */
 export class QuotaChecks implements CallListener {
   readonly #member: Pick<Member, "auth" | "ids" | "requests">;
@@ -62,7 +57,7 @@ export class QuotaChecks implements CallListener {
       caller === undefined
         ? requests.refusalTo(context, "user")
         : yield* auth.refuseTxnTask(caller, value, undefined, budget);
-    return denied ?? (yield* this.#quotas.admitWrite(context.call, { request: { kind: "requestTxn", value } }, budget));
+    return denied ?? (yield* this.#quotas.admitWrite(context, { request: { kind: "requestTxn", value } }, budget));
   }
 
   hears({ path }: { readonly path: string }): boolean {
@@ -79,7 +74,7 @@ export class QuotaChecks implements CallListener {
 
   #isWithinRates(context: Context, request: Uint8Array): boolean {
     if (!this.#quotas.limitsUsers) return true;
-    const admitted = this.#quotas.admitRequest(userOf(context), request.length, context.arrivedMs);
+    const admitted = this.#quotas.admitRequest(context.clientName, request.length, context.arrivedMs);
     if (!Array.isArray(admitted)) context.refuse(admitted);
     else if (admitted.length > 0) this.#charged.set(context.call, admitted);
     return Array.isArray(admitted);
@@ -107,17 +102,17 @@ export class QuotaChecks implements CallListener {
       refusal: (auth, caller) => auth.refuse(caller, request, noLeases),
     });
     const refusal =
-      denied ?? runToEnd(this.#quotas.admitWrite(context.call, { request }, new Budget(Number.POSITIVE_INFINITY)));
+      denied ?? runToEnd(this.#quotas.admitWrite(context, { request }, new Budget(Number.POSITIVE_INFINITY)));
     if (refusal !== undefined) context.refuse(refusal);
   }
 
   #grant(context: Context, handler: RequestHandler, bytes: Uint8Array): void {
-    const user = userOf(context);
+    const user = context.clientName;
     if (!this.#quotas.limitsLeases(user)) return handler.handle(context, bytes);
     const request = decodeRequest(context.call, lease.leaseGrant.request, bytes);
     if (request === undefined) return;
     const id = request.id === 0n ? this.#member.ids.nextLeaseId() : request.id;
-    const refusal = this.#quotas.admitLease(user, id, context.call);
+    const refusal = this.#quotas.admitLease(user, id, context);
     if (refusal === undefined)
       handler.handle(context, messageBytes(lease.leaseGrant.request, { id, ttl: request.ttl }));
     else context.refuse(refusal);

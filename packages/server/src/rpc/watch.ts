@@ -18,7 +18,6 @@ import type { Quotas } from "../quotas/quotas.js";
 import { runSlices } from "../scheduler/slices.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers } from "./method.js";
-import { userOf } from "./quota-checks.js";
 import { countStreamFailure, malformedStream } from "./stream-failures.js";
 
 export interface WatchServiceOptions {
@@ -88,7 +87,7 @@ function openWatch(
   const hub = member.watchHub;
   const responseLimits = call.peer.isGateway ? gatewayResponseLimits : undefined;
   const stream = hub.openStream({ nowMs: member.clock.now(), responseLimits, ...options });
-  const registered = quotas?.watchStreams.open(stream, userOf(context), call.peer.address);
+  const registered = quotas?.watchStreams.open(stream, context.clientName, call.peer.address);
   const recount = (): void => registered && quotas?.watchStreams.update(registered);
   const session = openSession(member, context, stream, service);
   const reconsider = permissionCheck(member, context, session);
@@ -178,7 +177,7 @@ function openSession(
   stream: ReturnType<WatchHub["openStream"]>,
   { onStreamFull, quotas }: WatchServiceOptions,
 ): WatchSession {
-  const user = userOf(context);
+  const user = context.clientName;
   return new WatchSession(member.watchHub, stream, {
     admit: () => {
       const refusal = quotas?.admitWatcher(user);
