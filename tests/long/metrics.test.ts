@@ -43,6 +43,8 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_quota_used: [quotas, "etcd_ts_quota_used"],
   etcd_ts_quota_limit: [quotas, "etcd_ts_quota_limit"],
   etcd_ts_quota_violations_total: [quotas, "etcd_ts_quota_violations_total"],
+  etcd_ts_data_confirmed: ["../../../tests/e2e/data-state.test.ts", "etcd_ts_data_confirmed 1"],
+  etcd_ts_data_disputed: ["../../../tests/e2e/data-state.test.ts", "etcd_ts_data_disputed 1"],
   etcd_ts_quarantined: [damagedRows, "etcd_ts_quarantined 1"],
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],

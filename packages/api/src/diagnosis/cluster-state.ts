@@ -33,6 +33,8 @@ export interface MemberView {
   readonly appliedIndex: number;
   /** It has found its data to be damaged. That raises no alarm while other members are healthy. */
   readonly isQuarantined: boolean;
+  /** Another version of its data exists, and no majority has decided between them. Absent in Go etcd and earlier releases. */
+  readonly isDisputed?: boolean | undefined;
   /** Absent unless it is trying to replace its damaged database. */
   readonly repair?: RepairState | undefined;
   /** Absent unless it takes backups. */

@@ -33,6 +33,7 @@ export function viewIn(variables: string, metrics: string): MemberView {
     appliedIndex: raft.applied,
     isQuarantined: samples(metrics, "etcd_ts_quarantined").length > 0,
     ...(clusterSize > 0 ? { autoMembership: { clusterSize, steps: [] } } : {}),
+    ...(samples(metrics, "etcd_ts_data_disputed").length > 0 && { isDisputed: true }),
     connected: samples(metrics, "etcd_network_active_peers").map((label) => decimal(label("Remote"))),
     alarms: samples(metrics, "etcd_debugging_server_alarms").map((label) => ({
       memberId: decimal(label("server_id")),

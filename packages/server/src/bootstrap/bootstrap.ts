@@ -16,6 +16,7 @@ import { isAlone } from "../consensus/write-place.js";
 import type { DiskLock, Env } from "../env.js";
 import { type MemoryPlan, memoryPlan } from "../maintenance/memory-plan.js";
 import { memoryLimitsOf } from "../maintenance/memory-quota.js";
+import { DataStateKeeper } from "../member/data-state-keeper.js";
 import { Member } from "../member/member.js";
 import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
 import { syncedWrites } from "../observability/metrics/measured.js";
@@ -155,7 +156,7 @@ async function openUnderLock(
   )
     .then(() => openStorage(env, config, directories, storage))
     .catch((cause: unknown) => openWithPlaceholder(env, config, directories, storage, cause));
-  const { live, state, log, placeholder } = opened;
+  const { live, state, log, recorded, placeholder } = opened;
   const ownedEnv = withOwner(env, log.wal.metadata);
   const failed = recordingLoss(env, directories, log.wal, {
     // With --join the record makes a learner, too, come back under a new id.
@@ -173,6 +174,7 @@ async function openUnderLock(
     ...log,
     login,
     live,
+    data: new DataStateKeeper(env, memberDirectory, recorded),
     makeLive,
     settings: { ...settingsOf(config, options.limits), logMemoryBytesMax: plan.raftLogBytes },
     raft: makeRaft(env, config, log, options.limits),

@@ -15,6 +15,7 @@ import type { Disk } from "../env.js";
 import { v2Membership } from "../peers/v2-membership.js";
 import { removeCurrent } from "../storage/backend/directory.js";
 import { checkpointDirectory } from "../storage/checkpoint/checkpoint-files.js";
+import { describeRecordedDamage, recordedDamage } from "../storage/data-record.js";
 import { savedJournalPath } from "../storage/saved-journal.js";
 import type { ImageFacts } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
@@ -55,9 +56,13 @@ export async function markAsOurs(disk: Disk, dataDir: string): Promise<void> {
 export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promise<void> {
   const { disk } = env;
   const member = `${config.dataDir}/member`;
-  if ((await liveDirectory(disk, member)) === undefined) {
+  const directory = await liveDirectory(disk, member);
+  if (directory === undefined) {
     throw new BootstrapError(`${config.dataDir} is no data directory of etcd-ts: Go etcd may start from it as it is`);
   }
+  // Go's format has no place for the finding.
+  const finding = await recordedDamage(disk, directory);
+  if (finding !== undefined) throw new BootstrapError(describeRecordedDamage(directory, finding));
   const snap = `${member}/snap`;
   await disk.makeDirectory(snap);
   await withStoppedMember(env, { config, scratchDirectory: `${snap}/tmp` }, async (image, membership) => {

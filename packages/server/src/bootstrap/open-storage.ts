@@ -4,13 +4,16 @@
  */
 
 import { compareBytes } from "@etcd-ts/api";
+import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
+import { loadRecordedDatabase, type RecordedDatabase } from "../member/data-state-keeper.js";
 import type { Live, MemberState } from "../member/member-parts.js";
 import type { Database } from "../storage/backend/database.js";
 import { readOwner, writeOwner } from "../storage/backend/owner.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
+import { describeRecordedDamage } from "../storage/data-record.js";
 import { explainWalError } from "../storage/recovery-advice.js";
 import { finishSwitch } from "../storage/snapshot/finish-switch.js";
 import { databaseFacts } from "./database-facts.js";
@@ -28,6 +31,7 @@ export interface OpenedStorage {
   readonly live: Live;
   readonly state: MemberState;
   readonly log: OpenedLog;
+  readonly recorded: RecordedDatabase;
   /** The index checkpoint that was loaded. */
   readonly checkpoint?: CheckpointFacts | undefined;
 }
@@ -56,6 +60,12 @@ async function open(
   const live = options.makeLive(found.database);
   let log: OpenedLog | undefined;
   try {
+    const recorded = await loadRecordedDatabase(env, found.directory);
+    const { finding } = recorded.record;
+    // It would remove the members that have the right data, and then be unable to serve.
+    if (config.forceNewCluster && finding?.kind === "outvoted") {
+      throw new BootstrapError(describeRecordedDamage(found.directory, finding));
+    }
     const loaded = await loadCheckpoint(env, memberDirectory, live.backend, readOwner(live.database));
     const state = restoreState(env, config, { ...options, backend: live.backend, rows: loaded?.rows });
     const { membership } = state;
@@ -68,7 +78,7 @@ async function open(
     await found.accept();
     const hadOwner = owner !== undefined;
     await retireOtherDatabases(env, { memberDirectory, directory: found.directory, hadOwner, metadata, lastIndex });
-    return { live, state, log, checkpoint: loaded?.facts };
+    return { live, state, log, recorded, checkpoint: loaded?.facts };
   } catch (error) {
     // The first error is the one to report.
     await Promise.allSettled([log?.wal.close(), live.backend.close().then(found.abandon)]);

@@ -15,6 +15,7 @@ import {
   setAside,
 } from "../storage/backend/directory.js";
 import { readOwner } from "../storage/backend/owner.js";
+import { knownDataRecord } from "../storage/data-record.js";
 import { readUint64 } from "../uint64.js";
 
 /** Two meta pages and the list of tables, in the smallest pages. */
@@ -67,6 +68,10 @@ async function reasonToKeep(env: Omit<Env, "network">, path: string, live: LiveS
   const { disk } = env;
   // A snapshot that the log has not recorded: the leader sends it again.
   if ((await receivedDatabase(disk, live.memberDirectory))?.directory === path) return undefined;
+  const { kept } = await knownDataRecord(disk, live.directory);
+  if (kept.some(({ name }) => path === `${live.memberDirectory}/${name}`)) {
+    return "a snapshot has replaced it, and no check has shown it to be wrong";
+  }
   const found = await inspect(env, path);
   if (found instanceof DiskError) throw found;
   if (found instanceof Error) return (await mayHoldRows(disk, `${path}/data.mdb`)) ? findingOf(found) : undefined;

@@ -15,6 +15,7 @@ import type { Live } from "../member/member-parts.js";
 import { DatabaseFileError } from "../storage/backend/database-file-error.js";
 import { currentDatabase } from "../storage/backend/directory.js";
 import { isDamage } from "../storage/checksums/damage.js";
+import { unconfirmedRecord } from "../storage/data-record.js";
 import { MemoryDatabase } from "../storage/memory/memory-database.js";
 import { explainWalError } from "../storage/recovery-advice.js";
 import { findLatestMark, listSegments, readLog, segmentsFrom } from "../storage/wal/log-reader.js";
@@ -61,7 +62,8 @@ export async function openWithPlaceholder(
     const state = restoreState(env, config, { ...options, backend: live.backend });
     const facts = { description: "the lost database", applied: mark, owner: undefined, knowsMember: () => true };
     const log = await openLog(env, directories, config, { facts, membership: state.membership }, options.log);
-    return { live, state, log: { ...log, members: [] }, placeholder: { cause, peerIds } };
+    const recorded = { directory: undefined, record: unconfirmedRecord };
+    return { live, state, log: { ...log, members: [] }, recorded, placeholder: { cause, peerIds } };
   } catch (error) {
     await live?.backend.close();
     throw explainWalError(error);

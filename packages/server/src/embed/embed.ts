@@ -223,6 +223,7 @@ async function takePart(assembled: AssembledMember, config: MemberConfig): Promi
   const compares = config.featureGates.InitialCorruptCheck || member.database.format === 1;
   const inconsistency = compares ? await corruption.checkInitially() : undefined;
   if (inconsistency !== undefined) member.quarantine.outvoted(inconsistency);
+  await member.quarantine.data.settled();
   await assembled.connect(config.listenPeerUrls.map((url) => url.text));
   member.start();
   corruption.start();

@@ -1,5 +1,7 @@
 import type { KeyValueHash } from "@etcd-ts/store";
 import { beforeEach, describe, expect, test } from "vitest";
+import { DataStateKeeper } from "../member/data-state-keeper.js";
+import { unconfirmedRecord } from "../storage/data-record.js";
 import { type CheckedMember, CorruptionMonitor, type PeerHash } from "./corruption-monitor.js";
 
 const self = 1n;
@@ -18,6 +20,7 @@ let timers: (() => void)[];
 let time: number;
 let monitor: CorruptionMonitor;
 let member: CheckedMember;
+let data: DataStateKeeper;
 
 function hash(revision: number, value = 7, compactRevision = 3): KeyValueHash {
   return { hash: value, compactRevision, hashRevision: revision };
@@ -40,8 +43,10 @@ beforeEach(() => {
   isCompacting = false;
   timers = [];
   time = 0;
+  data = new DataStateKeeper({} as never, "member", { directory: undefined, record: unconfirmedRecord });
   member = {
     memberId: self,
+    leader: 2n,
     get isLeader() {
       return isLeader;
     },
@@ -64,10 +69,12 @@ beforeEach(() => {
     membership: { members: () => memberIds.map((id) => ({ id, isLearner: learnerIds.includes(id) })) },
     connections: { isActive: (id: bigint) => connected.includes(id) },
     quarantine: {
-      get finding() {
-        return finding;
+      data,
+      may: () => finding === undefined,
+      outvoted: (text: string) => {
+        finding = text;
+        data.damaged({ kind: "outvoted", text });
       },
-      outvoted: (found: string) => (finding = found),
     },
     hashKv: (_revision: number, done: (result: unknown) => void) => done(own.length > 1 ? own.shift() : own[0]),
     linearizableRead: (done: (refusal: undefined) => void) => done(undefined),
@@ -116,7 +123,8 @@ test.each([
   { same: [2n], needsHashes: true, hashes: false },
   { same: [], needsHashes: false, hashes: false },
   { same: [], needsHashes: true, hashes: true },
-])("with the same digest at $same, a start hashes values: $hashes", async ({ hashes, ...digests }) => {
+])("with the same digest at $same, a start hashes values: $hashes", async ({ hashes, same, needsHashes }) => {
+  const digests = { ballots: new Map(same.map((id) => [id, { opinion: 0 }])), needsHashes };
   let hasAsked = false;
   const peerHashes = async () => {
     hasAsked = true;
@@ -208,6 +216,71 @@ describe("before serving", () => {
   });
 });
 
+describe("the state of the data", () => {
+  const standing = (state: "confirmed" | "unconfirmed", ...sharesVoteWith: string[]) => ({
+    ...{ state, sharesVoteWith, keepsOtherVersion: false },
+  });
+
+  test.each([
+    ["77", "confirmed", false],
+    ["78", "confirmed", false],
+    ["--", "unconfirmed", false],
+    ["7---", "unconfirmed", false],
+    ["8-", "unconfirmed", true],
+    ["+8", "confirmed", false],
+  ])("confirmed before a restart, beside %s they are %s; disputed: %s", async (others, state, isDisputed) => {
+    data.confirm({ isIndependent: true });
+    setCluster(others, 10);
+    await monitor.checkInitially();
+    expect({ state: data.state, isDisputed: data.isDisputed }).toEqual({ state, isDisputed });
+  });
+
+  test("one confirmed peer confirms equal data, unless another differs", async () => {
+    setCluster("----", 10);
+    peers[10] = [{ ...peer(2n), standing: standing("confirmed") }, peer(3n, 8)];
+    await monitor.checkInitially();
+    expect(data.state).toBe("unconfirmed");
+    peers[10].pop();
+    await monitor.checkInitially();
+    expect(data.state).toBe("confirmed");
+  });
+
+  test("a dispute raises the alarm once, is checked less and less often, and ends when the data agree", async () => {
+    setCluster("88", 10);
+    peers[10] = [peer(2n, 8), { ...peer(3n, 8), standing: standing("unconfirmed", "2") }];
+    let hashes = 0;
+    member.hashKv = (_revision, done) => {
+      hashes++;
+      done(hash(10));
+    };
+    expect(await monitor.checkInitially()).toBeUndefined();
+    monitor.start();
+    await runTimers(300);
+    expect({ finding, alarmed, isDisputed: data.isDisputed }).toEqual({ alarmed: [0n], isDisputed: true });
+    expect(hashes).toBeLessThan(12);
+    setCluster("7-", 10);
+    await runTimers(4);
+    expect({ state: data.state, isDisputed: data.isDisputed }).toEqual({ state: "confirmed", isDisputed: false });
+  });
+
+  test("the leader does not outvote a member with a copy of its own unconfirmed data", async () => {
+    await data.copyingTo(2n);
+    setCluster("78", 10);
+    await finished(monitor.checkAll());
+    expect(alarmed).toEqual([0n]);
+  });
+
+  test("without the check at the start, a member can be confirmed but does not outvote itself", async () => {
+    setCluster("88", 10);
+    monitor.start();
+    await runTimers(12);
+    expect({ finding, alarmed, state: data.state }).toEqual({ alarmed: [], state: "unconfirmed" });
+    setCluster("7-", 10);
+    await runTimers(4);
+    expect(data.state).toBe("confirmed");
+  });
+});
+
 describe("hashes of compactions", () => {
   test.each<[string, PeerHash[], bigint[]]>([
     ["equal", [peer(2n), peer(3n)], []],
@@ -264,6 +337,7 @@ describe("hashes of compactions", () => {
     compactions = [hash(9)];
     peers[9] = [peer(2n, 8), peer(3n)];
     isLeader = false;
+    data.confirm({ isIndependent: true });
     monitor.start();
     timers.shift()?.();
     expect(alarmed).toEqual([]);

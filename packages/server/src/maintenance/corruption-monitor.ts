@@ -2,8 +2,9 @@
  * Compares this member's data with that of the other members. The majority of the voters decides who is wrong
  * (hash-vote.ts), and hashes are compared only where both sides hashed the same range of revisions.
  *
- * - Every member checks itself before it starts. If too few peers can be compared then, it starts, and checks again once
- *   they are there. A member that is outvoted takes itself out of service; the others are not affected.
+ * - Every member checks itself before it starts. Without a verdict its data are unconfirmed: it starts, and checks again
+ *   until there is one. So does a member that has received a copy of unconfirmed data. A member that is outvoted takes
+ *   itself out of service; the others are not affected.
  * - The leader compares the hashes that compactions leave behind, and all data if configured. A member that is wrong
  *   is told to repair itself. For one that cannot, the leader raises the CORRUPT alarm as in etcd, and the cluster takes
  *   no writes until an operator has cleared it.
@@ -16,7 +17,10 @@ import type { KeyValueHash, Mvcc } from "@etcd-ts/store";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock, Logger, Timer } from "../env.js";
-import { judge, type Opinion, type Verdict } from "./hash-vote.js";
+import type { Standing } from "../member/data-state.js";
+import type { DataStateKeeper } from "../member/data-state-keeper.js";
+import type { Quarantine } from "../member/quarantine.js";
+import { type Ballot, judge, type VotingMember } from "./hash-vote.js";
 
 /** What another member says of its data. */
 export interface PeerHash {
@@ -25,12 +29,19 @@ export interface PeerHash {
   readonly revision: number;
   readonly hash: number;
   readonly compactRevision: number;
+  readonly standing?: Standing | undefined;
+}
+
+/** A member that gives no hash, because it knows its data to be damaged. */
+export interface DamagedPeer {
+  readonly id: bigint;
+  readonly standing: Standing;
 }
 
 /** The result of comparing stored digests, which reads no values. */
 export interface DigestComparison {
-  /** The members that have the same rows as this one. */
-  readonly same: readonly bigint[];
+  /** The members that have the same rows as this one, all with the opinion 0, and those that are damaged. */
+  readonly ballots: ReadonlyMap<bigint, Ballot>;
   /** Some member has another digest or stores none, so that only hashes can judge it. */
   readonly needsHashes: boolean;
 }
@@ -39,12 +50,14 @@ export interface DigestComparison {
 export interface CheckedMember {
   readonly memberId: bigint;
   readonly isLeader: boolean;
+  /** 0n while none is known. */
+  readonly leader: bigint;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly mvcc: Pick<Mvcc, "currentRevision" | "compactionHashes" | "hasStableHash">;
-  readonly membership: { members(): readonly { readonly id: bigint; readonly isLearner: boolean }[] };
+  readonly membership: { members(): readonly VotingMember[] };
   readonly connections: { isActive(id: bigint): boolean };
-  readonly quarantine: { readonly finding: string | undefined; outvoted(finding: string): void };
+  readonly quarantine: Pick<Quarantine, "may" | "outvoted"> & { readonly data: DataStateKeeper };
   hashKv(revision: number, done: (result: KeyValueHash | Reason) => void): void;
   linearizableRead(done: ReadDone): void;
   raiseCorrupt(memberId: bigint, done: ProposalDone): void;
@@ -53,7 +66,7 @@ export interface CheckedMember {
 export interface CorruptionMonitorOptions {
   readonly member: CheckedMember;
   /** The hashes at a revision of those among the members `ids` that respond. */
-  readonly peerHashes: (revision: number, ids: readonly bigint[]) => Promise<readonly PeerHash[]>;
+  readonly peerHashes: (revision: number, ids: readonly bigint[]) => Promise<readonly (PeerHash | DamagedPeer)[]>;
   /** Compares the rows up to a revision with those of the members `ids`. */
   readonly compareDigests?: (revision: number, ids: readonly bigint[]) => Promise<DigestComparison>;
   /** Tells a member that the majority has other data at a revision; false when it cannot repair itself. */
@@ -72,10 +85,12 @@ const undecidedMsMax = 10_000;
 const askAgainMs = 500;
 /** Time for the peers to apply a revision that this member has applied. */
 const applyLagMs = 200;
-/** A start-up check is repeated this often at most, since each time every voter hashes all its data. */
-const repeatsMax = 5;
+/** Unconfirmed data are checked again at doubling intervals up to this, and sooner when a member comes or goes. */
+const repeatMsMax = 600_000;
+/** Each check may have every member hash all its data, so a pause is at least this many times as long as the check. */
+const pauseFactor = 4;
 
-type Opinions = Map<bigint, Opinion>;
+type Ballots = Map<bigint, Ballot>;
 
 export class CorruptionMonitor {
   readonly #options: CorruptionMonitorOptions;
@@ -83,8 +98,11 @@ export class CorruptionMonitor {
   readonly #timers = new Set<Timer>();
   /** All members' hashes agreed up to here. */
   #checkedRevision = 0;
-  /** The start-up check found no majority for or against this member. */
-  #isUndecided = false;
+  /** False without `checkInitially` (the feature gate is off): checks of this member then confirm, but never accuse. */
+  #accuses = false;
+  #isConfirming = false;
+  /** The alarm is raised once for a dispute, so that the operator can disarm it. */
+  #alarm: "none" | "due" | "raised" = "none";
   #stopped = false;
 
   constructor(options: CorruptionMonitorOptions) {
@@ -97,7 +115,9 @@ export class CorruptionMonitor {
     const { allEveryMs, compactionsEveryMs } = this.#options;
     if (allEveryMs > 0) this.#every(allEveryMs, () => this.checkAll());
     if (compactionsEveryMs > 0) this.#every(compactionsEveryMs, () => this.checkCompactions());
-    if (this.#isUndecided) this.#finishInitialCheck().catch((error: unknown) => this.#logFailure(error));
+    this.#data.onChange(() => this.#beginConfirming());
+    if (this.#needsNoPeer()) this.#data.confirm({ isIndependent: false });
+    this.#beginConfirming();
   }
 
   stop(): void {
@@ -106,24 +126,21 @@ export class CorruptionMonitor {
   }
 
   /**
-   * To be called before the member serves anybody and applies entries: why its data is wrong, or undefined. A member
-   * that does not respond, or has compacted at another revision, has no vote.
+   * To be called before the member serves anybody and applies entries: why its data is wrong, or undefined. The files may
+   * have changed while it was stopped, so an earlier confirmation lasts only if this check passes.
    */
   async checkInitially(): Promise<string | undefined> {
-    const { logger, memberId } = this.#member;
+    const { logger, memberId, mvcc, quarantine } = this.#member;
     const id = memberId.toString(16);
-    // Nothing was ever stored, or nobody is there to compare with.
-    const revision = this.#member.mvcc.currentRevision();
-    if (revision <= 1 || this.#peers().length === 0 || this.#member.quarantine.finding !== undefined) return undefined;
+    this.#accuses = true;
+    if (!quarantine.may("vote") || this.#needsNoPeer()) return undefined;
     logger.log("info", "starting initial corruption check", { "local-member-id": id });
-    const opinions = await this.#compareSelf(revision, this.#peers());
-    const { wrong } = judge(opinions, this.#voters());
-    if (wrong?.includes(memberId)) return `${id} found data inconsistency with peers: ${outvoted(revision)}`;
-    // The only voter is its own majority.
-    this.#isUndecided = wrong === undefined && this.#voters().some((voter) => voter !== memberId);
-    if (this.#isUndecided)
+    const revision = mvcc.currentRevision();
+    const result = this.#conclude(await this.#compareSelf(revision, this.#peers()), revision);
+    if (result === "outvoted") return `${id} found data inconsistency with peers: ${outvoted(revision)}`;
+    if (result === "undecided") {
       logger.log("info", "initial corruption check has no majority yet", { "local-member-id": id });
-    else this.#logPassed();
+    }
     return undefined;
   }
 
@@ -138,11 +155,13 @@ export class CorruptionMonitor {
     if (second === undefined) return;
     const isSameRange = first.hashRevision === second.hashRevision && first.compactRevision === second.compactRevision;
     if (isSameRange && first.hash !== second.hash) return this.#raise(memberId);
-    const opinions = this.#opinionsOf(first, peerHashes);
-    for (const { id, revision, compactRevision } of peerHashes) {
-      if (revision > second.hashRevision || compactRevision > second.compactRevision) opinions.set(id, "ahead");
+    const ballots = this.#ballotsOf(first, peerHashes);
+    for (const peer of peerHashes) {
+      if (!("hash" in peer) || (peer.revision <= second.hashRevision && peer.compactRevision <= second.compactRevision))
+        continue;
+      ballots.set(peer.id, { opinion: "ahead", standing: peer.standing });
     }
-    const blamed = await this.#blame(first, opinions);
+    const blamed = await this.#blame(first, ballots);
     if (blamed.length === 0) return;
     logger.log("error", "found corruption", mismatchFields(first, blamed));
     await this.#actOn(blamed, first.hashRevision);
@@ -159,14 +178,14 @@ export class CorruptionMonitor {
 
   async #checkCompactions(hashes: readonly KeyValueHash[]): Promise<void> {
     for (const own of hashes) {
-      const opinions = this.#opinionsOf(own, await this.#options.peerHashes(own.hashRevision, this.#peers()));
-      const blamed = await this.#blame(own, opinions);
+      const ballots = this.#ballotsOf(own, await this.#options.peerHashes(own.hashRevision, this.#peers()));
+      const blamed = await this.#blame(own, ballots);
       if (!this.#leads) return;
       if (blamed.length > 0) {
         this.#member.logger.log("error", "Detected compaction hash mismatch", mismatchFields(own, blamed));
         return this.#actOn(blamed, own.hashRevision);
       }
-      if (this.#peers().every((id) => opinions.get(id) === own.hash)) {
+      if (this.#peers().every((id) => ballots.get(id)?.opinion === own.hash)) {
         this.#checkedRevision = own.hashRevision;
         return;
       }
@@ -175,78 +194,125 @@ export class CorruptionMonitor {
 
   /**
    * The members that the leader finds to be wrong. A voter may be restarting or still compacting while the others
-   * differ without a majority: its hash will decide, so it is waited for, and added to `opinions`.
+   * differ without a majority: its hash will decide, so it is waited for, and added to `ballots`.
    */
-  async #blame(own: KeyValueHash, opinions: Opinions): Promise<readonly bigint[]> {
-    const { clock } = this.#member;
+  async #blame(own: KeyValueHash, ballots: Ballots): Promise<readonly bigint[]> {
+    const { clock, membership } = this.#member;
     for (const deadline = clock.now() + undecidedMsMax; this.#leads; ) {
-      const { wrong, isSplit } = judge(opinions, this.#voters());
+      const { wrong, isSplit } = judge(ballots, membership.members());
       if (wrong !== undefined || !isSplit) return wrong ?? [];
-      const missing = this.#voters().filter((id) => !opinions.has(id));
-      if (missing.length === 0 || clock.now() >= deadline) return [unknownMember];
+      const missing = this.#voters().filter((id) => !ballots.has(id));
+      if (missing.length === 0 || clock.now() >= deadline) {
+        this.#alarm = "raised";
+        this.#data.doubt({ isDisputed: true });
+        return [unknownMember];
+      }
       await this.#sleep(askAgainMs);
-      const late = this.#opinionsOf(own, await this.#options.peerHashes(own.hashRevision, missing));
-      for (const id of missing) if (late.has(id)) opinions.set(id, late.get(id) as Opinion);
+      const late = this.#ballotsOf(own, await this.#options.peerHashes(own.hashRevision, missing));
+      for (const [id, ballot] of late) if (missing.includes(id)) ballots.set(id, ballot);
     }
     return [];
   }
 
-  /** Repeats the start-up check whenever voters have connected that could decide it. */
-  async #finishInitialCheck(): Promise<void> {
-    const { memberId, mvcc } = this.#member;
-    let compared: ReadonlyMap<bigint, unknown> = new Map();
-    for (let repeats = 0; repeats < repeatsMax && this.#member.quarantine.finding === undefined; ) {
-      await this.#sleep(askAgainMs);
-      const { connections } = this.#member;
-      const reachable = this.#voters().filter((id) => id !== memberId && connections.isActive(id));
-      if (!mvcc.hasStableHash(0) || reachable.every((id) => compared.has(id)) || !(await this.#caughtUp())) continue;
-      const revision = mvcc.currentRevision();
-      await this.#sleep(applyLagMs);
-      const opinions = await this.#compareSelf(revision, reachable);
-      if (this.#stopped || this.#concludes(judge(opinions, this.#voters()), opinions, revision)) return;
-      compared = opinions;
-      if (reachable.every((id) => opinions.has(id))) continue;
-      await this.#sleep(askAgainMs * 4 ** repeats++);
-    }
+  #beginConfirming(): void {
+    if (this.#isConfirming || this.#data.state !== "unconfirmed") return;
+    this.#isConfirming = true;
+    void this.#keepConfirming();
   }
 
-  /** Acts on the result of a repeated start-up check; false when it needs more voters. */
-  #concludes({ wrong, isSplit }: Verdict, opinions: Opinions, revision: number): boolean {
-    const { memberId, logger, quarantine } = this.#member;
-    if (wrong !== undefined) {
-      if (wrong.includes(memberId)) quarantine.outvoted(outvoted(revision));
-      else this.#logPassed();
-      return true;
+  /** Repeats the check of this member for as long as its data are unconfirmed. Never rejects. */
+  async #keepConfirming(): Promise<void> {
+    const { clock, connections } = this.#member;
+    let last = { situation: "", repeats: 0, earliestMs: 0, dueMs: 0 };
+    for (await this.#sleep(askAgainMs); this.#data.state === "unconfirmed"; await this.#sleep(askAgainMs)) {
+      if (this.#alarm === "due" && this.#member.leader !== 0n) this.#raiseForDispute();
+      const reachable = this.#peers().filter((id) => connections.isActive(id));
+      const situation = `${this.#data.replacements} ${this.#peers()} ${reachable}`;
+      const repeats = situation === last.situation ? last.repeats + 1 : 0;
+      if (clock.now() < Math.max(last.earliestMs, repeats === 0 ? 0 : last.dueMs)) continue;
+      const tookMs = await this.#checkAgain(reachable).catch((error: unknown) => {
+        this.#logFailure(error);
+        return 0;
+      });
+      if (tookMs === undefined) continue;
+      const now = clock.now();
+      const dueMs = now + Math.min(askAgainMs * 2 ** repeats, repeatMsMax);
+      last = { situation, repeats, earliestMs: now + tookMs * pauseFactor, dueMs };
     }
-    if (!isSplit) return false;
-    logger.log("error", "the members' data differ, and no hash has a majority", { revision });
-    if (!this.#voters().every((id) => opinions.has(id))) return false;
-    this.#raise(unknownMember);
-    return true;
+    this.#isConfirming = false;
   }
 
-  /** The opinions of this member and of those among `ids` that can be compared with it; none when there is no such peer. */
-  async #compareSelf(revision: number, ids: readonly bigint[]): Promise<Opinions> {
+  /** Resolves with the milliseconds that the comparison took; undefined when none can be made now. */
+  async #checkAgain(reachable: readonly bigint[]): Promise<number | undefined> {
+    const { clock, mvcc, quarantine } = this.#member;
+    if (this.#needsNoPeer()) return void this.#data.confirm({ isIndependent: false });
+    if (reachable.length === 0 || !mvcc.hasStableHash(0) || !(await this.#caughtUp())) return undefined;
+    await this.#data.forgetRemoved();
+    const { replacements } = this.#data;
+    const revision = mvcc.currentRevision();
+    await this.#sleep(applyLagMs);
+    const beganMs = clock.now();
+    const ballots = await this.#compareSelf(revision, reachable);
+    if (this.#stopped || replacements !== this.#data.replacements || !quarantine.may("vote")) return undefined;
+    if (this.#conclude(ballots, revision) === "outvoted" && this.#accuses) quarantine.outvoted(outvoted(revision));
+    if (this.#alarm === "due") this.#raiseForDispute();
+    return clock.now() - beganMs;
+  }
+
+  /** Records what a check of this member has shown, unless it is outvoted. */
+  #conclude(ballots: Ballots, revision: number): "confirmed" | "outvoted" | "undecided" {
+    const { memberId, membership } = this.#member;
+    const { wrong, votes, isSplit } = judge(ballots, membership.members());
+    if (wrong?.includes(memberId)) return "outvoted";
+    const own = ballots.get(memberId)?.opinion;
+    const others = [...ballots].filter(([id, { opinion }]) => id !== memberId && opinion !== "damaged");
+    const differing = others.filter(([, { opinion }]) => opinion !== own).map(([id]) => id.toString(16));
+    // Data that equal confirmed data are as good as a copy of them.
+    const isVouchedFor = differing.length === 0 && others.some(([, { standing }]) => standing?.state === "confirmed");
+    if (wrong !== undefined || isVouchedFor) {
+      this.#alarm = "none";
+      this.#member.logger.log("info", "initial corruption checking passed; no corruption", {
+        "local-member-id": memberId.toString(16),
+      });
+      this.#data.confirm({ isIndependent: votes > 1 });
+      return "confirmed";
+    }
+    const hasAllVoters = this.#voters().every((id) => ballots.has(id));
+    const isComplete = this.#peers().every((id) => ballots.has(id));
+    this.#data.doubt({ isDisputed: differing.length > 0 || (isComplete ? false : undefined) });
+    if (isSplit && hasAllVoters && this.#accuses && this.#alarm === "none") this.#alarm = "due";
+    if (this.#data.isDisputed) this.#member.logger.log("error", disputed, { revision, "differing-members": differing });
+    return "undecided";
+  }
+
+  /** The ballots of this member and of those among `ids` that can be compared with it or are damaged. */
+  async #compareSelf(revision: number, ids: readonly bigint[]): Promise<Ballots> {
+    const { memberId, membership } = this.#member;
     const digests = await this.#options.compareDigests?.(revision, ids);
     if (digests !== undefined) {
-      const agreeing: Opinions = new Map([this.#member.memberId, ...digests.same].map((id) => [id, 0]));
-      if (!digests.needsHashes || judge(agreeing, this.#voters()).wrong !== undefined) return agreeing;
+      const agreeing: Ballots = new Map([
+        [memberId, { opinion: 0, standing: this.#data.standing }],
+        ...digests.ballots,
+      ]);
+      if (!digests.needsHashes || judge(agreeing, membership.members()).wrong !== undefined) return agreeing;
     }
     // First theirs: when a whole cluster starts nobody responds, and hashing millions of keys in vain takes seconds.
     const peerHashes = await this.#options.peerHashes(revision, ids);
     const own = peerHashes.length === 0 || this.#stopped ? undefined : await this.#hash(revision);
-    return own === undefined ? new Map() : this.#opinionsOf(own, peerHashes);
+    return own === undefined ? new Map() : this.#ballotsOf(own, peerHashes);
   }
 
-  #opinionsOf(own: KeyValueHash, peerHashes: readonly PeerHash[]): Opinions {
+  #ballotsOf(own: KeyValueHash, peers: readonly (PeerHash | DamagedPeer)[]): Ballots {
     const { logger, memberId } = this.#member;
-    const opinions: Opinions = new Map([[memberId, own.hash]]);
-    for (const peer of peerHashes.filter(({ compactRevision }) => compactRevision === own.compactRevision)) {
-      opinions.set(peer.id, peer.hash);
+    const ballots: Ballots = new Map([[memberId, { opinion: own.hash, standing: this.#data.standing }]]);
+    for (const peer of peers) {
+      if (!("hash" in peer)) ballots.set(peer.id, { opinion: "damaged", standing: peer.standing });
+      if (!("hash" in peer) || peer.compactRevision !== own.compactRevision) continue;
+      ballots.set(peer.id, { opinion: peer.hash, standing: peer.standing });
       if (peer.hash === own.hash) continue;
       logger.log("warn", "found different hash values from remote peer", describe(memberId.toString(16), own, peer));
     }
-    return opinions;
+    return ballots;
   }
 
   /** A member that takes itself out of service needs no alarm. */
@@ -260,17 +326,18 @@ export class CorruptionMonitor {
     }
   }
 
-  #raise(memberId: bigint): void {
-    this.#member.raiseCorrupt(memberId, (outcome) => {
-      if (outcome.kind !== "failed") return;
-      this.#member.logger.log("warn", "failed to raise alarm CORRUPT", { "member-id": memberId.toString(16) });
+  #raiseForDispute(): void {
+    this.#alarm = "raised";
+    this.#raise(unknownMember, () => {
+      if (this.#alarm === "raised") this.#alarm = "due";
     });
   }
 
-  #logPassed(): void {
-    const { logger, memberId } = this.#member;
-    logger.log("info", "initial corruption checking passed; no corruption", {
-      "local-member-id": memberId.toString(16),
+  #raise(memberId: bigint, failed: () => void = () => {}): void {
+    this.#member.raiseCorrupt(memberId, (outcome) => {
+      if (outcome.kind !== "failed") return;
+      this.#member.logger.log("warn", "failed to raise alarm CORRUPT", { "member-id": memberId.toString(16) });
+      failed();
     });
   }
 
@@ -280,7 +347,18 @@ export class CorruptionMonitor {
 
   /** A member that knows its own data to be wrong judges nobody. */
   get #leads(): boolean {
-    return !this.#stopped && this.#member.isLeader && this.#member.quarantine.finding === undefined;
+    return !this.#stopped && this.#member.isLeader && this.#member.quarantine.may("vote");
+  }
+
+  get #data(): DataStateKeeper {
+    return this.#member.quarantine.data;
+  }
+
+  /** No key was ever stored, or this member is the only voter and so its own majority. */
+  #needsNoPeer(): boolean {
+    const { memberId, mvcc } = this.#member;
+    const isEmpty = mvcc.currentRevision() <= 1 && !this.#data.isDisputed;
+    return isEmpty || this.#voters().every((id) => id === memberId);
   }
 
   #peers(): readonly bigint[] {
@@ -331,6 +409,10 @@ export class CorruptionMonitor {
     this.#timers.add(timer);
   }
 }
+
+const disputed =
+  "the members' data differ, and no hash has a majority; every version is kept until the missing members respond or an " +
+  'operator decides ("etcdctl doctor"); see docs/operations/corruption.md';
 
 function outvoted(revision: number): string {
   return `its data at revision ${revision} differ from those of the majority of the cluster`;

@@ -5,6 +5,7 @@ import type { Clock, Logger } from "../env.js";
 import type { Live } from "../member/member-parts.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
+import type { DataFormat } from "../storage/backend/database.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { isLackOfSpace } from "../storage/disk-space.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
@@ -20,6 +21,7 @@ export interface DefragmentParts {
 export async function defragment(
   { backend, database }: Live,
   { clock, logger, metrics, defragmentation }: DefragmentParts,
+  format: DataFormat | undefined,
 ): Promise<Refusal | undefined> {
   const startedAt = clock.now();
   const before = backend.sizeBytes();
@@ -27,7 +29,7 @@ export async function defragment(
   metrics.defragInflight = 1;
   try {
     await backend.flush();
-    await defragmentation.run(database);
+    await defragmentation.run(database, format);
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
     logger.log("warn", "failed to defragment", { error: text });

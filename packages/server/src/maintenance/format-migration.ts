@@ -12,22 +12,38 @@ const growthMax = 1.15;
 
 type Migrating = Pick<Member, "backend" | "database" | "defragment" | "logger" | "quarantine">;
 
-/** To be called after the data was compared with that of the peers. Never rejects. */
+/** Data that are not confirmed yet are migrated later, while the member serves. Never rejects. */
 export async function migrateFormat(member: Migrating): Promise<void> {
   if (member.database.format !== 1) return;
-  const { logger } = member;
-  let reason = obstacle(member);
+  const { logger, quarantine } = member;
+  if (!quarantine.may("migrate")) return migrateLater(member);
+  let reason = lackOfSpace(member);
   if (reason === undefined) {
     logger.log("info", "migrating the database to data format 2", { "size-bytes": member.backend.sizeInUseBytes() });
     const refusal = await member.defragment();
     reason = refusal && plainStatusOf(refusal).message;
   }
-  if (reason === undefined) logger.log("info", "migrated the database to data format 2");
-  else logger.log("warn", "the database was not migrated to data format 2; the next start tries again", { reason });
+  if (reason !== undefined) {
+    logger.log("warn", "the database was not migrated to data format 2; the next start tries again", { reason });
+  } else if (member.database.format === 1) {
+    // It has joined a defragmentation that began while the data were unconfirmed.
+    await migrateFormat(member);
+  } else logger.log("info", "migrated the database to data format 2");
 }
 
-function obstacle({ backend, database, quarantine }: Migrating): string | undefined {
-  if (quarantine.isActive) return "this member's data is corrupt";
+function migrateLater(member: Migrating): void {
+  const { logger, quarantine } = member;
+  const reason = quarantine.isActive ? "this member's data is corrupt" : "no majority has confirmed its data yet";
+  logger.log("warn", "the database is not migrated to data format 2 until its data are confirmed", { reason });
+  const retry = (): void => {
+    if (!quarantine.may("migrate")) return;
+    for (const unsubscribe of subscriptions) unsubscribe();
+    void migrateFormat(member);
+  };
+  const subscriptions = [quarantine.onChange(retry), quarantine.data.onChange(retry)];
+}
+
+function lackOfSpace({ backend, database }: Migrating): string | undefined {
   const needed = Math.ceil(backend.sizeInUseBytes() * growthMax) + migrationReserveBytes;
   const free = database.diskFreeBytes() ?? needed;
   return free < needed ? `it needs ${needed} free bytes on the disk, and ${free} are free` : undefined;

@@ -1,27 +1,66 @@
 /**
- * Decides from the members' hashes of the same revisions which of them hold wrong data. A hash is right when a majority
- * of all voters have it, whether or not the leader is among them. Learners are judged but do not vote: their data is a
- * copy of one leader's.
+ * Decides from the members' hashes of the same revisions which of them hold wrong data. A hash is right when it has more
+ * than half of the votes, whether or not the leader is behind it.
+ *
+ * - Each voter has one vote, also while it does not respond. One that reports its data as damaged has none.
+ * - Voters whose data were copied from each other while unconfirmed have one vote together.
+ * - Among several voters, a single vote decides only when it is known to be the only version that is left.
+ * - Learners are judged but do not vote.
  */
 
-/** A hash, or "ahead" for a member that has revisions which the leader says were never committed. */
-export type Opinion = number | "ahead";
+import type { Standing } from "../member/data-state.js";
+import { hexId } from "../peers/identity.js";
+
+export interface Ballot {
+  /** "ahead": it has revisions which the leader says were never committed. "damaged": it gives no hash. */
+  readonly opinion: number | "ahead" | "damaged";
+  readonly standing?: Standing | undefined;
+}
 
 export interface Verdict {
   /** The members that differ from the majority; undefined while no opinion has a majority. */
   readonly wrong: readonly bigint[] | undefined;
+  /** The votes of the majority; 0 without one. */
+  readonly votes: number;
   /** Voters differ from each other. */
   readonly isSplit: boolean;
 }
 
-/** `opinions`: of the members that could be compared. */
-export function judge(opinions: ReadonlyMap<bigint, Opinion>, voters: readonly bigint[]): Verdict {
-  const votes = new Map<Opinion, number>();
-  for (const id of voters) {
-    const opinion = opinions.get(id);
-    if (opinion !== undefined) votes.set(opinion, (votes.get(opinion) ?? 0) + 1);
+export interface VotingMember {
+  readonly id: bigint;
+  readonly isLearner: boolean;
+}
+
+/** `ballots`: of the members that could be compared, or have said that they are damaged. */
+export function judge(ballots: ReadonlyMap<bigint, Ballot>, members: readonly VotingMember[]): Verdict {
+  const voters = members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
+  const cast = [...ballots].filter(([, { opinion }]) => opinion !== "damaged");
+  const ofVoters = cast.filter(([id]) => voters.includes(id));
+  const tally = [...new Set(ofVoters.map(([, { opinion }]) => opinion))].map((opinion) => ({
+    opinion,
+    votes: independentVotes(ofVoters.filter(([, ballot]) => ballot.opinion === opinion)),
+  }));
+  const total = tally.reduce((sum, { votes }) => sum + votes, voters.filter((id) => !ballots.has(id)).length);
+  const majority = tally.find(({ votes }) => votes > total / 2);
+  const isSplit = tally.length > 1;
+  const undecided = { wrong: undefined, votes: 0, isSplit };
+  if (majority === undefined) return undecided;
+  const wrong = cast.filter(([, { opinion }]) => opinion !== majority.opinion).map(([id]) => id);
+  const isOnlyVersion =
+    wrong.length === 0 &&
+    members.every(({ id }) => ballots.has(id) && ballots.get(id)?.standing?.keepsOtherVersion !== true);
+  return majority.votes > 1 || voters.length === 1 || isOnlyVersion
+    ? { wrong, votes: majority.votes, isSplit }
+    : undecided;
+}
+
+/** The number of groups, where members that name each other or the same third are one group. */
+function independentVotes(ballots: readonly (readonly [bigint, Ballot])[]): number {
+  let groups: (readonly string[])[] = [];
+  for (const [id, { standing }] of ballots) {
+    const names = [hexId(id), ...(standing?.sharesVoteWith ?? [])];
+    const joined = groups.filter((group) => group.some((name) => names.includes(name)));
+    groups = [...groups.filter((group) => !joined.includes(group)), [...names, ...joined.flat()]];
   }
-  const right = [...votes].find(([, count]) => count > voters.length / 2)?.[0];
-  const wrong = right === undefined ? undefined : [...opinions.keys()].filter((id) => opinions.get(id) !== right);
-  return { wrong, isSplit: votes.size > 1 };
+  return groups.length;
 }

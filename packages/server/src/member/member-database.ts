@@ -54,6 +54,7 @@ export class MemberDatabase {
     parts.live.backend.observer = this.journal;
     this.#observe(parts.live.database);
     parts.defragmentation.endReads = () => this.images.readers.freeSpace();
+    parts.defragmentation.moveRecord = (directory, switchOver) => parts.data.moveTo(directory, switchOver);
     quarantine.onChange(() => {
       if (quarantine.isActive) this.images.abort();
     });
@@ -127,7 +128,8 @@ export class MemberDatabase {
 
   /** See `Member.defragment`. */
   async defragment(): Promise<Refusal | undefined> {
-    const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts);
+    const format = this.#ports.quarantine.may("migrate") ? 2 : this.database.format;
+    const refusal = this.installer.isReplacing ? snapshotComes : await defragment(this.#live, this.#parts, format);
     if (refusal === undefined) this.#checkpointer?.discard();
     return refusal;
   }
@@ -139,6 +141,7 @@ export class MemberDatabase {
     await this.#parts.received.stop();
     await this.#parts.defragmentation.stop();
     await this.#checkpointer?.stop();
+    await this.#parts.data.stop();
   }
 
   #observe(database: Live["database"]): void {
@@ -186,6 +189,7 @@ export class MemberDatabase {
       installed: (live, index) => this.#replace(live, () => consensus.installed(index)),
       repaired: (live) => this.#replace(live, () => consensus.repaired()),
       files: this.#parts.repairFiles,
+      data: this.#parts.data,
       isDamaged: () => quarantine.finding !== undefined,
       logHolds: (copy) => consensus.holdsForGood(copy),
       failed,

@@ -29,6 +29,7 @@ import type { DiskSpace } from "../storage/disk-space.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import type { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 import type { Wal } from "../storage/wal/wal.js";
+import type { DataStateKeeper } from "./data-state-keeper.js";
 import type { LeaseForwarding } from "./leases.js";
 
 export interface MemberSettings extends ConsensusSettings {
@@ -102,6 +103,8 @@ export interface MemberParts extends MemberState {
   /** Index of the last mark in the WAL. */
   readonly markedIndex: number;
   readonly live: Live;
+  /** The state of the data in `live`. */
+  readonly data: DataStateKeeper;
   readonly watch: Omit<WatchHubOptions, "onWork">;
   readonly received: ReceivedSnapshots;
   readonly defragmentation: Defragmentation;

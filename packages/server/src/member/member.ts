@@ -53,6 +53,7 @@ import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 import type { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import type { StateJournal } from "../storage/state-journal.js";
+import type { Standing } from "./data-state.js";
 import { ExpiryClock } from "./expiry-clock.js";
 import { FlushQueue } from "./flush-queue.js";
 import type { Leases } from "./leases.js";
@@ -470,13 +471,19 @@ export class Member {
 
   /**
    * A snapshot message from another member with its database in `body`. Resolves when raft was told of it, whether it
-   * wanted it or not; rejects as `ReceivedSnapshots.receive`.
+   * wanted it or not; rejects as `ReceivedSnapshots.receive`. `standing`: what the sender says of its data.
    */
-  async receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>): Promise<void> {
+  async receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>, standing?: Standing): Promise<void> {
     const index = message.snapshot?.metadata.index ?? 0;
     if (index === 0) throw new SnapshotRefusedError("the message has no snapshot");
     const offer = (): boolean => this.#consensus.offerSnapshot(message);
-    await this.installer.receive(body, { term: message.term, index, offer });
+    const recordState = (directory: string): Promise<void> =>
+      this.#parts.data.recordCopy(
+        directory,
+        { id: message.from, standing },
+        { hasKeys: this.mvcc.currentRevision() > 1 },
+      );
+    await this.installer.receive(body, { term: message.term, index, recordState, offer });
   }
 
   /**
@@ -579,9 +586,9 @@ export class Member {
   }
 
   #makeQuarantine(): Quarantine {
-    const { memberId, clock, logger, alarms, membership } = this.#parts;
+    const { memberId, clock, logger, data, alarms, membership } = this.#parts;
     return new Quarantine({
-      ...{ memberId, clock, logger, alarms, membership },
+      ...{ memberId, clock, logger, data, alarms, membership },
       isLeader: () => this.isLeader,
       progress: () => this.raftStatus().progress,
       isConnected: (id) => this.connections.isActive(id),

@@ -1,18 +1,22 @@
 import { expect, test } from "vitest";
 import { DatabaseDamagedError } from "../storage/checksums/damage.js";
+import { unconfirmedRecord } from "../storage/data-record.js";
+import { DataStateKeeper } from "./data-state-keeper.js";
 import { Quarantine, type QuarantinePorts } from "./quarantine.js";
 
 const damage = new DatabaseDamagedError("data.mdb", "a row does not match");
 
 /** Member 1 leads. A higher id has a longer log; 9 is a learner. Every transfer fails at once. */
-function setUp(voters: bigint[]) {
+function setUp(voters: bigint[], record = unconfirmedRecord) {
   const world = { alarmed: [] as bigint[], disconnected: [] as bigint[], asked: [] as bigint[], changes: 0 };
   let due: (() => void)[] = [];
   const later = (callback: () => void) => {
     due.push(callback);
     return { cancel: () => (due = due.filter((other) => other !== callback)) };
   };
+  const disk = { readFile: async (path: string) => (path.endsWith("CURRENT") ? Buffer.from("lmdb-2") : undefined) };
   const quarantine = new Quarantine({
+    data: new DataStateKeeper({ disk } as never, "member", { directory: undefined, record }),
     memberId: 1n,
     clock: { defer: later, setTimer: (_ms: number, callback: () => void) => later(callback) },
     logger: { log: () => {} },
@@ -57,6 +61,15 @@ test("the only voter raises the alarm once, and serves the rows that pass", () =
 });
 
 test.each([
+  ["checksum", false],
+  ["outvoted", true],
+] as const)("the only voter restarts with a recorded finding (%s) and refuses all reads: %s", (kind, refusesReads) => {
+  const { quarantine } = setUp([1n], { ...unconfirmedRecord, state: "damaged", finding: { kind, text: "found" } });
+  quarantine.update();
+  expect(quarantine).toMatchObject({ isActive: true, finding: "found", refusesReads });
+});
+
+test.each([
   [0n, false],
   [1n, true],
   [2n, false],
@@ -70,11 +83,12 @@ test.each([
   expect(quarantine.isActive).toBe(false);
 });
 
-test("the member's own finding outlasts the alarm, and ends when a snapshot replaces the database", () => {
+test("the member's own finding outlasts the alarm, and ends when a snapshot replaces the database", async () => {
   const { world, quarantine, run } = setUp([1n, 2n, 3n]);
   quarantine.damaged(damage);
   quarantine.update();
   expect(quarantine.isActive).toBe(true);
+  await quarantine.data.loadReplacement();
   quarantine.databaseReplaced();
   run(3);
   expect(quarantine).toMatchObject({ isActive: false, finding: undefined, hasFailedChecksum: false });

@@ -1,6 +1,6 @@
 /**
- * Whether this member's data is known to be wrong, and what follows from that. It is known when a row has failed its
- * checksum, when the majority of the cluster has other data, or while a CORRUPT alarm names this member.
+ * What this member may do with its data now: the table of data-state.ts, applied to their state and to the alarms. A
+ * member is quarantined while it may not serve: its data are damaged, or a CORRUPT alarm names it.
  *
  * A quarantined member refuses requests for its data (rpc/rules.ts), sends no snapshots, is not ready, and hands
  * leadership to another voter. It still votes and appends, so the cluster keeps its quorum. What it finds itself raises
@@ -15,11 +15,15 @@ import type { Status } from "@etcd-ts/raft";
 import type { AlarmStore, Membership } from "@etcd-ts/store";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
+import type { DamageFinding } from "../storage/data-record.js";
+import { type DataAction, permits } from "./data-state.js";
+import type { DataStateKeeper } from "./data-state-keeper.js";
 
 export interface QuarantinePorts {
   readonly memberId: bigint;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly data: DataStateKeeper;
   readonly alarms: Pick<AlarmStore, "get">;
   readonly membership: Pick<Membership, "voters">;
   isLeader(): boolean;
@@ -41,10 +45,9 @@ export class Quarantine {
   onFinding: () => void = () => {};
   readonly #ports: QuarantinePorts;
   readonly #listeners = new Set<() => void>();
-  #finding: string | undefined;
-  #hasFailedChecksum = false;
-  /** Rows that pass their checksums cannot be served either: they differ from the majority's, or apply has halted. */
-  #isUnusable = false;
+  #hasFailedChecksum: boolean;
+  /** Apply has halted, so that not even the rows that pass their checksums can be served. */
+  #isHalted = false;
   #isWithoutDatabase = false;
   #repairState: RepairState | undefined;
   #checksumFailures = 0;
@@ -58,8 +61,20 @@ export class Quarantine {
 
   constructor(ports: QuarantinePorts) {
     this.#ports = ports;
+    this.#hasFailedChecksum = ports.data.finding?.kind === "checksum";
   }
 
+  /** @internal The durable state of the data. */
+  get data(): DataStateKeeper {
+    return this.#ports.data;
+  }
+
+  /** @internal */
+  may(action: DataAction): boolean {
+    return permits(this.data.state, action, { isAlarmed: this.#alarmed().includes(this.#ports.memberId) });
+  }
+
+  /** `!may("serve")`, as of the last `update`. */
   get isActive(): boolean {
     return this.#isActive;
   }
@@ -85,13 +100,13 @@ export class Quarantine {
   }
 
   set repairState(state: RepairState | undefined) {
-    this.#repairState = this.#finding === undefined ? undefined : state;
+    this.#repairState = this.finding === undefined ? undefined : state;
     this.update();
   }
 
   /** What this member itself has found to be wrong with its data. */
   get finding(): string | undefined {
-    return this.#finding;
+    return this.data.finding?.text;
   }
 
   /** Whether a row of the live database has failed its checksum. */
@@ -114,13 +129,13 @@ export class Quarantine {
   damaged(error: DatabaseDamagedError): void {
     this.#checksumFailures++;
     this.#hasFailedChecksum = true;
-    this.#found(this.isOnlyVoter ? error.message : withoutAdvice(error));
+    this.#found({ kind: "checksum", text: this.isOnlyVoter ? error.message : withoutAdvice(error) });
   }
 
   /** An entry or a commit has met damage, so the state in memory is incomplete. */
   halted(error: DatabaseDamagedError): void {
     if (!this.#hasFailedChecksum) this.damaged(error);
-    this.#isUnusable = true;
+    this.#isHalted = true;
     this.#ports.logger.log("error", "apply has halted until the database is repaired", { error: withoutAdvice(error) });
     this.update();
   }
@@ -128,36 +143,34 @@ export class Quarantine {
   /** The database could not be opened. */
   startedWithoutDatabase(cause: Error): void {
     this.#isWithoutDatabase = true;
-    this.#isUnusable = true;
-    this.#found(withoutAdvice(cause));
+    this.#isHalted = true;
+    this.#found({ kind: "checksum", text: withoutAdvice(cause) });
   }
 
   /** The majority of the cluster has other data. */
   outvoted(finding: string): void {
-    this.#isUnusable = true;
-    this.#found(finding);
+    this.#found({ kind: "outvoted", text: finding });
   }
 
   /** A snapshot of the leader or a repair has replaced all data, the alarms included. */
   databaseReplaced(): void {
-    this.#finding = undefined;
     this.#hasFailedChecksum = false;
-    this.#isUnusable = false;
+    this.#isHalted = false;
     this.#isWithoutDatabase = false;
     this.#repairState = undefined;
+    this.data.replaced();
     this.update();
   }
 
   /** To be called at the start, and whenever the alarms may have changed. */
   update(): void {
-    const { memberId, clock, logger } = this.#ports;
-    this.#ports.avoidLeadership?.(this.#finding !== undefined && !this.isOnlyVoter && !this.#servesIntactRows);
-    const isActive = this.#finding !== undefined || this.#alarmed().includes(memberId);
+    const { clock, logger } = this.#ports;
+    this.#ports.avoidLeadership?.(!this.may("lead") && !this.isOnlyVoter && !this.#servesIntactRows);
+    const isActive = !this.may("serve");
     if (isActive === this.#isActive) return;
     this.#isActive = isActive;
     if (!isActive) logger.log("info", "quarantine ended; this member serves its data again");
-    else if (this.#finding === undefined)
-      logger.log("error", quarantined, { error: "a CORRUPT alarm names this member" });
+    else logger.log("error", quarantined, { error: this.finding ?? "a CORRUPT alarm names this member" });
     clock.defer(() => {
       if (this.#stopped) return;
       for (const listener of this.#listeners) listener();
@@ -170,12 +183,13 @@ export class Quarantine {
     this.#timer?.cancel();
   }
 
-  #found(finding: string): void {
-    if (this.#finding !== undefined) return;
-    this.#finding = finding;
-    this.#ports.logger.log("error", quarantined, { error: finding });
+  #found(finding: DamageFinding): void {
+    const isFirst = this.finding === undefined;
+    this.data.damaged(finding);
+    // Otherwise `update` logs it.
+    if (isFirst && this.#isActive) this.#ports.logger.log("error", quarantined, { error: finding.text });
     this.update();
-    this.onFinding();
+    if (isFirst) this.onFinding();
   }
 
   #check(): void {
@@ -219,7 +233,7 @@ export class Quarantine {
   }
 
   get #servesIntactRows(): boolean {
-    return this.#hasFailedChecksum && !this.#isUnusable && this.#hasNoHealthyPeer;
+    return this.data.finding?.kind === "checksum" && !this.#isHalted && this.#hasNoHealthyPeer;
   }
 }
 

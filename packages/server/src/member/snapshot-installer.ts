@@ -22,6 +22,7 @@ import {
   type ReceivedSnapshots,
   SnapshotRefusedError,
 } from "../storage/snapshot/received-snapshots.js";
+import type { DataStateKeeper } from "./data-state-keeper.js";
 import type { Live } from "./member-parts.js";
 
 export interface SnapshotInstallerPorts {
@@ -38,6 +39,7 @@ export interface SnapshotInstallerPorts {
   installed(live: Live, index: number): Live;
   failed(error: Error): void;
   readonly files: RepairFiles | undefined;
+  readonly data: Pick<DataStateKeeper, "loadReplacement" | "releaseReplaced">;
   /** Whether the live database is known to be wrong. */
   isDamaged(): boolean;
   /** Whether the durable log has the copy's last entry, and no leader can replace it. */
@@ -115,6 +117,7 @@ export class SnapshotInstaller {
     const live = await this.#restore(await this.files.switchToCopy(), rows);
     if (live === undefined) return;
     await repaired(live).backend.close();
+    await this.#ports.data.releaseReplaced();
     await keep();
     this.#installingCopy = false;
   }
@@ -166,6 +169,7 @@ export class SnapshotInstaller {
     const previous = this.#ports.installed(live, index);
     for (const listener of this.#listeners) listener();
     await previous.backend.close();
+    await this.#ports.data.releaseReplaced();
     await (keep ?? removePrevious)();
     this.#installing = false;
     this.#ports.counts.snapshotApplyInProgress = 0;
@@ -176,6 +180,7 @@ export class SnapshotInstaller {
   async #restore(database: Database, rows: RestoringIndex): Promise<Live | undefined> {
     const { clock, isDamaged, machine, makeLive } = this.#ports;
     const live = makeLive(database);
+    await this.#ports.data.loadReplacement();
     if (isDamaged()) machine.abandon();
     const restore = unitSlices(function* (budget) {
       yield* machine.restoreTask(live.backend, budget, rows);

@@ -6,10 +6,12 @@
 import { decodeUtf8, emptyBytes } from "@etcd-ts/api";
 import type { Network, ServedRequest } from "../env.js";
 import type { DigestComparison } from "../maintenance/corruption-monitor.js";
+import type { Ballot } from "../maintenance/hash-vote.js";
 import type { Member } from "../member/member.js";
 import { type Database, tableNames } from "../storage/backend/database.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { writeUint64 } from "../uint64.js";
+import { reasonToAbstain, standingHeaders, standingIn } from "./data-standing.js";
 import { hexId } from "./identity.js";
 
 export const digestPath = "/members/digest";
@@ -37,10 +39,14 @@ export function serveDigest(member: DigestedMember, request: ServedRequest): voi
   }
   const revision = /\?revision=(\d{1,15})$/.exec(request.target)?.[1];
   if (revision === undefined) return request.respond(400, plain, "no revision\n");
+  const { quarantine } = member;
   storedDigest(member, Number(revision)).then(
     (stored) => {
-      if (typeof stored === "string") request.respond(statusOf[stored], plain, `${stored}\n`);
-      else request.respond(200, plain, `${stored.compactRevision} ${stored.digest}\n`);
+      const headers = { ...plain, ...standingHeaders(quarantine.data.standing) };
+      const reason = reasonToAbstain(quarantine, request.headers);
+      if (reason !== undefined) request.respond(statusOf.busy, headers, `${reason}\n`);
+      else if (typeof stored === "string") request.respond(statusOf[stored], headers, `${stored}\n`);
+      else request.respond(200, headers, `${stored.compactRevision} ${stored.digest}\n`);
     },
     () => request.respond(statusOf.busy, plain, "the database cannot be read\n"),
   );
@@ -54,37 +60,47 @@ export async function compareDigests(
   ids: readonly bigint[],
 ): Promise<DigestComparison> {
   const own = await storedDigest(member, revision);
-  if (typeof own === "string") return { same: [], needsHashes: own === "none" };
-  const ask = async (id: bigint): Promise<"same" | "other" | "unknown"> => {
+  if (typeof own === "string") return { ballots: new Map(), needsHashes: own === "none" };
+  const ask = async (id: bigint): Promise<Ballot | "other" | "unknown"> => {
     for (const url of member.membership.member(id)?.peerUrls ?? []) {
       const response = await network
         .post({
           url: `${url}${digestPath}?revision=${revision}`,
           method: "GET",
-          headers: { "x-etcd-cluster-id": hexId(member.clusterId) },
+          headers: {
+            "x-etcd-cluster-id": hexId(member.clusterId),
+            ...standingHeaders(member.quarantine.data.standing),
+          },
           timeoutMs,
           connectTimeoutMs,
           responseBytesMax: 4096,
         })
         .catch(() => undefined);
       if (response === undefined) continue;
+      const standing = standingIn(response.headers);
+      if (standing?.state === "damaged") return { opinion: "damaged", standing };
       if (response.status !== 200) return response.status === statusOf.none ? "other" : "unknown";
       const [compactRevision, digest] = (decodeUtf8(response.body, 0, response.body.length) ?? "").trim().split(" ");
       if (Number(compactRevision) !== own.compactRevision) return "unknown";
-      return digest === own.digest ? "same" : "other";
+      return digest === own.digest ? { opinion: 0, standing } : "other";
     }
     return "unknown";
   };
   const results = await Promise.all(ids.map(ask));
-  return { same: ids.filter((_, i) => results[i] === "same"), needsHashes: results.includes("other") };
+  const ballots = ids.flatMap((id, i) => (typeof results[i] === "object" ? [[id, results[i]] as const] : []));
+  return { ballots: new Map(ballots), needsHashes: results.includes("other") };
 }
 
 async function storedDigest(member: DigestedMember, revision: number): Promise<Stored> {
   const { mvcc, quarantine } = member;
   if (member.database.digest === undefined) return "none";
   const compactRevision = mvcc.compactRevision();
+  const { replacements } = quarantine.data;
   const isStable = (): boolean =>
-    quarantine.finding === undefined && !mvcc.compactionPending && mvcc.compactRevision() === compactRevision;
+    quarantine.may("vote") &&
+    quarantine.data.replacements === replacements &&
+    !mvcc.compactionPending &&
+    mvcc.compactRevision() === compactRevision;
   if (revision > mvcc.currentRevision() || revision < compactRevision || !isStable()) return "busy";
   // The keys of rows begin with their revision.
   const end = new Uint8Array(8);

@@ -3,8 +3,10 @@
 import { decodeUtf8, encodeUtf8 } from "@etcd-ts/api";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, Network } from "../env.js";
-import type { CorruptionMonitorOptions, PeerHash } from "../maintenance/corruption-monitor.js";
+import type { CorruptionMonitorOptions, DamagedPeer, PeerHash } from "../maintenance/corruption-monitor.js";
+import type { Standing } from "../member/data-state.js";
 import type { Member } from "../member/member.js";
+import { standingHeaders, standingIn } from "./data-standing.js";
 import { hexId } from "./identity.js";
 import { compareDigests } from "./peer-digests.js";
 
@@ -13,6 +15,8 @@ export interface PeerHashPorts {
   readonly clusterId: bigint;
   /** Milliseconds for each URL. */
   readonly timeoutMs: number;
+  /** This member's. */
+  standing(): Standing;
   /** Told why a member's answer is missing. */
   failed(id: bigint, reason: string): void;
 }
@@ -27,6 +31,7 @@ export function corruptionOptions(
     network: env.network,
     clusterId: member.clusterId,
     timeoutMs: member.requestTimeoutMs,
+    standing: () => member.quarantine.data.standing,
     failed: (id, error) => {
       env.logger.log("warn", "failed hash kv request", { "remote-peer-id": id.toString(16), error });
     },
@@ -52,23 +57,27 @@ export async function askPeerHashes(
   ports: PeerHashPorts,
   peers: readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[],
   revision: number,
-): Promise<readonly PeerHash[]> {
+): Promise<readonly (PeerHash | DamagedPeer)[]> {
   const results = await Promise.all(peers.map(({ id, peerUrls }) => askOne(ports, id, peerUrls, revision)));
   return results.filter((result) => result !== undefined);
 }
 
 async function askOne(
-  { network, clusterId, timeoutMs, failed }: PeerHashPorts,
+  { network, clusterId, timeoutMs, standing, failed }: PeerHashPorts,
   id: bigint,
   urls: readonly string[],
   revision: number,
-): Promise<PeerHash | undefined> {
+): Promise<PeerHash | DamagedPeer | undefined> {
   for (const url of urls) {
     try {
-      const { status, body } = await network.post({
+      const { status, headers, body } = await network.post({
         url: `${url}/members/hashkv`,
         method: "GET",
-        headers: { "content-type": "application/json", "x-etcd-cluster-id": hexId(clusterId) },
+        headers: {
+          "content-type": "application/json",
+          "x-etcd-cluster-id": hexId(clusterId),
+          ...standingHeaders(standing()),
+        },
         body: encodeUtf8(revision === 0 ? "{}" : `{"revision":${revision}}`),
         timeoutMs,
         connectTimeoutMs,
@@ -76,7 +85,9 @@ async function askOne(
       });
       const text = decodeUtf8(body, 0, body.length) ?? "";
       const result = status === 200 ? parse(id, text) : undefined;
-      if (result !== undefined) return result;
+      const theirs = standingIn(headers);
+      if (result !== undefined) return { ...result, standing: theirs };
+      if (theirs?.state === "damaged") return { id, standing: theirs };
       failed(id, `${url}: ${status} ${text.trim()}`);
     } catch (error) {
       failed(id, `${url}: ${error instanceof Error ? error.message : String(error)}`);

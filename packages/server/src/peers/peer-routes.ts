@@ -18,6 +18,7 @@ import type { Member } from "../member/member.js";
 import { memberViewPath, trackMemberView } from "../observability/cluster-report/member-view.js";
 import type { Refusal } from "../refusal.js";
 import { readBody } from "./body.js";
+import { reasonToAbstain, standingHeaders } from "./data-standing.js";
 import { hexId } from "./identity.js";
 import { digestPath, serveDigest } from "./peer-digests.js";
 
@@ -146,9 +147,16 @@ export class PeerRoutes {
     if (clusterId !== "" && clusterId !== hexId(this.#member.clusterId)) {
       return request.respond(412, plain, "cluster ID mismatch\n");
     }
-    // A member that knows its data to be wrong has no vote, and gives the leader no cause to stop all writes.
-    if (this.#member.quarantine.finding !== undefined)
-      return request.respond(400, { ...plain, ...closing }, "corrupt member\n");
+    const { quarantine } = this.#member;
+    const { replacements } = quarantine.data;
+    const standing = (): Readonly<Record<string, string>> => standingHeaders(quarantine.data.standing);
+    const abstains = (): boolean => {
+      const wasReplaced = quarantine.data.replacements !== replacements;
+      const reason = wasReplaced ? "the database was replaced" : reasonToAbstain(quarantine, request.headers);
+      if (reason !== undefined) request.respond(400, { ...plain, ...closing, ...standing() }, `${reason}\n`);
+      return reason !== undefined;
+    };
+    if (abstains()) return;
     this.#read(request, hashBodyBytesMax).then(
       (body) => {
         const revision = requestedRevision(body);
@@ -156,6 +164,7 @@ export class PeerRoutes {
         if (!this.#member.mvcc.hasStableHash(revision)) return request.respond(400, plain, "compaction in progress\n");
         const current = this.#member.mvcc.currentRevision();
         this.#member.hashKv(revision, (result) => {
+          if (abstains()) return;
           if (typeof result === "string")
             return request.respond(400, plain, `${errorSpecs[result].message.replace("etcdserver: ", "")}\n`);
           const json = stringifyExact({
@@ -164,7 +173,7 @@ export class PeerRoutes {
             compact_revision: result.compactRevision === 0 ? undefined : BigInt(result.compactRevision),
             hash_revision: result.hashRevision === 0 ? undefined : BigInt(result.hashRevision),
           });
-          request.respond(200, { ...this.#clusterHeader(), "content-type": "application/json" }, json);
+          request.respond(200, { ...this.#clusterHeader(), ...standing(), "content-type": "application/json" }, json);
         });
       },
       () => request.respond(400, { ...plain, ...closing }, "error reading body\n"),

@@ -13,6 +13,7 @@ import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
 import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";
 import { checkedBody } from "./body-digest.js";
+import { standingIn } from "./data-standing.js";
 import { FrameReader } from "./frame-reader.js";
 import { hexId } from "./identity.js";
 import { misdirected } from "./message-gate.js";
@@ -80,7 +81,7 @@ export function receiveSnapshot(member: ReceivingMember, ports: ReceivingPorts, 
       metrics.receivedBytes += size;
     });
     try {
-      await member.receiveSnapshot(message, database);
+      await member.receiveSnapshot(message, database, standingIn(request.headers));
     } catch (error) {
       metrics.receivedFailures++;
       ended("failure");

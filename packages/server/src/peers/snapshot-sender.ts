@@ -14,6 +14,7 @@ import type { SentImage } from "../storage/snapshot/image-maker.js";
 import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";
 import { withDigest } from "./body-digest.js";
+import { standingHeaders } from "./data-standing.js";
 import { hexId, type LocalIdentity, requestHeaders } from "./identity.js";
 import { reportsRemoval } from "./message-gate.js";
 import type { PeerStatus } from "./peer-status.js";
@@ -37,7 +38,7 @@ export interface SnapshotSenderPorts {
 /** What the sender needs of this member. */
 export type SendingMember = Pick<
   Member,
-  "digest" | "holdLog" | "images" | "membership" | "reportSnapshot" | "reportUnreachable"
+  "digest" | "holdLog" | "images" | "membership" | "quarantine" | "reportSnapshot" | "reportUnreachable"
 >;
 
 /**
@@ -71,12 +72,14 @@ export class SnapshotSender {
     const ended = beginSnapshot(metrics.snapshotSent, clock);
     const patience = new Patience(clock, { silenceMsMax: this.#ports.silenceMsMax, bytesPerMsMin });
     this.#withImage(member, url, async (image, type) => {
+      const standing = await member.quarantine.data.copyingTo(message.to);
       logger.log("info", "sending database snapshot", { "snapshot-index": image.index, "remote-peer-id": to, type });
       const body = counted(framed(message, member, image), (size) => {
         metrics.sentBytes += size;
       });
       patience.begin();
-      await this.#post(url, withDigest(member.digest, patience.during(body)), patience, type);
+      const sent = withDigest(member.digest, patience.during(body));
+      await this.#post(url, { ...sent, headers: { ...sent.headers, ...standingHeaders(standing) } }, patience, type);
     })
       .finally(() => patience.end())
       .then(

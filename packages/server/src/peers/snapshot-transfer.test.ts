@@ -126,6 +126,7 @@ async function transfer(alter: Alter, clock: Clock = env.clock) {
         digest: env.digest,
         membership,
         holdLog: () => () => {},
+        quarantine: { data: { copyingTo: async () => ({ state: "confirmed", sharesVoteWith: [] }) } },
         images: sourceImages(),
         reportUnreachable: (id: bigint) => reports.push(`unreachable ${id}`),
         reportSnapshot: (_id: bigint, outcome: string) => {

@@ -91,7 +91,7 @@ test("a migration leaves the member room on the disk", async () => {
     await migrateFormat({
       database: live,
       backend: { sizeInUseBytes: () => 1000 },
-      quarantine: { isActive },
+      quarantine: { isActive, may: () => !isActive, onChange: () => {}, data: { onChange: () => {} } },
       logger: { log: (...line: unknown[]) => logged.push(line) },
       defragment: () => expect.unreachable(),
     } as never);

@@ -1,7 +1,9 @@
 /** The damaged side of a transfer: asks one peer for a copy of its database and takes it in (protocol.ts). */
 
 import type { ServedRequest } from "../env.js";
+import type { CopySource } from "../member/data-state.js";
 import { checkedBody } from "../peers/body-digest.js";
+import { standingIn } from "../peers/data-standing.js";
 import { Patience, unlessSilent } from "../peers/silence.js";
 import { rowStreamType } from "../storage/snapshot/row-stream.js";
 import {
@@ -10,6 +12,7 @@ import {
   describeResponse,
   headersTo,
   indexHeader,
+  needsHeader,
   numberIn,
   type ProtocolPorts,
   type RepairPeer,
@@ -34,16 +37,23 @@ export interface CopyPosition {
 
 export type Fetched =
   | ({ readonly kind: "copy" } & CopyPosition)
-  /** `unsupported`: Go etcd or an earlier release. `unavailable`: no byte of a copy came. `failed`: the copy was bad. */
-  | { readonly kind: "unsupported" | "damaged" | "unavailable" | "failed"; readonly error: string };
+  /**
+   * `unsupported`: Go etcd or an earlier release. `unconfirmed`: its data are, and confirmed ones were needed.
+   * `unavailable`: no byte of a copy came. `failed`: the copy was bad.
+   */
+  | { readonly kind: "unsupported" | "damaged" | "unconfirmed" | "unavailable" | "failed"; readonly error: string };
+
+export interface WantedCopy {
+  readonly indexMin: number;
+  readonly needsConfirmed: boolean;
+}
 
 /** Stores the image at `index`; rejects when `body` does, or when the image is not valid. */
-export type SaveCopy = (body: AsyncIterable<Uint8Array>, index: number) => Promise<void>;
+export type SaveCopy = (body: AsyncIterable<Uint8Array>, index: number, source: CopySource) => Promise<void>;
 
-interface Awaited {
+interface Awaited extends WantedCopy {
   readonly from: bigint;
   readonly token: string;
-  readonly indexMin: number;
   readonly save: SaveCopy;
   readonly patience: Patience;
   /** Set when the copy begins to arrive; never rejects. */
@@ -59,10 +69,10 @@ export class CopyFetcher {
   }
 
   /** Tries the peer's URLs until one responds. One fetch at a time; never rejects. */
-  async fetch(peer: RepairPeer, indexMin: number, save: SaveCopy): Promise<Fetched> {
+  async fetch(peer: RepairPeer, wanted: WantedCopy, save: SaveCopy): Promise<Fetched> {
     let fetched: Fetched = { kind: "unavailable", error: "its URL is not known" };
     for (const url of peer.peerUrls) {
-      fetched = await this.#fetchAt(url, { from: peer.id, indexMin, save });
+      fetched = await this.#fetchAt(url, { ...wanted, from: peer.id, save });
       if (fetched.kind !== "unavailable") break;
     }
     return fetched;
@@ -85,7 +95,12 @@ export class CopyFetcher {
     if (index === undefined || term === undefined || senderTerm === undefined || index < awaited.indexMin) {
       return refuse(request, 400, "the copy has no position, or is older than requested");
     }
-    awaited.result = showingLife(this.#ports, request, awaited.save(this.#verifiedBody(request), index)).then(
+    const source = { id: from, standing: standingIn(request.headers) };
+    // The sender's database may have been replaced since it accepted the request.
+    if (awaited.needsConfirmed && source.standing !== undefined && source.standing.state !== "confirmed") {
+      return refuse(request, Status.unconfirmed, "a copy of confirmed data was requested");
+    }
+    awaited.result = showingLife(this.#ports, request, awaited.save(this.#verifiedBody(request), index, source)).then(
       (): Fetched => {
         request.respond(Status.done, {}, "");
         return { kind: "copy", index, term, senderTerm };
@@ -97,7 +112,7 @@ export class CopyFetcher {
     );
   }
 
-  async #fetchAt(url: string, wanted: Pick<Awaited, "from" | "indexMin" | "save">): Promise<Fetched> {
+  async #fetchAt(url: string, wanted: WantedCopy & Pick<Awaited, "from" | "save">): Promise<Fetched> {
     const { clock, compression, local, network, random, silenceMsMax } = this.#ports;
     const token = [...random.bytes(16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
     const patience = new Patience(clock, { silenceMsMax, bytesPerMsMin: 1 });
@@ -112,6 +127,7 @@ export class CopyFetcher {
           ...headersTo(local, wanted.from),
           [tokenHeader]: token,
           [indexHeader]: String(wanted.indexMin),
+          ...(wanted.needsConfirmed ? { [needsHeader]: "confirmed" } : {}),
           ...(compression === undefined ? {} : { [acceptHeader]: rowStreamType }),
         },
         timeoutMs: 0,
@@ -136,7 +152,8 @@ export class CopyFetcher {
   }
 }
 
-const kinds: Readonly<Record<number, "unsupported" | "damaged">> = {
+const kinds: Readonly<Record<number, "unsupported" | "damaged" | "unconfirmed">> = {
+  [Status.unconfirmed]: "unconfirmed",
   [Status.unsupported]: "unsupported",
   [Status.damaged]: "damaged",
 };

@@ -4,6 +4,7 @@ import type { ServedRequest } from "../env.js";
 import type { Member } from "../member/member.js";
 import { counted } from "../peers/body.js";
 import { withDigest } from "../peers/body-digest.js";
+import { standingHeaders } from "../peers/data-standing.js";
 import { hexId } from "../peers/identity.js";
 import { Patience } from "../peers/silence.js";
 import type { SentImage } from "../storage/snapshot/image-maker.js";
@@ -14,6 +15,7 @@ import {
   describeResponse,
   headersTo,
   indexHeader,
+  needsHeader,
   numberIn,
   type ProtocolPorts,
   type RepairPeer,
@@ -52,7 +54,11 @@ export class CopySender {
     const token = request.headers[tokenHeader] ?? "";
     const indexMin = numberIn(request, indexHeader);
     if (!/^[0-9a-f]{32}$/.test(token) || indexMin === undefined) return refuse(request, 400, "malformed request");
-    if (this.#member.quarantine.isActive) return refuse(request, Status.damaged, "this member is quarantined");
+    const { quarantine } = this.#member;
+    if (!quarantine.may("sendCopy")) return refuse(request, Status.damaged, "this member is quarantined");
+    if (request.headers[needsHeader] === "confirmed" && !quarantine.may("replaceOutvoted")) {
+      return refuse(request, Status.unconfirmed, "this member's data are not confirmed");
+    }
     if (this.#serving.has(to.id)) return refuse(request, 429, "a copy for this member is under way");
     this.#serving.add(to.id);
     void showingLife(this.#ports, request, this.#serve(to, token, indexMin, request.headers[acceptHeader]))
@@ -65,7 +71,7 @@ export class CopySender {
           this.#failures++;
           const fields = { "remote-peer-id": hexId(to.id), error: textOf(error) };
           this.#ports.logger.log("warn", "failed to send a copy of the database for a repair", fields);
-          refuse(request, this.#member.quarantine.isActive ? Status.damaged : 500, textOf(error));
+          refuse(request, quarantine.may("sendCopy") ? 500 : Status.damaged, textOf(error));
         },
       )
       .finally(() => this.#serving.delete(to.id));
@@ -79,6 +85,7 @@ export class CopySender {
     const patience = new Patience(clock, { silenceMsMax, bytesPerMsMin });
     try {
       await this.#withImage(accepted, async (image, type) => {
+        const standing = await member.quarantine.data.copyingTo(to.id);
         const fields = { "remote-peer-id": hexId(to.id), index: image.index, type };
         logger.log("info", "sending a copy of the database for a repair", fields);
         const pieces = counted(image.pieces(), (bytes) => {
@@ -92,6 +99,7 @@ export class CopySender {
           headers: {
             ...headersTo(local, to.id),
             ...headers,
+            ...standingHeaders(standing),
             "content-type": type,
             [tokenHeader]: token,
             [indexHeader]: String(image.index),

@@ -24,9 +24,11 @@ export const termHeader = "x-repair-term";
 export const senderTermHeader = "x-repair-sender-term";
 /** In a request, the type of the row stream if the member can read one. Otherwise the copy is a bbolt image. */
 export const acceptHeader = "x-repair-accept";
+/** In a request, `confirmed` if the member takes only a copy that may replace outvoted data. Earlier releases ignore it. */
+export const needsHeader = "x-repair-needs";
 export const revisionHeader = "x-repair-revision";
 
-export const Status = { done: 204, unsupported: 404, damaged: 409, behind: 425 } as const;
+export const Status = { done: 204, unsupported: 404, damaged: 409, unconfirmed: 428, behind: 425 } as const;
 
 export const connectTimeoutMs = 1000;
 export const responseBytesMax: number = 64 * 1024;

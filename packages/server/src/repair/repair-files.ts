@@ -16,7 +16,7 @@ import {
   switchDatabase,
 } from "../storage/backend/directory.js";
 import type { DiskSpace } from "../storage/disk-space.js";
-import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+import { type ReceivedMessage, ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
 
 /** A transfer leaves half of the free space, within these bounds: what the log writes ahead, and its next segment. */
 const reserveBytesMin = 16 << 20;
@@ -38,12 +38,17 @@ export class RepairFiles {
   }
 
   /** Builds a durable database from the image at `index`. Rejects as `ReceivedSnapshots.receive`. */
-  async receive(body: AsyncIterable<Uint8Array>, index: number, rows: RestoringIndex): Promise<void> {
+  async receive(
+    body: AsyncIterable<Uint8Array>,
+    index: number,
+    rows: RestoringIndex,
+    recordState?: ReceivedMessage["recordState"],
+  ): Promise<void> {
     const receiving = new ReceivedSnapshots(this.#env, this.#staging, undefined, this.#space);
     this.#receiving = receiving;
     await this.discard();
     await this.#env.disk.makeDirectory(this.#staging);
-    await receiving.receive(this.#leavingSpace(body), { term: 0, index, rows, offer: () => true });
+    await receiving.receive(this.#leavingSpace(body), { term: 0, index, rows, recordState, offer: () => true });
   }
 
   /** Removes a copy that will not be used, or what a crash left of one. */

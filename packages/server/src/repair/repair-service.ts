@@ -108,7 +108,7 @@ export class RepairService {
     member.quarantine.outvoted(
       `member ${hexId(from)} found that its data at revision ${revision} differ from those of the majority`,
     );
-    request.respond(Status.done, {}, "");
+    void member.quarantine.data.settled().then(() => request.respond(Status.done, {}, ""));
     return undefined;
   }
 

@@ -12,7 +12,7 @@ import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { counted } from "../peers/body.js";
 import { hexId } from "../peers/identity.js";
-import type { CopyFetcher, CopyPosition, Fetched } from "./copy-fetcher.js";
+import type { CopyFetcher, CopyPosition, Fetched, WantedCopy } from "./copy-fetcher.js";
 import { type RepairPeer, textOf } from "./protocol.js";
 
 export interface RepairerPorts {
@@ -47,6 +47,7 @@ const backlogCheckMs = 1000;
 
 const guide = "see docs/operations/corruption.md";
 const restore = `restore a backup ("etcdutl snapshot restore"); ${guide}`;
+const accept = 'keep the data as they are ("etcdutl verify --accept-damage")';
 
 export class Repairer {
   readonly #ports: RepairerPorts;
@@ -82,7 +83,10 @@ export class Repairer {
     await this.#running;
   }
 
-  /** Resolves when the member knows of no damage. Rejects when none of its peers can send a copy, or when it stops. */
+  /**
+   * Resolves when the member knows of no damage, or has no healthy peer and serves its intact rows. Rejects when only an
+   * operator can help, or when it stops.
+   */
   whenWhole(): Promise<void> {
     if (this.#member.quarantine.finding === undefined) return Promise.resolve();
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
@@ -133,16 +137,22 @@ export class Repairer {
     logger.log("info", "repaired the database", { took: `${((clock.now() - beganMs) / 1000).toFixed(3)}s` });
   }
 
-  /** Asks each peer once, until the member is repaired. Returns the milliseconds to add to the next wait. */
+  /**
+   * Asks each peer for confirmed data, until the member is repaired. Then it asks those with unconfirmed data, unless it
+   * was outvoted. Returns the milliseconds to add to the next wait.
+   */
   async #round(): Promise<number> {
     const { clock, metrics, quarantine } = this.#member;
     const outcomes = new Map<bigint, Exclude<Fetched, CopyPosition>>();
     let penaltyMs = 0;
-    for (const peer of quarantine.isOnlyVoter ? [] : this.#sources()) {
+    const requests = (quarantine.isOnlyVoter ? [] : this.#sources()).map((peer) => ({ peer, needsConfirmed: true }));
+    for (const { peer, needsConfirmed } of requests) {
+      if (!needsConfirmed && quarantine.data.finding?.kind === "outvoted") break;
       const beganMs = clock.now();
-      const outcome = await this.#repairFrom(peer);
+      const outcome = await this.#repairFrom(peer, { needsConfirmed });
       if (outcome === undefined || !this.#isNeeded) return 0;
       outcomes.set(peer.id, outcome);
+      if (outcome.kind === "unconfirmed" && needsConfirmed) requests.push({ peer, needsConfirmed: false });
       if (outcome.kind !== "failed") continue;
       metrics.repair.failures++;
       penaltyMs += clock.now() - beganMs;
@@ -161,19 +171,24 @@ export class Repairer {
   }
 
   /** Undefined when the copy was installed. */
-  async #repairFrom(peer: RepairPeer): Promise<Exclude<Fetched, CopyPosition> | undefined> {
-    const { installer, logger, metrics } = this.#member;
+  async #repairFrom(
+    peer: RepairPeer,
+    { needsConfirmed }: Pick<WantedCopy, "needsConfirmed">,
+  ): Promise<Exclude<Fetched, CopyPosition> | undefined> {
+    const { installer, logger, metrics, quarantine } = this.#member;
     const { indexMin, rows } = installer.pauseForCopy();
     let hasBegun = false;
     try {
-      const fetched = await this.#ports.fetcher.fetch(peer, indexMin, (body, index) => {
+      const fetched = await this.#ports.fetcher.fetch(peer, { indexMin, needsConfirmed }, (body, index, source) => {
         hasBegun = true;
         this.#setState("copying");
         logger.log("info", "receiving a copy of the database", { "remote-peer-id": hexId(peer.id), index });
         const pieces = counted(body, (bytes) => {
           metrics.repair.receivedBytes += bytes;
         });
-        return installer.files.receive(pieces, index, rows);
+        return installer.files.receive(pieces, index, rows, (directory) =>
+          quarantine.data.recordCopy(directory, source, { hasKeys: false }),
+        );
       });
       if (fetched.kind !== "copy") return fetched;
       const obstacle = await this.#awaitInstallable(fetched);
@@ -206,6 +221,8 @@ export class Repairer {
     if (kinds.every((kind) => kind === "damaged")) {
       this.#setState("no-healthy-peer");
       this.#log("error", `this member cannot be repaired, since no other member has intact data; ${restore}`, fields);
+      if (!quarantine.refusesReads) this.#settleWaiting(undefined);
+      else if (quarantine.isOnlyVoter) this.#settleWaiting(`${quarantine.finding}; ${accept}, or ${restore}`);
     } else if (kinds.every((kind) => kind === "damaged" || kind === "unsupported")) {
       this.#setState("unsupported");
       const text = `this member cannot be repaired, since its healthy peers are Go etcd or an earlier release; ${replace}`;

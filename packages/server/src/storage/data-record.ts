@@ -80,6 +80,14 @@ export async function acceptRecordedDamage(disk: Disk, directory: string): Promi
   await writeDataRecord(disk, directory, { ...record, state: "unconfirmed", finding: undefined });
 }
 
+/** Why the data in `directory` are not used as a source. */
+export function describeRecordedDamage(directory: string, { text }: DamageFinding): string {
+  return (
+    `the member has recorded that the database in ${directory} is damaged: ${text}; use another member's data, or keep ` +
+    'these as they are ("etcdutl verify --accept-damage"); see docs/operations/corruption.md'
+  );
+}
+
 /** May throw for a value of another shape. */
 function checked({ state, finding, sharesVoteWith, isDisputed, kept }: DataRecord): DataRecord | undefined {
   const hasFinding = ["checksum", "outvoted"].includes(finding?.kind ?? "") && typeof finding?.text === "string";

@@ -30,6 +30,7 @@ export function trackMemberView(member: Member): () => MemberView {
       committedIndex: member.committedIndex,
       appliedIndex: member.appliedIndex,
       isQuarantined: member.quarantine.isActive,
+      isDisputed: member.quarantine.data.isDisputed,
       repair: member.quarantine.repairState,
       backup: backupView(member),
       autoMembership: member.autoMembership?.(),

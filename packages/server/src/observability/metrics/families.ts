@@ -292,6 +292,16 @@ export const families: readonly Family[] = [
     (m) => m.connectionsRefused,
   ),
   gauge("etcd_ts_quarantined", "1 while this member refuses to serve its data as corrupt.", (m) => m.quarantined),
+  gauge(
+    "etcd_ts_data_confirmed",
+    "1 when a corruption check has passed for this member's data.",
+    (m) => m.dataConfirmed,
+  ),
+  gauge(
+    "etcd_ts_data_disputed",
+    "1 while the members' data differ and no version has a majority.",
+    (m) => m.dataDisputed,
+  ),
   counter("etcd_ts_checksum_failures_total", "Reads of the database that found damage.", (m) => m.checksumFailures),
   counter(
     "etcd_ts_repairs_total",

@@ -146,6 +146,8 @@ export class MemberMetrics {
   readonly healthChecks: LabelledNumbers = new LabelledNumbers();
   /** 1 while this member's data is known to be wrong. */
   quarantined = 0;
+  dataConfirmed = 0;
+  dataDisputed = 0;
   autoCompactionEnabled = 0;
   /** By action. */
   readonly autoMaintenance: LabelledNumbers = new LabelledNumbers();

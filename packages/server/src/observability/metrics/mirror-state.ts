@@ -34,6 +34,8 @@ export function mirrorState(member: Member, metrics: MemberMetrics): void {
   metrics.authRevision = member.auth.revision;
   mirrorAlarms(member, metrics);
   metrics.quarantined = member.quarantine.isActive ? 1 : 0;
+  metrics.dataConfirmed = member.quarantine.data.state === "confirmed" ? 1 : 0;
+  metrics.dataDisputed = member.quarantine.data.isDisputed ? 1 : 0;
   metrics.checksumFailures = member.quarantine.checksumFailures;
   // One is always open: that which requests are answered from.
   metrics.dbOpenReadTransactions = member.openReads + 1;

@@ -92,9 +92,14 @@ export async function removeUnfinished(disk: Disk, member: string): Promise<void
   }
 }
 
+/** Where `setAside` moves a database, unless that name is taken. */
+export function keptPath(directory: string): string {
+  return directory + keptSuffix;
+}
+
 /** Renames a database so that no release takes it for a leftover; returns its new path. */
 export async function setAside(disk: Disk, directory: string): Promise<string> {
-  let path = directory + keptSuffix;
+  let path = keptPath(directory);
   for (let n = 2; await disk.exists(path); n++) path = `${directory}${keptSuffix}-${n}`;
   await disk.rename(directory, path);
   return path;

@@ -10,6 +10,7 @@ import { Slices } from "../../scheduler/slices.js";
 import type { DataFormat } from "../backend/database.js";
 import { currentDatabase, nextDatabase, switchDatabase } from "../backend/directory.js";
 import type { FormerDatabase, LiveDatabase } from "../backend/live-database.js";
+import { readDataRecord, writeDataRecord } from "../data-record.js";
 import { DiskSpace, reserveBytesMin, type SpaceClaim } from "../disk-space.js";
 
 export class DefragmentationAbortedError extends Error {
@@ -22,6 +23,12 @@ export const migrationReserveBytes: number = 80 << 20;
 type DefragmentationEnv = Pick<Env, "clock" | "disk" | "logger" | "openDatabase">;
 
 export class Defragmentation {
+  /**
+   * @internal Gives the database in `directory` the record of the live one (data-record.ts), and then calls `switchOver`.
+   * A member sets its own, since its record changes as it runs.
+   */
+  moveRecord = (directory: string, switchOver: () => Promise<void>): Promise<void> =>
+    this.#copyRecord(directory).then(switchOver);
   /** Called when the disk needs the space of a former database that is still read: ends those reads. */
   endReads: () => void = () => {};
   readonly #env: DefragmentationEnv;
@@ -102,10 +109,11 @@ export class Defragmentation {
           this.#checkRunning();
           claim.check();
         },
-        switchOver: () => {
-          isSwitching = true;
-          return switchDatabase(disk, this.#member, directory, format);
-        },
+        switchOver: () =>
+          this.moveRecord(directory, () => {
+            isSwitching = true;
+            return switchDatabase(disk, this.#member, directory, format);
+          }),
       });
     } catch (error) {
       await copy.close();
@@ -116,6 +124,13 @@ export class Defragmentation {
     // A file that somebody has put in its place is left for the next start to examine.
     const cleaning = this.#clean(former, former.database.isInPlace?.() === false ? undefined : previous);
     this.#cleaning = Promise.all([this.#cleaning, cleaning]).then(() => undefined);
+  }
+
+  async #copyRecord(directory: string): Promise<void> {
+    const { disk } = this.#env;
+    const current = await currentDatabase(disk, this.#member);
+    const record = current === undefined ? undefined : await readDataRecord(disk, current);
+    if (typeof record === "object") await writeDataRecord(disk, directory, record);
   }
 
   async #clean({ database, unpinned }: FormerDatabase, directory: string | undefined): Promise<void> {

@@ -23,8 +23,8 @@ export interface ImageMakerOptions extends ReadersOptions {
   appliedIndex(): number;
   /** The store, with whose index the rows are compared. */
   readonly mvcc?: Pick<Mvcc, "rowCheckTask">;
-  /** A member whose data is known to be wrong makes no images. */
-  readonly quarantine?: { readonly isActive: boolean };
+  /** Without it, images are always made. */
+  readonly quarantine?: { may(action: "backUp" | "sendCopy"): boolean };
 }
 
 /** The database in either form in which it is sent to a member. */
@@ -48,7 +48,8 @@ export class ImageMaker {
   withImage<Result>(consumer: ImageConsumer, use: (image: DatabaseImage) => Promise<Result>): Promise<Result> {
     return this.readers.run(consumer, async (reader) => {
       const { clock, counts, quarantine } = this.#options;
-      if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
+      if (quarantine?.may(consumer === "client" ? "backUp" : "sendCopy") === false)
+        throw new ImageAbortedError("this member's data is corrupt");
       const pinned = await this.#pin(reader);
       const startedAt = clock.now();
       const image = await DatabaseImage.open(clock, pinned, reader.signal, (pieces) => reader.measured(pieces));
@@ -65,7 +66,7 @@ export class ImageMaker {
   withRowStream<Result>(compression: Compression, use: (image: SentImage) => Promise<Result>): Promise<Result> {
     return this.readers.run("member", async (reader) => {
       const { clock, counts, digest, backend, quarantine } = this.#options;
-      if (quarantine?.isActive === true) throw new ImageAbortedError("this member's data is corrupt");
+      if (quarantine?.may("sendCopy") === false) throw new ImageAbortedError("this member's data is corrupt");
       const sizeBytes = backend().sizeInUseBytes();
       const pinned = await this.#pin(reader);
       const startedAt = clock.now();

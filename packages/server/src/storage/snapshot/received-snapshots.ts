@@ -55,6 +55,8 @@ export interface ReceivedMessage {
   readonly index: number;
   /** Empty; becomes the database's index while that is built. */
   readonly rows: RestoringIndex;
+  /** @internal Called with the directory of the complete database, before anything can make it the live one. */
+  readonly recordState?: ((directory: string) => Promise<void>) | undefined;
   /** Tells raft of the snapshot, and whether raft wants it. */
   offer(): boolean;
 }
@@ -100,7 +102,8 @@ export class ReceivedSnapshots {
    * Rejects with `SnapshotRefusedError`, `ImageFormatError`, `DiskError`, `NoRoomError` or what ended the body;
    * nothing is left on disk then.
    */
-  async receive(body: AsyncIterable<Uint8Array>, { term, index, rows, offer }: ReceivedMessage): Promise<void> {
+  async receive(body: AsyncIterable<Uint8Array>, message: ReceivedMessage): Promise<void> {
+    const { term, index, rows, recordState, offer } = message;
     if (this.#stopped) throw new SnapshotRefusedError("the member is stopped");
     const previous = this.#reception;
     if (previous !== undefined && previous.term > term) {
@@ -116,6 +119,10 @@ export class ReceivedSnapshots {
       if (this.isWaiting) throw new SnapshotRefusedError("another snapshot is being installed");
       const received = { directory: await this.#save(reception, body, index, rows), index, rows };
       const startedAt = this.#env.clock.now();
+      await recordState?.(received.directory).catch(async (error: unknown) => {
+        await this.#env.disk.remove(received.directory);
+        throw error;
+      });
       await keepReceived(this.#env.disk, this.#member, received);
       this.onKept(this.#env.clock.now() - startedAt);
       this.#received = received;

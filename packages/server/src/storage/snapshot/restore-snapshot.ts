@@ -29,6 +29,7 @@ import { type Database, tableNames } from "../backend/database.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
 import { readMain } from "../backend/revision-key.js";
+import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";
 import { importImage, importRows } from "./import-image.js";
@@ -106,6 +107,7 @@ export async function restoreSnapshot(env: RestoreEnv, options: RestoreOptions):
         { ...cluster, metadata },
         { ...options, bumpRevision },
       );
+      await writeDataRecord(disk, directory, { ...unconfirmedRecord, sharesVoteWith: [restoredSource] });
       await createLog(env, options.walDir ?? `${member}/wal`, { ...cluster, metadata });
       await switchDatabase(disk, member, directory);
       return { revision, bumpRevision, backup: source.backup };

@@ -1,0 +1,168 @@
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { retireOtherDatabases } from "../bootstrap/other-databases.js";
+import { reasonToAbstain, standingHeaders, standingIn } from "../peers/data-standing.js";
+import { createNodeEnv } from "../platform/env.js";
+import { currentDatabase, switchDatabase } from "../storage/backend/directory.js";
+import { type DataAction, permits, type Standing } from "./data-state.js";
+import { DataStateKeeper, loadRecordedDatabase } from "./data-state-keeper.js";
+
+const env = { ...createNodeEnv({ logLevel: "error" }), logger: { log: () => {} } };
+const outvoted = { kind: "outvoted", text: "it differs" } as const;
+const unconfirmed: Standing = { state: "unconfirmed", sharesVoteWith: ["c"], keepsOtherVersion: false };
+const confirmed: Standing = { state: "confirmed", sharesVoteWith: [], keepsOtherVersion: false };
+
+let member: string;
+let data: DataStateKeeper;
+let databases: number;
+
+beforeEach(async () => {
+  member = mkdtempSync(`${tmpdir()}/etcd-state-`);
+  databases = 0;
+  await switchDatabase(env.disk, member, newDirectory());
+  data = new DataStateKeeper(env, member, await loadLive());
+});
+
+afterEach(async () => {
+  await data.stop();
+  rmSync(member, { recursive: true });
+});
+
+const loadLive = async () => loadRecordedDatabase(env, (await currentDatabase(env.disk, member))!);
+
+function newDirectory(): string {
+  const directory = `${member}/lmdb-${++databases}`;
+  mkdirSync(directory);
+  return directory;
+}
+
+async function restart(): Promise<void> {
+  await data.settled();
+  data = new DataStateKeeper(env, member, await loadLive());
+}
+
+async function receive(standing: Standing | undefined): Promise<string> {
+  const directory = newDirectory();
+  await data.recordCopy(directory, { id: 0xbn, standing }, { hasKeys: true });
+  return directory;
+}
+
+async function install(standing: Standing | undefined): Promise<void> {
+  await switchDatabase(env.disk, member, await receive(standing));
+  await data.loadReplacement();
+  data.replaced();
+  await data.releaseReplaced();
+}
+
+const kept = () => readdirSync(member).filter((name) => name.endsWith(".kept"));
+
+test.each([
+  ["confirmed", false, "serve lead vote sendCopy replaceOutvoted migrate backUp"],
+  ["unconfirmed", false, "serve lead vote sendCopy backUp"],
+  ["damaged", false, ""],
+  ["confirmed", true, "lead vote"],
+  ["damaged", true, ""],
+] as const)("%s data, alarmed: %s, may %j", (state, isAlarmed, expected) => {
+  const actions: DataAction[] = ["serve", "lead", "vote", "sendCopy", "replaceOutvoted", "migrate", "backUp"];
+  expect(actions.filter((action) => permits(state, action, { isAlarmed })).join(" ")).toBe(expected);
+});
+
+test("a finding outlasts checks, restarts, a defragmentation and a copy that never became live", async () => {
+  data.damaged({ kind: "checksum", text: "a row" });
+  data.damaged(outvoted);
+  data.damaged({ kind: "checksum", text: "another row" });
+  data.confirm({ isIndependent: true });
+  data.doubt();
+  const directory = newDirectory();
+  await data.moveTo(directory, () => switchDatabase(env.disk, member, directory));
+  await receive(confirmed);
+  await restart();
+  expect(data).toMatchObject({ state: "damaged", finding: outvoted });
+  await install(confirmed);
+  await restart();
+  expect(data).toMatchObject({ state: "confirmed", finding: undefined });
+});
+
+test("a finding made during a switch goes to the database that it is about", async () => {
+  const directory = newDirectory();
+  await data.moveTo(directory, async () => {
+    data.damaged(outvoted);
+    await switchDatabase(env.disk, member, directory);
+  });
+  await restart();
+  expect(data.state).toBe("damaged");
+
+  await install(confirmed);
+  await switchDatabase(env.disk, member, await receive(confirmed));
+  await data.loadReplacement();
+  data.damaged(outvoted);
+  await restart();
+  expect(data.state).toBe("confirmed");
+});
+
+test("both ends of an unconfirmed copy remember it, until a check passes", async () => {
+  await install(unconfirmed);
+  expect(await data.copyingTo(0xdn)).toEqual({ ...unconfirmed, sharesVoteWith: ["c", "b", "d"] });
+  await restart();
+  expect(standingIn(standingHeaders(data.standing))?.sharesVoteWith).toEqual(["c", "b", "d"]);
+  const quarantine = { data, may: () => true };
+  expect(reasonToAbstain(quarantine, {})).toBe("unconfirmed copy");
+  expect(reasonToAbstain(quarantine, standingHeaders(confirmed))).toBeUndefined();
+  data.confirm({ isIndependent: true });
+  expect(await data.copyingTo(0xen)).toEqual(confirmed);
+  expect(reasonToAbstain(quarantine, {})).toBeUndefined();
+});
+
+test.each([
+  ["confirmed data", confirmed, true, [], []],
+  ["unconfirmed data, which another vote confirms", unconfirmed, true, ["lmdb-1.kept"], []],
+  ["Go etcd's data, which are the only version", undefined, false, ["lmdb-1.kept"], ["lmdb-1.kept"]],
+])("what two snapshots of %s keep", async (_name, standing, isIndependent, before, after) => {
+  await install(standing);
+  await install(standing);
+  expect(kept()).toEqual(before);
+  data.confirm({ isIndependent });
+  await data.settled();
+  expect(kept()).toEqual(after);
+});
+
+test("beside one Go member, only the database that the last snapshot replaced stays", async () => {
+  for (let i = 0; i < 6; i++) {
+    await install(undefined);
+    data.confirm({ isIndependent: false });
+  }
+  expect(kept()).toEqual(["lmdb-6.kept"]);
+});
+
+test("a disputed database stays, and so does the dispute, until the operator removes it", async () => {
+  data.doubt({ isDisputed: true });
+  await install(unconfirmed);
+  await restart();
+  await data.forgetRemoved();
+  expect(standingIn(standingHeaders(data.standing))?.keepsOtherVersion).toBe(true);
+  expect(data.isDisputed).toBe(true);
+  rmSync(`${member}/lmdb-1.kept`, { recursive: true });
+  await data.forgetRemoved();
+  expect(data.isDisputed).toBe(false);
+});
+
+test("a start after a crash sets the replaced database aside", async () => {
+  const directory = await receive(unconfirmed);
+  await switchDatabase(env.disk, member, directory);
+  const live = { memberDirectory: member, directory, hadOwner: true, metadata: new Uint8Array(), lastIndex: 9 };
+  await retireOtherDatabases(env, live);
+  expect(kept()).toEqual(["lmdb-1.kept"]);
+});
+
+test("a record that cannot be written is written later, and one that cannot be read confirms nothing", async () => {
+  rmSync(`${member}/lmdb-1`, { recursive: true });
+  data.confirm({ isIndependent: true });
+  await data.settled();
+  mkdirSync(`${member}/lmdb-1`);
+  await data.stop();
+  expect(existsSync(`${member}/lmdb-1/STATE`)).toBe(true);
+  writeFileSync(`${member}/lmdb-1/STATE`, '{"state":"confirmed"');
+  await restart();
+  expect(data.state).toBe("unconfirmed");
+});
