@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { Member, type MemberOptions } from "../member.js";
 import { repository } from "../repository.js";
 
-export interface SmallVolumeOptions extends Pick<MemberOptions, "flags" | "onLog" | "peerPort"> {
+export interface SmallVolumeOptions extends Pick<MemberOptions, "environment" | "flags" | "onLog" | "peerPort"> {
   readonly name?: string;
   readonly mebibytes: number;
   /** The size of a file `filler` that the volume has from the beginning. */

@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { EtcdClient } from "@etcd-ts/client";
 import { expect, onTestFinished, test } from "vitest";
+import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { until } from "../../harness/cluster/cluster.js";
 import { removeFiller, SmallVolume } from "../../harness/disk-faults/small-volume.js";
 import { Member } from "../../harness/member.js";
@@ -81,6 +82,26 @@ test("a stalled snapshot gives up a replaced database when the disk needs its sp
   await expect(readRest()).rejects.toThrow("the member's disk was filling up");
 });
 
+test("changes that wait for a stalled backup store leave room, and the backup goes on afterwards", async () => {
+  const s3 = await MockS3.start();
+  onTestFinished(() => s3.close());
+  const flags = [quota, `--backup-url=${s3.url("prod")}`];
+  const { volume, member, client } = await start({ mebibytes: 80, flags, environment: s3Environment });
+  const backedUp = (revision) =>
+    until(`a backup of ${revision}`, 120_000, async () => {
+      const { body } = await member.get("/metrics");
+      return Number(/^etcd_ts_backup_revision (\d+)/m.exec(body)[1]) >= revision || undefined;
+    });
+  await backedUp(1);
+  s3.fault = () => "hang";
+  for (let i = 0; i < 25; i++) {
+    await write(client, 4);
+    expect(volume.freeBytes).toBeGreaterThan(16 * mebibyte);
+  }
+  s3.heal();
+  await backedUp((await client.kv.put("a", "1")).header.revision);
+});
+
 /** Runs `work` beside a client that keeps writing. */
 async function whileWriting(client, work) {
   let isDone = false;
@@ -141,4 +162,18 @@ test("a follower without room for a snapshot lives, and takes it once there is r
   expect(refusals).toBeGreaterThanOrEqual(2);
   const { count } = await follower.client.kv.get("kept", { prefix: true, countOnly: true, serializable: true });
   expect(count).toBe(288);
+});
+
+test("a backup whose snapshot has no room fails and the member lives", async () => {
+  const s3 = await MockS3.start();
+  onTestFinished(() => s3.close());
+  s3.fault = () => "denied";
+  const flags = [`--backup-url=${s3.url("prod")}`];
+  const { member, client } = await start({ mebibytes: 60, flags, environment: s3Environment });
+  // Zeros take next to nothing in the database, and their full size in a snapshot.
+  for (let i = 0; i < 70; i++) await client.kv.put(`kept/${i}`, new Uint8Array(mebibyte));
+  s3.heal();
+  await whileWriting(client, () =>
+    until("a failed backup", 120_000, async () => member.logTail().includes("a backup leaves") || undefined),
+  );
 });

@@ -1,10 +1,11 @@
 /** The member that a backup is taken from. Every call to it has a time limit, and none needs a quorum. */
 
-import { open } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import type { KeyRecord, Position, StateChange, Timestamp } from "@etcd-ts/api/backuppb";
 import { type CancelSignal, type EtcdClient, isEtcdError } from "@etcd-ts/client";
 import { type RecordVisitor, recordOfEvent } from "./changes-file.js";
 import { BackupError } from "./error.js";
+import { roomCheck } from "./free-space.js";
 import type { KeyHash } from "./key-hash.js";
 import { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
 import { withTimeLimit } from "./time-limit.js";
@@ -100,15 +101,20 @@ export class SourceMember {
   /** The file must not be there yet; it is durable when the promise resolves. */
   async saveSnapshot(path: string): Promise<void> {
     const file = await open(path, "wx", 0o600);
+    const checkRoom = roomCheck(path);
     try {
       await this.#whileResponding("its snapshot", (signal, progressed) => {
         const onProgress = (sizeBytes: number, totalBytes: number): void => {
           progressed();
+          checkRoom(sizeBytes);
           this.#options.onProgress?.(sizeBytes, totalBytes);
         };
         return receiveSnapshot(this.#client, file, { onProgress, signal });
       });
       await file.sync();
+    } catch (error) {
+      await rm(path, { force: true });
+      throw error;
     } finally {
       await file.close();
     }

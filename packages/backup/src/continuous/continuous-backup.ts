@@ -20,7 +20,7 @@ import { FullBackupNeeded } from "./change-source.js";
 import { type ContinuousListener, type ContinuousOptions, defaults } from "./options.js";
 import { ForeignFileError } from "./other-writers.js";
 import { ReadBack } from "./read-back.js";
-import { BufferFullError } from "./record-buffer.js";
+import { BufferFullError, ScratchFullError } from "./record-buffer.js";
 import { Remover } from "./remover.js";
 import { type Prepared, Shipment } from "./shipment.js";
 import { isRestorable } from "./takeover.js";
@@ -153,7 +153,8 @@ export class ContinuousBackup {
     } catch (error) {
       await this.#endShipment();
       const { position, proof } = shipment;
-      if (error instanceof BufferFullError && this.#attachment !== undefined) {
+      if (error instanceof ScratchFullError) this.#fullReason = error.message;
+      else if (error instanceof BufferFullError && this.#attachment !== undefined) {
         const buffer = await this.#attacher.startBuffer(position.revision);
         await this.#startShipment({ attachment: this.#attachment, position, proof, buffer });
       } else if (isCompactedError(error)) this.#fullReason = "revisions since the last backup are compacted";

@@ -11,6 +11,7 @@ import type { EtcdClient } from "@etcd-ts/client";
 import { type RecordVisitor, recordOfEvent } from "../changes-file.js";
 import { openChecked } from "../checksum.js";
 import { BackupError } from "../error.js";
+import { roomBytes } from "../free-space.js";
 import { MessageReader, MessageWriter } from "../message-file.js";
 import type { Pacer } from "../pacer.js";
 import { withTimeLimit } from "../time-limit.js";
@@ -23,6 +24,9 @@ export interface BufferLimits {
 }
 
 export class BufferFullError extends BackupError {}
+
+/** The disk is too small for the changes, so reading them again is of no use. */
+export class ScratchFullError extends BufferFullError {}
 
 /** Whole revisions up to `last`, in memory or in a file. */
 interface Segment {
@@ -152,8 +156,13 @@ export class RecordBuffer {
 
   async #spill(segment: Segment): Promise<void> {
     this.#open = undefined;
-    if (this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > this.#limits.diskBytes) {
+    const bufferedBytes = this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    if (bufferedBytes > this.#limits.diskBytes) {
       throw new BufferFullError("more changes were waiting for the store than the buffer holds");
+    }
+    // Shipping writes them a second time, and the member's own files may still grow.
+    if (3 * bufferedBytes > roomBytes(this.#directory)) {
+      throw new ScratchFullError("more changes were waiting for the store than the disk has room for");
     }
     const path = join(this.#directory, `records-${randomBytes(8).toString("hex")}`);
     const writer = await MessageWriter.create(path, "etcd-records");
