@@ -412,6 +412,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
       return;
     }
     if (wrong !== undefined) {
+      if (wrong.code === StatusCode.resourceExhausted) connection.reportLimit("request-size");
       this.#refuse(wrong);
       return;
     }
@@ -467,6 +468,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     const { connection } = this.#config;
     const sizeMax = connection.limits.sendMessageBytesMax;
     if (sizeBytes > sizeMax) {
+      connection.reportLimit("response-size");
       this.end(tooLargeToSend(sizeBytes, sizeMax));
       return false;
     }

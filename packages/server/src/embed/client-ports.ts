@@ -118,6 +118,7 @@ export class ClientPorts {
         member.metrics.quotas = quotaMetrics(this.#quotas.statuses());
       },
       registerProcess: registerProcessMetrics,
+      onRefused: () => pressure.reportLimit("http-queue"),
     });
     const parts = {
       probe: memberProbe(member, () => this.#isServing),
@@ -258,6 +259,7 @@ function clientServer(
   { services, parts, lastHour, times, cluster, consoleQueue, refusal, isServing }: ClientServerParts,
 ): GrpcServer {
   const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
+  const onTooLarge = (address: string): void => pressure.reportLimit("request-size", address);
   const gatewayOptions = { services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer };
   const handlerParts: ClientHandlerParts = {
     ...parts,
@@ -273,8 +275,8 @@ function clientServer(
     process: processFacts,
     gateway: config.enableGrpcGateway
       ? withWebSockets(
-          createGateway({ ...gatewayOptions, budget: pressure }),
-          webSocketAcceptor(2 * requestBytesMax),
+          createGateway({ ...gatewayOptions, budget: pressure, onTooLarge }),
+          webSocketAcceptor(2 * requestBytesMax, onTooLarge),
           env.logger,
         )
       : undefined,
@@ -290,6 +292,7 @@ function clientServer(
               revisionTimes: revisionsHandler(times),
               cluster: reportHandler(async () => JSON.stringify(await cluster())),
             }),
+            (address) => pressure.reportLimit("http-queue", address),
           )
         : undefined,
   };

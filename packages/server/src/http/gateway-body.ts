@@ -15,6 +15,7 @@ export interface RequestReaderOptions {
   readonly queue: WorkQueue;
   /** Largest request message. */
   readonly requestBytesMax: number;
+  readonly onTooLarge?: ((address: string) => void) | undefined;
 }
 
 /** Turns the JSON of requests into their bytes. */
@@ -47,7 +48,14 @@ export class RequestReader {
     const { requestBytesMax } = this.#options;
     if (reader.sizeBytes <= requestBytesMax) return reader.message();
     const why = `grpc: received message larger than max (${reader.sizeBytes} vs. ${requestBytesMax})`;
-    return { code: StatusCode.resourceExhausted, message: why };
+    return this.tooLarge({ code: StatusCode.resourceExhausted, message: why });
+  }
+
+  /** Reports a request that is too large, and returns the status that refuses it. */
+  tooLarge(status: Status = bodyTooLarge): Status {
+    const { onTooLarge, exchange } = this.#options;
+    onTooLarge?.(exchange.peer.address);
+    return status;
   }
 }
 
@@ -80,7 +88,7 @@ export class WholeBody implements HttpBodyReceiver {
   onData(bytes: Uint8Array): void {
     if (this.#call.ended) return;
     this.#bytes += bytes.length;
-    if (this.#bytes > this.#reader.textBytesMax) return this.#call.refuse(bodyTooLarge);
+    if (this.#bytes > this.#reader.textBytesMax) return this.#call.refuse(this.#reader.tooLarge());
     this.#chunks.push(bytes.slice());
   }
 
@@ -118,7 +126,7 @@ export class StreamBody implements HttpBodyReceiver {
   onData(bytes: Uint8Array): void {
     if (this.#call.ended) return;
     if (this.#values.push(bytes)) this.deliver();
-    else this.#call.refuse(bodyTooLarge);
+    else this.#call.refuse(this.#reader.tooLarge());
   }
 
   onEnd(): void {

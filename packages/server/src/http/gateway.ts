@@ -28,6 +28,8 @@ export interface GatewayOptions {
   readonly writeBase64: Base64Writer;
   /** Without it responses are not counted. */
   readonly budget?: GatewayBudget;
+  /** Called with the client's address when a request is refused for its size. */
+  readonly onTooLarge?: (address: string) => void;
 }
 
 const notFound = respondWith(() => jsonError(404, StatusCode.notFound, "Not Found"));
@@ -66,7 +68,7 @@ interface Route {
 function startCall(
   { method, handler }: Route,
   exchange: MemberExchange,
-  { clock, requestBytesMax, budget }: GatewayOptions,
+  { clock, requestBytesMax, budget, onTooLarge }: GatewayOptions,
   tools: ResponseTools,
 ): void {
   const head = readCallHead(exchange.headers);
@@ -83,6 +85,7 @@ function startCall(
     exchange,
     queue: tools.queue,
     requestBytesMax,
+    onTooLarge,
   });
   if (handler.kind === "stream") {
     const receiver = new StreamBody(call, reader);

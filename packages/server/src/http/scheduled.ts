@@ -18,10 +18,19 @@ export function scheduleStep(queue: WorkQueue, exchange: MemberExchange, step: (
   }, exchange.peer.address);
 }
 
-/** Responds with 503 when the queue is full, or the response budget is used up. */
-export function scheduled(queue: WorkQueue, hasRoom: () => boolean, handler: MemberHandler): MemberHandler {
+/** Responds with 503, and calls `onBusy` with the client's address, when the queue is full or the response budget is used up. */
+export function scheduled(
+  queue: WorkQueue,
+  hasRoom: () => boolean,
+  handler: MemberHandler,
+  onBusy?: (address: string) => void,
+): MemberHandler {
+  const refuse: MemberHandler = (exchange) => {
+    onBusy?.(exchange.peer.address);
+    busy(exchange);
+  };
   return (exchange) => {
-    if (queue.rejects(exchange.peer.address)) busy(exchange);
-    else scheduleStep(queue, exchange, () => (hasRoom() ? handler : busy)(exchange));
+    if (queue.rejects(exchange.peer.address)) refuse(exchange);
+    else scheduleStep(queue, exchange, () => (hasRoom() ? handler : refuse)(exchange));
   };
 }

@@ -5,14 +5,18 @@ import type { Socket } from "node:net";
 import type { WebSocket, WebSocketServer } from "ws";
 import type { AcceptWebSocket, WebSocketListener, WebSocketPort } from "../http/websocket.js";
 
-/** A client that sends a message above `messageBytesMax` is closed with status 1009. */
-export function webSocketAcceptor(messageBytesMax: number): AcceptWebSocket {
+/** A client that sends a message above `messageBytesMax` is closed with status 1009, and its address is reported. */
+export function webSocketAcceptor(messageBytesMax: number, onTooLarge?: (address: string) => void): AcceptWebSocket {
   let loading: Promise<WebSocketServer> | undefined;
   return async (connection, open) => {
     const socket = connection.socket as Socket;
     loading ??= createServer(messageBytesMax);
     try {
       (await loading).handleUpgrade(connection.request as IncomingMessage, socket, Buffer.alloc(0), (webSocket) => {
+        const address = socket.remoteAddress ?? "";
+        webSocket.on("error", ({ code }: NodeJS.ErrnoException) => {
+          if (code === "WS_ERR_UNSUPPORTED_MESSAGE_LENGTH") onTooLarge?.(address);
+        });
         socket.resume();
         connect(webSocket, socket, open(portOf(webSocket, socket)));
       });

@@ -2,6 +2,7 @@
 
 import { InternalField, maintenance } from "@etcd-ts/api";
 import { type AlarmMember, AlarmRequest_AlarmAction, type StatusResponseInit } from "@etcd-ts/api/etcdserverpb";
+import { StatusCode } from "@etcd-ts/grpc";
 import {
   cancelDowngrade,
   type DowngradingMember,
@@ -12,6 +13,7 @@ import type { Member } from "../member/member.js";
 import { alarmNames } from "../member/probe.js";
 import type { Refusal } from "../refusal.js";
 import { isDamage } from "../storage/checksums/damage.js";
+import { ImageAbortedError } from "../storage/snapshot/pin.js";
 import { serverVersion } from "../version.js";
 import { type Handler, type Handlers, unary } from "./method.js";
 import { snapshotService } from "./snapshot.js";
@@ -82,7 +84,7 @@ export function maintenanceServices(member: MaintainedMember): Handlers {
     unary(maintenance.hash, (context, _request, respond) => {
       member.images.hash().then(
         (hash) => respond({ header: member.headerFields(member.mvcc.currentRevision()), hash }),
-        (error: unknown) => context.refuse(isDamage(error) ? "corrupt" : "stopped"),
+        (error: unknown) => context.refuse(hashRefusal(error)),
       );
     }),
 
@@ -144,4 +146,9 @@ function downgradeService(member: MaintainedMember): [path: string, handler: Han
         return context.refuse(unknownMethod);
     }
   });
+}
+
+function hashRefusal(error: unknown): Refusal {
+  if (error instanceof ImageAbortedError) return { code: StatusCode.unavailable, message: error.message };
+  return isDamage(error) ? "corrupt" : "stopped";
 }

@@ -15,6 +15,8 @@ export interface MetricsRegistryOptions {
   readonly queue: WorkQueue;
   /** Called before each exposition, so that fields which mirror a state can be brought up to date. */
   readonly refresh: () => void;
+  /** Called when a scrape is refused because too many wait. */
+  readonly onRefused?: () => void;
   /** Adds the families of the process, which only the real zone can read. */
   readonly registerProcess?: (registry: Registry) => Promise<void>;
 }
@@ -42,6 +44,7 @@ export class MetricsRegistry {
       const registry = await this.#loaded();
       if (queue.rejects(memberFlow)) {
         this.#scrapesRefused++;
+        this.#options.onRefused?.();
         return undefined;
       }
       await deferred(queue);

@@ -196,6 +196,16 @@ test("a checkpoint that cannot be written holds up no compaction", async () => {
   expect([await subject.disk.list("/m"), await subject.restart()]).toEqual([["CURRENT"], undefined]);
 });
 
+test("a checkpoint gives way on a nearly full disk", async () => {
+  const subject = await Subject.filled();
+  Object.assign(subject.disk, { freeBytes: () => 10 << 20 });
+  subject.store.put("k2", "v");
+  subject.store.compact(subject.store.mvcc.currentRevision(), { work: false });
+  await subject.settle();
+  expect(subject.logs).toContainEqual(expect.stringContaining("bytes are free on the disk"));
+  expect(await subject.disk.list("/m")).toEqual(["CURRENT"]);
+});
+
 test("damaged changes are read from the rows", async () => {
   const subject = await Subject.filled();
   subject.store.deleteRange("k1", "");
