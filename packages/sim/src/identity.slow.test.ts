@@ -101,6 +101,28 @@ describe("an old copy of a volume", () => {
     expect([await scenario.startsWithin(a, 10_000), b.member]).toEqual([false, undefined]);
   });
 
+  test.each([1, 2])("on %i of three members elects nobody who lacks what the third has committed", async (count) => {
+    const [scenario, ...nodes] = await three();
+    const c = await scenario.leader();
+    const [a, b] = nodes.filter((node) => node !== c);
+    const copies = [a, b].map((node) => scenario.copyOf(node));
+    if (count === 1) scenario.stop(b);
+    // The second write makes the commit of the first one durable.
+    for (const _ of [1, 2]) expect((await scenario.put(c)).kind).toBe("ok");
+    scenario.stop(...nodes);
+    for (const [index, node] of [a, b].slice(0, count).entries()) scenario.mount(node, copies[index]);
+    scenario.start(c);
+    await scenario.until("it is started", 1000, () => c.member !== undefined);
+    scenario.start(a, b);
+    await scenario.until("they are started", 1000, () => a.member !== undefined && b.member !== undefined);
+    scenario.isolate(c);
+    await scenario.run(5000);
+    expect(scenario.cluster.leader?.name).toBeUndefined();
+    scenario.cluster.fabric.heal();
+    await scenario.settled();
+    expect((await scenario.get(a)).response.count).toBe(1);
+  });
+
   test("loses nothing by power cuts on its way back", async () => {
     const [scenario, [copy], a] = await grown("domain");
     const oldId = a.memberId;

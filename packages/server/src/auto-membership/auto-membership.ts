@@ -275,7 +275,10 @@ export class AutoMembership {
     this.#checking = checking;
     const outcome = await orAbandon(ports, opened, check());
     this.#checking = undefined;
-    if (outcome.kind === "start") return { opened, admitted, hasMoved: outcome.hasMoved };
+    if (outcome.kind === "start") {
+      opened.peers.requireOfCandidates(outcome.committed);
+      return { opened, admitted, hasMoved: outcome.hasMoved };
+    }
     await ports.abandon(opened);
     return this.#enterAgain(ports, outcome.reason, outcome.urls);
   }

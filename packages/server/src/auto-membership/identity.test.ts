@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { judgeIdentity, rivalsOf } from "./identity.js";
+import { judgeIdentity, latestCommitted, rivalsOf } from "./identity.js";
 
 const urlOf = (id) => `http://m${id}:1`;
 const tableOf = ({ voters, learners = [], urls = {} }) =>
@@ -82,6 +82,19 @@ test.each([
     ...(other ? [peer(other)] : []),
   ];
   expect(judgeIdentity(self(own), contacts).kind).toBe(kind);
+});
+
+test.each([
+  [{}, { term: 3, index: 20 }],
+  [{ appliedIndex: 10 }, undefined],
+  [{ clusterId: "b" }, undefined],
+  [{ isQuarantined: true }, undefined],
+  [{ voters: [2] }, undefined],
+  [{ voters: [1, 2, 9] }, undefined],
+  [earlier, undefined],
+])("after a peer with %j, candidates need the entry %j", (change, entry) => {
+  const contacts = [peer({ appliedTerm: 3, appliedIndex: 20, ...change })];
+  expect(latestCommitted(self({ removed: [9] }), contacts)).toEqual(entry);
 });
 
 test("a known copy needs a URL that leads to it", () => {

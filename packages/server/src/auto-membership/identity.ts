@@ -6,6 +6,7 @@
 import type { Rival } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { hexId } from "../peers/identity.js";
+import type { EntryId } from "../peers/message-gate.js";
 import { type Claim, type Contact, idOf, tableOf } from "./messages.js";
 
 /** What a member's flags, database and log say. */
@@ -135,6 +136,16 @@ export function isVouchedFor(own: OwnIdentity, contacts: readonly Contact[]): bo
     (witness) =>
       isSameCluster(own, witness) && witness.hasLeader === true && witness.table.some(({ id }) => id === own.id),
   );
+}
+
+/** The latest entry that a peer of the same history has applied, and that every later leader must therefore have. */
+export function latestCommitted(own: OwnIdentity, contacts: readonly Contact[]): EntryId | undefined {
+  return witnessesIn(own, contacts)
+    .filter((peer) => isSameCluster(own, peer) && idOf(peer.id) !== own.id && !peer.isQuarantined)
+    .filter((peer) => peer.table.some(({ id }) => id === own.id) && !listsRemoved(own, peer))
+    .map(({ appliedTerm = 0, appliedIndex = 0 }) => ({ term: appliedTerm, index: appliedIndex }))
+    .filter(({ index }) => index > own.appliedIndex)
+    .sort((a, b) => b.index - a.index)[0];
 }
 
 export function isSoleVoter({ id, log }: OwnIdentity): boolean {

@@ -60,6 +60,7 @@ export interface Claim {
   readonly instance?: string | undefined;
   /** How new the table is. */
   readonly appliedIndex?: number | undefined;
+  readonly appliedTerm?: number | undefined;
   readonly hasLeader?: boolean | undefined;
   /** It does not start, because its identity is in doubt. */
   readonly isHeld?: boolean | undefined;
@@ -135,7 +136,7 @@ export function parseStatus(text: string): Status | undefined {
 }
 
 function claimIn(fields: Fields): Claim | undefined {
-  const { id, clusterId, members, appliedIndex } = fields;
+  const { id, clusterId, members, appliedIndex, appliedTerm } = fields;
   if (!isId(id) || !isId(clusterId) || typeof members !== "string") return undefined;
   return {
     ...{ id, clusterId, members },
@@ -143,6 +144,7 @@ function claimIn(fields: Fields): Claim | undefined {
     isSubjectRemoved: fields["isSubjectRemoved"] === true,
     instance: optionalText(fields["instance"]),
     appliedIndex: typeof appliedIndex === "number" ? appliedIndex : undefined,
+    appliedTerm: typeof appliedTerm === "number" ? appliedTerm : undefined,
     hasLeader: fields["hasLeader"] === true,
     isHeld: fields["isHeld"] === true,
   };

@@ -53,6 +53,7 @@ export function claimOf({ instance }: JoinParts, member: Member, subjectId: stri
     isSubjectRemoved: subjectId !== undefined && member.membership.isRemoved(idOf(subjectId)),
     instance,
     appliedIndex: member.appliedIndex,
+    appliedTerm: member.appliedTerm,
     hasLeader: member.leader !== 0n,
   };
 }

@@ -29,7 +29,7 @@ export interface JoinParts {
 export interface RunningMember {
   readonly member: Member;
   readonly log: OpenedMember["log"];
-  readonly peers: Pick<PeerNetwork, "connectedSince">;
+  readonly peers: Pick<PeerNetwork, "connectedSince" | "requireOfCandidates">;
 }
 
 /** For a request to arrive. */

@@ -1,8 +1,16 @@
 /** Keeps a member that has been opened from sending any Raft message until nothing speaks against its identity. */
 
 import { hexId } from "../peers/identity.js";
+import type { EntryId } from "../peers/message-gate.js";
 import { founderUrls } from "./addresses.js";
-import { isSoleVoter, isVouchedFor, judgeIdentity, type OwnIdentity, type Verdict } from "./identity.js";
+import {
+  isSoleVoter,
+  isVouchedFor,
+  judgeIdentity,
+  latestCommitted,
+  type OwnIdentity,
+  type Verdict,
+} from "./identity.js";
 import { type JoinParts, listenMs, longListenMs, sleep } from "./parts.js";
 import { Poll } from "./poll.js";
 
@@ -22,8 +30,8 @@ export interface StartCheckPorts {
 
 export type StartOutcome =
   | { readonly kind: "obsolete"; readonly reason: string; readonly urls: readonly string[] }
-  /** `hasMoved`: the member table has to get the advertised URLs. */
-  | { readonly kind: "start"; readonly hasMoved: boolean };
+  /** `hasMoved`: the member table has to get the advertised URLs. `committed`: see `latestCommitted`. */
+  | { readonly kind: "start"; readonly hasMoved: boolean; readonly committed: EntryId | undefined };
 
 /** Waits for as long as the identity is in doubt. Rejects as `noteDuplicate` does. */
 export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Promise<StartOutcome> {
@@ -64,7 +72,11 @@ export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Pr
     if (verdict.kind === "superseded") heldUntil = now + longListenMs(parts);
     const mayMove = config.unsafeRejoin || (isSoleVoter(stored) && !wasDuplicate);
     if (now >= heldUntil && mayStart(verdict, { mayMove })) {
-      return { kind: "start", hasMoved: verdict.kind === "elsewhere" };
+      return {
+        kind: "start",
+        hasMoved: verdict.kind === "elsewhere",
+        committed: latestCommitted(stored, poll.contacts),
+      };
     }
     if (verdict.kind !== "current" && (verdict.reason !== logged.reason || now >= logged.at + reminderMs)) {
       logged = { reason: verdict.reason, at: now };

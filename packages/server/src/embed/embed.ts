@@ -70,7 +70,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     const assembled = await enterCluster(env, config, {
       ...entryOptions(env, config, crashes),
       failed,
-      removed: () => end.removed({ rejoins: config.join !== undefined }),
+      removed: (reason) => end.removed({ rejoins: config.join !== undefined, reason }),
     });
     const { member, autoMembership } = assembled;
     close = async () => {

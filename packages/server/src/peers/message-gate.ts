@@ -18,6 +18,11 @@ export interface Recipient {
   isRemoved(id: bigint): boolean;
 }
 
+export interface EntryId {
+  readonly term: number;
+  readonly index: number;
+}
+
 const otherRecipient = "cannot process message to mismatch member";
 
 /**
@@ -32,6 +37,12 @@ export function reportsRemoval({ status, body }: Pick<PostResponse, "body" | "st
 export function misdirected({ from, to }: Message, recipient: Recipient): string | undefined {
   if (recipient.isRemoved(from)) return "cannot process message from removed member";
   return to === recipient.local.memberId ? undefined : otherRecipient;
+}
+
+/** Whether it asks for a vote for a log that ends before `committed`. Only voters that have lost entries would elect that. */
+export function isCandidateBehind({ type, logTerm, index }: Message, committed: EntryId): boolean {
+  const asksForVote = type === MessageType.vote || type === MessageType.preVote;
+  return asksForVote && (logTerm - committed.term || index - committed.index) < 0;
 }
 
 /** Why no correct member sends this message, but by `/raft/snapshot`; undefined when one may. */

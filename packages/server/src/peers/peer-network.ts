@@ -14,6 +14,7 @@ import { serverVersion } from "../version.js";
 import { hexId } from "./identity.js";
 import type { LeaderLookup } from "./leader-requests.js";
 import { forwardLeases } from "./lease-forwarding.js";
+import { type EntryId, isCandidateBehind } from "./message-gate.js";
 import { type EndpointPorts, PeerRoutes } from "./peer-routes.js";
 import { forwardPromotion } from "./promotion-forwarding.js";
 import { RaftTransport } from "./raft-transport.js";
@@ -52,6 +53,7 @@ export class PeerNetwork implements PeerTransport {
   readonly #listeners: Listener[] = [];
   #member: Member | undefined;
   #routes: PeerRoutes | undefined;
+  #requiredEntry: EntryId | undefined;
 
   constructor(options: PeerNetworkOptions) {
     this.#options = options;
@@ -83,7 +85,9 @@ export class PeerNetwork implements PeerTransport {
       readTimeoutMs,
       writeTimeoutMs,
       metrics: options.metrics,
-      received: (message) => this.#member?.receive(message),
+      received: (message) => {
+        if (!this.#isFutile(message)) this.#member?.receive(message);
+      },
       becameActive: () => this.#member?.peerBecameActive(),
       disconnected: (id) => this.#member?.peerDisconnected(id),
       reportUnreachable: (id) => this.#member?.reportUnreachable(id),
@@ -133,8 +137,15 @@ export class PeerNetwork implements PeerTransport {
     this.#transport.addPeer(id, peerUrls);
   }
 
+  /** Until this member has applied the committed entry, it neither asks for votes nor gives one for a log without it. */
+  requireOfCandidates(committed: EntryId | undefined): void {
+    this.#requiredEntry = committed;
+  }
+
   send(messages: readonly Message[]): void {
-    this.#transport.send(messages);
+    this.#transport.send(
+      this.#requiredEntry === undefined ? messages : messages.filter((each) => !this.#isFutile(each)),
+    );
   }
 
   membershipChanged(effect: MembershipEffect): void {
@@ -189,6 +200,13 @@ export class PeerNetwork implements PeerTransport {
         this.#options.env.logger.log("warn", "failed to close a peer listener", { error: String(error) });
       });
     }
+  }
+
+  #isFutile(message: Message): boolean {
+    const required = this.#requiredEntry;
+    if (required === undefined) return false;
+    if ((this.#member?.appliedIndex ?? 0) >= required.index) this.#requiredEntry = undefined;
+    return isCandidateBehind(message, required);
   }
 
   #serve(request: ServedRequest): void {
