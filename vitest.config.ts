@@ -13,12 +13,12 @@ const long = ["tests/long/**/*.test.ts", "tests/contract/{examples,sdk-faults,sd
 /** Contracts that our member meets, and Go etcd in the foreign tests: they hold what we think of etcd to it. */
 const contracts = [
   "tests/contract/{auth,auth-streams,certificates,client,client-services,compat-etcd3,examples,sdk,sdk-auth,sdk-faults}.test.ts",
-  "tests/contract/{mirror,sdk-outages,sdk-recipes}.test.ts",
+  "tests/contract/{mirror,sdk-keyspace,sdk-outages,sdk-recipes}.test.ts",
 ];
 /** The same tests for the npm package `etcd3` and for our client in its place. */
 const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];
 /** Unit tests that replace a module, and so need a process of their own. */
-const mocking = ["packages/client/src/socket-transport.test.ts"];
+const mocking = ["packages/client/src/socket-transport.test.ts", "packages/grpc/src/sockets/long-timer.test.ts"];
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
 
 /** These limits only end a test that hangs. No test may need the machine to be fast to stay within them. */

@@ -1,5 +1,7 @@
 /** Whether a client is connected, for programs that show or log it. */
 
+import { queueMicrotask } from "@etcd-ts/grpc/internal";
+
 /**
  * - `idle`: no connection has been made or has failed yet; the first call makes one.
  * - `connected`: at least one endpoint is connected. The cluster may still have no leader.

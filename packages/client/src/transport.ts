@@ -3,8 +3,9 @@
  * a server that calls itself, and a simulator, bring their own.
  */
 
+import { performance } from "node:perf_hooks";
 import type { MessageWriter, MetadataEntries, Status } from "@etcd-ts/grpc";
-import { setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
+import { setInterval, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
 
 /** The part of an `AbortSignal` that is used. */
 export interface CancelSignal {

@@ -23,6 +23,7 @@ export {
   timerDelayMaxMs,
 } from "./sockets/long-timer.js";
 export { nodeGunzip } from "./sockets/node-gunzip.js";
+export { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from "./sockets/real-timers.js";
 export { isRefusal, isRefusalText } from "./sockets/refusal.js";
 export type { TlsAlert } from "./sockets/tls-alert.js";
 export { type Certificate, parseCertificate, parseCertificates } from "./sockets/x509/certificate.js";

@@ -1,7 +1,9 @@
 /** Opens every outgoing connection, so that all programs resolve names and verify servers alike. */
+
 import { connect as connectNet, isIP, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
 import { systemResolver } from "./dns/resolver.js";
+import { nextTick } from "./real-timers.js";
 import { alertRecord, alertSecret } from "./tls-alert.js";
 import { type Certificate, parseCertificate } from "./x509/certificate.js";
 import { hostnameError } from "./x509/names.js";
@@ -89,9 +91,9 @@ export const lookup: LookupFunction = (host, { all, family }, callback) => {
       const addresses = found.map((address) => ({ address, family: isIP(address) }));
       const first = addresses.find((address) => address.family === family) ?? addresses[0];
       // Outside the promise, so that an exception of the socket's is not taken for a rejection.
-      process.nextTick(callback, null, all === true ? addresses : first?.address, first?.family);
+      nextTick(callback, null, all === true ? addresses : first?.address, first?.family);
     },
-    (error: unknown) => process.nextTick(callback, error),
+    (error: unknown) => nextTick(callback, error),
   );
 };
 

@@ -3,6 +3,8 @@
  * done: answers that became ready together leave together.
  */
 
+import { nextTick, queueMicrotask, setImmediate } from "./real-timers.js";
+
 /**
  * How many sockets that have let go of what filled them are filled again before the loop's other work comes: one that
  * takes bytes as quickly as they are made would keep the loop to itself.
@@ -43,7 +45,7 @@ export class FlushBatch {
     if (this.#scheduled) return;
     this.#scheduled = true;
     queueMicrotask(() =>
-      process.nextTick(() => {
+      nextTick(() => {
         this.#scheduled = false;
         this.run();
       }),

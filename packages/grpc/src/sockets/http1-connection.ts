@@ -5,10 +5,12 @@
  * gets a few at a time, each starts when the response before it has left, and the rest stays in the socket. So a pipeline
  * of any depth is served, at the cost of one request at a time. Source: Go net/http conn.serve.
  */
+
 import { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
+import { clearTimeout, setImmediate, setTimeout } from "./real-timers.js";
 
 /** The parser gets this much at a time, and on to the end of the next request's headers. */
 const sliceBytesMin = 1024;

@@ -1,6 +1,11 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { setLongInterval, setLongTimeout } from "./long-timer.js";
 
+vi.mock("./real-timers.js", () => ({
+  setTimeout: (...args) => setTimeout(...args),
+  clearTimeout: (timeout) => clearTimeout(timeout),
+}));
+
 const monthMs = 720 * 3_600_000;
 
 beforeEach(() => void vi.useFakeTimers());

@@ -1,5 +1,7 @@
 /** Timers of any length. Node's own fire after 1 ms when the delay exceeds 2^31 − 1 ms, which is 24.8 days. */
 
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "./real-timers.js";
+
 export const timerDelayMaxMs: number = 2 ** 31 - 1;
 
 export interface LongTimer {

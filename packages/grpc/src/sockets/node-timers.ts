@@ -1,8 +1,10 @@
 /** Drives a timer wheel with Node's clock. */
+
 import { performance } from "node:perf_hooks";
 import type { OnError } from "../call.js";
 import { TimerWheel } from "../core/timer-wheel.js";
 import { timerDelayMaxMs } from "./long-timer.js";
+import { clearTimeout, setTimeout } from "./real-timers.js";
 
 export class NodeTimers {
   readonly wheel: TimerWheel = new TimerWheel(performance.now());

@@ -3,8 +3,10 @@
  * turn; here each is begun when the answer before it has left, so that a client gets no more work done at a time than
  * by asking and reading. Source: Go net/http conn.serve, which reads one request at a time.
  */
+
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { setImmediate } from "./real-timers.js";
 
 type Listener = (request: IncomingMessage, response: ServerResponse) => void;
 

@@ -2,6 +2,7 @@ import { Buffer } from "node:buffer";
 import { METHODS } from "node:http";
 import type { Socket } from "node:net";
 import { clientPreface } from "../core/protocol.js";
+import { clearTimeout, setTimeout } from "./real-timers.js";
 import { destroyIfSilent } from "./silence.js";
 
 export type Protocol = "http1" | "http2";

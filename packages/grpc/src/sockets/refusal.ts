@@ -7,8 +7,10 @@
  *
  * Source: RFC 9113 §3.4 and §6.8; RFC 7301 §3.2.
  */
+
 import type { Socket } from "node:net";
 import { ErrorCode, FrameType, frameHeaderBytes, writeFrameHeader, writeUint32 } from "../core/protocol.js";
+import { setTimeout } from "./real-timers.js";
 
 /** How long a refused client has to read the GOAWAY and close. */
 const goodbyeMs = 1000;

@@ -1,4 +1,5 @@
 /** A gRPC server on Node's sockets: TCP, unix sockets and TLS; HTTP/1.1 on the same port goes to `node:http`. */
+
 import { randomInt } from "node:crypto";
 import type { Server as HttpServer } from "node:http";
 import type { AddressInfo, Server, Socket } from "node:net";
@@ -23,6 +24,7 @@ import { NodeTimers } from "./node-timers.js";
 import { peerOf } from "./peer.js";
 import { detectProtocol } from "./preface.js";
 import { ReadProgress } from "./read-progress.js";
+import { clearTimeout, setTimeout } from "./real-timers.js";
 import { refuseHttp2 } from "./refusal.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
 import { TlsAcceptor, type TlsGuard, type TlsSource } from "./tls-acceptor.js";

@@ -4,6 +4,7 @@
  */
 
 import type { Socket } from "node:net";
+import { setImmediate } from "./real-timers.js";
 
 /** To be called when a socket's time is over. */
 export function destroyIfSilent(socket: Socket): void {

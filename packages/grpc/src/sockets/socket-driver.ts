@@ -2,6 +2,7 @@
  * Moves bytes between a socket and a connection. It decides nothing: what to write, when to stop reading and when it is
  * over is the connection's word.
  */
+
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { OnError } from "../call.js";
@@ -9,6 +10,7 @@ import type { Http2Connection } from "../core/connection.js";
 import { ChunkPool, type OutputChunk } from "../core/output.js";
 import { flushBatch } from "./flush-batch.js";
 import type { NodeTimers } from "./node-timers.js";
+import { setImmediate, setTimeout } from "./real-timers.js";
 
 /** The pool of all sockets of this process: chunks are of Node's kind, so that writing them makes no copy. */
 export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsafeSlow(size));

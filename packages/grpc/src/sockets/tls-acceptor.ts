@@ -3,8 +3,10 @@
  * way. Who has not even said hello goes before who waits for our answer or has it, and the oldest first: so whoever
  * completes a handshake quickly gets in, however many do not.
  */
+
 import type { Socket } from "node:net";
 import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer } from "node:tls";
+import { clearTimeout, setImmediate, setTimeout } from "./real-timers.js";
 import { alertRecord, alertSecret, type TlsAlert } from "./tls-alert.js";
 
 /** Has its say about TLS connections when their handshake has ended. */

@@ -1,10 +1,15 @@
 import { createMessage, MemoryStorage, type Message, MessageType, noLimit, RawNode } from "@etcd-ts/raft";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { nodeClock } from "../platform/clock.js";
 import { ClientActivity, noPacing, Pacing, pacingLimits, quietResponse } from "./pacing.js";
 
 const { heldMsMax, quietAfterMs } = pacingLimits;
-const clock = { setTimer: nodeClock.setTimer, now: () => Date.now() };
+const clock = {
+  now: () => Date.now(),
+  setTimer(delayMs: number, callback: () => void) {
+    const timeout = setTimeout(callback, delayMs);
+    return { cancel: () => clearTimeout(timeout) };
+  },
+};
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,7 +1,8 @@
 // The global of the same name asks a getter each time.
+
 import { performance } from "node:perf_hooks";
 import { flushResponsesAfter } from "@etcd-ts/grpc";
-import { setLongTimeout } from "@etcd-ts/grpc/internal";
+import { setImmediate, setLongTimeout } from "@etcd-ts/grpc/internal";
 import type { Clock, Timer } from "../env.js";
 
 /** What has been put off to the next turn. One `setImmediate` for all of it: each costs as much as many a callback. */

@@ -6,6 +6,7 @@
 
 import { openSync, write } from "node:fs";
 import { escapeControls } from "@etcd-ts/cli/internal";
+import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
 import type { LineSink } from "../env.js";
 import { writeAll } from "./line-file.js";
 

@@ -16,7 +16,16 @@ import {
   TlsAcceptor,
   type TlsGuard,
 } from "@etcd-ts/grpc";
-import { canonicalAddress, type DialTls, httpDialer, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/internal";
+import {
+  canonicalAddress,
+  clearTimeout,
+  type DialTls,
+  httpDialer,
+  setImmediate,
+  setLongTimeout,
+  setTimeout,
+  timerDelayMaxMs,
+} from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
 import { handshakeFault } from "../tls/handshake-faults.js";

@@ -1,5 +1,7 @@
 /** Keeps one lookup in flight per name, and falls back on the last good result while DNS is slow or failing. */
 
+import { clearTimeout, setTimeout } from "../real-timers.js";
+
 /** How long callers wait for a fresh result when there is an older one. */
 const freshWaitMs = 250;
 /** Names whose last result is kept; the least recently resolved one is dropped. */

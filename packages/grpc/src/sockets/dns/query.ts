@@ -2,10 +2,12 @@
  * Sends DNS queries to the configured servers, with retries and the search list. Sockets and timers run in the
  * background: a query never keeps the process alive.
  */
+
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { connect, isIP } from "node:net";
 import { joinHostPort } from "../ip-address.js";
+import { clearTimeout, setTimeout } from "../real-timers.js";
 import {
   type DnsRecord,
   type DnsResponse,

@@ -5,9 +5,11 @@
  * unanswered names stall all others and the exit of the process. `dns.Resolver` ignores the search list and keeps the
  * process alive. Lookups made here run in the background: a caller that has nothing else open uses `inForeground`.
  */
+
 import { getServers, promises as nodeDns } from "node:dns";
 import { isIP } from "node:net";
 import { addressBytes, canonicalAddress } from "../ip-address.js";
+import { clearTimeout, setTimeout } from "../real-timers.js";
 import { LookupCache } from "./lookup-cache.js";
 import { type DnsRecord, isDomainName, type RecordType, recordType } from "./message.js";
 import { LookupError, type QueryResult, query, search } from "./query.js";
