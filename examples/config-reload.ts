@@ -7,7 +7,7 @@ interface Settings {
 }
 
 await using etcd = connect(process.argv[2]);
-// Once now, and again after each change.
-for await (const config of etcd.keyspace("config/", json<Settings>()).follow()) {
+// Once now, and again after each change. A setting that is overwritten with bad JSON keeps its last good value.
+for await (const config of etcd.keyspace("config/", json<Settings>()).follow({ keepLastValid: true })) {
   console.log(`log level: ${config.get("log")?.level ?? "info"}`);
 }

@@ -65,6 +65,8 @@ it("the examples of the SDK's page compile and run", async () => {
       "sold one",
       "apples 12",
       "berries 5",
+      "last is berries",
+      "2 kinds; apples expire in Infinity",
       ...["apples were 3", "apples were 2", "apples were 12"],
       ...["skipped ports/mail", "web 80"],
       "created: true",

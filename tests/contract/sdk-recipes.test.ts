@@ -144,7 +144,9 @@ describe(`recipes with ${subject.name}`, () => {
     await expect(etcd.lock("orders")).rejects.toMatchObject(error);
     await expect(etcd.tryLock("orders")).rejects.toMatchObject(error);
     await expect(etcd.campaign("orders", "a")).rejects.toMatchObject(error);
-    await expect(etcd.leader("orders").next()).rejects.toMatchObject(error);
+    const leaders = etcd.leader("orders");
+    expect((await leaders.next()).value).toBe("tea");
+    await leaders.return();
     expect((await queueOf("orders", 1)).map(({ key }) => toText(key))).toEqual(["orders/17"]);
     await using _held = await etcd.lock("behind");
     await etcd.client.kv.put("behind/data", "x");

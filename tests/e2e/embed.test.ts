@@ -82,6 +82,15 @@ describe("a suite with etcd", () => {
     const colors = connect(etcd.endpoints).keyspace("colors/");
     expect(await colors.put("sky", "blue", { ifRevision: 0 })).toBeDefined();
   });
+
+  test.each([1, 2])("ends what a test leaves running, and forgets its history", async () => {
+    const hosts = etcd.client.keyspace("hosts/");
+    expect(await hosts.history("a").next()).toEqual({ done: true, value: undefined });
+    for (const end of ends) expect(await end).toMatchObject({ cause: { message: "the client is closed" } });
+    await etcd.client.announce("hosts/a", "here", { ttl: 600 });
+    await new Promise((elected) => ends.push(etcd.client.lead("e", "me", elected).catch((error) => error)));
+  });
+  const ends: Promise<unknown>[] = [];
 });
 
 describe("a suite with etcd and flags", () => {
@@ -95,6 +104,20 @@ describe("a suite with etcd and flags", () => {
   });
 });
 
+test.each(["memory", "disk"])("a member in %s starts, serves and closes under fake timers", async (where) => {
+  const dataDir = mkdtempSync(join(repository, "build", "fake-timers-"));
+  closers.push(() => rmSync(dataDir, { recursive: true }));
+  hooks.vi.useFakeTimers();
+  hooks.onTestFinished(() => void hooks.vi.useRealTimers());
+  await using etcd = await startEtcd(where === "memory" ? { memory: true } : { dataDir });
+  const keys = etcd.client.keyspace("keys/");
+  const changes = keys.watch({ fromRevision: 1 });
+  await using _held = await etcd.client.lock("lock", { ttl: 600 });
+  await keys.put("a", "1", { ttl: 1 });
+  hooks.vi.advanceTimersByTime(3_600_000);
+  expect([(await changes.next()).value?.type, (await changes.next()).value?.type]).toEqual(["put", "delete"]);
+});
+
 test("the same three lines work with node:test", async () => {
   const directory = mkdtempSync(join(repository, "build", "node-test-"));
   closers.push(() => rmSync(directory, { recursive: true }));
@@ -105,7 +128,10 @@ test("the same three lines work with node:test", async () => {
      import * as hooks from "node:test";
      import { etcdForTests } from "@etcd-ts/server";
      const etcd = etcdForTests(hooks);
-     hooks.test("one", async () => void await etcd.client.keyspace("a/").put("b", "c"));
+     hooks.test("one", async (t) => {
+       t.mock.timers.enable();
+       await etcd.client.keyspace("a/").put("b", "c");
+     });
      hooks.test("two", async () => equal(await etcd.client.keyspace("a/").get("b"), undefined));`,
   );
   // The runner's own variables would make it report to a parent that is none.

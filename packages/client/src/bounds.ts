@@ -17,8 +17,9 @@ export class Bounds {
   #isTimedOut = false;
 
   constructor(clock: ClientClock, { signal, timeoutMs }: Wait) {
-    if (signal !== undefined) this.endWith(signal, () => abortReason(signal));
-    if (timeoutMs === undefined) return;
+    // Programs without a compiler pass null for what they do not have.
+    if (signal) this.endWith(signal, () => abortReason(signal));
+    if (timeoutMs === undefined || timeoutMs === null) return;
     const timer = clock.setTimer(timeoutMs, () => {
       this.#isTimedOut = !this.signal.aborted;
       this.end(deadlineError());

@@ -130,7 +130,7 @@ export class Caller {
       write: (target: Uint8Array, offset: number): void => void encoder.encode(request, target, offset),
       decode: (message: Uint8Array, mayKeep?: boolean): Response => decodeCopy(decoder, message, mayKeep),
     };
-    const { signal } = options;
+    const signal = options.signal ?? undefined;
     const timeoutMs = options.timeoutMs ?? (rules.untimed === true ? undefined : this.#options.timeoutMs);
     const deadline = timeoutMs === undefined ? undefined : this.clock.now() + timeoutMs;
     const state: RetryState = { attempt: 0, renewals: 0, outcome: "notDone", deadline, rules, signal };

@@ -82,15 +82,19 @@ const defaultSendMessageBytesMax = 2 * 1024 * 1024;
 const credentialsRule: Rule = {
   expected: "{ username, password } or { token }, with strings",
   accepts: (value) => {
-    const { username, password, token } = (value ?? {}) as Readonly<Record<string, unknown>>;
-    return typeof token === "string" || (typeof username === "string" && typeof password === "string");
+    // Variables that are not set give undefined, which works where authentication is off.
+    const has = (name: string): boolean => name in Object(value) && is.string.accepts(Object(value)[name] ?? "");
+    return has("token") || (has("username") && has("password"));
   },
 };
 
+/** Node also takes several PEM texts in an array. */
+const pemRule: Rule = { expected: is.bytes.expected, accepts: (value) => [value].flat().every(is.bytes.accepts) };
+
 const tlsRules: Readonly<Record<keyof TlsOptions, Rule>> = {
-  ca: is.bytes,
-  cert: is.bytes,
-  key: is.bytes,
+  ca: pemRule,
+  cert: pemRule,
+  key: pemRule,
   caFile: is.string,
   certFile: is.string,
   keyFile: is.string,
@@ -124,13 +128,19 @@ export class EtcdClient {
   readonly maintenance: MaintenanceClient;
   readonly auth: AuthClient;
   readonly quota: QuotaClient;
+  /**
+   * Ends the announcements, campaigns and waits for locks that begin while it is set. A test server sets one for each test.
+   *
+   * @internal
+   */
+  scope: AbortSignal | undefined;
   readonly #caller: Caller;
   readonly #watches: WatchClient;
   readonly #status: StatusEvents = new StatusEvents();
 
-  /** Throws TypeError for an endpoint that is none, and for an unknown option. */
-  constructor(options: EtcdClientOptions | TransportClientOptions) {
-    checkOptions("a client", options, clientRules);
+  /** Throws TypeError for an endpoint that is none, and for a misspelt option. */
+  constructor(given: EtcdClientOptions | TransportClientOptions) {
+    const options = checkOptions("a client", given, clientRules);
     const clock = ("clock" in options ? options.clock : undefined) ?? nodeClock;
     const { credentials, timeoutMs = defaultTimeoutMs } = options;
     const dialTimeoutMs = ("dialTimeoutMs" in options ? options.dialTimeoutMs : undefined) ?? defaultDialTimeoutMs;
@@ -244,11 +254,10 @@ function socketTransport(
   dialTimeoutMs: number,
   status: StatusEvents,
 ): SocketTransport {
-  checkOptions("tls", options.tls ?? {}, tlsRules);
   const waitForReady = options.waitForReady ?? false;
   return new SocketTransport({
     endpoints: options.endpoints,
-    tls: options.tls,
+    tls: options.tls && checkOptions("tls", options.tls, tlsRules),
     clock,
     // Who waits in any case gains nothing from an attempt cut short, and on a busy machine none would ever be done.
     dialTimeoutMs: waitForReady ? Math.max(dialTimeoutMs, patientDialTimeoutMs) : dialTimeoutMs,

@@ -14,17 +14,20 @@ export { type LeaseHolder, Session } from "./concurrency/session.js";
 export { type Isolation, type StmOptions, stm, type Transaction } from "./concurrency/stm.js";
 export { CompactedError, isCompactedError, UnreachableError } from "./errors.js";
 export type { Announcement } from "./etcd/announcement.js";
-export { type Codec, InvalidValueError, json, text } from "./etcd/codec.js";
+export { bytes, type Codec, InvalidValueError, json, text } from "./etcd/codec.js";
+export type { Change, Entry } from "./etcd/entries.js";
 export { connect, Etcd } from "./etcd/etcd.js";
+export type { ExpiryOptions } from "./etcd/expiry.js";
+export type { FollowedState } from "./etcd/follow.js";
 export type { Held, HeldLeadership, HoldOptions, LeadOptions, LockOptions } from "./etcd/held.js";
 export {
-  type Change,
-  type Entry,
-  type ExpiryOptions,
+  type FollowOptions,
   Keyspace,
   type KeyspaceCompares,
   type KeyspaceOps,
   type KeyspaceOptions,
+  type ListOptions,
+  type PrefixOptions,
 } from "./etcd/keyspace.js";
 export { HistoryChangedError } from "./history-check.js";
 export { KeepAlive, type KeepAliveOptions } from "./keep-alive.js";

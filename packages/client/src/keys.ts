@@ -11,9 +11,9 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Text as UTF-8; bytes as they are, a Buffer as a plain view of them. Throws TypeError for anything else. */
-export function toBytes(bytes: Bytes): Uint8Array {
-  if (typeof bytes === "string") return encoder.encode(bytes);
-  check("a key or value", bytes, is.bytes);
+export function toBytes(given: Bytes): Uint8Array {
+  if (typeof given === "string") return encoder.encode(given);
+  const bytes = check("a key or value", given, is.bytes);
   // A Buffer is a Uint8Array whose slice() is no copy: nothing below may meet one.
   const { buffer, byteOffset, length } = bytes;
   return Buffer.isBuffer(bytes) ? new Uint8Array(buffer, byteOffset, length) : bytes;

@@ -17,10 +17,12 @@ import { type Loop, leavable } from "./leavable.js";
 import {
   type DeleteOptions,
   deleteRequest,
+  deleteRules,
   type GetOptions,
   onlyReads,
   type PutOptions,
   putRequest,
+  putRules,
   rangeRequest,
   requestRules,
   type Txn,
@@ -71,7 +73,8 @@ export class KvClient {
    * Reads one key, or with a range option many, in one response. Rejects with `futureRev` when there has been no such revision as
    * `notBefore`, e.g. in a cluster that was restored from a backup.
    */
-  async get(key: Bytes, options: ReadOptions & CallOptions = {}): Promise<WithHeader<RangeResponse>> {
+  async get(key: Bytes, given: ReadOptions & CallOptions = {}): Promise<WithHeader<RangeResponse>> {
+    const options = checkOptions("get", given, requestRules);
     const request = rangeRequest(key, options);
     if (options.notBefore !== undefined) return this.#getNotBefore(options.notBefore, request, options);
     return this.#caller.unary(kv.range, request, repeatable, options);
@@ -129,8 +132,9 @@ export class KvClient {
   /** The responses behind `pages`. There is at least one, so an empty range has a revision too. */
   async *responses(
     key: Bytes,
-    options: PageOptions & CallOptions = {},
+    given: PageOptions & CallOptions = {},
   ): AsyncGenerator<WithHeader<RangeResponse>, void, undefined> {
+    const options = checkOptions("get", given, requestRules);
     const { prefix: _prefix, fromKey: _fromKey, ...rest } = options;
     const range = wireRange(key, options);
     let next = range.key;
@@ -169,19 +173,21 @@ export class KvClient {
 
   /** Writes a value. Sent once: see `EtcdError.outcome` when it fails. */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<WithHeader<PutResponse>> {
-    return this.#caller.unary(kv.put, putRequest(key, value, options), once, options);
+    const call = checkOptions("put", options, putRules);
+    return this.#caller.unary(kv.put, putRequest(key, value, call), once, call);
   }
 
   /** Deletes one key, or with a range option many. */
   async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<WithHeader<DeleteRangeResponse>> {
-    return this.#caller.unary(kv.deleteRange, deleteRequest(key, options), once, options);
+    const call = checkOptions("delete", options, deleteRules);
+    return this.#caller.unary(kv.deleteRange, deleteRequest(key, call), once, call);
   }
 
   /** Compares, then does one of two lists of operations, at one revision. */
   async txn(txn: Txn, options: TxnOptions = {}): Promise<WithHeader<TxnResponse>> {
-    checkOptions("txn", options, requestRules);
+    const call = checkOptions("txn", options, requestRules);
     const request = txnRequest(txn);
-    return this.#caller.unary(kv.txn, request, (options.idempotent ?? onlyReads(txn)) ? repeatable : once, options);
+    return this.#caller.unary(kv.txn, request, (call.idempotent ?? onlyReads(request)) ? repeatable : once, call);
   }
 
   /** Forgets all revisions below `revision`. `physical`: answers when their space is free again. */
@@ -189,9 +195,9 @@ export class KvClient {
     revision: number,
     options: CallOptions & { readonly physical?: boolean } = {},
   ): Promise<WithHeader<CompactionResponse>> {
-    check("the revision", revision, is.integer);
-    checkOptions("compact", options, { ...callRules, physical: is.boolean });
-    return this.#caller.unary(kv.compact, { revision, physical: options.physical }, once, options);
+    const { physical, ...call } = checkOptions("compact", options, { ...callRules, physical: is.boolean });
+    const request = { revision: check("the revision", revision, is.integer), physical };
+    return this.#caller.unary(kv.compact, request, once, call);
   }
 }
 

@@ -63,6 +63,8 @@ export interface DeleteOptions extends RangeOptions {
 
 /** One operation of a transaction. */
 export type Op = RequestOpInit;
+/** A put for which `Etcd.commit` grants a lease of `ttl` seconds. */
+export type ExpiringOp = Op & { readonly ttl?: number };
 /** One condition of a transaction. */
 export type Compare = CompareInit;
 
@@ -80,8 +82,8 @@ const sortOrders = Object.keys(RangeRequest_SortOrder);
 const sortRule: Rule = {
   expected: `{ by: ${sortTargets.join(" | ")}, order: ${sortOrders.join(" | ")} }`,
   accepts: (value) => {
-    const { by = "", order = "" } = (value ?? {}) as { by?: string; order?: string };
-    return sortTargets.includes(by) && sortOrders.includes(order);
+    const { by, order } = (value ?? {}) as { by?: string; order?: string };
+    return (by ?? order) !== undefined && sortTargets.includes(by ?? "KEY") && sortOrders.includes(order ?? "NONE");
   },
 };
 
@@ -91,7 +93,7 @@ export const requestRules: Rules = {
   prefix: is.boolean,
   fromKey: is.boolean,
   rangeEnd: is.bytes,
-  limit: is.integer,
+  limit: is.limit,
   revision: is.integer,
   sort: sortRule,
   serializable: is.boolean,
@@ -115,6 +117,11 @@ export const requestRules: Rules = {
   onInterrupted: is.function,
 };
 
+const conditionAdvice = "use a transaction with a condition, or a keyspace";
+/** These options of a keyspace's writes would be lost without a word. */
+export const deleteRules: Rules = { ...requestRules, ifRevision: conditionAdvice };
+export const putRules: Rules = { ...deleteRules, ttl: 'grant a lease and pass it as "lease", or use a keyspace' };
+
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */
 function listWith(field: string, expected: string): Rule {
   const hasField = (item: unknown): boolean => typeof item === "object" && item !== null && field in item;
@@ -123,10 +130,17 @@ function listWith(field: string, expected: string): Rule {
 
 export const compareList: Rule = listWith("key", "an array of conditions made by compare");
 export const opList: Rule = listWith("request", "an array of operations made by op");
-const txnRules: Rules = { compare: compareList, success: opList, failure: opList };
+const txnRules: Rules = {
+  compare: compareList,
+  success: opList,
+  failure: opList,
+  if: 'use "compare"',
+  then: 'use "success"',
+  else: 'use "failure"',
+};
 
-export function rangeRequest(key: Bytes, options: GetOptions = {}): RangeRequestInit {
-  checkOptions("get", options, requestRules);
+export function rangeRequest(key: Bytes, given: GetOptions = {}): RangeRequestInit {
+  const options = checkOptions("get", given, requestRules);
   const { sort } = options;
   // Keys come in ascending order anyway, and a server can do without a sort.
   const sorted = sort !== undefined && !(sort.by === "KEY" && sort.order === "ASCEND");
@@ -146,8 +160,8 @@ export function rangeRequest(key: Bytes, options: GetOptions = {}): RangeRequest
   };
 }
 
-export function putRequest(key: Bytes, value: Bytes, options: PutOptions = {}): PutRequestInit {
-  checkOptions("put", options, requestRules);
+export function putRequest(key: Bytes, value: Bytes, given: PutOptions = {}): PutRequestInit {
+  const options = checkOptions("put", given, putRules);
   return {
     key: toBytes(key),
     value: toBytes(value),
@@ -158,14 +172,18 @@ export function putRequest(key: Bytes, value: Bytes, options: PutOptions = {}): 
   };
 }
 
-export function deleteRequest(key: Bytes, options: DeleteOptions = {}): DeleteRangeRequestInit {
-  checkOptions("delete", options, requestRules);
+export function deleteRequest(key: Bytes, given: DeleteOptions = {}): DeleteRangeRequestInit {
+  const options = checkOptions("delete", given, deleteRules);
   return { ...wireRange(key, options), prevKv: options.prevKv };
 }
 
 export function txnRequest(txn: Txn): TxnRequestInit {
-  checkOptions("a transaction", txn, txnRules);
-  return { compare: txn.compare, success: txn.success, failure: txn.failure };
+  const { compare, success, failure } = checkOptions("a transaction", txn, txnRules);
+  const expires = ({ ttl }: ExpiringOp): boolean => ttl !== undefined;
+  if (success?.some(expires) || failure?.some(expires)) {
+    throw new TypeError("a put with a ttl must stand directly in a branch of commit");
+  }
+  return { compare, success, failure };
 }
 
 /** Whether a transaction has operations, and all of them read. */
@@ -219,15 +237,15 @@ export const compare: {
   }),
   version: (key, operator, value, range) => ({
     ...base(key, operator, "VERSION", range),
-    targetUnion: { kind: "version", value: checked(value, is.integer) },
+    targetUnion: { kind: "version", value: checked(value ?? 0, is.integer) },
   }),
   createRevision: (key, operator, value, range) => ({
     ...base(key, operator, "CREATE", range),
-    targetUnion: { kind: "createRevision", value: checked(value, is.integer) },
+    targetUnion: { kind: "createRevision", value: checked(value ?? 0, is.integer) },
   }),
   modRevision: (key, operator, value, range) => ({
     ...base(key, operator, "MOD", range),
-    targetUnion: { kind: "modRevision", value: checked(value, is.integer) },
+    targetUnion: { kind: "modRevision", value: checked(value ?? 0, is.integer) },
   }),
   lease: (key, operator, value, range) => ({
     ...base(key, operator, "LEASE", range),
@@ -235,15 +253,17 @@ export const compare: {
   }),
 };
 
-const operators = oneOf(...Object.keys(results));
+const operators: Rule = {
+  ...oneOf(...Object.keys(results)),
+  convert: (value) => (value === "==" || value === "===" ? "=" : value),
+};
 
 function checked<T>(value: T, rule: Rule): T {
-  check("the value of a condition", value, rule);
-  return value;
+  return check("the value of a condition", value, rule);
 }
 
 function base(key: Bytes, operator: CompareOperator, target: keyof typeof Compare_CompareTarget, range?: RangeOptions) {
-  check("the operator of a condition", operator, operators);
-  checkOptions("a condition", range ?? {}, requestRules);
-  return { ...wireRange(key, range), result: results[operator], target: Compare_CompareTarget[target] };
+  const result = results[check("the operator of a condition", operator, operators)];
+  const keys = wireRange(key, checkOptions("a condition", range ?? {}, requestRules));
+  return { ...keys, result, target: Compare_CompareTarget[target] };
 }

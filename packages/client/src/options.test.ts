@@ -25,10 +25,20 @@ describe("a mistake in the arguments", () => {
     ['put has no option "ifRevison"', () => keys.put("k", "v", { ifRevison: 3 })],
     ['put has no option "ttl"', () => etcd.client.kv.put("k", "v", { ttl: 3 })],
     ['delete has no option "prefx"', () => etcd.client.kv.delete("k", { prefx: true })],
-    ['delete has no option "prefix"', () => keys.delete("k", { prefix: true })],
+    ['ifRevision has no option "prefix"', () => keys.delete("k", { prefix: true, ifRevision: 3 })],
+    ['did you mean "lease"?', () => keys.put("k", "v", { laese: 5n })],
+    ['did you mean "lease"?', () => etcd.client.kv.put("k", "v", { leaseID: 5n })],
+    ['did you mean "ttl"?', () => keys.put("k", "v", { TTL: 5 })],
+    ['did you mean "prefix"?', () => etcd.client.kv.get("k", { Prefix: true })],
+    ["prefix of get must be a boolean", () => etcd.client.kv.get("k", { prefix: "true" })],
+    ["the key must be a string, not an instance of Object", () => keys.get({ id: 1 })],
+    ["the key must be a string, not null", () => keys.put(null, "v")],
+    ['deleteAll has no option "keys"', () => keys.deleteAll({ keys: ["a"] })],
+    ["prefix of deleteAll must be a string", () => keys.deleteAll({ prefix: undefined })],
+    ["directly in a branch of commit", () => etcd.client.kv.txn({ success: [keys.op.put("k", "v", { ttl: 5 })] })],
     ['watch has no option "startRevision"', () => keys.watch({ startRevision: 3 })],
     ['lock has no option "timeout"', () => etcd.lock("l", { timeout: 3 })],
-    ['has no option "hosts"', () => js.connect("127.0.0.1:1", { hosts: [] })],
+    ['has no option "credential"', () => js.connect("127.0.0.1:1", { credential: { token: "a" } })],
     ["credentials", () => js.connect("127.0.0.1:1", { credentials: { user: "a", password: "b" } })],
     ["lease of put must be a bigint", () => keys.put("k", "v", { lease: 5 })],
     ["ttl of put must be a positive integer", () => keys.put("k", "v", { ttl: 0 })],
@@ -40,34 +50,88 @@ describe("a mistake in the arguments", () => {
     ['has no option "success"', () => etcd.commit({ success: [] })],
     ["operations made by op", () => etcd.commit({ else: [Promise.resolve()] })],
     ["conditions made by compare", () => etcd.commit({ if: [undefined] })],
-    ["the operator", () => js.compare.version("k", "==", 1)],
-    ["must be an integer", () => js.compare.modRevision("k", "=", undefined)],
+    ["the operator", () => js.compare.version("k", ">=", 1)],
+    ["must be an integer", () => js.compare.modRevision("k", "=", "new")],
     ["schema.parse", () => js.json({ parse() {} })],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).put("a", -1)],
     ['"n/a" cannot be encoded: not positive', () => etcd.keyspace("n/", positive).op.put("a", Number.NaN)],
-    [
-      "must not be asynchronous",
-      () =>
-        etcd
-          .keyspace(
-            "n/",
-            json(async (value) => value),
-          )
-          .put("a", 1),
-    ],
-    [
-      "must not be asynchronous",
-      () =>
-        etcd
-          .keyspace(
-            "n/",
-            json(() => Promise.reject(new Error("bad"))),
-          )
-          .put("a", 1),
-    ],
   ])("is a TypeError before anything is sent: %s", async (message, call) => {
     const error = (await (async () => call())().catch((thrown) => thrown)) as Error;
     expect(error).toBeInstanceOf(TypeError);
     expect([error.message, sent]).toEqual([expect.stringContaining(message), []]);
   });
+});
+
+describe("a call that release b0a6836 took", () => {
+  /** The requests that a call sends, as hexadecimal. */
+  async function requestsOf(call) {
+    const sent: string[] = [];
+    const transport = singleConnection({
+      open: (_path, _options, receiver) => ({
+        sendLast(size, write) {
+          const bytes = Buffer.alloc(size);
+          write(bytes, 0);
+          sent.push(bytes.toString("hex"));
+          queueMicrotask(() => {
+            receiver.onMessage(new Uint8Array(0));
+            receiver.onEnd({ code: 0, message: "" });
+          });
+        },
+      }),
+    });
+    await using etcd = new Etcd(new EtcdClient({ transport }));
+    await call({ ...etcd.client, etcd, keys: etcd.keyspace("k/") });
+    return sent;
+  }
+  const when = (...condition) => ({ compare: [compare.modRevision("a", ...condition)] });
+
+  it.each([
+    [({ keys }) => keys.put(42, "v"), ({ keys }) => keys.put("42", "v")],
+    [({ keys }) => keys.get(new URL("a://b")), ({ keys }) => keys.get("a://b")],
+    [({ keys }) => keys.put("a", "v", { ifRevision: null }), ({ keys }) => keys.put("a", "v", { ifRevision: 0 })],
+    [({ keys }) => keys.put("a", "v", { ifRevision: "300" }), ({ keys }) => keys.put("a", "v", { ifRevision: 300 })],
+    [({ keys }) => keys.put("a", "v", { signal: null, timeoutMs: null }), ({ keys }) => keys.put("a", "v")],
+    [({ keys }) => keys.get("a", { requestId: 1, port: 80, url: "", name: "" }), ({ keys }) => keys.get("a")],
+    [({ keys }) => keys.delete("a", { prefix: true }), ({ kv }) => kv.delete("k/a", { prefix: true })],
+    [({ kv }) => kv.put("a", [1, 2], { lease: "5" }), ({ kv }) => kv.put("a", Uint8Array.of(1, 2), { lease: 5n })],
+    [({ kv }) => kv.get("a", { limit: "5", prefix: 0, ttl: 5 }), ({ kv }) => kv.get("a", { limit: 5 })],
+    [({ kv }) => kv.get("a", { limit: Number.POSITIVE_INFINITY }), ({ kv }) => kv.get("a")],
+    [({ kv }) => kv.get("a", { metadata: new Map([["a", "b"]]) }), ({ kv }) => kv.get("a")],
+    [
+      ({ kv }) => kv.get("a", { sort: { order: "DESCEND" } }),
+      ({ kv }) => kv.get("a", { sort: { by: "KEY", order: "DESCEND" } }),
+    ],
+    [({ kv }) => kv.compact("5"), ({ kv }) => kv.compact(5)],
+    [({ kv }) => kv.txn(when("==", undefined)), ({ kv }) => kv.txn(when("=", 0))],
+    [({ lease }) => lease.grant("5"), ({ lease }) => lease.grant(5)],
+    [({ lease }) => lease.revoke("5", { signal: null }), ({ lease }) => lease.revoke(5n)],
+    [
+      ({ etcd }) =>
+        etcd
+          .keyspace(
+            "k/",
+            json(() => Promise.reject(new Error("later"))),
+          )
+          .put("a", 1),
+      ({ keys }) => keys.put("a", "1"),
+    ],
+  ])("still sends the same request: %s", async (loose, strict) => {
+    const expected = await requestsOf(strict);
+    expect(expected).toHaveLength(1);
+    expect(await requestsOf(loose)).toEqual(expected);
+  });
+
+  it("still makes a client from a program's own settings", () => {
+    const settings = { region: "eu", tls: null, credentials: { username: undefined, password: undefined } };
+    expect(connect("127.0.0.1:1", settings).status).toBe("idle");
+  });
+});
+
+it.each([
+  ["a:1, b:2,", ["a:1", "b:2"]],
+  ["http://a:1,unix:///x", ["http://a:1", "unix:///x"]],
+  ["unix:///x,y", ["unix:///x,y"]],
+  ["unix:///x,unix:///y", ["unix:///x", "unix:///y"]],
+])("connect splits the endpoints %j", (text, endpoints) => {
+  expect(connect(text).client.endpoints).toEqual(endpoints);
 });

@@ -1,13 +1,21 @@
-/** Checks of arguments, for callers without a compiler. A mistake is a `TypeError` before anything is sent. */
+/**
+ * Checks of arguments, for callers without a compiler. What has one plain meaning is converted, such as `"5"` for a number
+ * or `null` for an absent option. What would make a call do something else than was meant is a `TypeError` before anything
+ * is sent.
+ */
 
-/** What the value of an option must be. */
+import { misspeltName } from "./spelling.js";
+
+/** What an argument or the value of an option must be. */
 export interface Rule {
   readonly expected: string;
+  /** Applied first. Returns the value itself when it has no other form. */
+  convert?(value: unknown): unknown;
   accepts(value: unknown): boolean;
 }
 
-/** The options of a method, by name. */
-export type Rules = Readonly<Record<string, Rule>>;
+/** The options of a method, by name. A string stands for a name that the method lacks, and says what to do instead. */
+export type Rules = Readonly<Record<string, Rule | string>>;
 
 /** A Uint8Array of any realm: test runners such as Jest have their own constructors. */
 export function isByteArray(value: unknown): value is Uint8Array {
@@ -18,11 +26,35 @@ function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
+function toNumber(value: unknown): unknown {
+  return typeof value === "string" && value.trim() !== "" && !Number.isNaN(Number(value)) ? Number(value) : value;
+}
+
+/** Null is 0, so that `ifRevision: null` stays a condition. */
+function toInteger(value: unknown): unknown {
+  const number = toNumber(value === null ? 0 : value);
+  return typeof number === "number" ? Math.trunc(number) : number;
+}
+
+function toByteArray(value: unknown): unknown {
+  return Array.isArray(value) && value.every((item) => item === (item & 0xff)) ? Uint8Array.from(value) : value;
+}
+
+/** Numbers, and objects such as ids that have a text of their own. */
+function toName(value: unknown): unknown {
+  if (typeof value === "number" || typeof value === "bigint" || typeof value === "boolean") return String(value);
+  if (!isObject(value) || !("toString" in value) || (isByteArray(value) && !Buffer.isBuffer(value))) return value;
+  const text = String(value);
+  return text.includes("[object ") ? value : text;
+}
+
 type RuleName =
   | "boolean"
   | "string"
+  | "name"
   | "bytes"
   | "integer"
+  | "limit"
   | "positive"
   | "number"
   | "id"
@@ -32,16 +64,47 @@ type RuleName =
   | "signal";
 
 export const is: Readonly<Record<RuleName, Rule>> = {
-  boolean: { expected: "a boolean", accepts: (value) => typeof value === "boolean" },
+  boolean: {
+    expected: "a boolean",
+    convert: (value) => (value === 0 || value === "" ? false : value),
+    accepts: (value) => typeof value === "boolean",
+  },
   string: { expected: "a string", accepts: (value) => typeof value === "string" },
-  bytes: { expected: "a string or a Uint8Array", accepts: (value) => typeof value === "string" || isByteArray(value) },
-  integer: { expected: "an integer", accepts: Number.isInteger },
-  positive: { expected: "a positive integer", accepts: (value) => Number.isInteger(value) && Number(value) > 0 },
-  number: { expected: "a number", accepts: (value) => typeof value === "number" && !Number.isNaN(value) },
-  id: { expected: "a bigint", accepts: (value) => typeof value === "bigint" },
+  name: { expected: "a string", convert: toName, accepts: (value) => typeof value === "string" },
+  bytes: {
+    expected: "a string or a Uint8Array",
+    convert: toByteArray,
+    accepts: (value) => typeof value === "string" || isByteArray(value),
+  },
+  integer: { expected: "an integer", convert: toInteger, accepts: Number.isInteger },
+  limit: {
+    expected: "an integer",
+    convert: (value) => (value === Number.POSITIVE_INFINITY ? 0 : toInteger(value)),
+    accepts: Number.isInteger,
+  },
+  positive: {
+    expected: "a positive integer",
+    convert: toNumber,
+    accepts: (value) => Number.isInteger(value) && Number(value) > 0,
+  },
+  number: {
+    expected: "a number",
+    convert: toNumber,
+    accepts: (value) => typeof value === "number" && !Number.isNaN(value),
+  },
+  id: {
+    expected: "a bigint",
+    convert: (value) => (typeof value === "string" && /^(-?\d+|0x[\da-f]+)$/i.test(value) ? BigInt(value) : value),
+    accepts: (value) => typeof value === "bigint",
+  },
   function: { expected: "a function", accepts: (value) => typeof value === "function" },
   object: { expected: "an object", accepts: isObject },
-  array: { expected: "an array", accepts: Array.isArray },
+  array: {
+    expected: "an array",
+    convert: (value) =>
+      isObject(value) && !Array.isArray(value) && Symbol.iterator in value ? [...(value as Iterable<unknown>)] : value,
+    accepts: Array.isArray,
+  },
   signal: { expected: "an AbortSignal", accepts: (value) => isObject(value) && "addEventListener" in value },
 };
 
@@ -55,23 +118,49 @@ export function oneOf(...names: readonly string[]): Rule {
 export const waitRules: Rules = { signal: is.signal, timeoutMs: is.number };
 export const callRules: Rules = { ...waitRules, metadata: is.array };
 
-/** Throws TypeError unless the rule accepts the value. The message has the value's type, never text that may be secret. */
-export function check(what: string, value: unknown, rule: Rule): void {
-  if (!rule.accepts(value)) throw new TypeError(`${what} must be ${rule.expected}, not ${describe(value)}`);
+/**
+ * Returns the value in the rule's form, or throws TypeError. The message has the value's type, never text that may be
+ * secret.
+ */
+export function check<T>(what: string, value: T, rule: Rule): T {
+  const converted = rule.convert === undefined ? value : rule.convert(value);
+  if (!rule.accepts(converted)) throw new TypeError(`${what} must be ${rule.expected}, not ${describe(value)}`);
+  return converted as T;
 }
 
-/** Throws TypeError for an option that is unknown or has a value of the wrong type. An undefined value counts as absent. */
-export function checkOptions(method: string, options: unknown, rules: Rules): void {
+/**
+ * Returns the options with their values in the rules' forms: the object itself unless one was converted. Throws TypeError
+ * for a value of the wrong type, and for a name that is a misspelling or that the rules refuse. Other properties are left
+ * alone, because programs pass their own settings objects.
+ */
+export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   if (!isObject(options) || Array.isArray(options) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }
+  let checked = options;
   for (const name of Object.keys(options)) {
     const value = (options as Record<string, unknown>)[name];
     if (value === undefined) continue;
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
-    if (rule === undefined) throw new TypeError(`${method} has no option ${JSON.stringify(name)}`);
-    if (!rule.accepts(value)) check(`the option ${name} of ${method}`, value, rule);
+    if (typeof rule !== "object") {
+      if (value !== null) refuseMistake(method, name, options, rules);
+    } else if (!rule.accepts(value)) {
+      const isAbsent = value === null && !rule.accepts(rule.convert?.(value));
+      checked = { ...checked, [name]: isAbsent ? undefined : check(`the option ${name} of ${method}`, value, rule) };
+    }
   }
+  return checked;
+}
+
+function refuseMistake(method: string, name: string, options: object, rules: Rules): void {
+  const known = Object.keys(rules).filter((each) => typeof rules[each] === "object");
+  // Beside the option itself, a similar name is the program's own.
+  const meant = misspeltName(
+    name,
+    known.filter((each) => !(each in options)),
+  );
+  const advice = Object.hasOwn(rules, name) ? rules[name] : meant && `did you mean "${meant}"?`;
+  if (advice !== undefined) throw new TypeError(`${method} has no option ${JSON.stringify(name)}; ${advice}`);
 }
 
 function describe(value: unknown): string {

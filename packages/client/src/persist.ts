@@ -1,5 +1,7 @@
 /** Waiting through outages: pauses and retries for work that has no deadline of its own. */
 
+import { type EtcdError, isEtcdError } from "@etcd-ts/api";
+import { type Bounds, bounded, type Wait } from "./bounds.js";
 import type { EtcdClient } from "./client.js";
 import { abortReason, closedError } from "./errors.js";
 import { isTransient } from "./retry.js";
@@ -7,6 +9,21 @@ import { isTransient } from "./retry.js";
 /** Pause after a failure: doubled each time, up to the maximum. */
 const backoffMs = 50;
 const backoffMsMax = 1_000;
+
+/** True for what passes by itself or when room is made. */
+export function isTemporary(error: unknown): boolean {
+  return isTransient(error) || isOverLimit(error);
+}
+
+/** True for the refusal of a quota, a rate limit or a full database. */
+export function isOverLimit(error: unknown): error is EtcdError {
+  return isEtcdError(error) && (error.quota !== undefined || error.reason === "noSpace");
+}
+
+/** True for the refusal of a rate limit, whose text says when to retry. */
+export function isRateLimited(error: unknown): boolean {
+  return isEtcdError(error) && error.quota !== undefined && /; retry in \d+ ms$/.test(error.message);
+}
 
 /** Pauses after failure number `failures`, the first being 0. Throws when the signal is aborted or the client is closed. */
 export async function backOff(client: EtcdClient, failures: number, signal: AbortSignal | undefined): Promise<void> {
@@ -25,7 +42,7 @@ export async function persistently<T>(
   client: EtcdClient,
   signal: AbortSignal | undefined,
   work: () => Promise<T>,
-  mayPass: (error: unknown) => boolean = isTransient,
+  mayPass: (error: unknown) => boolean = isTemporary,
 ): Promise<T> {
   for (let failures = 0; ; failures++) {
     try {
@@ -35,6 +52,15 @@ export async function persistently<T>(
     }
     await backOff(client, failures, signal);
   }
+}
+
+/** As `bounded`, and also ended with the client's current `scope`. */
+export function boundedInScope<T>(client: EtcdClient, wait: Wait, work: (bounds: Bounds) => Promise<T>): Promise<T> {
+  const { scope } = client;
+  return bounded(client.clock, wait, (bounds) => {
+    if (scope !== undefined) bounds.endWith(scope, closedError);
+    return work(bounds);
+  });
 }
 
 /** Resolves when the signal is aborted. */

@@ -6,7 +6,7 @@ import type { Caller } from "./caller.js";
 import { abortReason, closedError } from "./errors.js";
 import { type Bytes, type RangeOptions, wireRange } from "./keys.js";
 import { requestRules } from "./ops.js";
-import { checkOptions } from "./options.js";
+import { checkOptions, type Rules } from "./options.js";
 import type { CancelSignal } from "./transport.js";
 import { WatchStream } from "./watch-stream.js";
 import { Watcher } from "./watcher.js";
@@ -33,6 +33,8 @@ export interface WatchOptions extends RangeOptions {
   readonly metadata?: MetadataEntries | undefined;
 }
 
+const watchRules: Rules = { ...requestRules, fromRevision: 'use "startRevision"' };
+
 export class WatchClient {
   readonly #caller: Caller;
   readonly #streams: Map<string, WatchStream> = new Map();
@@ -47,8 +49,8 @@ export class WatchClient {
    * are gone, `HistoryChangedError` when the cluster was restored or replaced, and the server's error when it refuses. After
    * anything else the watch resumes.
    */
-  watch(key: Bytes, options: WatchOptions = {}): Watcher {
-    checkOptions("watch", options, requestRules);
+  watch(key: Bytes, given: WatchOptions = {}): Watcher {
+    const options = checkOptions("watch", given, watchRules);
     const { startRevision, prevKv, progressNotify, filter, signal } = options;
     const filters =
       filter === undefined

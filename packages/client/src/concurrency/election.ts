@@ -76,8 +76,8 @@ export class Election {
    * candidate before. Rejects with the reason `sessionExpired` once the session or its key is lost, and with `foreignKey` when a
    * key without a lease is ahead in the queue.
    */
-  async campaign(value: Bytes, options: CallOptions = {}): Promise<void> {
-    checkOptions("campaign", options, callRules);
+  async campaign(value: Bytes, given: CallOptions = {}): Promise<void> {
+    const options = checkOptions("campaign", given, callRules);
     const { metadata } = options;
     const bytes = toBytes(value);
     const onJoined = async (place: JoinedPlace, signal: AbortSignal): Promise<void> => {

@@ -74,8 +74,8 @@ export class Mutex {
     return compare.createRevision(this.key, "=", this.#ownership?.place.revision ?? -1);
   }
 
-  async #acquire(options: CallOptions, { mayWait }: Pick<AcquireOptions, "mayWait">): Promise<ResponseHeader> {
-    checkOptions("lock", options, callRules);
+  async #acquire(given: CallOptions, { mayWait }: Pick<AcquireOptions, "mayWait">): Promise<ResponseHeader> {
+    const options = checkOptions("lock", given, callRules);
     const { metadata } = options;
     const onJoined = ({ revision }: { readonly revision: number }): void => {
       this.#revision = revision;

@@ -1,12 +1,19 @@
 /** Tells the holder of a lock or a leadership when it no longer holds: its lease is lost, or its key is gone or not first. */
 
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
+import { bounded } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import { closedError } from "../errors.js";
 import { backOff } from "../persist.js";
+import { isTransient } from "../retry.js";
 import { waitForDeletion } from "./deletion.js";
 import { ConcurrencyError } from "./errors.js";
 import type { Place, Queue } from "./queue.js";
+
+/** A holder that may neither watch nor read its key for this long gives up, because it would not notice a deletion. */
+const refusedMsMax = 10_000;
+/** While its reads are refused, a holder watches for this long between two attempts. */
+const rereadMs = 1_000;
 
 export class Ownership {
   readonly place: Place;
@@ -17,6 +24,7 @@ export class Ownership {
   /** Aborted when the key is no longer watched. */
   readonly #over: AbortController = new AbortController();
   #isWatching = false;
+  #refusedSince: number | undefined;
 
   /** `header`: of the read that showed the place to be first; undefined when another process saw that. */
   constructor(queue: Queue, place: Place, header: ResponseHeader | undefined, metadata: CallOptions["metadata"]) {
@@ -64,25 +72,51 @@ export class Ownership {
     );
   }
 
-  /** Resolves when the key no longer counts. Rejects when it is released or the client is closed. */
+  /**
+   * Resolves when the key no longer counts. Rejects when it is released or the client is closed. It watches and reads in
+   * turn, so that either alone finds a deletion while the server refuses the other.
+   */
   async #watchKey(): Promise<void> {
     const { client } = this.#queue.session;
     const call = { signal: this.#over.signal, metadata: this.#metadata };
     let header = this.#header;
+    let isReadDue = false;
     for (let failures = 0; ; ) {
+      const watched = header && (await this.#watchFrom(header, isReadDue ? rereadMs : undefined));
+      if (watched === "deleted") return;
+      if (watched === "failed" || isReadDue) await backOff(client, failures++, call.signal);
+      else failures = 0;
       try {
-        if (header !== undefined && (await waitForDeletion(client, [this.place.key], header, call)) === "deleted")
-          return;
-        header = undefined;
-        // A restore can bring back a key that is older than this one.
+        // A restore can bring back a key that is older than this one, which only a read shows.
         const position = await this.#queue.position(this.place, call);
         if (!position.exists || position.ahead !== undefined) return;
         header = position.header;
-        failures = 0;
-      } catch {
-        // Nothing is known to be lost; in an outage the lease's deadline decides.
-        await backOff(client, failures++, call.signal);
+        isReadDue = false;
+        this.#refusedSince = undefined;
+      } catch (error) {
+        isReadDue = true;
+        this.#readFailed(error);
       }
     }
+  }
+
+  #watchFrom(header: ResponseHeader, timeoutMs: number | undefined): Promise<"deleted" | "unknown" | "failed"> {
+    const { client } = this.#queue.session;
+    return bounded(client.clock, { signal: this.#over.signal, timeoutMs }, (bounds) =>
+      waitForDeletion(client, [this.place.key], header, { signal: bounds.signal, metadata: this.#metadata }).catch(
+        () => {
+          if (!bounds.isTimedOut) return "failed";
+          this.#refusedSince = undefined;
+          return "unknown";
+        },
+      ),
+    );
+  }
+
+  /** In an outage nothing is known to be lost, and the lease's deadline decides. */
+  #readFailed(error: unknown): void {
+    const now = this.#queue.session.client.clock.now();
+    this.#refusedSince = isTransient(error) ? undefined : (this.#refusedSince ?? now);
+    if (now - (this.#refusedSince ?? now) >= refusedMsMax) this.lose(error);
   }
 }

@@ -14,8 +14,7 @@ import type { EtcdClient } from "../client.js";
 import { deadlineError } from "../errors.js";
 import { type Bytes, toBytes, toText } from "../keys.js";
 import { compare, op } from "../ops.js";
-import { persistently } from "../persist.js";
-import { isTransient } from "../retry.js";
+import { isOverLimit, isTemporary, persistently } from "../persist.js";
 import { waitForDeletion } from "./deletion.js";
 import { ConcurrencyError, foreignKeyError } from "./errors.js";
 import type { LeaseHolder } from "./session.js";
@@ -67,6 +66,8 @@ export class Queue {
   readonly key: Uint8Array;
   /** Who held when the session last joined. */
   lastHolder: KeyValue | undefined;
+  /** What kept the session from joining, while it has not joined. */
+  lastRefusal: unknown;
   /** A place that is being given up: it must be gone before another is taken. */
   #leaving: Promise<void> = Promise.resolve();
 
@@ -105,7 +106,7 @@ export class Queue {
         // Otherwise it is not waited for: an unresponsive server may be why the wait ended.
         if (error instanceof ConcurrencyError && !bounds.signal.aborted)
           await bounds.race(this.#leaving).catch(() => {});
-        throw bounds.isTimedOut ? await timeoutError(client, this.prefix, this) : error;
+        throw bounds.isTimedOut ? await timeoutError(client, this.prefix, this, this.lastRefusal) : error;
       }
     });
   }
@@ -153,9 +154,11 @@ export class Queue {
     let isRetried = false;
     const mayPass = (error: unknown): boolean => {
       isRetried = true;
-      return options.mayWait && this.#waitsThroughOutages && isTransient(error);
+      this.lastRefusal = error;
+      return options.mayWait && this.#waitsThroughOutages && isTemporary(error);
     };
     const response = await persistently(session.client, signal, () => session.client.kv.txn(txn, sending), mayPass);
+    this.lastRefusal = undefined;
     const { header, succeeded } = response;
     const own = readPairs(response, 0)[0];
     const isNew = succeeded || (isRetried && !this.#isJoined);
@@ -172,14 +175,20 @@ export class Queue {
     if (!options.mayWait) throw new ConcurrencyError("locked");
     const { client } = this.session;
     const call = { signal, metadata: options.metadata };
-    const read = (): ReturnType<Queue["position"]> => this.position(place, call);
     const requireLeader = this.#waitsThroughOutages;
-    for (;;) {
-      const { header, exists, ahead } = await (this.#waitsThroughOutages ? persistently(client, signal, read) : read());
+    /** The header of the read that shows the place to be first, or undefined when the queue has to be read again. */
+    const advance = async (): Promise<ResponseHeader | undefined> => {
+      const { header, exists, ahead } = await this.position(place, call);
       if (!exists) throw new ConcurrencyError("sessionExpired");
       if (ahead === undefined) return header;
       this.#refuseUnleased(ahead);
       await waitForDeletion(client, [ahead.key, place.key], header, { ...call, requireLeader });
+      return undefined;
+    };
+    for (;;) {
+      // While its watches are refused, a waiter keeps its place and polls.
+      const header = await (this.#waitsThroughOutages ? persistently(client, signal, advance) : advance());
+      if (header !== undefined) return header;
     }
   }
 
@@ -205,7 +214,7 @@ export class Queue {
         session.client,
         undefined,
         remove,
-        (error) => isTransient(error) && session.isAlive?.() === true,
+        (error) => isTemporary(error) && session.isAlive?.() === true,
       );
     } catch {
       // The lease will delete the key; what ended the wait is the error to report.
@@ -219,8 +228,14 @@ export function queuePrefix(name: Bytes): Uint8Array {
 }
 
 /** The error of a wait that timed out, naming the lock and its holder. `queue` is the waiter's last attempt, if any. */
-export async function timeoutError(client: EtcdClient, prefix: Uint8Array, queue: Queue | undefined): Promise<Error> {
+export async function timeoutError(
+  client: EtcdClient,
+  prefix: Uint8Array,
+  queue: Queue | undefined,
+  refusal: unknown,
+): Promise<Error> {
   const waited = `waiting for ${JSON.stringify(toText(prefix).slice(0, -1))}`;
+  if (isOverLimit(refusal)) return deadlineError(`${waited} (${refusal.message})`);
   const isOther = (pair: KeyValue | undefined): pair is KeyValue =>
     pair !== undefined && pair.lease !== queue?.session.leaseId;
   try {

@@ -42,8 +42,8 @@ export class Session implements LeaseHolder {
     client: EtcdClient,
     options: CallOptions & { readonly ttl?: number; readonly leaseId?: bigint } = {},
   ): Promise<Session> {
-    checkOptions("Session.create", options, { ...callRules, ttl: is.number, leaseId: is.id });
-    const { ttl = defaultSessionTtl, leaseId, ...call } = options;
+    const rules = { ...callRules, ttl: is.number, leaseId: is.id };
+    const { ttl = defaultSessionTtl, leaseId, ...call } = checkOptions("Session.create", options, rules);
     if (leaseId !== undefined) return new Session(client, leaseId, client.lease.keepAlive(leaseId));
     const { id } = await client.lease.grant(ttl, call);
     const keepAlive = client.lease.keepAlive(id);

@@ -7,8 +7,7 @@ import { waitForDeletion } from "../concurrency/deletion.js";
 import { Session } from "../concurrency/session.js";
 import { compare, op } from "../ops.js";
 import { check, checkOptions, is } from "../options.js";
-import { backOff, persistently } from "../persist.js";
-import { isTransient } from "../retry.js";
+import { backOff, boundedInScope, isTemporary, persistently } from "../persist.js";
 import { endSession, type HoldOptions, holdRules, isLeaseLost, ttlOf } from "./held.js";
 
 /** An announced key. Releasing it deletes the key. */
@@ -25,9 +24,9 @@ export async function announce(
 ): Promise<Announcement> {
   check("the key", key, is.bytes);
   check("the value", value, is.bytes);
-  checkOptions("announce", options, holdRules);
-  const announcer = new Announcer(client, key, value, ttlOf(options));
-  await announcer.start(options);
+  const checked = checkOptions("announce", options, holdRules);
+  const announcer = new Announcer(client, key, value, ttlOf(checked));
+  await announcer.start(checked);
   return announcer;
 }
 
@@ -54,11 +53,13 @@ class Announcer implements Announcement {
   }
 
   async start(options: HoldOptions): Promise<void> {
-    const mayPass = (error: unknown): boolean => isTransient(error) || isLeaseLost(error);
-    const written = await bounded(this.#client.clock, options, ({ signal }) =>
+    const mayPass = (error: unknown): boolean => isTemporary(error) || isLeaseLost(error);
+    const { scope } = this.#client;
+    const written = await boundedInScope(this.#client, options, ({ signal }) =>
       persistently(this.#client, signal, () => this.#put(signal), mayPass),
     );
     this.#running = this.#maintain(written);
+    scope?.addEventListener("abort", () => this.#over.abort(), { signal: this.#over.signal });
   }
 
   release(): Promise<void> {

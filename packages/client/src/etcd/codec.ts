@@ -34,9 +34,13 @@ export class InvalidValueError extends TypeError {
 /** UTF-8; bytes that are none become U+FFFD. */
 export const text: Codec<string> = { encode: toBytes, decode: toText };
 
+/** The bytes as they are. */
+export const bytes: Codec<Uint8Array> = { encode: toBytes, decode: (stored) => stored.slice() };
+
 /**
  * JSON. `validate` makes a `T` of what was parsed, or throws: a schema's `parse` fits. It also checks what is written, in
- * the form in which readers will parse it. Without it, values are not checked.
+ * the form in which readers will parse it. An asynchronous one checks only what is read, and the values are its promises.
+ * Without it, values are not checked.
  */
 export function json<T>(validate?: (value: unknown) => T): Codec<T> {
   if (validate !== undefined) check("the argument of json, such as schema.parse,", validate, is.function);
@@ -44,20 +48,19 @@ export function json<T>(validate?: (value: unknown) => T): Codec<T> {
     encode: (value) => {
       const encoded = JSON.stringify(value);
       if (encoded === undefined) throw new TypeError(`${typeof value} has no JSON form`);
-      if (validate !== undefined) refusePromise(validate(JSON.parse(encoded)));
+      if (validate !== undefined) handled(validate(JSON.parse(encoded)));
       return toBytes(encoded);
     },
-    decode: (bytes) => {
+    decode: (stored) => {
       // Some editors start a file with a byte order mark, which JSON.parse refuses.
-      const value: unknown = JSON.parse(toText(bytes).replace(/^\ufeff/, ""));
-      return validate === undefined ? (value as T) : validate(value);
+      const value: unknown = JSON.parse(toText(stored).replace(/^\ufeff/, ""));
+      return validate === undefined ? (value as T) : handled(validate(value));
     },
   };
 }
 
-/** An asynchronous check would fail only after the value was written, and with an unhandled rejection. */
-function refusePromise(result: unknown): void {
-  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return;
-  Promise.resolve(result).catch(() => {});
-  throw new TypeError("the function given to json must not be asynchronous");
+/** A promise that nobody awaits, such as that of a change's previous value, must not end the process when it rejects. */
+function handled<T>(result: T): T {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then === "function") Promise.resolve(result).catch(() => {});
+  return result;
 }

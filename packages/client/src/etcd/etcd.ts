@@ -10,15 +10,14 @@
 
 import type { Wait } from "../bounds.js";
 import { EtcdClient, type EtcdClientOptions } from "../client.js";
-import { foreignKeyError } from "../concurrency/errors.js";
-import { queuePrefix } from "../concurrency/queue.js";
 import { toText } from "../keys.js";
 import { type Loop, leavable } from "../leavable.js";
 import { type Compare, compareList, type Op, opList } from "../ops.js";
-import { callRules, check, checkOptions, is, waitRules } from "../options.js";
+import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
 import type { ConnectionStatus, StatusListener } from "../status.js";
 import { type Announcement, announce } from "./announcement.js";
 import { type Codec, text } from "./codec.js";
+import { expiringTxn } from "./expiry.js";
 import { followPrefix } from "./follow.js";
 import {
   type Held,
@@ -34,18 +33,39 @@ import {
 import { Keyspace, type KeyspaceOptions } from "./keyspace.js";
 
 const defaultEndpoint = "localhost:2379";
+const commitRules: Rules = {
+  if: compareList,
+  then: opList,
+  else: opList,
+  compare: 'use "if"',
+  success: 'use "then"',
+  failure: 'use "else"',
+};
+
+/** Conditions, and what is done when all hold, or not. */
+interface Commit {
+  readonly if?: readonly Compare[];
+  readonly then?: readonly Op[];
+  readonly else?: readonly Op[];
+}
 
 /**
- * A connection to a cluster, which is made at the first call. Endpoints are `host:port` or http, https, unix or unixs URLs;
- * default `localhost:2379`. Throws TypeError for what is none.
+ * A connection to a cluster, which is made at the first call. Endpoints are `host:port` or http, https, unix or unixs URLs,
+ * in an array or separated by commas; default `localhost:2379`. Throws TypeError for what is none.
  */
 export function connect(
   endpoints: string | readonly string[] = defaultEndpoint,
   options: Omit<EtcdClientOptions, "endpoints"> = {},
 ): Etcd {
   check("the options of connect", options, is.object);
-  const list = typeof endpoints === "string" ? [endpoints] : endpoints;
+  const list = typeof endpoints === "string" ? splitEndpoints(endpoints) : endpoints;
   return new Etcd(new EtcdClient({ ...options, endpoints: list, waitForReady: options.waitForReady ?? false }));
+}
+
+/** A socket's path may contain commas, so it ends only where another URL begins. */
+function splitEndpoints(text: string): string[] {
+  const parts = text.split(/^unixs?:/i.test(text) ? /,\s*(?=(?:unixs?|https?):)/i : ",");
+  return parts.length === 1 ? parts : parts.map((part) => part.trim()).filter((part) => part !== "");
 }
 
 /** A connection to a cluster; made by `connect`. */
@@ -102,9 +122,9 @@ export class Etcd implements AsyncDisposable {
 
   /** The leader's value now, and each time it changes; undefined while nobody leads. */
   leader(name: string, wait: Wait = {}): Loop<string | undefined> {
-    check("the name", name, is.string);
-    checkOptions("leader", wait, waitRules);
-    return leavable(this.client.clock, wait, (signal) => leaders(this.client, name, signal));
+    const election = check("the name", name, is.name);
+    const checked = checkOptions("leader", wait, waitRules);
+    return leavable(this.client.clock, checked, (signal) => leaders(this.client, election, signal));
   }
 
   /** Keeps a key in place until it is released; puts it again when it was deleted or its lease was lost. */
@@ -112,15 +132,20 @@ export class Etcd implements AsyncDisposable {
     return announce(this.client, key, value, options);
   }
 
-  /** Does `then` if all conditions hold, otherwise `else`, at one revision; answers whether they held. */
-  async commit(
-    txn: { readonly if?: readonly Compare[]; readonly then?: readonly Op[]; readonly else?: readonly Op[] },
+  /** Does `then` if all conditions hold, otherwise `else`, at one revision; resolves with whether they held. */
+  async commit(txn: Commit, wait: Wait = {}): Promise<boolean> {
+    return (await this.commitWithRevision(txn, wait)).succeeded;
+  }
+
+  /** As `commit`. `revision` is that of its writes, or the current one if it changed nothing. */
+  async commitWithRevision(
+    txn: Commit,
     wait: Wait = {},
-  ): Promise<boolean> {
-    checkOptions("a transaction", txn, { if: compareList, then: opList, else: opList });
-    checkOptions("commit", wait, callRules);
-    const { succeeded } = await this.client.kv.txn({ compare: txn.if, success: txn.then, failure: txn.else }, wait);
-    return succeeded;
+  ): Promise<{ readonly succeeded: boolean; readonly revision: number }> {
+    const { if: compare, then: success, else: failure } = checkOptions("a transaction", txn, commitRules);
+    const call = checkOptions("commit", wait, callRules);
+    const { response } = await expiringTxn(this.client, { compare, success, failure }, call);
+    return { succeeded: response.succeeded, revision: response.header.revision };
   }
 
   get status(): ConnectionStatus {
@@ -157,9 +182,8 @@ async function* leaders(
 ): AsyncGenerator<string | undefined, void, undefined> {
   let last: string | undefined;
   let isFirst = true;
-  for await (const candidates of followPrefix(client, `${name}/`, (value) => ({ value }), signal)) {
+  for await (const { values: candidates } of followPrefix(client, `${name}/`, (value) => ({ value }), signal)) {
     const [oldest] = [...candidates.values()].sort((a, b) => a.createRevision - b.createRevision);
-    if (oldest?.lease === 0n) throw foreignKeyError(queuePrefix(name), oldest.key);
     const value = oldest === undefined ? undefined : toText(oldest.value);
     if (value === last && !isFirst) continue;
     isFirst = false;

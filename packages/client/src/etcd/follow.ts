@@ -6,11 +6,23 @@ import { Bounds } from "../bounds.js";
 import type { EtcdClient } from "../client.js";
 import { HistoryChangedError } from "../history-check.js";
 import { toText } from "../keys.js";
-import { backOff, throwIfOver } from "../persist.js";
-import { isTransient } from "../retry.js";
+import { backOff, isTemporary, throwIfOver } from "../persist.js";
 
-/** Makes a value of a pair; undefined leaves the key out. */
-export type ReadPair<V> = (kv: KeyValue) => { readonly value: V } | undefined;
+/** The values of a keyspace by key, as they were at a revision. */
+export interface FollowedState<V> {
+  readonly values: ReadonlyMap<string, V>;
+  /** Includes every change up to this revision: `watch` can go on from the next. */
+  readonly revision: number;
+}
+
+/** Makes a value of a pair; undefined leaves the key out. `last` is what the key had before, unless it was deleted since. */
+export type ReadPair<V> = (kv: KeyValue, last: { readonly value: V } | undefined) => { readonly value: V } | undefined;
+
+/** A key as it was last seen. */
+interface Seen<V> {
+  readonly value: V;
+  readonly createRevision: number;
+}
 
 /**
  * What is under a prefix, by the keys without it: now, and after each change. Changes that happen while the consumer is busy are
@@ -24,17 +36,18 @@ export async function* followPrefix<V>(
   prefix: string,
   read: ReadPair<V>,
   signal: AbortSignal,
-): AsyncGenerator<ReadonlyMap<string, V>, void, undefined> {
+): AsyncGenerator<FollowedState<V>, void, undefined> {
+  const seen = new Map<string, Seen<V>>();
   for (let failures = 0; ; failures++) {
     const round = new Bounds(client.clock, { signal });
     try {
-      for await (const state of followStream(client, prefix, read, round)) {
+      for await (const state of followStream(client, { prefix, read, seen }, round)) {
         failures = 0;
         yield state;
       }
     } catch (error) {
       throwIfOver(client, signal);
-      if (!round.signal.aborted && !isTransient(error) && !needsNewRead(error)) throw error;
+      if (!round.signal.aborted && !isTemporary(error) && !needsNewRead(error)) throw error;
     } finally {
       round.end();
       round.close();
@@ -43,23 +56,37 @@ export async function* followPrefix<V>(
   }
 }
 
+export async function* valuesOf<V>(
+  states: AsyncIterable<FollowedState<V>>,
+): AsyncGenerator<ReadonlyMap<string, V>, void, undefined> {
+  for await (const { values } of states) yield values;
+}
+
 function needsNewRead(error: unknown): boolean {
   if (error instanceof HistoryChangedError) return true;
   return isEtcdError(error) && (error.reason === "compacted" || error.reason === "futureRev");
 }
 
+/** `seen` outlasts the stream. */
 async function* followStream<V>(
   client: EtcdClient,
-  prefix: string,
-  read: ReadPair<V>,
+  { prefix, read, seen }: { readonly prefix: string; readonly read: ReadPair<V>; readonly seen: Map<string, Seen<V>> },
   round: Bounds,
-): AsyncGenerator<ReadonlyMap<string, V>, void, undefined> {
+): AsyncGenerator<FollowedState<V>, void, undefined> {
   const { signal } = round;
-  const state = new Map<string, V>();
-  const apply = (kv: KeyValue, result: ReturnType<ReadPair<V>>): void => {
+  const values = new Map<string, V>();
+  const apply = (kv: KeyValue, { isDeleted }: { readonly isDeleted: boolean }): void => {
+    const { createRevision } = kv;
     const name = toText(kv.key).slice(prefix.length);
-    if (result === undefined) state.delete(name);
-    else state.set(name, result.value);
+    const last = seen.get(name);
+    const result = isDeleted ? undefined : read(kv, last?.createRevision === createRevision ? last : undefined);
+    if (result === undefined) {
+      values.delete(name);
+      seen.delete(name);
+    } else {
+      values.set(name, result.value);
+      seen.set(name, { value: result.value, createRevision });
+    }
   };
   // The watch comes first, so that a restore during or after the read breaks its stream.
   const watcher = client.watch(prefix, { prefix: true, signal, onInterrupted: (error) => round.end(error) });
@@ -68,18 +95,19 @@ async function* followStream<V>(
   for await (const { header, kvs } of client.kv.responses(prefix, { prefix: true, signal })) {
     if (header.clusterId !== created.clusterId || header.revision < created.revision) return;
     if (revision === 0) revision = header.revision;
-    for (const kv of kvs) apply(kv, read(kv));
+    for (const kv of kvs) apply(kv, { isDeleted: false });
   }
-  yield new Map(state);
-  let isChanged = false;
+  for (const name of seen.keys()) if (!values.has(name)) seen.delete(name);
+  yield { values: new Map(values), revision };
+  let [shown, latest] = [revision, revision];
   for await (const { events } of watcher) {
     for (const { type, kv } of events) {
       if (kv === undefined || kv.modRevision <= revision) continue;
-      apply(kv, type === Event_EventType.DELETE ? undefined : read(kv));
-      isChanged = true;
+      apply(kv, { isDeleted: type === Event_EventType.DELETE });
+      latest = kv.modRevision;
     }
-    if (!isChanged || watcher.waiting > 0) continue;
-    isChanged = false;
-    yield new Map(state);
+    if (latest === shown || watcher.waiting > 0) continue;
+    shown = latest;
+    yield { values: new Map(values), revision: shown };
   }
 }

@@ -1,7 +1,7 @@
 /** Locks and leaderships, each under a lease of its own that ends with it. */
 
 import { isEtcdError } from "@etcd-ts/api";
-import { Bounds, bounded, type Wait } from "../bounds.js";
+import { Bounds, type Wait } from "../bounds.js";
 import type { EtcdClient } from "../client.js";
 import { proclaim } from "../concurrency/election.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
@@ -10,7 +10,7 @@ import { Queue, queuePrefix, timeoutError } from "../concurrency/queue.js";
 import { Session } from "../concurrency/session.js";
 import { type Compare, compare } from "../ops.js";
 import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
-import { aborted, backOff, persistently, throwIfOver } from "../persist.js";
+import { aborted, backOff, boundedInScope, isRateLimited, isTemporary, persistently, throwIfOver } from "../persist.js";
 import { isTransient } from "../retry.js";
 
 /** Something held under a lease, until it is released or lost. */
@@ -49,20 +49,21 @@ export type LeadOptions = Omit<HoldOptions, "timeoutMs">;
 
 export const holdRules: Rules = { ...waitRules, ttl: is.number };
 const lockRules: Rules = { ...holdRules, holder: is.string };
+const leadRules: Rules = { signal: is.signal, ttl: is.number, timeoutMs: 'use "signal"' };
 const defaultTtl = 10;
 
 export function ttlOf({ ttl }: Pick<HoldOptions, "ttl">): number {
   return Math.ceil(ttl ?? defaultTtl);
 }
 
-export async function holdLock(client: EtcdClient, name: string, options: LockOptions): Promise<Held> {
-  checkOptions("lock", options, lockRules);
+export async function holdLock(client: EtcdClient, name: string, given: LockOptions): Promise<Held> {
+  const options = checkOptions("lock", given, lockRules);
   return (await hold(client, { name, value: options.holder ?? "", mayWait: true }, options)).held;
 }
 
 /** Undefined when somebody else has it. */
-export async function tryHoldLock(client: EtcdClient, name: string, options: LockOptions): Promise<Held | undefined> {
-  checkOptions("tryLock", options, lockRules);
+export async function tryHoldLock(client: EtcdClient, name: string, given: LockOptions): Promise<Held | undefined> {
+  const options = checkOptions("tryLock", given, lockRules);
   try {
     return (await hold(client, { name, value: options.holder ?? "", mayWait: false }, options)).held;
   } catch (error) {
@@ -77,13 +78,13 @@ export async function holdLeadership(
   value: string,
   options: HoldOptions,
 ): Promise<HeldLeadership> {
-  checkOptions("campaign", options, holdRules);
-  const { held, queue, ownership } = await hold(client, { name, value, mayWait: true }, options);
+  const checked = checkOptions("campaign", options, holdRules);
+  const { held, queue, ownership } = await hold(client, { name, value, mayWait: true }, checked);
   return {
     ...held,
     async proclaim(next, wait = {}) {
-      checkOptions("proclaim", wait, callRules);
-      if ((await proclaim(queue.session, ownership.place, next, wait)) !== undefined) return;
+      const call = checkOptions("proclaim", wait, callRules);
+      if ((await proclaim(queue.session, ownership.place, next, call)) !== undefined) return;
       ownership.lose(new ConcurrencyError("ownershipLost"));
       throw new ConcurrencyError("electionNotLeader");
     },
@@ -99,10 +100,10 @@ export async function lead(
   options: LeadOptions,
 ): Promise<never> {
   check("the callback of lead", work, is.function);
-  checkOptions("lead", options, { signal: is.signal, ttl: is.number });
-  return bounded(client.clock, { signal: options.signal }, async ({ signal }) => {
+  const { ttl, signal: given } = checkOptions("lead", options, leadRules);
+  return boundedInScope(client, { signal: given }, async ({ signal }) => {
     for (;;) {
-      const term = await holdLeadership(client, name, value, { ttl: options.ttl, signal });
+      const term = await holdLeadership(client, name, value, { ttl, signal });
       const ending = new Bounds(client.clock, { signal });
       ending.endWith(term.signal, () => term.signal.reason);
       const release = (): Promise<void> => {
@@ -113,8 +114,8 @@ export async function lead(
         await work({ ...term, signal: ending.signal, release, [Symbol.asyncDispose]: release });
         await aborted(ending.signal);
       } catch (error) {
-        // Work that is interrupted by the end of the term or by an outage is expected to throw.
-        if (term.isHeld() && !ending.signal.aborted && !isTransient(error)) throw error;
+        // Work that is interrupted by the end of the term, an outage or a rate limit is expected to throw.
+        if (term.isHeld() && !ending.signal.aborted && !isTransient(error) && !isRateLimited(error)) throw error;
       } finally {
         await release();
         ending.close();
@@ -142,7 +143,7 @@ function hold(client: EtcdClient, request: Request, options: HoldOptions): Promi
   check("the name", name, is.bytes);
   check("the value", value, is.bytes);
   const ttl = ttlOf(options);
-  return bounded(client.clock, options, async (bounds) => {
+  return boundedInScope(client, options, async (bounds) => {
     const { signal } = bounds;
     let queue: Queue | undefined;
     const attempt = async (): Promise<Holding> => {
@@ -161,15 +162,16 @@ function hold(client: EtcdClient, request: Request, options: HoldOptions): Promi
         throw error;
       }
     };
+    let refusal: unknown;
+    const mayPass = (error: unknown): boolean => {
+      if (!signal.aborted) refusal = error;
+      return mayWait && (isTemporary(error) || isLeaseLost(error));
+    };
     try {
-      return await persistently(
-        client,
-        signal,
-        attempt,
-        (error) => mayWait && (isTransient(error) || isLeaseLost(error)),
-      );
+      return await persistently(client, signal, attempt, mayPass);
     } catch (error) {
-      throw bounds.isTimedOut ? await timeoutError(client, queuePrefix(name), queue) : error;
+      if (!bounds.isTimedOut) throw error;
+      throw await timeoutError(client, queuePrefix(name), queue, queue?.lastRefusal ?? refusal);
     }
   });
 }

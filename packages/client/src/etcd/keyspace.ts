@@ -1,41 +1,18 @@
 /** Keys below a prefix, named without it, with typed values. */
 
-import { isEtcdError } from "@etcd-ts/api";
-import { type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
+import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { bounded, type Wait } from "../bounds.js";
-import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
-import { toText } from "../keys.js";
 import { type Loop, leavable } from "../leavable.js";
-import { type Compare, compare, type Op, op } from "../ops.js";
+import { type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
 import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
-import { type Codec, InvalidValueError } from "./codec.js";
-import { followPrefix } from "./follow.js";
+import type { Codec, InvalidValueError } from "./codec.js";
+import { type Change, Entries, type Entry, entryOf } from "./entries.js";
+import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
+import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
-
-/** A key with its value, as it was read or written. */
-export interface Entry<T> {
-  readonly key: string;
-  readonly value: T;
-  /** At which the key was last written: `ifRevision` of a change that must not overwrite another. */
-  readonly revision: number;
-  /** The key is deleted with this lease; 0 = never. */
-  readonly lease: bigint;
-}
-
-/** `previous` is absent where there was nothing before, it has been compacted, or it cannot be decoded. */
-export type Change<T> =
-  | { readonly type: "put"; readonly entry: Entry<T>; readonly previous?: Entry<T> }
-  | { readonly type: "delete"; readonly key: string; readonly revision: number; readonly previous?: Entry<T> };
-
-/** When a written key is deleted. At most one of the two; by default never. */
-export interface ExpiryOptions extends Wait {
-  /** The key is deleted with this lease. */
-  readonly lease?: bigint | undefined;
-  /** The key is deleted after so many seconds, unless it is written again. The server raises a TTL below its minimum. */
-  readonly ttl?: number | undefined;
-}
+import { descendingPages, pageLimit, readKeys, watchEvents } from "./reads.js";
 
 export interface KeyspaceOptions {
   /**
@@ -45,9 +22,27 @@ export interface KeyspaceOptions {
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
 }
 
+/** A part of a keyspace. */
+export interface PrefixOptions extends Wait {
+  /** Only the keys that start with this, after the keyspace's own prefix. */
+  readonly prefix?: string | undefined;
+}
+
+export interface ListOptions extends PrefixOptions {
+  /** At most so many entries; 0 = all. */
+  readonly limit?: number | undefined;
+  /** By descending key. */
+  readonly reverse?: boolean | undefined;
+}
+
+export interface FollowOptions extends Wait {
+  /** A key that is overwritten with a value that cannot be decoded keeps its previous value, instead of leaving the map. */
+  readonly keepLastValid?: boolean | undefined;
+}
+
 /** Operations on a keyspace, for `Etcd.commit`. */
 export interface KeyspaceOps<T> {
-  put(key: string, value: T, options?: { readonly lease?: bigint | undefined }): Op;
+  put(key: string, value: T, options?: Pick<ExpiryOptions, "lease" | "ttl">): Op;
   delete(key: string): Op;
 }
 
@@ -59,10 +54,20 @@ export interface KeyspaceCompares {
   absent(key: string): Compare;
 }
 
-const getRules: Rules = { ...callRules, revision: is.integer, serializable: is.boolean, notBefore: is.integer };
-const expiryRules: Rules = { ...callRules, lease: is.id, ttl: is.positive };
-const putRules: Rules = { ...expiryRules, ifRevision: is.integer };
+const readRules: Rules = { ...callRules, revision: is.integer };
+const getRules: Rules = { ...readRules, serializable: is.boolean, notBefore: is.integer };
+const expiryRules: Rules = { lease: is.id, ttl: is.positive };
+const putRules: Rules = { ...callRules, ...expiryRules, ifRevision: is.integer };
 const deleteRules: Rules = { ...callRules, ifRevision: is.integer };
+const prefixRules: Rules = { ...callRules, prefix: is.string };
+const watchRules: Rules = {
+  ...waitRules,
+  fromRevision: is.integer,
+  startRevision: 'use "fromRevision"',
+  revision: 'use "fromRevision"',
+};
+const notInTxn = "make it a condition of the transaction";
+const oneKeyOnly = "a condition applies to one key";
 /** Conflicts after which `update` gives up, and its longest pause between two attempts. */
 const conflictsMax = 1000;
 const conflictPauseMsMax = 100;
@@ -70,38 +75,70 @@ const conflictPauseMsMax = 100;
 /** The keys below a prefix, named without it; made by `Etcd.keyspace`. */
 export class Keyspace<T> {
   readonly op: KeyspaceOps<T> = {
-    put: (key, value, options = {}) => {
-      checkOptions("op.put", options, { lease: is.id });
-      return op.put(this.#fullKey(key), this.#encode(key, value), options);
+    put: (key, value, options = {}): ExpiringOp => {
+      const { ttl, ...rest } = checkExpiry("op.put", options, { ...expiryRules, ifRevision: notInTxn });
+      const put = op.put(this.#entries.fullKey(key), this.#entries.encode(key, value), rest);
+      return ttl === undefined ? put : { ...put, ttl };
     },
-    delete: (key) => op.delete(this.#fullKey(key)),
+    delete: (key) => op.delete(this.#entries.fullKey(key)),
   };
   readonly compare: KeyspaceCompares = {
-    revision: (key, revision) => compare.modRevision(this.#fullKey(key), "=", revision),
-    exists: (key) => compare.modRevision(this.#fullKey(key), ">", 0),
-    absent: (key) => compare.modRevision(this.#fullKey(key), "=", 0),
+    revision: (key, revision) => compare.modRevision(this.#entries.fullKey(key), "=", revision),
+    exists: (key) => compare.modRevision(this.#entries.fullKey(key), ">", 0),
+    absent: (key) => compare.modRevision(this.#entries.fullKey(key), "=", 0),
   };
   readonly #client: EtcdClient;
-  readonly #prefix: string;
-  readonly #codec: Codec<T>;
-  readonly #onInvalid: (error: InvalidValueError) => void;
+  readonly #entries: Entries<T>;
 
   constructor(client: EtcdClient, prefix: string, codec: Codec<T>, options: KeyspaceOptions = {}) {
-    check("the prefix", prefix, is.string);
-    check("the codec's encode", codec?.encode, is.function);
-    check("the codec's decode", codec.decode, is.function);
-    checkOptions("keyspace", options, { onInvalid: is.function });
+    // A program that only reads or only writes needs only one half of a codec.
+    check("the codec's encode or decode", codec?.encode ?? codec?.decode, is.function);
+    const { onInvalid = warnOfInvalid } = checkOptions("keyspace", options, { onInvalid: is.function });
     this.#client = client;
-    this.#prefix = prefix;
-    this.#codec = codec;
-    this.#onInvalid = options.onInvalid ?? (({ message }) => process.emitWarning(message, "EtcdInvalidValueWarning"));
+    this.#entries = new Entries(check("the prefix", prefix, is.name), codec, onInvalid);
   }
 
   /** `revision`: as it was then. Rejects with `InvalidValueError` when the value cannot be decoded. */
   async get(key: string, options: Wait & { readonly revision?: number } = {}): Promise<Entry<T> | undefined> {
-    checkOptions("get", options, getRules);
-    const { kvs } = await this.#client.kv.get(this.#fullKey(key), options);
-    return kvs[0] === undefined ? undefined : this.#entry(kvs[0]);
+    const { kvs } = await this.#client.kv.get(this.#entries.fullKey(key), checkOptions("get", options, getRules));
+    return this.#decode(kvs[0]);
+  }
+
+  /** The entry of each key, or undefined, in the order of the keys and all at one revision. Rejects as `get` does. */
+  async getMany(
+    keys: readonly string[],
+    options: Wait & { readonly revision?: number } = {},
+  ): Promise<(Entry<T> | undefined)[]> {
+    const names = check("the keys", keys, is.array).map((key) => this.#entries.fullKey(key));
+    const { timeoutMs, ...call } = checkOptions("getMany", options, readRules);
+    const pairs = await bounded(this.#client.clock, { ...call, timeoutMs }, ({ signal }) =>
+      readKeys(this.#client, names, { ...call, signal }),
+    );
+    return pairs.map((kv) => this.#decode(kv));
+  }
+
+  /** The number of keys, including those whose values cannot be decoded. */
+  async count(options: PrefixOptions = {}): Promise<number> {
+    const { prefix = "", signal, timeoutMs } = checkOptions("count", options, prefixRules);
+    const range = { prefix: true, countOnly: true, signal, timeoutMs };
+    return (await this.#client.kv.get(this.#entries.fullKey(prefix), range)).count;
+  }
+
+  /** Whole seconds until the key expires; Infinity when it never does, and undefined when there is no such key. */
+  async remainingTtl(key: string, wait: Wait = {}): Promise<number | undefined> {
+    const name = this.#entries.fullKey(key);
+    return bounded(this.#client.clock, checkOptions("remainingTtl", wait, waitRules), async ({ signal }) => {
+      for (let expired = 0n; ; ) {
+        const [kv] = (await this.#client.kv.get(name, { signal })).kvs;
+        if (kv === undefined) return undefined;
+        if (kv.lease === 0n) return Number.POSITIVE_INFINITY;
+        if (kv.lease === expired) return 0;
+        const { ttl } = await this.#client.lease.timeToLive(kv.lease, { signal });
+        if (ttl >= 0) return ttl;
+        // The key is gone with its lease, about to go, or was written again meanwhile.
+        expired = kv.lease;
+      }
+    });
   }
 
   /**
@@ -115,25 +152,26 @@ export class Keyspace<T> {
     value: T,
     options: ExpiryOptions & { readonly ifRevision?: number } = {},
   ): Promise<Entry<T> | undefined> {
-    checkExpiry("put", options, putRules);
-    const { ifRevision, lease: given = 0n, ttl, ...call } = options;
-    const [name, bytes] = [this.#fullKey(key), this.#encode(key, value)];
-    const write = async (lease: bigint, sending: CallOptions): Promise<Entry<T> | undefined> => {
-      if (ifRevision === undefined) {
-        const { header } = await this.#client.kv.put(name, bytes, { ...sending, lease });
-        return { key, value, revision: header.revision, lease };
-      }
-      const txn = { compare: [this.compare.revision(key, ifRevision)], success: [op.put(name, bytes, { lease })] };
-      const { header, succeeded } = await this.#client.kv.txn(txn, sending);
-      return succeeded ? { key, value, revision: header.revision, lease } : undefined;
+    const { ifRevision, lease = 0n, ttl, ...call } = checkExpiry("put", options, putRules);
+    const name = check("the key", key, is.name);
+    if (ifRevision === undefined && ttl === undefined) {
+      const [fullKey, bytes] = [this.#entries.fullKey(name), this.#entries.encode(name, value)];
+      const { header } = await this.#client.kv.put(fullKey, bytes, { ...call, lease });
+      return entryOf({ key: name, value, revision: header.revision, lease });
+    }
+    const txn = {
+      compare: ifRevision === undefined ? [] : [this.compare.revision(name, ifRevision)],
+      success: [this.op.put(name, value, ttl === undefined ? { lease } : { ttl })],
     };
-    return ttl === undefined ? write(given, call) : writeWithTtl(this.#client, ttl, call, write);
+    const { response, leases } = await expiringTxn(this.#client, txn, call);
+    if (!response.succeeded) return undefined;
+    return entryOf({ key: name, value, revision: response.header.revision, lease: leases.get(ttl ?? 0) ?? lease });
   }
 
   /**
    * Writes what `change` makes of the current value, and starts again when somebody else wrote the key meanwhile, so `change`
-   * may run several times. When it returns undefined, nothing is written. The key keeps its lease, unless the options give one.
-   * Resolves with the resulting entry.
+   * may run several times. When it returns undefined, nothing is written, even if it has changed its argument. The key keeps its
+   * lease, unless the options give one. Resolves with the stored entry.
    */
   update(key: string, change: (value: T | undefined) => T | Promise<T>, options?: ExpiryOptions): Promise<Entry<T>>;
   update(
@@ -147,38 +185,51 @@ export class Keyspace<T> {
     options: ExpiryOptions = {},
   ): Promise<Entry<T> | undefined> {
     check("the callback of update", change, is.function);
-    checkExpiry("update", options, { ...waitRules, lease: is.id, ttl: is.positive });
+    const { ttl, lease: given, ...wait } = checkExpiry("update", options, { ...waitRules, ...expiryRules });
+    const name = this.#entries.fullKey(key);
     const { clock } = this.#client;
-    const { ttl } = options;
-    return bounded(clock, options, async (bounds) => {
+    return bounded(clock, wait, async (bounds) => {
       const { signal } = bounds;
       for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
-        const current = await this.get(key, { signal });
-        const value = await bounds.race(Promise.resolve(change(current?.value)));
-        if (value === undefined) return current;
-        const lease = ttl === undefined ? (options.lease ?? current?.lease) : undefined;
-        const written = await this.put(key, value, { ifRevision: current?.revision ?? 0, lease, ttl, signal });
+        const [kv] = (await this.#client.kv.get(name, { signal })).kvs;
+        // The callback gets a copy of its own, because it may change it.
+        const copy = this.#decode(kv && { ...kv, value: kv.value.slice() });
+        const value = await bounds.race(Promise.resolve(change(copy?.value)));
+        if (value === undefined) return this.#decode(kv);
+        const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
+        const written = await this.put(key, value, { ifRevision: kv?.modRevision ?? 0, lease, ttl, signal });
         if (written !== undefined) return written;
         await this.#client.sleep(Math.min(conflictPauseMsMax, 2 ** conflicts) * clock.random(), signal);
       }
-      throw new ConcurrencyError("updateConflict", JSON.stringify(this.#fullKey(key)));
+      throw new ConcurrencyError("updateConflict", JSON.stringify(name));
     });
   }
 
   /** True when a key was deleted. With `ifRevision` only the value that was written at that revision is. */
   async delete(key: string, options: Wait & { readonly ifRevision?: number } = {}): Promise<boolean> {
-    checkOptions("delete", options, deleteRules);
-    const { ifRevision, ...call } = options;
-    if (ifRevision === undefined) return (await this.#client.kv.delete(this.#fullKey(key), call)).deleted > 0;
+    const { ifRevision, ...call } = checkOptions("delete", options, deleteRules);
+    if (ifRevision === undefined) return (await this.#client.kv.delete(this.#entries.fullKey(key), call)).deleted > 0;
+    checkOptions("delete with ifRevision", call, { prefix: oneKeyOnly, fromKey: oneKeyOnly, rangeEnd: oneKeyOnly });
     const txn = { compare: [this.compare.revision(key, ifRevision)], success: [this.op.delete(key)] };
     const { succeeded } = await this.#client.kv.txn(txn, call);
     return succeeded && ifRevision !== 0;
   }
 
-  /** All entries by ascending key, however many, all at one revision. */
-  list(wait: Wait = {}): Loop<Entry<T>> {
-    checkOptions("list", wait, waitRules);
-    return leavable(this.#client.clock, wait, (signal) => this.#entries(signal));
+  /** Deletes every key of the keyspace, or of a part of it, at one revision. Resolves with their number. */
+  async deleteAll(options: PrefixOptions = {}): Promise<number> {
+    const { prefix = "", signal, timeoutMs, ...others } = checkOptions("deleteAll", options, prefixRules);
+    // Neither a missing variable nor an option that was meant to narrow the deletion may delete everything.
+    if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
+    const [other] = Object.keys(others);
+    if (other !== undefined) throw new TypeError(`deleteAll has no option ${JSON.stringify(other)}`);
+    return (await this.#client.kv.delete(this.#entries.fullKey(prefix), { prefix: true, signal, timeoutMs })).deleted;
+  }
+
+  /** The entries by ascending key, however many, all at one revision. */
+  list(options: ListOptions = {}): Loop<Entry<T>> {
+    const checked = checkOptions("list", options, { ...prefixRules, limit: is.limit, reverse: is.boolean });
+    if ((checked.limit ?? 0) < 0) throw new TypeError("the option limit of list must not be negative");
+    return leavable(this.#client.clock, checked, (signal) => this.#list(checked, signal));
   }
 
   /**
@@ -187,123 +238,81 @@ export class Keyspace<T> {
    * a change made meanwhile may be left out.
    */
   watch(options: Wait & { readonly fromRevision?: number } = {}): Loop<Change<T>> {
-    checkOptions("watch", options, { ...waitRules, fromRevision: is.integer });
-    return leavable(this.#client.clock, options, (signal) => {
-      // Here, and not in the generator, which only begins when it is asked for its first item.
-      const range = { prefix: true, startRevision: options.fromRevision, prevKv: true, signal };
-      return this.#changes(this.#client.watch(this.#prefix, range).events());
-    });
+    return this.#watch(this.#entries.prefix, { prefix: true }, checkOptions("watch", options, watchRules));
+  }
+
+  /** As `watch`, for one key. */
+  watchKey(key: string, options: Wait & { readonly fromRevision?: number } = {}): Loop<Change<T>> {
+    return this.#watch(this.#entries.fullKey(key), { prefix: false }, checkOptions("watchKey", options, watchRules));
   }
 
   /** The puts and deletions of a key up to now, oldest first, as far back as the last compaction. */
   history(key: string, wait: Wait = {}): Loop<Change<T>> {
-    checkOptions("history", wait, waitRules);
-    const name = this.#fullKey(key);
-    return leavable(this.#client.clock, wait, (signal) => this.#changes(keyHistory(this.#client, name, signal)));
+    const name = this.#entries.fullKey(key);
+    return leavable(this.#client.clock, checkOptions("history", wait, waitRules), (signal) =>
+      this.#entries.changes(keyHistory(this.#client, name, signal)),
+    );
   }
 
   /**
    * All values by key: now, and again after each change; changes that happen while the loop is busy are shown together. After an
    * outage, a compaction or a restore it reads the keys again, and may then repeat the last state. Each map is a copy.
    */
-  follow(wait: Wait = {}): Loop<ReadonlyMap<string, T>> {
-    checkOptions("follow", wait, waitRules);
-    const read = (kv: KeyValue): Entry<T> | undefined => this.#validEntry(kv);
-    return leavable(this.#client.clock, wait, (signal) => followPrefix(this.#client, this.#prefix, read, signal));
+  follow(options: FollowOptions = {}): Loop<ReadonlyMap<string, T>> {
+    return this.#follow(options, valuesOf);
   }
 
-  async *#entries(signal: AbortSignal): AsyncGenerator<Entry<T>, void, undefined> {
-    for await (const { kvs } of this.#client.kv.responses(this.#prefix, { prefix: true, signal })) {
+  /** As `follow`, with the revision of each state. */
+  followWithRevision(options: FollowOptions = {}): Loop<FollowedState<T>> {
+    return this.#follow(options, (states) => states);
+  }
+
+  #follow<Item>(
+    options: FollowOptions,
+    show: (states: AsyncGenerator<FollowedState<T>, void, undefined>) => AsyncGenerator<Item, void, undefined>,
+  ): Loop<Item> {
+    const { keepLastValid, ...wait } = checkOptions("follow", options, { ...waitRules, keepLastValid: is.boolean });
+    const read = (kv: KeyValue, last: { readonly value: T } | undefined): { readonly value: T } | undefined =>
+      this.#entries.decodeValid(kv) ?? (keepLastValid === true ? last : undefined);
+    return leavable(this.#client.clock, wait, (signal) =>
+      show(followPrefix(this.#client, this.#entries.prefix, read, signal)),
+    );
+  }
+
+  #watch(
+    key: string,
+    range: { readonly prefix: boolean },
+    options: Wait & { readonly fromRevision?: number },
+  ): Loop<Change<T>> {
+    const request = { ...range, startRevision: options.fromRevision, prevKv: true };
+    return leavable(this.#client.clock, options, (signal) =>
+      this.#entries.changes(watchEvents(this.#client, key, { ...request, signal })),
+    );
+  }
+
+  async *#list(options: ListOptions, signal: AbortSignal): AsyncGenerator<Entry<T>, void, undefined> {
+    const prefix = this.#entries.fullKey(options.prefix ?? "");
+    let remaining = options.limit || Number.POSITIVE_INFINITY;
+    const limit = Math.min(remaining, pageLimit);
+    const pages =
+      options.reverse === true
+        ? descendingPages(this.#client, prefix, { limit, signal })
+        : this.#client.kv.responses(prefix, { prefix: true, pageLimit: limit, signal });
+    for await (const { kvs } of pages) {
       for (const kv of kvs) {
-        const entry = this.#validEntry(kv);
-        if (entry !== undefined) yield entry;
+        const entry = this.#entries.decodeValid(kv);
+        if (entry === undefined) continue;
+        yield entry;
+        if (--remaining === 0) return;
       }
     }
   }
 
-  async *#changes(events: AsyncIterable<Event>): AsyncGenerator<Change<T>, void, undefined> {
-    for await (const { type, kv, prevKv } of events) {
-      if (kv === undefined) continue;
-      const before = this.#previous(prevKv);
-      if (type === Event_EventType.DELETE) {
-        yield { type: "delete", key: this.#nameOf(kv), revision: kv.modRevision, ...before };
-        continue;
-      }
-      const entry = this.#validEntry(kv);
-      if (entry !== undefined) yield { type: "put", entry, ...before };
-    }
-  }
-
-  /** An invalid value that has been overwritten is not reported again. */
-  #previous(kv: KeyValue | undefined): { readonly previous?: Entry<T> } {
-    try {
-      return kv === undefined ? {} : { previous: this.#entry(kv) };
-    } catch {
-      return {};
-    }
-  }
-
-  #fullKey(key: string): string {
-    check("the key", key, is.string);
-    return this.#prefix + key;
-  }
-
-  #nameOf({ key }: KeyValue): string {
-    return toText(key).slice(this.#prefix.length);
-  }
-
-  #encode(key: string, value: T): Uint8Array {
-    try {
-      return this.#codec.encode(value);
-    } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
-      throw new TypeError(`the value for ${JSON.stringify(this.#prefix + key)} cannot be encoded: ${why}`, { cause });
-    }
-  }
-
-  #validEntry(kv: KeyValue): Entry<T> | undefined {
-    try {
-      return this.#entry(kv);
-    } catch (error) {
-      this.#onInvalid(error as InvalidValueError);
-      return undefined;
-    }
-  }
-
-  #entry(kv: KeyValue): Entry<T> {
-    try {
-      const value = this.#codec.decode(kv.value);
-      return { key: this.#nameOf(kv), value, revision: kv.modRevision, lease: kv.lease };
-    } catch (cause) {
-      throw new InvalidValueError(toText(kv.key), kv.modRevision, cause);
-    }
+  #decode(kv: KeyValue | undefined): Entry<T> | undefined {
+    return kv === undefined ? undefined : this.#entries.decode(kv);
   }
 }
 
-function checkExpiry(method: string, options: ExpiryOptions, rules: Rules): void {
-  checkOptions(method, options, rules);
-  if (options.ttl !== undefined && options.lease !== undefined)
-    throw new TypeError(`${method} takes ttl or lease, not both`);
-}
-
-/** Grants a lease for one write, and revokes it when the write has certainly not happened. */
-function writeWithTtl<R>(
-  client: EtcdClient,
-  ttl: number,
-  { metadata, ...wait }: CallOptions,
-  write: (lease: bigint, call: CallOptions) => Promise<R | undefined>,
-): Promise<R | undefined> {
-  return bounded(client.clock, wait, async ({ signal }) => {
-    const { id } = await client.lease.grant(ttl, { signal, metadata });
-    // When this fails, the lease runs out by itself.
-    const revoke = (): Promise<unknown> => client.lease.revoke(id, { signal, metadata }).catch(() => {});
-    try {
-      const result = await write(id, { signal, metadata });
-      if (result === undefined) await revoke();
-      return result;
-    } catch (error) {
-      if (isEtcdError(error) && error.outcome === "notDone") await revoke();
-      throw error;
-    }
-  });
+function warnOfInvalid({ message }: InvalidValueError): void {
+  process.emitWarning(message, "EtcdInvalidValueWarning");
 }

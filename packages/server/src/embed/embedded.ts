@@ -7,6 +7,8 @@
  * With `memory` no disk is touched, and all is gone after `close`. Several members may run in one process.
  */
 
+import { isEtcdError } from "@etcd-ts/api";
+import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import { connect, type EtcdClient, type Etcd as EtcdConnection } from "@etcd-ts/client";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { configFromFlags } from "../config/load-config.js";
@@ -31,7 +33,7 @@ export interface EmbeddedEtcd extends Etcd, AsyncDisposable {
   readonly endpoints: readonly string[];
   /** Connected to the member; closed with it. */
   readonly client: EtcdConnection;
-  /** Deletes all keys, leases, users and roles, and turns authentication off. Revisions go on. */
+  /** Deletes all keys, leases, users and roles, disarms alarms and turns authentication off. Revisions go on. */
   reset(): Promise<void>;
 }
 
@@ -78,15 +80,23 @@ async function startOnFreePorts(
   }
 }
 
-async function deleteAll({ auth, kv, lease }: EtcdClient): Promise<void> {
+async function deleteAll({ auth, kv, lease, maintenance }: EtcdClient): Promise<void> {
   await auth.disable();
   const [{ users }, { roles }, { leases }] = await Promise.all([auth.userList(), auth.roleList(), lease.list()]);
   await Promise.all([
     ...users.map((name) => auth.userDelete(name)),
     ...roles.map((name) => auth.roleDelete(name)),
-    ...leases.map(({ id }) => lease.revoke(id)),
+    ...leases.map(({ id }) => lease.revoke(id).catch(unlessEnded)),
   ]);
   await kv.delete("", { prefix: true });
+  for (const { memberId, alarm } of (await maintenance.alarmList()).alarms) {
+    await maintenance.alarmDisarm(memberId, alarm === AlarmType.NOSPACE ? "NOSPACE" : "CORRUPT");
+  }
+}
+
+/** A lease may expire or be revoked by its owner after it was listed. */
+function unlessEnded(error: unknown): void {
+  if (!isEtcdError(error) || error.reason !== "leaseNotFound") throw error;
 }
 
 /**

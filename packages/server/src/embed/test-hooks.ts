@@ -6,22 +6,25 @@
  *     const etcd = etcdForTests(hooks);
  */
 
+import type { EtcdClient } from "@etcd-ts/client";
 import { type EmbeddedEtcd, type EmbedOptions, startEtcd } from "./embedded.js";
 
 type Hook = (work: () => Promise<void>) => unknown;
 
-/** The module of a test runner: `beforeAll` and `afterAll`, or `before` and `after`, and `beforeEach`. */
+/** The module of a test runner: `beforeAll` and `afterAll`, or `before` and `after`, and `beforeEach` and `afterEach`. */
 export interface TestHooks {
   readonly beforeAll?: Hook;
   readonly before?: Hook;
   readonly afterAll?: Hook;
   readonly after?: Hook;
   readonly beforeEach: Hook;
+  readonly afterEach?: Hook;
 }
 
 /**
  * A member for the tests of a file or suite, empty before each of them. It is there once tests run. It keeps its data in memory
- * unless the options name a data directory or set `memory: false`.
+ * unless the options name a data directory or set `memory: false`. The announcements, campaigns and waits for locks that a test
+ * leaves behind end with it, and its history is compacted away.
  */
 export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick<EmbeddedEtcd, "client" | "endpoints"> {
   let etcd: EmbeddedEtcd | undefined;
@@ -38,7 +41,19 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
       memory: options.memory ?? (options.dataDir ?? options["data-dir"]) === undefined,
     });
   });
-  hooks.beforeEach(() => started().reset());
+  let test: AbortController | undefined;
+  const endTest = async (): Promise<void> => {
+    test?.abort();
+    if (etcd !== undefined) etcd.client.client.scope = undefined;
+  };
+  hooks.beforeEach(async () => {
+    await endTest();
+    await started().reset();
+    await forgetHistory(started().client.client);
+    test = new AbortController();
+    started().client.client.scope = test.signal;
+  });
+  hooks.afterEach?.(endTest);
   afterAll(async () => {
     await etcd?.close();
   });
@@ -50,4 +65,12 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
       return started().endpoints;
     },
   };
+}
+
+/** A compaction keeps the events of its own revision, so the last revision is that of a key that no test uses. */
+async function forgetHistory({ kv }: EtcdClient): Promise<void> {
+  const key = "__etcd-ts/between-tests";
+  if ((await kv.get(key)).header.revision === 1) return;
+  await kv.put(key, "");
+  await kv.compact((await kv.delete(key)).header.revision);
 }

@@ -1,0 +1,68 @@
+/** Writes with a `ttl`: each gets leases of its own, and those that it has certainly not used are revoked. */
+
+import { isEtcdError } from "@etcd-ts/api";
+import type { TxnResponse } from "@etcd-ts/api/etcdserverpb";
+import { bounded, type Wait } from "../bounds.js";
+import type { CallOptions, WithHeader } from "../caller.js";
+import type { EtcdClient } from "../client.js";
+import type { ExpiringOp, Op, Txn } from "../ops.js";
+import { checkOptions, type Rules } from "../options.js";
+
+/** When a written key is deleted. At most one of the two; by default never. */
+export interface ExpiryOptions extends Wait {
+  /** The key is deleted with this lease. */
+  readonly lease?: bigint | undefined;
+  /** The key is deleted after so many seconds, unless it is written again. The server raises a TTL below its minimum. */
+  readonly ttl?: number | undefined;
+}
+
+export function checkExpiry<T extends ExpiryOptions>(method: string, options: T, rules: Rules): T {
+  const checked = checkOptions(method, options, rules);
+  if (checked.ttl !== undefined && checked.lease !== undefined)
+    throw new TypeError(`${method} takes ttl or lease, not both`);
+  return checked;
+}
+
+/**
+ * Runs a transaction whose puts may have a `ttl`. Puts with the same one share a lease. `leases` has the ids by `ttl`.
+ */
+export async function expiringTxn(
+  client: EtcdClient,
+  { compare, success = [], failure = [] }: Txn,
+  options: CallOptions,
+): Promise<{ readonly response: WithHeader<TxnResponse>; readonly leases: ReadonlyMap<number, bigint> }> {
+  const leases = new Map<number, bigint>();
+  const ttls = ttlsOf([...success, ...failure]);
+  if (ttls.size === 0) return { response: await client.kv.txn({ compare, success, failure }, options), leases };
+  return bounded(client.clock, options, async ({ signal }) => {
+    const call = { signal, metadata: options.metadata };
+    // Until the transaction is sent, no key is attached to any of them.
+    let used: ReadonlySet<number> = new Set();
+    try {
+      for (const ttl of ttls) leases.set(ttl, (await client.lease.grant(ttl, call)).id);
+      const txn = { compare, success: withLeases(success, leases), failure: withLeases(failure, leases) };
+      used = ttls;
+      const response = await client.kv.txn(txn, call);
+      used = ttlsOf(response.succeeded ? success : failure);
+      return { response, leases };
+    } catch (error) {
+      if (isEtcdError(error) && error.outcome === "notDone") used = new Set();
+      throw error;
+    } finally {
+      // When a revocation fails, the lease runs out by itself.
+      await Promise.allSettled([...leases].map(([ttl, id]) => used.has(ttl) || client.lease.revoke(id, call)));
+    }
+  });
+}
+
+function ttlsOf(ops: readonly ExpiringOp[]): ReadonlySet<number> {
+  return new Set(ops.flatMap(({ ttl }) => ttl ?? []));
+}
+
+function withLeases(ops: readonly ExpiringOp[], leases: ReadonlyMap<number, bigint>): Op[] {
+  return ops.map(({ ttl, request }) =>
+    ttl === undefined || request?.kind !== "requestPut"
+      ? { request }
+      : { request: { kind: "requestPut", value: { ...request.value, lease: leases.get(ttl) } } },
+  );
+}
