@@ -1,10 +1,9 @@
 /** An upgrade from a release without checksums meets a wrong value and a second fault. More cases: tests/long. */
 
-import { rmSync } from "node:fs";
-import { dirname } from "node:path";
+import { execSync, spawnSync } from "node:child_process";
+import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { Cluster, ClusterMember } from "../../harness/cluster/cluster.js";
-import { databaseFile } from "../../harness/damage.js";
 import {
   bootAll,
   changeValue,
@@ -19,6 +18,7 @@ import {
   valueAt,
   wrongValue,
 } from "../../harness/data-states.js";
+import { repository } from "../../harness/repository.js";
 
 let cluster: Cluster;
 
@@ -41,9 +41,14 @@ test("a copy of unconfirmed data does not outvote the only good member, and the 
   await eventually("the alarm", async () => (await m0.client.maintenance.alarmList()).alarms[0]?.memberId === 0n);
   expect(await Promise.all(all.map(valueAt))).toEqual([wrongValue, wrongValue, rightValue]);
   expect([m0, m2].map(formatOf)).toEqual([1, 1]);
+  const words = [join(repository, "bin/etcdctl"), `--endpoints=${cluster.endpoints}`, "doctor"];
+  const { stdout } = spawnSync(process.execPath, words, { encoding: "utf8" });
+  expect(stdout).toMatch(/The members' data differ, as found by/);
+  const [moveAside = ""] = /mv .*/.exec(stdout) ?? [];
 
   await stopAll([m0, m1]);
-  for (const { process } of [m0, m1]) rmSync(dirname(databaseFile(process.dataDirectory)), { recursive: true });
+  for (const member of [m0, m1])
+    execSync(moveAside, { env: { ...process.env, DATA_DIR: member.process.dataDirectory } });
   await bootAll([m0, m1]);
   await m2.client.maintenance.alarmDisarm(0n, "CORRUPT");
   for (const member of all) await untilMetric(member, "etcd_ts_data_confirmed 1");

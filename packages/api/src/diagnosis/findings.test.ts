@@ -5,6 +5,7 @@ import {
   clusterName,
   diagnosisWords,
   findingsIn,
+  hasRemedy,
   type LastHour,
   lastLeaderOf,
   type MemberView,
@@ -44,6 +45,18 @@ const stateOf = (members: readonly ReportedMember[], change: Partial<ClusterStat
   ...{ clusterId: "9", servedBy: "1", isProxied: false, isRedacted: false, alarms: [], lastHour: undefined },
   ...{ members, ...change },
 });
+test("a dispute is one finding, whose steps stand for those of its alarm", () => {
+  const members = [up("1", "23", { isDisputed: true }), up("2", "13"), up("3", "12", { isDisputed: true })];
+  const state = stateOf(members, { alarms: [{ kind: "CORRUPT", memberId: "0" }] });
+  const findings = findingsIn(state, undefined);
+  expect(findings.map(({ kind }, i) => `${kind} ${hasRemedy(findings, i)}`)).toEqual([
+    "disputed true",
+    "corrupt false",
+  ]);
+  const steps = remedyFor(findings[0]!, { state, words: diagnosisWords, revision: 0, isAuthEnabled: false });
+  expect(steps.flatMap(({ commands }) => commands).join("\n")).toMatch(/hashkv.*\nmv .*lmdb-.*\n.*alarm disarm$/);
+});
+
 const kinds = (state: ClusterState, sizeBytes = 10) =>
   findingsIn(state, { sizeBytes, quotaBytes: 100 })
     .map(({ kind }) => kind)

@@ -14,6 +14,8 @@ export type Finding =
   /** The cluster has a leader, but the member that serves the page does not. */
   | { readonly kind: "isolated" }
   | { readonly kind: "corrupt" | "noSpace"; readonly memberId: string }
+  /** The data of `members` differ from another version, and no majority says which is right. */
+  | { readonly kind: "disputed"; readonly members: readonly ReportedMember[] }
   | { readonly kind: "unreachable" | "unstarted" | "quarantined"; readonly member: ReportedMember }
   /** It runs with `--join` and has lost its data. */
   | { readonly kind: "waiting"; readonly member: ReportedMember }
@@ -35,7 +37,16 @@ export interface QuotaUse {
 }
 
 /** Nothing can be written, or data is wrong. */
-const severe = ["noMember", "twoClusters", "noQuorum", "noLeader", "isolated", "corrupt", "noSpace"] as const;
+const severe = [
+  "noMember",
+  "twoClusters",
+  "noQuorum",
+  "noLeader",
+  "isolated",
+  "disputed",
+  "corrupt",
+  "noSpace",
+] as const;
 
 export type SevereKind = (typeof severe)[number];
 
@@ -67,9 +78,11 @@ export function findingsIn(state: ClusterState, status: QuotaUse | undefined): r
   const alarms = state.alarms.map(
     ({ kind, memberId }): Finding => ({ kind: kind === "CORRUPT" ? "corrupt" : "noSpace", memberId }),
   );
+  const disputed = state.members.filter(({ probe }) => probe.view?.isDisputed === true);
   return [
     ...twoClustersFindings(state),
     ...leadershipFindings(state),
+    ...(disputed.length > 0 ? [{ kind: "disputed", members: disputed } as const] : []),
     ...alarms,
     ...state.members.flatMap((member) => memberFindings(state, member)),
     ...heldCopyFindings(state),

@@ -37,6 +37,9 @@ const commitIndexMetric = "etcd_server_proposals_committed_total";
 export function hasRemedy(findings: readonly Finding[], index: number): boolean {
   if (findings.some(({ kind }) => kind === "noQuorum" || kind === "noLeader" || kind === "twoClusters"))
     return index === 0;
+  const finding = findings[index];
+  // The steps for the dispute include its alarm.
+  if (finding?.kind === "corrupt" && finding.memberId === "0") return !findings.some(({ kind }) => kind === "disputed");
   return findings[index]?.kind !== "noSpace" || findings[index - 1]?.kind !== "noSpace";
 }
 
@@ -63,6 +66,8 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
       return [...reclaimSteps(context), { text: steps.disarm, commands: [run("alarm disarm")] }];
     case "nearQuota":
       return reclaimSteps(context);
+    case "disputed":
+      return disputeSteps(context);
     case "corrupt": {
       if (state.members.length === 1) return [{ text: steps.restoreBackup, commands: [] }];
       const member = state.members.find(({ id }) => id === finding.memberId);
@@ -136,6 +141,20 @@ function comparisonSteps({ state, words, tools }: RemedyContext, survivor: Repor
   });
   const text = words.compareCommits(unknown.map(nameOf).join(", "), nameOf(survivor));
   return [{ text, commands: [...new Set(commands)] }];
+}
+
+/** Replacing the wrong members one at a time would let each copy from the next. */
+function disputeSteps(context: RemedyContext): readonly Step[] {
+  const { state, words } = context;
+  const { steps } = words;
+  const missing = state.members.filter((member) => !isUp(state, member));
+  const moveAside = `mv ${variable("DATA_DIR")}/member/lmdb-* "$(mktemp -d ${variable("DATA_DIR")}/wrong.XXXXXX)"`;
+  return [
+    ...(missing.length === 0 ? [] : [{ text: steps.startMissingVoters, commands: checks(context, missing) }]),
+    { text: steps.chooseVersion, commands: [etcdctl(context, "endpoint hashkv --write-out=table")] },
+    { text: steps.discardVersion, commands: [moveAside] },
+    { text: steps.disarm, commands: [etcdctl(context, "alarm disarm")] },
+  ];
 }
 
 function reclaimSteps(context: RemedyContext): readonly Step[] {

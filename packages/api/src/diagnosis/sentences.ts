@@ -28,6 +28,8 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundIsolated(nameOfId(state, state.servedBy));
     case "corrupt":
       return words.foundCorrupt(finding.memberId === "0" ? undefined : nameOfId(state, finding.memberId));
+    case "disputed":
+      return words.foundDisputed(finding.members.map(nameOf).join(", "));
     case "noSpace":
       return words.foundNoSpace(nameOfId(state, finding.memberId));
     case "unreachable":

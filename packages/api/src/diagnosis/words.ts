@@ -22,6 +22,8 @@ export const diagnosisWords = {
     `The cluster has a leader, but ${member} is not following it. Clients must use another member.`,
   foundCorrupt: (member: string | undefined): string =>
     `CORRUPT alarm: ${member === undefined ? "the members' data differs" : `the data of ${member} is damaged or differs from the others'`}.`,
+  foundDisputed: (members: string): string =>
+    `The members' data differ, as found by ${members}. No majority says which version is right, so every version is kept, and members may give different results.`,
   foundNoSpace: (member: string): string =>
     `NOSPACE alarm: ${member} has exceeded its quota. The cluster accepts only reads and deletes.`,
   foundUnreachable: (member: string): string => `${member} is unreachable.`,
@@ -81,6 +83,12 @@ export const diagnosisWords = {
     restoreBackup:
       "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot.",
     compareHashes: "Compare the members' hashes:",
+    startMissingVoters:
+      "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. To check them:",
+    chooseVersion:
+      "Otherwise compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept: see docs/operations/corruption.md.",
+    discardVersion:
+      "Stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
     replaceCorrupt:
       "If the alarm stays, replace the member whose hash differs, and start it with an empty data directory:",
     restart:

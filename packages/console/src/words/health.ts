@@ -13,6 +13,7 @@ export const healthWords = {
       stale: "No response",
       noMember: "Unreachable",
       twoClusters: "Two clusters",
+      disputed: "Data differ",
       noQuorum: "No quorum",
       noLeader: "No leader",
       isolated: "Isolated",
@@ -26,6 +27,7 @@ export const healthWords = {
       stale: "无响应",
       noMember: "无法连接",
       twoClusters: "存在两个集群",
+      disputed: "数据不一致",
       noQuorum: "失去多数派",
       noLeader: "没有 leader",
       isolated: "已隔离",
@@ -41,6 +43,7 @@ export const healthWords = {
       stale: "The state of the cluster is unknown",
       noMember: "No member is reachable",
       twoClusters: "There are signs of two clusters",
+      disputed: "The members' data differ",
       noQuorum: "The cluster has lost quorum",
       noLeader: "The cluster has no leader",
       isolated: "This member is cut off from the leader",
@@ -54,6 +57,7 @@ export const healthWords = {
       stale: "集群状态未知",
       noMember: "无法连接任何成员",
       twoClusters: "有迹象表明存在两个集群",
+      disputed: "各成员的数据不一致",
       noQuorum: "集群已失去多数派",
       noLeader: "集群没有 leader",
       isolated: "本成员与 leader 断开",
@@ -129,6 +133,11 @@ export const healthWords = {
     english.foundCorrupt,
     (member) =>
       `CORRUPT 警报：${member === undefined ? "各成员的数据不一致" : `${member} 的数据已损坏或与其他成员不一致`}。`,
+  ),
+  foundDisputed: both(
+    english.foundDisputed,
+    (members) =>
+      `${members} 发现各成员的数据不一致。没有多数能判定哪个版本正确，因此所有版本都被保留，各成员可能返回不同的结果。`,
   ),
   foundNoSpace: both(english.foundNoSpace, (member) => `NOSPACE 警报：${member} 已超出配额，集群只接受读取和删除。`),
   foundUnreachable: both(english.foundUnreachable, (member) => `${member} 不可达。`),
@@ -218,6 +227,11 @@ export const healthWords = {
     replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
     restoreBackup: "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。",
     compareHashes: "比较各成员的哈希：",
+    startMissingVoters: "请保留数据，启动已停止的成员。如果某个版本因此获得多数，其余成员会自行修复。检查命令：",
+    chooseVersion:
+      "否则请先比较哈希，再比较键，并判定哪个版本正确。如果哈希都相同，说明另一个版本已被快照替换，保存在 member/lmdb-N.kept 中：参见 docs/operations/corruption.md。",
+    discardVersion:
+      "停止所有持有错误版本的成员。在每个成员上设置 DATA_DIR，移走数据库，但保留日志。全部完成后再启动它们：它们会复制正确的版本。Go etcd 或早期版本的成员则必须替换。",
     replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",
     restart: "请检查它的进程和网络。保留数据目录重启后，它会自行追上。检查命令：",
     replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",

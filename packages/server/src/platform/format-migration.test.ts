@@ -8,6 +8,7 @@ import { BatchWriter } from "../storage/backend/batch.js";
 import { tableNames } from "../storage/backend/database.js";
 import { currentDatabase, switchDatabase } from "../storage/backend/directory.js";
 import { LiveDatabase } from "../storage/backend/live-database.js";
+import { DiskSpace } from "../storage/disk-space.js";
 import { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import { createNodeEnv } from "./env.js";
 
@@ -80,7 +81,9 @@ test("when the disk takes no more writes from any step on, CURRENT names a whole
 test("a migration leaves the member room on the disk", async () => {
   const { member, live } = await formatOne();
   live.diskFreeBytes = () => 1 << 20;
-  await expect(new Defragmentation(env, member).run(live)).rejects.toThrow("are left on the disk");
+  const disk = Object.assign(Object.create(env.disk), { freeBytes: live.diskFreeBytes });
+  const space = new DiskSpace({ ...env, disk }, member);
+  await expect(new Defragmentation(env, member, space).run(live)).rejects.toThrow("no space left on the disk");
   expect(readdirSync(member).sort()).toEqual(["CURRENT", "lmdb-1"]);
 
   for (const [isActive, reason] of [
