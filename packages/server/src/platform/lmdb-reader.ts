@@ -75,6 +75,10 @@ export class LmdbReader implements RawFile {
     return this.#tables.has(table);
   }
 
+  rowCount(table: string): number | undefined {
+    return this.#tables.get(table)?.rows;
+  }
+
   get(table: string, key: Uint8Array): Uint8Array | undefined {
     const tree = this.#tables.get(table);
     let number = tree?.root;

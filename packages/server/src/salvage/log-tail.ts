@@ -18,6 +18,8 @@ export class LogTail {
   metadata: Uint8Array | undefined;
   /** Why the log cannot be read to its end. */
   fault: string | undefined;
+  /** Its last write is incomplete: a crash has torn it, or it was damaged later. */
+  isTorn = false;
   /** The last snapshot record. The member's database had reached it. */
   mark: Position = { index: 0, term: 0 };
   /** Without gaps. Those beyond the commit index are included: the member may not have heard that they were acknowledged. */
@@ -42,11 +44,13 @@ export class LogTail {
       let crc = 0;
       for (const segment of segments) {
         const isLast = segment === segments.at(-1);
-        ({ crc } = await readSegment(disk, digest, directory, segment, {
+        const end = await readSegment(disk, digest, directory, segment, {
           crc,
           isLast,
           visit: (record) => tail.#add(record),
-        }));
+        });
+        crc = end.crc;
+        tail.isTorn = end.torn;
       }
     } catch (error) {
       if (!(error instanceof WalError || error instanceof DiskError)) throw error;

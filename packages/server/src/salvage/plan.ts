@@ -50,7 +50,8 @@ export async function plan(
     (left, right) =>
       right.last.term - left.last.term ||
       right.last.index - left.last.index ||
-      Number(left.fault !== undefined) - Number(right.fault !== undefined),
+      Number(left.fault !== undefined) - Number(right.fault !== undefined) ||
+      Number(left.isTorn) - Number(right.isTorn),
   );
   const entriesOf = ({ applied }: Candidate): readonly Entry[] | undefined =>
     applied && (applied.index > best.last.index ? [] : best.after(applied));
@@ -73,6 +74,12 @@ export async function plan(
     best.fault ?? endsEarly ?? (entries === undefined && applied !== undefined ? "the log has a gap" : undefined);
   if (fault !== undefined) {
     report("lost", `possibly the latest writes, so any key may have an older value or have been deleted: ${fault}`);
+  }
+  if (fault === undefined && best.isTorn) {
+    report(
+      "warning",
+      `the write after index ${best.last.index} of the log is incomplete; unless a crash cut it short, it is lost`,
+    );
   }
   const reached = applied?.index ?? logs[configs.indexOf(base.config)]?.mark.index ?? 0;
   const behind = candidates.flatMap(({ source, applied: own }) => {

@@ -61,7 +61,7 @@ export async function survey(
     const other = row.checksum === undefined ? rows.contradictedBy(keyTable, row) : undefined;
     keys.addRow(row, other && `its row differs from the one in ${other}, and has no checksum`);
   }
-  if (!keys.isExact) await compareWithCheckpoint(env, source, tables, keys);
+  await compareWithCheckpoint(env, source, tables, keys);
   keys.reportEarlierValues();
   return { source, rows, tables, keys };
 }

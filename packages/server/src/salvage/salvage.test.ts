@@ -277,6 +277,47 @@ test("a damaged log is reported, unless another directory has an intact one", as
   expect([both.values.a, both.lines]).toEqual(["second value", []]);
 });
 
+test("a flipped bit in the last write of the log is reported", async () => {
+  const dataDir = await directory([put("a", "1"), put("a", "second value")], { applied: 1 });
+  const segment = `${dataDir}/member/wal/${readdirSync(`${dataDir}/member/wal`).find((name) => name.endsWith(".wal"))}`;
+  writeFileSync(segment, readFileSync(segment, "latin1").replace("second", "secoNd"), "latin1");
+  expect((await salvaged([dataDir])).lines).toEqual([expect.stringMatching(/latest writes|after index 1 of the log/)]);
+});
+
+describe("a database without checksums", () => {
+  async function unchecked() {
+    const keys = Array.from({ length: 100 }, (_, i) => put(`key${i}`, `value ${i} ${".".repeat(200)}`));
+    const dataDir = await directory([...auth, ...keys, del("key0"), ...keys.slice(1)], { format: 1 });
+    flipAt(dataDir, "checksums", 0, 0x01);
+    return dataDir;
+  }
+  const wipePages = (dataDir, text) =>
+    damage(dataDir, (file) => {
+      for (let at = file.indexOf(text); at >= 0; at = file.indexOf(text)) file.fill(0, at & ~4095, (at | 4095) + 1);
+    });
+
+  test.each([
+    ["a flipped bit", (dataDir) => flipAt(dataDir, "authEnabled", 11, 0x01)],
+    ["a flipped bit in the row's name", (dataDir) => flipAt(dataDir, "authEnabled", 5, 0x01)],
+    ["a lost page", (dataDir) => wipePages(dataDir, "authEnabled")],
+  ])("keeps authentication on after %s", async (_name, spoil) => {
+    const dataDir = await unchecked();
+    spoil(dataDir);
+    const { rows, lines } = await salvaged([dataDir]);
+    expect(rows.auth.authEnabled).toBe("\x01");
+    expect(lines).toContainEqual(expect.stringMatching(/^warning: .* has rows without checksums/));
+  });
+
+  test.each([
+    ["a lost page", (dataDir) => wipePages(dataDir, "t\x0a\x04key0")],
+    ["a tombstone with another name", (dataDir) => flipAt(dataDir, "t\x0a\x04key0", 3, 0x01)],
+  ])("lists the key that %s brings back", async (_name, spoil) => {
+    const dataDir = await unchecked();
+    spoil(dataDir);
+    expect((await salvaged([dataDir])).lines).toContainEqual(expect.stringMatching(/^uncertain: key "key0"/));
+  });
+});
+
 test("an outvoted directory does not decide, another cluster is refused, and so is a running member", async () => {
   const [outvoted, other] = [await directory([put("a", "wrong")]), await directory([put("a", "right")])];
   rmSync(`${outvoted}/member/wal`, { recursive: true });

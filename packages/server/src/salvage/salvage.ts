@@ -111,7 +111,7 @@ async function writeSnapshot(
   try {
     refuseNewerData(backend, membership);
     const wasRefused = await replay(rebuilt, entries, rebuilt.flaws, report);
-    const mayHaveAuth = reportUnapplied(unapplied, report) || wasRefused;
+    const mayHaveAuth = reportUnapplied(unapplied, report) || wasRefused || surveyed.tables.mayHaveAuth;
     settleKeys(surveyed, rebuilt, report);
     const isAuthEnabled = await settleAuth(env, surveyed, rebuilt, { mayHaveAuth, rootPassword }, report);
     const keys = mvcc.keyCount;

@@ -72,13 +72,7 @@ export class StateRows {
       for (const piece of source.pieces(number)) {
         if (piece.kind === "row") {
           this.isUnverified ||= piece.checksum === undefined;
-          // Where no checksum decides, another member's word is enough to keep authentication on.
-          const isDisputed =
-            table === "auth" &&
-            piece.checksum === undefined &&
-            isOff(piece) &&
-            source.contradictedBy(number, piece) !== undefined;
-          this.#add(table, isDisputed ? { ...piece, isDamaged: true } : piece);
+          this.#add(table, piece);
           continue;
         }
         // The remains may be outdated, and an old row of a user or role may grant what was revoked.
@@ -116,6 +110,11 @@ export class StateRows {
     const hasUnknownLeases = this.hasLosses("lease") && this.#losses.get("lease") === undefined;
     const tables = ["alarm", "auth", "authRoles", "authUsers", "overflow"] as const;
     return !hasUnknownLeases && !tables.some((table) => this.hasLosses(table));
+  }
+
+  /** Without a checksum, one flipped bit looks the same as `auth disable`. */
+  get mayHaveAuth(): boolean {
+    return this.isUnverified && this.#get("auth", "authEnabled")?.[0] === 0 && this.has("authUsers", "root");
   }
 
   hasLosses(table: Table): boolean {
@@ -165,10 +164,6 @@ export class StateRows {
     else if (table === "overflow") this.#report("lost", "a user or role with a very long name");
     else if (table !== "owner") this.#report("lost", "the row ", key.slice(), ` of table "${table}"`);
   }
-}
-
-function isOff({ key, value }: StoredRow): boolean {
-  return latin1FromBytes(key) === "authEnabled" && value[0] === 0;
 }
 
 function isWellFormed(table: Table, { key, value }: StoredRow): boolean {

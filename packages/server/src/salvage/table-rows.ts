@@ -56,17 +56,21 @@ export class TableRows implements StoredRows {
 
   #judge(table: number): Verdict {
     const written = this.#digests?.tables[table];
-    if (written === undefined) return { kind: "unverified" };
     const crc32c = this.#crc32c;
     const name = tableNames[table] ?? "";
     const found = new TableDigest();
     for (const [key, value] of this.#file.rows(name, emptyBytes)) {
       found.add(crc32c(0, key), rowChecksum(crc32c, key, value));
     }
+    // Without a digest, only the number of rows shows that pages are lost. Early releases had no table `owner`.
+    const count = this.#file.rowCount(name) ?? (name === "owner" ? 0 : undefined);
+    const counted = Object.assign(new TableDigest(), { rows: count ?? 1 });
+    const unverified: Verdict = count === found.rows ? { kind: "unverified" } : { kind: "gap", digest: counted };
+    if (written === undefined) return unverified;
     if (found.equals(written)) return { kind: "intact" };
     // A release without checksums has written since. It rewrites any row but a record.
     const isOutdated = this.#digests?.commitId !== this.#file.lastCommitId;
-    if (isOutdated && name !== "key") return { kind: "unverified" };
+    if (isOutdated && name !== "key") return unverified;
     const suspects: Verdict[] = [];
     for (const [key, value] of this.#file.rows(name, emptyBytes)) {
       if (!found.differsByRow(written, crc32c(0, key))) continue;
@@ -74,6 +78,6 @@ export class TableRows implements StoredRows {
       if (suspects.push({ kind: "oneRow", key, checksum }) > 1) break;
     }
     if (suspects.length === 1) return suspects[0] as Verdict;
-    return isOutdated ? { kind: "unverified" } : { kind: "gap", digest: written };
+    return isOutdated ? unverified : { kind: "gap", digest: written };
   }
 }

@@ -5,6 +5,8 @@ export interface RawFile {
   readonly lastCommitId: number;
   readonly sizeBytes: number;
   hasTable(table: string): boolean;
+  /** What the table's header says; undefined when there is no such table. */
+  rowCount(table: string): number | undefined;
   /** Undefined also when a page on the way is damaged. The value is the caller's. */
   get(table: string, key: Uint8Array): Uint8Array | undefined;
   /** From the key `lo` on, without the rows of damaged pages. A damaged key may be out of order. */
