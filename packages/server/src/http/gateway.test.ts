@@ -257,7 +257,7 @@ describe("headers", () => {
         ["hasleader", "true"],
         ["x-bin", new Uint8Array([1, 2])],
       ],
-      peer: { commonName: undefined, tls: true },
+      peer: { commonName: "root", tls: true, isGateway: true },
     });
     expect(calls[0]?.header("hasleader")).toBe("true");
     expect(calls[0]?.header("x-bin")).toBeUndefined();
