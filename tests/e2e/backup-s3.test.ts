@@ -8,7 +8,7 @@ import { buffer } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 import { ContinuousBackup, findRestorePoint, MissingObjectError, Repository, verifyBackups } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
 import { runTool, Subject } from "../../harness/backups/subject.js";
@@ -64,6 +64,33 @@ test("listings are paged, and requests and downloads that fail are repeated", as
   expect((await buffer(store.get("a"))).equals(content)).toBe(true);
   expect(faults).toEqual([]);
   await expect(buffer(store.get("z"))).rejects.toThrow(MissingObjectError);
+});
+
+test("a resumed download takes a response that begins anew, and none that begins too late", async () => {
+  const { s3, store } = await openS3();
+  const content = randomBytes(100_000);
+  await store.put("a", [content]);
+  const faults = ["cut", "whole", "cut", "shifted"];
+  s3.fault = () => faults.shift();
+  expect((await buffer(store.get("a"))).equals(content)).toBe(true);
+  await expect(buffer(store.get("a"))).rejects.toThrow("the response does not continue the download");
+});
+
+test.each([
+  ["[default]\nregion = eu-north-1\n", "eu-north-1"],
+  ["", "us-east-1"],
+])("with the AWS configuration file %j, requests are signed for %s", async (text, region) => {
+  const root = mkdtempSync(join(tmpdir(), "etcd-s3-"));
+  writeFileSync(join(root, "config"), text);
+  vi.stubEnv("AWS_CONFIG_FILE", join(root, "config"));
+  for (const name of ["AWS_REGION", "AWS_DEFAULT_REGION"]) vi.stubEnv(name, undefined);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(root, { recursive: true });
+  });
+  const { s3, store } = await openS3();
+  await store.list();
+  expect(s3.lastAuthorization).toContain(`/${region}/s3/`);
 });
 
 test("a store that refuses, hangs or is no S3 service never passes for an empty one", async () => {
@@ -123,6 +150,17 @@ test("full backups follow each other, and retention removes what they have repla
   ).toEqual(["full-4.db.gz", "state-4.pb.gz"]);
   await client.kv.put("b", "after the retention");
   await ship();
+  await expectRestored();
+});
+
+test("a bucket that denies removals is no failure, and is not asked again at each shipment", async () => {
+  const { s3, client, ship, expectRestored } = await follow({ mergedFiles: 2 });
+  let deniedCount = 0;
+  s3.fault = (method) => (method === "DELETE" && ++deniedCount ? "denied" : undefined);
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => vi.useRealTimers());
+  for (let i = 0; i < 6; i++) await client.kv.put("a", `${i}`).then(ship);
+  expect(deniedCount).toBe(1);
   await expectRestored();
 });
 

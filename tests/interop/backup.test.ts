@@ -1,8 +1,14 @@
 /** Backups of Go etcd, which keeps no journal: exact where a backup was taken, and labeled between. */
 
-import { expect, test } from "vitest";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ContinuousBackup, Repository, takeBackup } from "@etcd-ts/backup";
+import { generateIdentity, identityToRecipient } from "age-encryption";
+import { expect, onTestFinished, test } from "vitest";
 import { checkRandomHistory } from "../../harness/backups/random-history.js";
 import { checkMembersAsSources } from "../../harness/backups/sources.js";
+import { Subject } from "../../harness/backups/subject.js";
 
 test("a restore equals the whole state at its revision, or says what is approximate, or names why it fails", async () => {
   const counts = await checkRandomHistory("go", 3, 120);
@@ -10,3 +16,22 @@ test("a restore equals the whole state at its revision, or says what is approxim
 });
 
 test("a learner and a member without a quorum are backed up, and say so", () => checkMembersAsSources("go"));
+
+test("an encrypted history goes on after a restart and a compaction, and not after a wipe", async () => {
+  const root = mkdtempSync(join(tmpdir(), "etcd-backup-"));
+  const subject = await Subject.start("go", join(root, "data"));
+  const recipients = [await identityToRecipient(await generateIdentity())];
+  const backups = await Repository.open(join(root, "store"), { recipients });
+  onTestFinished(() => Promise.all([subject.stop(), backups.close()]).then(() => rmSync(root, { recursive: true })));
+  const options = { fullIntervalMs: 1e12, keptMs: 1, newHistory: "refuse" };
+  await subject.client.kv.put("precious", "1");
+  const { history } = await takeBackup(subject.client, backups, options);
+  await subject.client.kv.compact((await subject.client.kv.put("a", "1")).header.revision, { physical: true });
+  await subject.stop().then(() => subject.start());
+  expect(await takeBackup(subject.client, backups, options)).toMatchObject({ history, revision: 3 });
+  await subject.wipe().then(() => subject.start());
+  await subject.stop().then(() => subject.start());
+  for (let i = 0; i < 9; i++) await subject.client.auth.status();
+  for (let i = 0; i < 9; i++) await subject.client.kv.put("precious", "other");
+  await expect(takeBackup(subject.client, backups, options)).rejects.toThrow("the keys at revision 3 differ");
+});

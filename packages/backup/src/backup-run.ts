@@ -17,11 +17,11 @@ import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
 import { withPart } from "./directory.js";
 import { BackupError, EncryptedFileError } from "./error.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
-import type { Lineage } from "./lineage.js";
+import { placeAmong } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
 import { extendedState, ProofBuilder } from "./proof.js";
-import { confirms, type Finding, silent } from "./proof-check.js";
+import { type Finding, silent } from "./proof-check.js";
 import { openLastReadable, type ReadableChain, type ReadableEnd } from "./readable-chain.js";
 import type { MemberJournal } from "./source-member.js";
 import { type Journal, timelineBefore, timelineSince } from "./timeline.js";
@@ -201,25 +201,18 @@ export class BackupRun {
   /** Adds the snapshot to the history that it continues, or to a new one. */
   async #place(taken: Taken): Promise<ProvenResult> {
     const { location, histories, candidates, findings, newHistory, isFull } = this.#options;
-    const refusals: Extract<Lineage, { readonly reason: string }>[] = [];
-    for (const candidate of candidates) {
-      const { history, header } = candidate;
-      const known = findings?.get(history.id) ?? silent;
-      if (known.kind === "contradicts") {
-        refusals.push({ kind: "differs", reason: known.reason });
-        continue;
-      }
-      // Every cluster began without keys, so such a history fits them all, and must not take the place of a later one.
-      const isEmpty = history.newest.last <= 1;
-      if (isEmpty && refusals.some(({ kind }) => kind === "unknown")) continue;
-      const target = await this.#targetOf(history);
-      const lineage = await lineageOf(taken, candidate, target.readable, isEmpty && header ? confirms : known);
-      if (lineage.kind === "behind") return unchanged(history, undefined);
-      if (lineage.kind !== "continues") refusals.push(lineage);
-      else if (this.#options.canResume?.(candidate) === true) return unchanged(history, header?.proof);
-      else return this.#continue(target, taken);
+    const placement = await placeAmong(candidates, async (candidate) => {
+      const known = findings?.get(candidate.history.id) ?? silent;
+      if (known.kind === "contradicts") return { kind: "differs", reason: known.reason };
+      return lineageOf(taken, candidate, (await this.#targetOf(candidate.history)).readable, known);
+    });
+    if (placement.kind !== "new") {
+      const { history, header } = placement.candidate;
+      if (placement.kind === "behind") return unchanged(history, undefined);
+      if (this.#options.canResume?.(placement.candidate) === true) return unchanged(history, header?.proof);
+      return this.#continue(await this.#targetOf(history), taken);
     }
-    const [first] = refusals;
+    const first = placement.latest;
     if (first?.kind === "differs" && newHistory === "refuse") {
       throw new BackupError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
     }

@@ -4,7 +4,7 @@ import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { isLater, type NamedFile } from "./backup-file.js";
 import type { History } from "./catalogue.js";
-import type { EndFacts } from "./lineage.js";
+import { type EndFacts, isEmpty } from "./lineage.js";
 import { type Repository, withStableListing } from "./repository.js";
 import type { SourceMember } from "./source-member.js";
 
@@ -18,7 +18,7 @@ export interface Candidate extends EndFacts {
 export interface Survey {
   readonly histories: readonly History[];
   readonly member: SourceMember;
-  /** The one that was backed up last comes first. */
+  /** The one that was backed up last comes first. Those without keys fit every cluster, and come after all others. */
   readonly candidates: readonly Candidate[];
 }
 
@@ -45,7 +45,7 @@ export function survey(
       const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
       candidates.push({ history, header, fullHeader, position: header?.end ?? positionOf(newest) });
     }
-    return { histories, member, candidates };
+    return { histories, member, candidates: candidates.sort((a, b) => Number(isEmpty(a)) - Number(isEmpty(b))) };
   });
 }
 

@@ -5,7 +5,7 @@ import { isLater } from "./backup-file.js";
 import type { Candidate } from "./candidates.js";
 import { lastFileOf } from "./catalogue.js";
 import { hashOf } from "./key-hash.js";
-import { checkPositions, type Lineage, lineageFrom } from "./lineage.js";
+import { checkPositions, isEmpty, type Lineage, lineageFrom } from "./lineage.js";
 import type { OpenChain } from "./open-chain.js";
 import { digestOfRow, extendedState, isUserOrRole, ProofBuilder, sum } from "./proof.js";
 import {
@@ -50,11 +50,12 @@ export async function lineageOf(
     return lineageFrom([byPosition], nothingLeft);
   }
   const byData = end === undefined ? silent : await compareData(capture, end);
+  const given = isEmpty(candidate) && header !== undefined ? confirms : known;
   if (end !== undefined && !isLater(history.newest, lastFileOf(end.backup.chain))) {
-    return lineageFrom([byData, known], nothingLeft);
+    return lineageFrom([byData, given], nothingLeft);
   }
   // What precedes the last file can refute the history. It does not show that the member has the history's end.
-  const findings = [byData.kind === "contradicts" ? byData : silent, known];
+  const findings = [byData.kind === "contradicts" ? byData : silent, given];
   if (header?.proof === undefined) return lineageFrom(findings, noProof);
   findings.push(await compareProof(capture, header.proof));
   if (fullHeader?.proof !== undefined && fullHeader.end?.index !== position.index) {

@@ -53,3 +53,29 @@ export function lineageFrom(findings: readonly Finding[], silentReason: string):
   if (finding.kind === "contradicts") return { kind: "differs", reason: finding.reason };
   return finding.kind === "confirms" ? { kind: "continues" } : { kind: "unknown", reason: silentReason };
 }
+
+export type Placement<Candidate> =
+  | { readonly kind: "continues" | "behind"; readonly candidate: Candidate }
+  /** `latest` is what stands against the history that was backed up last, if there is one. */
+  | { readonly kind: "new"; readonly latest: Extract<Lineage, { readonly reason: string }> | undefined };
+
+/** The first of the histories that the member belongs to. The one that was backed up last comes first. */
+export async function placeAmong<Candidate extends EndFacts>(
+  candidates: readonly Candidate[],
+  lineageOf: (candidate: Candidate) => Promise<Lineage>,
+): Promise<Placement<Candidate>> {
+  const refusals: Extract<Lineage, { readonly reason: string }>[] = [];
+  for (const candidate of candidates) {
+    // A history without keys fits every cluster, and must not take the place of a later one that may be the member's.
+    if (isEmpty(candidate) && refusals.some(({ kind }) => kind === "unknown")) continue;
+    const lineage = await lineageOf(candidate);
+    if (lineage.kind === "continues" || lineage.kind === "behind") return { kind: lineage.kind, candidate };
+    refusals.push(lineage);
+  }
+  return { kind: "new", latest: refusals[0] };
+}
+
+/** Whether the history has never had a key. Every cluster began like that, so no compaction can remove the evidence. */
+export function isEmpty({ position }: EndFacts): boolean {
+  return position.revision <= 1;
+}

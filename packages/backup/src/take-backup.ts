@@ -18,6 +18,7 @@ import type { ReceiveOptions } from "./receive-snapshot.js";
 import { claimHistory, writerOf } from "./records.js";
 import { type Backups, Repository } from "./repository.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
+import { succeedUnproven } from "./succession.js";
 
 export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
@@ -101,7 +102,11 @@ async function take(
   const hasRecipientsOf = (history: History): boolean => repository.hasRecipientsOf(history);
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
   const { proof: _, ...written } = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
-  const result = plainDirectory === undefined ? await uploadResult(repository, written, histories, signal) : written;
+  const prepare = async (): Promise<void> => {
+    if (written.isNewHistory) await succeedUnproven(repository, written.history, found, signal);
+  };
+  const result =
+    plainDirectory === undefined ? await uploadResult(repository, written, histories, signal, prepare) : written;
   // A continuous backup of the history then compares the new file with its member before it goes on.
   if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
     await claimHistory(store, result.history, signal);

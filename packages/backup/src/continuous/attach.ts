@@ -10,13 +10,14 @@ import type { Pacer } from "../pacer.js";
 import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
+import { succeedUnproven } from "../succession.js";
 import { refuseClearText, uploadResult, writesClearText } from "../take-backup.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
 import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
 import { OtherWriters } from "./other-writers.js";
 import { RecordBuffer } from "./record-buffer.js";
 import { Standby } from "./standby.js";
-import { isProbablePredecessor, isRestorable, replay, replayedCountMax } from "./takeover.js";
+import { isRestorable, replay, replayedCountMax } from "./takeover.js";
 
 /** A member that is known to continue a history. */
 export interface Attachment {
@@ -84,7 +85,7 @@ export class Attacher {
     const start = { attachment, position, proof, buffer: own ?? (await this.startBuffer(position.revision)) };
     try {
       await this.#upload(result, histories, () =>
-        before ? writers.announce(this.#pacer) : this.#recordSuccession(history, found, journal),
+        before ? writers.announce(this.#pacer) : this.#recordSuccession(history, found),
       );
     } catch (error) {
       await start.buffer.close();
@@ -188,20 +189,13 @@ export class Attacher {
   }
 
   /** Of a history that is about to get its first file. */
-  async #recordSuccession(
-    history: string,
-    { histories, candidates }: Survey,
-    journal: MemberJournal | undefined,
-  ): Promise<void> {
+  #recordSuccession(history: string, found: Survey): Promise<void> {
     const { signal } = this.#pacer;
     const { predecessor, predecessorRevision } = this.#options;
-    const [latest] = candidates;
-    if (latest === undefined && histories.length > 0 && predecessor !== undefined) {
-      await this.#repository.recordSuccession(history, predecessor, signal, predecessorRevision);
-    } else if (latest !== undefined && journal !== undefined && latest.header === undefined) {
-      if (isProbablePredecessor(latest.history, journal))
-        await this.#repository.recordSuccession(history, latest.history.id, signal);
-    }
+    const isFirstOfCluster = found.candidates.length === 0 && found.histories.length > 0;
+    return isFirstOfCluster && predecessor !== undefined
+      ? this.#repository.recordSuccession(history, predecessor, signal, predecessorRevision)
+      : succeedUnproven(this.#repository, history, found, signal);
   }
 
   async #upload(result: ProvenResult, histories: readonly History[], prepare: () => Promise<void>): Promise<void> {

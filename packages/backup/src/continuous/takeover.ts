@@ -33,8 +33,6 @@ export interface Replayed {
 export const replayedCountMax = 20_000;
 /** Two clusters do not make this many equal revisions in a row by chance. */
 const conclusiveCount = 1000;
-/** How far the clocks of members, and the times at which they apply an entry, may be apart. */
-const skewMsMax = 5000;
 
 /** Compares what followed `since`, as far as the member still has it. Its journal has the changes after that index. */
 export async function replay(
@@ -89,27 +87,4 @@ export async function checkRecords(
 export function isRestorable({ chains, newest }: History): boolean {
   const chain = chains.at(-1);
   return chain?.state !== undefined && lastFileOf(chain).origin?.index === newest.origin?.index;
-}
-
-/**
- * Whether an encrypted history without a proof, which an earlier release wrote, is probably the member's: its journal shows that it was at
- * the last file's position at that file's time. That is not enough to continue the history. It only makes the member's new
- * history the default of a restore.
- */
-export function isProbablePredecessor({ newest }: History, { start, end, timestamps }: MemberJournal): boolean {
-  const index = newest.origin?.index;
-  const time = newest.takenAt.getTime();
-  if (index === undefined || index < start.index || index > end.index) return false;
-  if ((timestamps[0]?.timeMs ?? Number.POSITIVE_INFINITY) > time) return false;
-  // Each revision takes an entry.
-  const fits = (position: typeof start): boolean => {
-    const [entries, revisions] = [position.index - index, position.revision - newest.last];
-    return Math.min(0, entries) <= revisions && revisions <= Math.max(0, entries);
-  };
-  const isTimely = (timeMs: number, revision: number): boolean => timeMs < time + skewMsMax || revision >= newest.last;
-  return (
-    fits(start) &&
-    fits(end) &&
-    timestamps.every(({ timeMs, position = start }) => fits(position) && isTimely(timeMs, position.revision))
-  );
 }

@@ -1,0 +1,124 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { lineageOf, proofOfSnapshot } from "./compare.js";
+import { checkPositions, placeAmong } from "./lineage.js";
+import { ProofBuilder } from "./proof.js";
+import { silent } from "./proof-check.js";
+import { ModelCluster } from "./testing/model.js";
+
+/** Few names and values, so that different clusters often agree in ids, positions and most of their data. */
+const operations = fc.array(
+  fc.record({
+    kind: fc.constantFrom(
+      ...["put", "put", "put", "put", "delete", "compact", "full", "changes", "changes"],
+      "wipe",
+      "twin",
+      "restore",
+    ),
+    at: fc.nat(1),
+    name: fc.constantFrom("a", "b", "c"),
+    value: fc.constantFrom("1", "2"),
+    pick: fc.nat(100),
+    /** Whether the writer can read the history: it is in clear, or encrypted to a key that the writer has. */
+    isReadable: fc.boolean(),
+    timeMs: fc.nat(1e9),
+  }),
+  { minLength: 20, maxLength: 80 },
+);
+
+/** A history whose last file has the cluster's present state. */
+async function backedUp(cluster, earlier, { kind, timeMs }) {
+  const capture = cluster.capture();
+  const isFull = kind === "full" || earlier === undefined || cluster.compactRevision > earlier.position.revision;
+  let proof = await proofOfSnapshot(capture);
+  if (!isFull) {
+    const builder = ProofBuilder.after(earlier.header.proof);
+    for (const record of cluster.records) if (record.main > earlier.position.revision) builder.add(record);
+    proof = builder.finish(cluster.revision, undefined);
+  }
+  const { position, state, snapshot } = capture;
+  const newest = { last: position.revision, origin: { index: position.index }, takenAt: new Date(timeMs) };
+  const header = { memberId: 1n, journalId: 0n, end: position, proof };
+  const backup = { ...snapshot, chain: { full: newest, changes: [] } };
+  const readable = { backup, state, position, header, fullCompactRevision: cluster.compactRevision };
+  const fullHeader = isFull ? header : earlier.fullHeader;
+  return { history: { newest }, position, header, fullHeader, readable, truth: cluster.clone() };
+}
+
+const idsAt = (cluster, revision) => [...cluster.liveAt(revision).values()].map(({ id }) => id).sort();
+
+function checkLineage(cluster, { truth }, { kind }) {
+  const { revision } = truth;
+  const survivors = idsAt(cluster, cluster.compactRevision).filter((id) => idsAt(truth, revision).includes(id));
+  const isCompacted = cluster.compactRevision > revision;
+  const hasEvidence = !isCompacted || revision === 1 || survivors.length > 0;
+  if (kind === "continues") {
+    expect(hasEvidence).toBe(true);
+    if (!isCompacted) expect(idsAt(cluster, revision)).toEqual(idsAt(truth, revision));
+  }
+  const isDescendant =
+    truth.records.every((record, i) => cluster.records[i] === record) &&
+    cluster.index - truth.index >= cluster.revision - revision &&
+    cluster.compactRevision >= truth.compactRevision;
+  if (isDescendant) expect(kind).toBe(hasEvidence ? "continues" : "unknown");
+}
+
+test("a history is continued by the cluster that has its data, and by no other, whatever can be decrypted", async () => {
+  const seen = new Map();
+  const property = fc.asyncProperty(operations, async (steps) => {
+    const clusters = [new ModelCluster(), new ModelCluster()];
+    const states = [];
+    let histories = [];
+    for (const step of steps) {
+      const { kind, at, name, value, pick, isReadable } = step;
+      const cluster = clusters[at];
+      if (kind === "put" || kind === "delete") cluster.write(name, kind === "put" ? value : undefined);
+      else if (kind === "compact")
+        cluster.compactRevision = Math.max(cluster.compactRevision, cluster.revision - (pick % 3));
+      else if (kind === "twin") clusters[at] = clusters[1 - at].clone();
+      else if (kind === "wipe" || kind === "restore") {
+        const start = kind === "restore" ? states[pick % states.length] : undefined;
+        // Entries without revisions give the new log any length.
+        clusters[at] = Object.assign(start?.clone() ?? new ModelCluster(), { index: 3 + pick });
+      } else {
+        const placement = await placeAmong(histories, async (history) => {
+          const lineage = await lineageOf(
+            cluster.capture(),
+            history,
+            isReadable ? history.readable : undefined,
+            silent,
+          );
+          checkLineage(cluster, history, lineage);
+          seen.set(`${lineage.kind} ${isReadable}`, true);
+          return lineage;
+        });
+        const others = histories.filter((history) => history !== placement.candidate);
+        histories = [await backedUp(cluster, placement.candidate, step), ...others];
+        states.push(cluster.clone());
+      }
+    }
+  });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
+  expect([...seen.keys()].sort()).toEqual(
+    ["continues", "differs", "unknown"].flatMap((kind) => [`${kind} false`, `${kind} true`]),
+  );
+});
+
+test("an encrypted history without a proof is not continued, however well the positions fit", async () => {
+  const cluster = new ModelCluster();
+  cluster.write("a", "1");
+  const history = { ...(await backedUp(cluster, undefined, { timeMs: 0 })), header: undefined, fullHeader: undefined };
+  expect(await lineageOf(cluster.capture(), history, undefined, silent)).toMatchObject({ kind: "unknown" });
+  expect(await lineageOf(cluster.capture(), history, history.readable, silent)).toEqual({ kind: "continues" });
+});
+
+test.each([
+  ["the same process", { id: 7n, memberId: 1n, openedIndex: 0 }, "confirms"],
+  ["a restart", { id: 8n, memberId: 1n, openedIndex: 10 }, "silent"],
+  ["another member", { id: 8n, memberId: 2n, openedIndex: 0 }, "silent"],
+  ["a member that began again", { id: 8n, memberId: 1n, openedIndex: 0 }, "contradicts"],
+  ["Go etcd", undefined, "silent"],
+])("at the same position, %s is judged without data", (_, journal, kind) => {
+  const position = { index: 10, term: 2, revision: 5 };
+  expect(checkPositions({ position, journal }, { position, header: { memberId: 1n, journalId: 7n } }).kind).toBe(kind);
+});

@@ -1,0 +1,128 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { fileNameOf } from "./backup-file.js";
+import { filesOf, historiesOf, lastFileOf } from "./catalogue.js";
+import { decideRetention, expiriesOf } from "./retention.js";
+
+const day = 86_400_000;
+const [defaultMs, memberMs] = [7 * day, 30 * day];
+
+/** One history in a store, and the writers that add to it. */
+class Store {
+  files = [];
+  record = {};
+  index = 0;
+  nowMs = 1000 * day;
+
+  get history() {
+    return historiesOf(this.files.toSorted((a, b) => (a.path < b.path ? -1 : 1)))[0];
+  }
+
+  /** An earlier release records nothing. Returns the files that the backup has removed. */
+  backUp({ writer, isFull }) {
+    const markBefore = this.index === 0 ? undefined : `${this.index}`;
+    const index = ++this.index;
+    for (const kind of isFull || index === 1 ? ["full", "state"] : ["changes"]) {
+      const origin = {
+        clusterId: 1n,
+        history: "0000000a",
+        previousIndex: kind === "changes" ? index - 1 : index,
+        index,
+      };
+      const file = { kind, takenAt: new Date(this.nowMs), first: kind === "changes" ? index : 0, last: index, origin };
+      this.files.push({ ...file, path: fileNameOf(file), sizeBytes: 1 });
+    }
+    if (writer === "earlier release") return [];
+    const chosen = writer === "member" ? { keptMs: memberMs } : { keptMs: defaultMs, isKeptMsDefault: true };
+    const facts = { record: this.record, othersKeptMs: [], markBefore, markAfter: `${index}`, nowMs: this.nowMs };
+    this.record = decideRetention({ ...chosen, ...facts, revision: index });
+    const [{ files = [] } = {}] = expiriesOf(this.history, this.record.keptMs ?? 0, this.nowMs);
+    this.files = this.files.filter((file) => !files.includes(file));
+    return files;
+  }
+}
+
+const stepsOf = (...writers) =>
+  fc.array(
+    fc.record({
+      writer: fc.constantFrom(...writers),
+      isFull: fc.boolean(),
+      // Mostly forward, and now and then a step of the clock.
+      passedMs: fc.oneof(
+        { weight: 9, arbitrary: fc.nat(4 * day) },
+        { weight: 1, arbitrary: fc.integer({ min: -60 * day, max: 60 * day }) },
+      ),
+    }),
+    { minLength: 20, maxLength: 60 },
+  );
+
+test("manual commands and clock steps remove nothing that the member's retention keeps, and leave whole chains", () => {
+  let removedCount = 0;
+  const property = fc.property(stepsOf("member", "manual"), (steps) => {
+    const store = new Store();
+    store.backUp({ writer: "member" });
+    for (const step of steps) {
+      store.nowMs += step.passedMs;
+      const removed = store.backUp(step);
+      removedCount += removed.length;
+      expect(removed.filter(({ takenAt }) => +takenAt >= store.nowMs - memberMs)).toEqual([]);
+      const { chains, files, gaps } = store.history;
+      expect([gaps, chains.flatMap(filesOf).length, lastFileOf(chains.at(-1)).last]).toEqual([
+        [],
+        files.length,
+        store.index,
+      ]);
+      // The state at the start of the retention period is still there.
+      if (removed.length > 0) expect(+chains[0].full.takenAt).toBeLessThan(store.nowMs - memberMs);
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 100 });
+  expect(removedCount).toBeGreaterThan(100);
+});
+
+test("a manual command removes nothing beside a member of an earlier release", () => {
+  const property = fc.property(stepsOf("manual"), (steps) => {
+    const store = new Store();
+    for (const step of steps) {
+      store.backUp({ writer: "earlier release" });
+      store.nowMs += step.passedMs;
+      expect(store.backUp(step)).toEqual([]);
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 30 });
+});
+
+test.each([
+  ["it", "manual"],
+  ["an earlier release", "earlier release"],
+])("the only writer of a history that %s has begun expires it", (_, writer) => {
+  const store = new Store();
+  store.backUp({ writer });
+  for (let i = 0; i < 20; i++) {
+    store.nowMs += day;
+    store.backUp({ writer: "manual", isFull: true });
+  }
+  expect([store.record, store.history.chains.length]).toEqual([{ keptMs: defaultMs }, 9]);
+});
+
+const manual = {
+  keptMs: defaultMs,
+  isKeptMsDefault: true,
+  record: {},
+  othersKeptMs: [],
+  markAfter: "1",
+  nowMs: 99 * day,
+  revision: 5,
+};
+
+test("an idle cluster does not show that a command is the only writer", () => {
+  const record = { soleWriter: { mark: "1", sinceMs: 0, sinceRevision: 5 } };
+  expect(decideRetention({ ...manual, markBefore: "1", record })).toEqual(record);
+});
+
+test.each([
+  [[memberMs, day], memberMs],
+  [[memberMs, 0], 0],
+])("a new history beside retentions of %j keeps %d", (othersKeptMs, keptMs) => {
+  expect(decideRetention({ ...manual, markBefore: undefined, othersKeptMs })).toEqual({ keptMs });
+});

@@ -1,0 +1,310 @@
+/** A store never mixes histories, loses a good backup or passes for healthy when it is not. */
+
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ContinuousBackup, findRestorePoint, Repository, takeBackup, verifyBackups } from "@etcd-ts/backup";
+import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from "age-encryption";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import { Subject } from "../../harness/backups/subject.js";
+import { until } from "../../harness/cluster/cluster.js";
+
+const day = 86_400_000;
+let root: string;
+let store: string;
+let subject: Subject;
+let key: { identityFile: string; recipients: string[] };
+let closers: (() => Promise<void>)[];
+
+beforeEach(async () => {
+  root = mkdtempSync(join(tmpdir(), "etcd-backup-rules-"));
+  store = join(root, "store");
+  subject = await Subject.start("ours", join(root, "data"));
+  closers = [() => subject.stop()];
+  const identity = await generateIdentity();
+  key = { identityFile: join(root, "key"), recipients: [await identityToRecipient(identity)] };
+  writeFileSync(key.identityFile, identity);
+});
+
+afterEach(async () => {
+  vi.useRealTimers();
+  for (const close of closers.reverse()) await close();
+  rmSync(root, { recursive: true });
+});
+
+const put = (name, value = "1", { client } = subject) => client.kv.put(name, value);
+const read = (use) => Repository.use(store, { identityFile: key.identityFile }, use);
+const historyIds = () => read(async (backups) => (await backups.histories()).map(({ id }) => id));
+const restored = (history, revision) =>
+  read((backups) => findRestorePoint(backups, revision, { history }).then(restoredStateOf));
+const backUp = (options = {}, recipients = key.recipients) =>
+  Repository.use(store, { recipients }, (backups) =>
+    takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "refuse", ...options }),
+  );
+
+/** A continuous backup that ships when it is told to. `seen` has what it has reported. */
+async function shipperOf({ client }, options = {}, recipients = key.recipients) {
+  const repository = await Repository.open(store, { recipients, scratchParent: root });
+  const seen = {
+    history: undefined,
+    newHistoryReason: undefined,
+    fulls: [],
+    warnings: [],
+    doubt: undefined,
+    caughtUp: 0,
+  };
+  const listener = {
+    started: (history, _, newHistoryReason) => Object.assign(seen, { history, newHistoryReason }),
+    stored: (_, reason) => reason && seen.fulls.push(reason),
+    warned: (message) => seen.warnings.push(message),
+    doubted: (doubt) => Object.assign(seen, { doubt }),
+    caughtUp: () => seen.caughtUp++,
+  };
+  const backup = new ContinuousBackup(client, repository, { fullIntervalMs: 1e12, keptMs: 0, listener, ...options });
+  closers.push(() => backup.close());
+  return {
+    seen,
+    objects: repository.store,
+    close: () => backup.close(),
+    ship: () => backup.ship().then(() => backup.settled()),
+  };
+}
+
+/** A second cluster with the same id and, so far, the same data. */
+async function startTwin() {
+  await subject.stop();
+  cpSync(subject.dataDirectory, join(root, "twin"), { recursive: true });
+  await subject.start();
+  const twin = await Subject.start("ours", join(root, "twin"));
+  closers.push(() => twin.stop());
+  return twin;
+}
+
+/** Makes a method of a store fail for some objects, until the returned function is called. */
+function deny(objects, method, pattern = /^/) {
+  const allowed = objects[method];
+  objects[method] = (...args) =>
+    pattern.test(args[0]) ? Promise.reject(new Error("denied")) : allowed.apply(objects, args);
+  return () => Object.assign(objects, { [method]: allowed });
+}
+
+describe("a history is continued only when data proves it", () => {
+  test("without the private key, a crash and a compaction continue it, and a wipe does not", async () => {
+    await put("precious");
+    const { history } = await backUp();
+    await put("a");
+    await subject.client.kv.compact((await put("a")).header.revision);
+    await subject.restartWithoutJournal();
+    expect(await backUp()).toMatchObject({ history, revision: 4 });
+    await subject.wipe();
+    await subject.start();
+    // Its Raft log is longer than that of the first life.
+    for (let i = 0; i < 12; i++) await subject.client.auth.status();
+    for (let i = 0; i < 20; i++) await put("precious", "other");
+    await subject.restartWithoutJournal();
+    await expect(backUp({ keptMs: 1 })).rejects.toThrow(
+      "has backups of another history: the keys at revision 4 differ",
+    );
+    await subject.client.kv.compact(21);
+    await expect(backUp({ keptMs: 1 })).rejects.toThrow("has backups of another history");
+    expect((await restored(history, 2)).keys).toEqual(["precious=1 2 2 1 0"]);
+  });
+
+  test.each([
+    ["an earlier key", (member, value) => put("a", value, member)],
+    ["a role", ({ client }, value) => client.auth.roleAdd(value)],
+  ])("a twin that differs only in %s begins a history of its own", async (_, change) => {
+    const twin = await startTwin();
+    for (const [i, member] of [subject, twin].entries())
+      await change(member, `${i}`).then(() => put("same", "1", member));
+    const first = await shipperOf(subject);
+    await first.ship();
+    await twin.stop().then(() => twin.start());
+    const second = await shipperOf(twin);
+    await second.ship();
+    expect([second.seen.newHistoryReason, await historyIds()]).toEqual([
+      expect.stringMatching(/differ$/),
+      [first.seen.history, second.seen.history],
+    ]);
+  });
+
+  test("twins with the same data part with their next write", async () => {
+    await put("shared");
+    const twin = await startTwin();
+    const first = await shipperOf(subject);
+    await first.ship();
+    await twin.stop().then(() => twin.start());
+    const second = await shipperOf(twin);
+    await second.ship();
+    expect(second.seen.history).toBe(first.seen.history);
+    for (const name of "ab") {
+      await put(name, "twin", twin).then(second.ship);
+      await put(name, "first").then(first.ship);
+    }
+    expect([first.seen.newHistoryReason, (await historyIds()).length]).toEqual([
+      expect.stringContaining("another cluster with the same id"),
+      2,
+    ]);
+    expect(await restored(first.seen.history)).toEqual(await stateOf(subject.client));
+    expect(await restored(second.seen.history)).toEqual(await stateOf(twin.client));
+  });
+
+  test("a restart returns to its own history, although a later one without keys fits too", async () => {
+    const twin = await startTwin();
+    const { history } = await put("a").then(() => backUp());
+    await (await shipperOf(twin)).ship();
+    await subject.stop().then(() => subject.start());
+    expect([(await backUp()).history, (await historyIds()).length]).toEqual([history, 2]);
+  });
+
+  test("an earlier release's encrypted history is kept, and succeeded by a new one", async () => {
+    await put("a");
+    await until("a timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
+    const { history } = await backUp();
+    const [decrypter, encrypter] = [new Decrypter(), new Encrypter()];
+    decrypter.addIdentity(readFileSync(key.identityFile, "utf8"));
+    encrypter.addRecipient(key.recipients[0]);
+    for (const path of readdirSync(store).map((name) => join(store, name))) {
+      if (path.endsWith(".age"))
+        writeFileSync(path, await encrypter.encrypt(await decrypter.decrypt(readFileSync(path))));
+      else rmSync(path);
+    }
+    await put("b");
+    const { ship, seen } = await shipperOf(subject, { keptMs: 1 });
+    await ship();
+    expect([await historyIds(), await restored()]).toEqual([[history, seen.history], await stateOf(subject.client)]);
+  });
+
+  test("files of twins that have reached one history all the same are not joined by a restore", async () => {
+    const first = await shipperOf(subject);
+    await first.ship();
+    await first.close();
+    const twin = await startTwin();
+    const copy = join(root, "copy");
+    cpSync(store, copy, { recursive: true });
+    for (const [member, location] of [
+      [subject, store],
+      [twin, copy],
+    ]) {
+      store = location;
+      const shipper = await shipperOf(member);
+      await shipper.ship();
+      for (const name of "ab") await put(name, location, member).then(shipper.ship);
+    }
+    const isLast = (name) => name.includes("-changes-3-3");
+    rmSync(join(copy, readdirSync(copy).find(isLast)));
+    const name = readdirSync(join(root, "store")).find(isLast);
+    cpSync(join(root, "store", name), join(copy, name));
+    await expect(restored()).rejects.toThrow("they are of different clusters");
+    expect(await read(verifyBackups)).toMatchObject([{ problems: [expect.stringContaining("different clusters")] }]);
+  });
+
+  test.each([
+    ["keeps the revisions", 1e6, undefined],
+    ["reports the gap once the buffer is full", 1000, [{ firstRevision: 3, lastRevision: 21 }]],
+  ])("a new leader whose store is absent during a compaction %s", async (_, diskBytes, gaps) => {
+    const first = await shipperOf(subject);
+    await put("kept").then(first.ship).then(first.close);
+    await subject.stop().then(() => subject.start());
+    await put("a", "before it leads");
+    const second = await shipperOf(subject, { buffer: { memoryBytes: 300, diskBytes } });
+    const allow = deny(second.objects, "list");
+    await expect(second.ship()).rejects.toThrow("denied");
+    for (let i = 0; i < 19; i++) await put("a", `${i}`);
+    await subject.client.kv.compact(22, { physical: true });
+    allow();
+    await second.ship();
+    const reports = await read(verifyBackups);
+    expect(reports.map(({ gaps, problems }) => [gaps, problems])).toEqual([[gaps, []]]);
+    expect(second.seen.warnings).toEqual(gaps ? [expect.stringMatching(/^revisions 3 to 21 were compacted/)] : []);
+    if (gaps === undefined) expect((await restored(undefined, 3)).keys).toContain("a=before it leads 3 3 1 0");
+  });
+});
+
+describe("the store's record", () => {
+  const manual = { isFull: true, keptMs: 7 * day, isKeptMsDefault: true };
+  async function removedAfterDays(...days) {
+    vi.useFakeTimers({ toFake: ["Date"] });
+    const counts = [];
+    for (const count of days) {
+      vi.setSystemTime(Date.now() + count * day);
+      counts.push((await put("a").then(() => backUp(manual))).removed);
+    }
+    return counts;
+  }
+
+  test("a manual backup applies the member's retention, and not its own default", async () => {
+    const member = await shipperOf(subject, { keptMs: 30 * day });
+    await member.ship().then(member.close);
+    expect(await removedAfterDays(1, 10, 10, 15)).toEqual([0, 0, 0, 1]);
+  });
+
+  test("a timer that is the only writer expires its encrypted files, but not behind a damaged one", async () => {
+    expect(await removedAfterDays(0, 1, 10)).toEqual([0, 0, 1]);
+    const path = join(
+      store,
+      readdirSync(store).findLast((name) => name.includes("-full-")),
+    );
+    writeFileSync(path, readFileSync(path).subarray(0, -1));
+    expect(await removedAfterDays(10, 10)).toEqual([0, 2]);
+  });
+
+  test("a manual backup does not write in clear into an encrypted store", async () => {
+    await backUp();
+    const names = readdirSync(store);
+    const message = "has encrypted backups, and this one would not be encrypted";
+    await expect(backUp({}, [])).rejects.toThrow(message);
+    await expect(takeBackup(subject.client, store, { ...manual, fullIntervalMs: 0 })).rejects.toThrow(message);
+    await expect((await shipperOf(subject, { refusesClearText: true }, [])).ship()).rejects.toThrow(message);
+    expect(readdirSync(store)).toEqual(names);
+  });
+});
+
+describe("claims of health and exactness", () => {
+  test.each([
+    ["the full backup is lost and cannot be replaced", "put", /-full-/, /the full backup .* is missing/],
+    ["the store cannot be listed", "list", /^/, /denied/],
+  ])("the backup is not caught up while %s", async (_, method, pattern, doubt) => {
+    const { ship, seen, objects } = await shipperOf(subject, { listIntervalMs: 0 });
+    await ship();
+    await put("before").then(ship);
+    const allow = deny(objects, method, pattern);
+    if (method === "put")
+      rmSync(
+        join(
+          store,
+          readdirSync(store).find((name) => name.includes("-full-")),
+        ),
+      );
+    await ship();
+    const { caughtUp } = seen;
+    await put("a").then(ship);
+    expect(seen).toMatchObject({ caughtUp, doubt: expect.stringMatching(doubt) });
+    allow();
+    await ship().then(ship);
+    expect(seen).toMatchObject({ caughtUp: caughtUp + 1, doubt: undefined });
+    expect(await restored()).toEqual(await stateOf(subject.client));
+  });
+
+  test("a time that the clock has shown twice names the revisions that it may mean", async () => {
+    vi.useFakeTimers({ toFake: ["Date"] });
+    const start = Date.now();
+    const changeAt = async (minutes, change) => {
+      vi.setSystemTime(start + minutes * 60_000);
+      const { revision } = (await change()).header;
+      await until("a timestamp", 20_000, async () => {
+        const { timestamps } = await subject.client.maintenance.journal();
+        return timestamps.at(-1)?.position.revision === revision || undefined;
+      });
+    };
+    await changeAt(60, () => put("a"));
+    await changeAt(50, () => subject.client.kv.delete("a"));
+    vi.setSystemTime(start + 120 * 60_000);
+    await backUp();
+    const at = (minutes) =>
+      read((backups) => findRestorePoint(backups, undefined, { time: new Date(start + minutes * 60_000) }));
+    await expect(at(60)).rejects.toThrow("the clock was set back around then, so the time may mean revision 2 or 3");
+    expect(await at(100)).toMatchObject({ revision: 3, approximate: [] });
+  });
+});

@@ -1,0 +1,109 @@
+/** Restores that follow each other, from one store. */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { historiesIn, takeBackup } from "@etcd-ts/backup";
+import { startEtcd } from "@etcd-ts/server";
+import { expect, onTestFinished, test } from "vitest";
+import { runTool, Subject } from "../../harness/backups/subject.js";
+import { until } from "../../harness/cluster/cluster.js";
+import { freePort } from "../../harness/ports.js";
+
+const step = 1_000_000_000;
+
+/** A member whose key `a` has had the values 2, 3 and 4 at those revisions. `times` has the times of their backups. */
+async function backedUpMember() {
+  const root = mkdtempSync(join(tmpdir(), "etcd-restores-"));
+  const [store, subject] = [join(root, "store"), await Subject.start("ours", join(root, "data"))];
+  onTestFinished(() => subject.stop().then(() => rmSync(root, { recursive: true })));
+  const backUp = () => takeBackup(subject.client, store, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "allow" });
+  const times = {};
+  for (const value of "234") {
+    await subject.client.kv.put("a", value);
+    times[value] = (await backUp()).file.takenAt.toISOString();
+  }
+  const state = async () => {
+    const { header, kvs } = await subject.client.kv.get("a");
+    return [Buffer.from(kvs[0].value).toString(), header.revision];
+  };
+  return { root, store, subject, times, backUp, state, history: (await historiesIn(store))[0].id };
+}
+
+test("founders restore a time or a revision above all earlier restores, and refuse settings that were used before", async () => {
+  const { store, subject, times, state, history } = await backedUpMember();
+  const found = (flags) =>
+    subject.wipe().then(() => subject.start({ "restore-from": store, "backup-url": store, ...flags }));
+  const write = async (value) => {
+    const { revision } = (await subject.client.kv.put("a", value)).header;
+    await until("a backup", 60_000, async () =>
+      (await historiesIn(store)).find(({ newest }) => newest.last === revision),
+    );
+  };
+  await found({ "restore-time": times[3] });
+  expect(await state()).toEqual(["3", step + 3]);
+  await write("second life");
+  const wasRestored = `history ${history} was restored before`;
+  await expect(found({ "restore-history": history })).rejects.toThrow(wasRestored);
+  await expect(found({ "restore-history": history, "restore-time": times[3] })).rejects.toThrow(wasRestored);
+  await expect(found({ "restore-time": times[2] })).rejects.toThrow(
+    `an earlier one has the time: --history=${history}`,
+  );
+  await expect(found({ "restore-time": "2999-01-01T00:00:00+0100" })).rejects.toThrow("is in the future");
+  await found({ "restore-history": history, "restore-revision": "2" });
+  expect(await state()).toEqual(["2", 2 * step + 2]);
+});
+
+test("etcdutl starts above all earlier restores, unless it is told otherwise", async () => {
+  const { root, store, subject, times, backUp, state, history } = await backedUpMember();
+  await subject.restore(store, `--time=${times[3]}`);
+  await backUp();
+  expect(await subject.restore(store, `--time=${times[2]}`, `--history=${history}`)).toContain(
+    `revision ${2 * step + 2}`,
+  );
+  expect(await state()).toEqual(["2", 2 * step + 2]);
+  await subject.restore(store, `--time=${times[2]}`, `--history=${history}`, "--bump-revision=0");
+  expect(await state()).toEqual(["2", 2]);
+  const words = ["snapshot", "restore", store, "--time=2999-01-01T00:00:00Z", `--data-dir=${root}/unused`];
+  await expect(runTool("etcdutl", ...words)).rejects.toThrow("is in the future");
+});
+
+test("one of several members is not restored to another revision than those that are running already", async () => {
+  const { root, store, times, history } = await backedUpMember();
+  const urls = {
+    a: `http://127.0.0.1:${await freePort()}`,
+    b: `http://127.0.0.1:${await freePort()}`,
+    c: `http://127.0.0.1:${await freePort()}`,
+  };
+  const cluster = Object.entries(urls)
+    .map(([name, url]) => `${name}=${url}`)
+    .join();
+  const flagsOf = (name) => ({ name, "initial-cluster": cluster, "initial-advertise-peer-urls": urls[name] });
+  const restore = (name) => {
+    const flags = Object.entries({ ...flagsOf(name), history, time: times[3], "data-dir": join(root, name) });
+    return runTool("etcdutl", "snapshot", "restore", store, ...flags.map(([flag, value]) => `--${flag}=${value}`));
+  };
+  await Promise.all(["a", "b"].map(restore));
+  const members = await Promise.all(
+    ["a", "b"].map((name) =>
+      Subject.start("ours", join(root, name), {
+        ...flagsOf(name),
+        "listen-peer-urls": urls[name],
+        "election-timeout": "1000",
+      }),
+    ),
+  );
+  await takeBackup(members[0].client, store, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "allow" });
+  for (const member of members) await member.stop();
+  await expect(restore("c")).rejects.toThrow(
+    `--bump-revision=${step} to join its members or --bump-revision=${2 * step}`,
+  );
+});
+
+test.each([
+  [{ "restore-revision": "2" }, "--restore-revision needs --restore-from"],
+  [{ "restore-from": "unused", "restore-time": "-15m" }, "--restore-time must be a time with its zone"],
+  [{ "restore-from": "unused", "restore-time": "2026-12-24T09:30:00Z", "restore-revision": "2" }, "cannot be combined"],
+])("%j stops the start", async (flags, message) => {
+  await expect(startEtcd({ dataDir: join(tmpdir(), "etcd-unused"), ...flags })).rejects.toThrow(message);
+});
