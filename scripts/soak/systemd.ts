@@ -44,7 +44,7 @@ const withoutNotifyModule = `
 /** What follows install.md, by name. */
 const recipes: Readonly<Record<string, () => string>> = {
   restore: restoring,
-  backup: () => page("backup.md"),
+  backup: () => `${page("backup.md")}\n${page("backup-restore.md")}`,
   space: () => page("space.md"),
   move: () => page("move.md").replaceAll("/usr/bin/etcd", "/opt/go-etcd"),
   certificates: () => page("certificates.md"),

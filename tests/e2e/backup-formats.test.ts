@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { missingLeases, restoredStateOf, stateOf } from "../../harness/backups/state.js";
 import { Subject } from "../../harness/backups/subject.js";
 import { unpackData } from "../../harness/kept-data.js";
+import { readRetention } from "../../packages/backup/src/records.js";
 
 let root: string;
 let directory: string;
@@ -41,19 +42,32 @@ test("format 2 restores every revision exactly", async () => {
   expect(await verifyBackups(directory)).toMatchObject([{ problems: [], ranges: [{ format: 2 }, { format: 2 }] }]);
 });
 
-test.each(["format-2-encoded", "format-2-85653a8c"])("%s, encrypted and merged, restores exactly", async (fixture) => {
-  const { identity, states } = unpack(fixture);
-  const identityFile = join(root, "key");
-  writeFileSync(identityFile, identity);
-  const extensions = new Set(readdirSync(directory).flatMap((name) => /\.[dp]b.*/.exec(name) ?? []));
-  expect(states).toHaveLength(9);
-  expect([...extensions]).toEqual(expect.arrayContaining([".db.gz", ".pb.gz", ".pb.gz.age"]));
-  await Repository.use(directory, { identityFile }, async (backups) => {
-    expect(await verifyBackups(backups)).toMatchObject([{ problems: [] }]);
-    for (const state of states) {
-      const point = await findRestorePoint(backups, state.revision);
-      expect([await restoredStateOf(point), point.approximate]).toEqual([state, []]);
-    }
+test.each(["format-2-encoded", "format-2-85653a8c", "format-2-proofs"])(
+  "%s, encrypted and merged, restores exactly",
+  async (fixture) => {
+    const { identity, states } = unpack(fixture);
+    const identityFile = join(root, "key");
+    writeFileSync(identityFile, identity);
+    const extensions = new Set(readdirSync(directory).flatMap((name) => /\.[dp]b.*/.exec(name) ?? []));
+    expect(states).toHaveLength(9);
+    expect([...extensions]).toEqual(expect.arrayContaining([".db.gz", ".pb.gz", ".pb.gz.age"]));
+    await Repository.use(directory, { identityFile }, async (backups) => {
+      expect(await verifyBackups(backups)).toMatchObject([{ problems: [] }]);
+      for (const state of states) {
+        const point = await findRestorePoint(backups, state.revision);
+        expect([await restoredStateOf(point), point.approximate]).toEqual([state, []]);
+      }
+    });
+  },
+);
+
+test("a store's record, and the proof beside its encrypted files, are read without a key", async () => {
+  const { states } = unpack("format-2-proofs");
+  await Repository.use(directory, {}, async (backups) => {
+    const [{ id, newest }] = await backups.histories();
+    const { proof } = await backups.headerOf(newest);
+    expect([newest.path.slice(-4), proof.revision, proof.sample.length]).toEqual([".age", states.at(-1).revision, 4]);
+    expect(await readRetention(backups.store, id)).toEqual({ keptMs: 0 });
   });
 });
 

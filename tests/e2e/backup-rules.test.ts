@@ -107,7 +107,7 @@ describe("a history is continued only when data proves it", () => {
       "has backups of another history: the keys at revision 4 differ",
     );
     await subject.client.kv.compact(21);
-    await expect(backUp({ keptMs: 1 })).rejects.toThrow("has backups of another history");
+    expect(await backUp({ keptMs: 1 })).toMatchObject({ isNewHistory: true, removed: 0 });
     expect((await restored(history, 2)).keys).toEqual(["precious=1 2 2 1 0"]);
   });
 

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ContinuousBackup, Repository, takeBackup } from "@etcd-ts/backup";
+import { Repository, takeBackup } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test } from "vitest";
 import { checkRandomHistory } from "../../harness/backups/random-history.js";

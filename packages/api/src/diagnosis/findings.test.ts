@@ -178,6 +178,8 @@ test("backups: lag counts on the leader, a failed scheduled backup on any member
   const withViews = (follower, leader) =>
     kinds(stateOf([up("1", "23", follower), up("2", "13", leader), up("3", "12")]));
   expect(withViews(continuous(0), continuous(60))).toBe("");
+  const lost = { backup: { kind: "continuous", isFailing: true, lagSeconds: 2 } };
+  expect(withViews(continuous(0), lost)).toBe("backupLagging");
   expect(withViews(continuous(0), continuous(61))).toBe("backupLagging");
   expect(withViews(continuous(0), {})).toBe("backupMissing");
   expect(withViews({ backup: { kind: "scheduled", isFailing: false } }, {})).toBe("");

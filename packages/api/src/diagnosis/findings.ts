@@ -139,10 +139,10 @@ function resourceFindings({ alarms, lastHour }: ClusterState, status: QuotaUse |
 
 function backupFindings(state: ClusterState, member: ReportedMember): readonly Finding[] {
   const backup = member.probe.view?.backup;
-  if (backup?.isFailing) return [{ kind: "backupFailing", member }];
+  if (backup?.kind === "scheduled" && backup.isFailing) return [{ kind: "backupFailing", member }];
   if (member.id !== leaderOf(state) || member.probe.kind !== "responded") return [];
   if (backup?.kind === "continuous") {
-    return backup.lagSeconds > backupLagSecondsMax
+    return backup.isFailing || backup.lagSeconds > backupLagSecondsMax
       ? [{ kind: "backupLagging", member, seconds: backup.lagSeconds }]
       : [];
   }

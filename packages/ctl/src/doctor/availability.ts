@@ -58,7 +58,9 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     return result(
       checkNames[finding.kind] ?? "members",
       // Clients can use the other members while one is isolated.
-      isSevere(finding.kind) && finding.kind !== "isolated" ? "critical" : "warning",
+      (isSevere(finding.kind) && finding.kind !== "isolated") || finding.kind === "backupLagging"
+        ? "critical"
+        : "warning",
       sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
       ...steps,
     );
