@@ -3,12 +3,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Repository, takeBackup } from "@etcd-ts/backup";
+import { ContinuousBackup, findRestorePoint, Repository, takeBackup } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, onTestFinished, test } from "vitest";
 import { checkRandomHistory } from "../../harness/backups/random-history.js";
 import { checkMembersAsSources } from "../../harness/backups/sources.js";
+import { restoredStateOf } from "../../harness/backups/state.js";
 import { Subject } from "../../harness/backups/subject.js";
+import { Cluster } from "../../harness/cluster/cluster.js";
 
 test("a restore equals the whole state at its revision, or says what is approximate, or names why it fails", async () => {
   const counts = await checkRandomHistory("go", 3, 120);
@@ -34,4 +36,33 @@ test("an encrypted history goes on after a restart and a compaction, and not aft
   for (let i = 0; i < 9; i++) await subject.client.auth.status();
   for (let i = 0; i < 9; i++) await subject.client.kv.put("precious", "other");
   await expect(takeBackup(subject.client, backups, options)).rejects.toThrow("the keys at revision 3 differ");
+});
+
+test("a continuous backup goes on after a change of roles, and notices a wipe between two shipments", async () => {
+  const root = mkdtempSync(join(tmpdir(), "etcd-backup-"));
+  const cluster = await Cluster.start({ kinds: ["go"] });
+  const [{ client, process }] = cluster.members;
+  const backups = await Repository.open(root);
+  const shipper = new ContinuousBackup(client, backups, { fullIntervalMs: 1e12, keptMs: 0 });
+  onTestFinished(async () => {
+    await shipper.close().then(() => cluster.close());
+    rmSync(root, { recursive: true });
+  });
+  const ship = () => shipper.ship().then(() => shipper.settled());
+  await client.kv.put("a", "first life").then(ship);
+  await client.auth.roleAdd("role").then(ship);
+  await client.kv.put("b", "first life");
+  await client.kv.delete("a").then(ship);
+  const [first, ...others] = await backups.histories();
+  expect(others).toEqual([]);
+  await process.stop({ force: true });
+  rmSync(process.dataDirectory, { recursive: true });
+  await process.boot();
+  await cluster.leader();
+  await client.auth.roleAdd("role");
+  for (const key of "vwxyz") await client.kv.put(key, "second life");
+  await expect(ship()).rejects.toThrow("the member was replaced");
+  await ship();
+  const { keys } = await restoredStateOf(await findRestorePoint(backups, undefined, { history: first.id }));
+  expect([keys, (await backups.histories()).length]).toEqual([["b=first life 3 3 1 0"], 2]);
 });

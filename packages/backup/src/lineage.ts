@@ -40,7 +40,7 @@ export function checkPositions({ position, journal }: MemberFacts, { position: e
     return contradicts("the Raft log has been reset");
   }
   if (position.term !== 0 && position.term < end.term) return contradicts("the Raft term has gone back");
-  if (journal === undefined) return silent;
+  if (journal === undefined || header?.journalId === 0n) return silent;
   // The id is drawn at random at each start, and a process never goes back in its log.
   if (journal.id === header?.journalId) return confirms;
   const hasLostData = journal.memberId === header?.memberId && journal.openedIndex < end.index;

@@ -2,6 +2,7 @@
 
 import type { FileHeader } from "@etcd-ts/api/backuppb";
 import { type BackupFile, isLater, type NamedFile, nameOf } from "./backup-file.js";
+import { positionOf } from "./candidates.js";
 import { filesOf, type History, missingBetween } from "./catalogue.js";
 import { peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
@@ -20,8 +21,8 @@ export interface KnownMoment {
 /** The history begins after the time. */
 export class TooEarlyError extends BackupError {}
 
-/** Steps of a clock are looked for within the files of this much time before and after the wanted one, and between all files. */
-const searchedMs = 24 * 3_600_000;
+/** Files whose headers are searched for steps of a clock. A week of continuous backup has about 300. */
+const searchedCountMax = 500;
 
 /** The last known moment that is not after `time`. Rejects when there is none, or a file that may have a later one is lost. */
 export async function momentAtTime(history: History, time: Date): Promise<KnownMoment> {
@@ -71,36 +72,37 @@ export async function momentAtTime(history: History, time: Date): Promise<KnownM
   return known;
 }
 
-async function refuseAmbiguous({ files, chains }: History, time: Date): Promise<void> {
+/** The times in the names of all files, and in the headers of those that are nearest to `time`. */
+async function stampsOf({ files, chains }: History, time: Date): Promise<readonly Stamp[]> {
   const chained = new Set(chains.flatMap(filesOf));
-  const changes = files.filter(({ kind }) => kind === "changes");
-  // A full backup is dated when its snapshot is complete, which is later than the changes that were shipped meanwhile.
-  const isPassed = ({ kind, origin }: NamedFile): boolean =>
+  // A full backup is dated after the changes that were shipped meanwhile, and may repeat their times by another member's clock.
+  const isRepeated = ({ kind }: NamedFile, index: number): boolean =>
     kind !== "changes" &&
-    origin !== undefined &&
-    changes.some(
-      (file) =>
-        (file.origin?.previousIndex ?? origin.index) < origin.index && origin.index <= (file.origin?.index ?? 0),
+    chains.some(
+      ({ changes }) =>
+        (changes[0]?.origin?.previousIndex ?? index) < index && index <= (changes.at(-1)?.origin?.index ?? 0),
     );
+  const stamps: Stamp[] = [];
+  const add = (file: NamedFile, stamp: Stamp): void => {
+    if (!isRepeated(file, stamp.index)) stamps.push(stamp);
+  };
   const used = files.filter((file) => chained.has(file));
-  const stamps: Stamp[] = used
-    .filter((file) => !isPassed(file))
-    .map(({ takenAt, last, origin }) => ({
-      timeMs: +takenAt,
-      revision: last,
-      index: origin?.index ?? 0,
-      isOfFile: true,
-    }));
-  const near = used.filter(({ kind, takenAt }) => kind !== "full" && Math.abs(+takenAt - +time) <= searchedMs);
-  await eachConcurrently(near, async (file) => {
+  for (const file of used) add(file, { timeMs: +file.takenAt, ...positionOf(file), isOfFile: true });
+  const distanceOf = ({ takenAt }: NamedFile): number => Math.abs(+takenAt - +time);
+  const nearest = used.filter(({ kind }) => kind !== "full").sort((a, b) => distanceOf(a) - distanceOf(b));
+  await eachConcurrently(nearest.slice(0, searchedCountMax), async (file) => {
     const header = await peekHeader(file).catch((error: unknown) => {
       if (!isUnreadable(error)) throw error;
     });
     for (const { timeMs, position } of header?.timestamps.slice(0, -1) ?? []) {
-      if (position !== undefined) stamps.push({ timeMs, ...position, isOfFile: false });
+      if (position !== undefined) add(file, { timeMs, ...position, isOfFile: false });
     }
   });
-  const candidates = candidatesAt(stamps, +time);
+  return stamps;
+}
+
+async function refuseAmbiguous(history: History, time: Date): Promise<void> {
+  const candidates = candidatesAt(await stampsOf(history, time), +time);
   if (candidates.length < 2) return;
   const revisions = [...new Set(candidates.map(({ revision }) => revision))];
   throw new BackupError(

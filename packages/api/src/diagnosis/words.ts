@@ -39,7 +39,7 @@ export const diagnosisWords = {
     `The database uses ${share} of its quota. At 100% the cluster refuses writes.`,
   foundBehind: (member: string, entries: string): string => `${member} is ${entries} log entries behind.`,
   foundBackupLagging: (member: string, seconds: number): string =>
-    `The continuous backup of ${member} is ${seconds} s behind. Check its log and the backup store.`,
+    `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
   foundBackupFailing: (member: string): string => `The last scheduled backup of ${member} failed. Its log says why.`,
   foundBackupMissing: (member: string): string =>
     `The continuous backup has stopped, because the leader ${member} has no --backup-url. Give the flag to all members.`,

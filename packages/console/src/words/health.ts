@@ -162,7 +162,7 @@ export const healthWords = {
   foundBehind: both(english.foundBehind, (member, entries) => `${member} 的日志落后 ${entries} 条。`),
   foundBackupLagging: both(
     english.foundBackupLagging,
-    (member, seconds) => `${member} 的持续备份已落后 ${seconds} 秒。请查看其日志，并检查备份存储。`,
+    (member, seconds) => `${member} 的持续备份已落后 ${seconds} 秒，且可能无法恢复。请查看其日志，并检查备份存储。`,
   ),
   foundBackupFailing: both(english.foundBackupFailing, (member) => `${member} 最近一次定时备份失败，原因见其日志。`),
   foundBackupMissing: both(
