@@ -4,7 +4,6 @@
  */
 
 import { heldAtStart } from "@etcd-ts/api/internal";
-import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Admission } from "../bootstrap/open-log.js";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
@@ -13,28 +12,26 @@ import type { Member } from "../member/member.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
 import { WalError } from "../storage/wal/errors.js";
-import { founderUrls } from "./addresses.js";
 import { Callers } from "./callers.js";
 import { ClusterSize } from "./cluster-size.js";
 import { hex, readToken, StatusExchange } from "./exchange.js";
 import { clearForceSpent, isForceNeeded, markForceSpent } from "./forced-start.js";
 import { judgeIdentity } from "./identity.js";
-import { IdentityWatch, type StoppingVerdict } from "./identity-watch.js";
 import {
   type AdmittedRecord,
   type FoundedRecord,
   type JoinRecord,
-  type RemovedRecord,
   readRecord,
+  removedRecord,
   removeRecord,
   writeRecord,
 } from "./join-record.js";
+import { type Checked, MemberDuties } from "./member-duties.js";
 import { memberFiles, setAside } from "./member-files.js";
 import { type Founding, idOf, type Status, type StatusRequest, tableOf } from "./messages.js";
 import { Newcomer, type NewcomerOptions } from "./newcomer.js";
 import { claimOf, ownIdentity } from "./own-identity.js";
 import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
-import { Reconciler } from "./reconciler.js";
 import { SharedPeerPort } from "./shared-peer-port.js";
 import { checkAtStart, type StartOutcome } from "./start-check.js";
 import { StepLog } from "./step-log.js";
@@ -54,22 +51,6 @@ export interface OpenPorts<Opened> {
 
 type Decision = FoundedRecord | AdmittedRecord;
 
-/** A member that may be started. */
-interface Checked<Opened> {
-  readonly opened: Opened;
-  /** The member table has to get the advertised URLs. */
-  readonly hasMoved: boolean;
-  /** The member table with which it joined. */
-  readonly admitted: readonly ClusterMember[];
-}
-
-interface Running {
-  readonly member: Member;
-  readonly reconciler: Reconciler;
-  readonly watch: IdentityWatch;
-  removed(reason?: string): void;
-}
-
 /** Enough for a name lookup and a TLS handshake on a busy machine. */
 const timeoutMsMin = 5000;
 const intervalMsMax = 1000;
@@ -84,9 +65,7 @@ export class AutoMembership {
   #isForcing = false;
   /** A member that has been opened, while its identity is checked. */
   #checking: { readonly member: Member; heldFor: string | undefined } | undefined;
-  #running: Running | undefined;
-  #removalCheck: Promise<void> | undefined;
-  #isEnding = false;
+  #duties: MemberDuties | undefined;
 
   private constructor(parts: JoinParts) {
     this.#parts = parts;
@@ -130,7 +109,9 @@ export class AutoMembership {
     if (lock === undefined) throw new BootstrapError(`data directory ${config.dataDir} is in use by another process`);
     try {
       const checked = await this.#openUnderLock(ports);
-      this.#run(checked, ports.removed);
+      const duties = new MemberDuties(this.#parts, checked, ports.removed);
+      this.#duties = duties;
+      checked.opened.member.autoMembership = () => duties.view;
       return checked.opened;
     } catch (error) {
       await this.#port.close();
@@ -142,13 +123,11 @@ export class AutoMembership {
 
   /** After the member has been started. */
   start(): void {
-    this.#running?.reconciler.start();
-    this.#running?.watch.start();
+    this.#duties?.start();
   }
 
   stop(): void {
-    this.#running?.reconciler.stop();
-    this.#running?.watch.stop();
+    this.#duties?.stop();
   }
 
   /** For a start that fails after `open`: the member closes the peer port only once it has served it. */
@@ -159,48 +138,7 @@ export class AutoMembership {
 
   /** Raft reports that the member was removed. It stops, and its next start verifies that. */
   noteRemoval(): void {
-    const running = this.#running;
-    if (running === undefined) return;
-    const { member, watch } = running;
-    const end = (): void => this.#end(running, removedRecord(member, []));
-    if (member.membership.isRemoved(member.memberId)) return end();
-    this.#removalCheck ??= watch.isRemovalDisputed().then((isDisputed) => {
-      if (!isDisputed) return end();
-      member.clock.setTimer(this.#parts.intervalMs, () => {
-        this.#removalCheck = undefined;
-      });
-    });
-  }
-
-  #run({ opened, admitted, hasMoved }: Checked<RunningMember>, removed: Running["removed"]): void {
-    const parts = this.#parts;
-    const { member } = opened;
-    const reconciler = new Reconciler(parts, opened);
-    const watch = new IdentityWatch(parts, member, {
-      hasMoved,
-      own: () => ownIdentity(parts, opened, admitted),
-      refuted: (verdict) => this.#end(running, recordOf(verdict, member, parts.callers.urls), verdict.reason),
-    });
-    const running: Running = { member, reconciler, watch, removed };
-    this.#running = running;
-    member.autoMembership = () => ({
-      clusterSize: parts.size.value,
-      founderCount: founderUrls(parts.join.target, parts.size.value).length,
-      waitingFor: reconciler.waitingFor,
-      steps: parts.steps.recent,
-      rivals: watch.rivals,
-    });
-  }
-
-  #end({ removed }: Running, record: JoinRecord | undefined, reason?: string): void {
-    if (this.#isEnding) return;
-    this.#isEnding = true;
-    const { env, config } = this.#parts;
-    void Promise.resolve(record && writeRecord(env.disk, config.dataDir, record))
-      .catch((error: unknown) =>
-        env.logger.log("warn", "automatic membership: failed to record the removal", { error: String(error) }),
-      )
-      .then(() => removed(reason));
+    this.#duties?.noteRemoval();
   }
 
   async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Checked<Opened>> {
@@ -359,20 +297,14 @@ export class AutoMembership {
   }
 
   #status(request: StatusRequest): Status {
-    const { config, size, callers, instance } = this.#parts;
-    const { applicant, subjectId } = request;
+    const { callers, instance } = this.#parts;
     const founding = this.#founding;
     callers.noteRequest(request);
     if (this.#newcomer !== undefined) return this.#newcomer.status;
-    if (this.#running === undefined) {
-      const { member, heldFor } = this.#checking ?? {};
-      const claim = member && { ...claimOf(this.#parts, member, subjectId), isHeld: heldFor !== undefined };
-      return { kind: "starting", founding, claim, forcing: this.#isForcing ? instance : undefined };
-    }
-    const { member, reconciler } = this.#running;
-    if (applicant !== undefined) reconciler.noteApplicant(applicant);
-    const claim = claimOf(this.#parts, member, subjectId);
-    return { ...claim, kind: "member", name: config.name, clusterSize: size.value, founding };
+    if (this.#duties !== undefined) return { ...this.#duties.respondTo(request), founding };
+    const { member, heldFor } = this.#checking ?? {};
+    const claim = member && { ...claimOf(this.#parts, member, request.subjectId), isHeld: heldFor !== undefined };
+    return { kind: "starting", founding, claim, forcing: this.#isForcing ? instance : undefined };
   }
 }
 
@@ -387,17 +319,6 @@ async function orAbandon<Opened, Result>(
     await ports.abandon(opened);
     throw error;
   }
-}
-
-function removedRecord(member: Member, urls: readonly string[], finding?: string): RemovedRecord {
-  const contacts = [...new Set([...urls, ...member.membership.members().flatMap(({ peerUrls }) => peerUrls)])];
-  return { kind: "removed", id: hexId(member.memberId), contacts, finding };
-}
-
-/** What the next start has to know. */
-function recordOf({ kind, reason }: StoppingVerdict, member: Member, urls: readonly string[]): JoinRecord | undefined {
-  if (kind === "obsolete") return removedRecord(member, urls, reason);
-  return kind === "duplicate" ? { kind } : undefined;
 }
 
 function founderConfig(config: MemberConfig, { initialCluster, ids }: Founding): MemberConfig {

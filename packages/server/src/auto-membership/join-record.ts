@@ -4,6 +4,8 @@
  */
 
 import type { Disk } from "../env.js";
+import type { Member } from "../member/member.js";
+import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { textOf } from "./exchange.js";
 import { type Founding, foundingOf, isId, parseFields } from "./messages.js";
@@ -52,6 +54,12 @@ export interface DuplicateRecord {
 }
 
 export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord | DuplicateRecord;
+
+/** `urls`: where members may be, besides those of its table. */
+export function removedRecord(member: Member, urls: readonly string[], finding?: string): RemovedRecord {
+  const contacts = [...new Set([...urls, ...member.membership.members().flatMap(({ peerUrls }) => peerUrls)])];
+  return { kind: "removed", id: hexId(member.memberId), contacts, finding };
+}
 
 export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecord | undefined> {
   const bytes = await disk.readFile(`${dataDir}/${fileName}`);

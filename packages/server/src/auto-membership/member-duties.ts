@@ -1,0 +1,106 @@
+/** What `--join` does for a member that runs: it keeps the cluster at its size, and stops the member when its identity is refuted. */
+
+import type { AutoMembershipView } from "@etcd-ts/api/internal";
+import type { Member as ClusterMember } from "@etcd-ts/store";
+import type { Member } from "../member/member.js";
+import { founderUrls } from "./addresses.js";
+import { IdentityWatch, type StoppingVerdict } from "./identity-watch.js";
+import { type JoinRecord, removedRecord, writeRecord } from "./join-record.js";
+import type { MemberStatus, StatusRequest } from "./messages.js";
+import { claimOf, ownIdentity } from "./own-identity.js";
+import type { JoinParts, RunningMember } from "./parts.js";
+import { Reconciler } from "./reconciler.js";
+
+/** A member that may be started. */
+export interface Checked<Opened> {
+  readonly opened: Opened;
+  /** The member table has to get the advertised URLs. */
+  readonly hasMoved: boolean;
+  /** The member table with which it joined. */
+  readonly admitted: readonly ClusterMember[];
+}
+
+export class MemberDuties {
+  readonly #parts: JoinParts;
+  readonly #member: Member;
+  readonly #reconciler: Reconciler;
+  readonly #watch: IdentityWatch;
+  readonly #removed: (reason?: string) => void;
+  #removalCheck: Promise<void> | undefined;
+  #isEnding = false;
+
+  /** `removed` is called once, when the member must stop. */
+  constructor(
+    parts: JoinParts,
+    { opened, admitted, hasMoved }: Checked<RunningMember>,
+    removed: (reason?: string) => void,
+  ) {
+    this.#parts = parts;
+    this.#member = opened.member;
+    this.#removed = removed;
+    this.#reconciler = new Reconciler(parts, opened);
+    this.#watch = new IdentityWatch(parts, opened.member, {
+      hasMoved,
+      own: () => ownIdentity(parts, opened, admitted),
+      refuted: (verdict) => this.#end(this.#recordOf(verdict), verdict.reason),
+    });
+  }
+
+  get view(): AutoMembershipView {
+    const { join, size, steps } = this.#parts;
+    return {
+      clusterSize: size.value,
+      founderCount: founderUrls(join.target, size.value).length,
+      waitingFor: this.#reconciler.waitingFor,
+      steps: steps.recent,
+      rivals: this.#watch.rivals,
+    };
+  }
+
+  start(): void {
+    this.#reconciler.start();
+    this.#watch.start();
+  }
+
+  stop(): void {
+    this.#reconciler.stop();
+    this.#watch.stop();
+  }
+
+  respondTo({ applicant, subjectId }: StatusRequest): MemberStatus {
+    const { config, size } = this.#parts;
+    if (applicant !== undefined) this.#reconciler.noteApplicant(applicant);
+    const claim = claimOf(this.#parts, this.#member, subjectId);
+    return { ...claim, kind: "member", name: config.name, clusterSize: size.value };
+  }
+
+  /** Raft reports that the member was removed. It stops, and its next start verifies that. */
+  noteRemoval(): void {
+    const member = this.#member;
+    const end = (): void => this.#end(removedRecord(member, []));
+    if (member.membership.isRemoved(member.memberId)) return end();
+    this.#removalCheck ??= this.#watch.isRemovalDisputed().then((isDisputed) => {
+      if (!isDisputed) return end();
+      member.clock.setTimer(this.#parts.intervalMs, () => {
+        this.#removalCheck = undefined;
+      });
+    });
+  }
+
+  /** What the next start has to know. */
+  #recordOf({ kind, reason }: StoppingVerdict): JoinRecord | undefined {
+    if (kind === "obsolete") return removedRecord(this.#member, this.#parts.callers.urls, reason);
+    return kind === "duplicate" ? { kind } : undefined;
+  }
+
+  #end(record: JoinRecord | undefined, reason?: string): void {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    const { env, config } = this.#parts;
+    void Promise.resolve(record && writeRecord(env.disk, config.dataDir, record))
+      .catch((error: unknown) =>
+        env.logger.log("warn", "automatic membership: failed to record the removal", { error: String(error) }),
+      )
+      .then(() => this.#removed(reason));
+  }
+}
