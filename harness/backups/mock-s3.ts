@@ -32,14 +32,15 @@ export class MockS3 {
     this.#serve(request, response).catch(() => response.destroy());
   });
 
-  static async start(): Promise<MockS3> {
+  static async start(host = "127.0.0.1"): Promise<MockS3> {
     const s3 = new MockS3();
-    await new Promise<void>((resolve) => s3.#server.listen(0, "127.0.0.1", resolve));
+    await new Promise<void>((resolve) => s3.#server.listen(0, host, resolve));
     return s3;
   }
 
   url(prefix: string): string {
-    return `s3://bucket/${prefix}?endpoint=http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    const { address, port } = this.#server.address() as AddressInfo;
+    return `s3://bucket/${prefix}?endpoint=http://${address}:${port}`;
   }
 
   /** Ends the requests that hang, too. */

@@ -14,9 +14,16 @@ export interface Acknowledged {
   readonly tookMs: number;
 }
 
+/** As much of a client as the load uses. */
+export interface Writer {
+  readonly kv: {
+    put(key: string, value: string, options: { timeoutMs: number }): Promise<{ header: { revision: number } }>;
+  };
+}
+
 export interface LoadOptions {
   /** Clients of one member each; every one gets `writers` loops. */
-  readonly clients: () => readonly EtcdClient[];
+  readonly clients: () => readonly Writer[];
   readonly writers: number;
   readonly prefix: string;
   /** A put that is not answered by then is given up: it may be stored or not. */
@@ -71,9 +78,11 @@ export class Load {
   /** Compares what `client` reads with what was acknowledged; what is wrong. */
   async check(client: EtcdClient): Promise<string[]> {
     const wrong: string[] = [];
+    // Puts may go on meanwhile.
+    const acknowledged = [...this.acknowledged];
     const { kvs } = await client.kv.get(this.#options.prefix, { prefix: true, timeoutMs: 20_000 });
     const stored = new Map(kvs.map((kv) => [text(kv.key), kv]));
-    for (const [key, { value, revision }] of this.acknowledged) {
+    for (const [key, { value, revision }] of acknowledged) {
       const kv = stored.get(key);
       if (kv === undefined) wrong.push(`${key} was acknowledged at revision ${revision} and is lost`);
       else if (text(kv.value) !== value) wrong.push(`${key} holds ${text(kv.value)}, written was ${value}`);

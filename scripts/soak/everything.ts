@@ -1,0 +1,150 @@
+/**
+ * Real processes with every feature on (see harness/everything/site.ts) go through rounds of faults that a seed draws.
+ * After each round the promises of docs/guarantees.md are checked. At the end of a seed all members are destroyed and
+ * founded again from the backups. The seed fixes the faults, but not the timing.
+ *
+ *   node build/scripts/soak.js everything [--minutes 60 | --seeds N] [--seed 1] [--rounds 10] [--fault NAME]
+ *
+ * Needs Go's etcdctl, `ip`, `tc`, and user namespaces.
+ */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import type { Etcd } from "@etcd-ts/client";
+import { s3Environment } from "../../harness/backups/mock-s3.js";
+import { delay } from "../../harness/cluster/cluster.js";
+import { type Fault, memberFaults, otherFaults } from "../../harness/everything/faults.js";
+import { Programs } from "../../harness/everything/programs.js";
+import * as promises from "../../harness/everything/promises.js";
+import { type Machine, Site } from "../../harness/everything/site.js";
+import { memberEnvironment } from "../../harness/member.js";
+import { seededDraw } from "../../harness/random.js";
+import type { SoakResult } from "../soak.js";
+
+/** Names the network namespace of the machine, which a seed's process must have left. */
+const outsideVariable = "ETCD_SOAK_OUTSIDE";
+
+interface Run {
+  readonly site: Site;
+  readonly root: Etcd;
+  readonly clients: ReadonlyMap<Machine, Etcd>;
+  readonly programs: Programs;
+  readonly draw: (count: number) => number;
+}
+
+export async function run(args: string[]): Promise<SoakResult> {
+  const text = { type: "string" } as const;
+  const { values } = parseArgs({
+    args,
+    options: { minutes: text, seeds: text, seed: text, rounds: text, fault: text },
+  });
+  const { seed = "1", rounds = "10", fault } = values;
+  if (fault !== undefined && !(fault in memberFaults))
+    throw new Error(`faults: ${Object.keys(memberFaults).join(", ")}`);
+  if (process.env[outsideVariable] !== undefined) return runSeed(Number(seed), Number(rounds), fault);
+  const endMs = performance.now() + Number(values.minutes ?? (values.seeds ? Number.POSITIVE_INFINITY : 60)) * 60_000;
+  const totals = { passed: 0, failed: 0 };
+  for (let count = 0; count < Number(values.seeds ?? Number.POSITIVE_INFINITY) && performance.now() < endMs; count++) {
+    const words = [`--seed=${Number(seed) + count}`, `--rounds=${rounds}`, ...(fault ? [`--fault=${fault}`] : [])];
+    totals[runInNamespaces(words) ? "passed" : "failed"]++;
+  }
+  return totals;
+}
+
+/** With its own network, resolver and process ids, so that nothing reaches the machine's or outlives the seed. */
+function runInNamespaces(words: readonly string[]): boolean {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-resolver-"));
+  writeFileSync(join(directory, "resolv.conf"), "");
+  const script = `ip link set lo up && mount -t tmpfs tmpfs /run && mount --bind "$0" /etc/resolv.conf && exec "$@"`;
+  const namespaces = ["--map-root-user", "--mount", "--net", "--pid", "--mount-proc", "--kill-child"];
+  const soak = [join(directory, "resolv.conf"), ...process.argv.slice(0, 2), "everything", ...words];
+  const { status } = spawnSync("unshare", [...namespaces, "sh", "-c", script, ...soak], {
+    stdio: "inherit",
+    env: { ...process.env, [outsideVariable]: readlinkSync("/proc/self/ns/net") },
+  });
+  rmSync(directory, { recursive: true });
+  return status === 0;
+}
+
+async function runSeed(seed: number, rounds: number, only: string | undefined): Promise<SoakResult> {
+  assert.notEqual(readlinkSync("/proc/self/ns/net"), process.env[outsideVariable]);
+  for (const environment of [process.env, memberEnvironment]) Object.assign(environment, s3Environment);
+  const random = seededDraw(seed);
+  const draw = (count: number): number => Math.floor(random() * count);
+  const directory = mkdtempSync(join(tmpdir(), `etcd-everything-${seed}-`));
+  const site = await Site.create(directory, { isEncrypted: draw(2) === 1 });
+  const clients = new Map(site.machines.map((machine) => [machine, site.connect(machine.clientUrl)]));
+  const run = { site, clients, draw, root: site.connect(site.endpoints), programs: new Programs(site) };
+  let passed = 0;
+  try {
+    for (const { service } of [...site.members, ...site.proxies]) service.start();
+    await promises.becomesWhole(site);
+    await run.programs.start(run.root);
+    for (let safeRevision = await checkPromises(run); passed < rounds; passed++) {
+      process.stdout.write(`seed ${seed}, round ${passed + 1}: `);
+      await suffer(run, safeRevision, only);
+      safeRevision = await checkPromises(run);
+    }
+    console.log(`seed ${seed}: all members are destroyed, after ${run.programs.load.acknowledged.size} puts`);
+    await rebuild(run);
+  } catch (error) {
+    console.log(`✗ ${error instanceof Error ? error.stack : String(error)}\n  The logs are in ${directory}`);
+    return { passed, failed: 1 };
+  } finally {
+    await site.close();
+  }
+  rmSync(directory, { recursive: true });
+  return { passed: passed + 1, failed: 0 };
+}
+
+async function suffer({ site, programs, draw }: Run, safeRevision: number, only: string | undefined): Promise<void> {
+  const pick = (faults: Readonly<Record<string, Fault>>): string =>
+    Object.keys(faults)[draw(Object.keys(faults).length)] ?? "";
+  const victim = site.members[draw(site.size)] as Machine;
+  const others = site.members.filter((machine) => machine !== victim);
+  const scene = { site, victim, others, draw, safeRevision, constants: [...programs.constants.values()] };
+  const besides = new Set(Array.from({ length: draw(3) }, () => pick(otherFaults)));
+  const names = [...besides, only ?? pick(memberFaults)];
+  const faults = names.map((name) => (memberFaults[name] ?? otherFaults[name]) as Fault);
+  console.log(`${names.join(", ")} at ${victim.name} of ${site.size}`);
+  const heals = [];
+  for (const fault of faults) heals.push(await fault.inject(scene));
+  await delay(3000 + draw(7000));
+  if (faults.some(({ isOutage }) => isOutage)) {
+    const { code } = await site.etcdctl("ours", ["doctor"]);
+    assert.notEqual(code, 0, `doctor reports a healthy cluster while ${victim.name} is down`);
+  }
+  await Promise.all(heals.map((heal) => heal?.()));
+}
+
+/** Returns a revision that every watch has passed. */
+async function checkPromises({ site, root, clients, programs, draw }: Run): Promise<number> {
+  await promises.becomesWhole(site);
+  // The operator stops the members that a lower size has removed.
+  await Promise.all(site.machines.slice(site.size).map(({ service }) => service.stop()));
+  await promises.membersAgree(site, clients, programs);
+  await promises.becomesWhole(site);
+  const safeRevision = [...programs.load.acknowledged.values()].at(-1)?.revision ?? 1;
+  await promises.programsGoOn(programs, root);
+  await promises.backupsRestore(site, root, draw);
+  return safeRevision;
+}
+
+/** Once the backup is reported to be current, nothing that was acknowledged may be lost with the members. */
+async function rebuild({ site, root, programs }: Run): Promise<void> {
+  await programs.stop();
+  await promises.backupCatchesUp(site, root);
+  await Promise.all(site.machines.map(({ service }) => service.stop()));
+  for (const machine of site.members) {
+    rmSync(machine.dataDirectory, { recursive: true });
+    machine.flags = [`--restore-from=${site.backupUrl}`, `--restore-identity-file=${site.file("identity")}`];
+    machine.service.start();
+  }
+  await promises.becomesWhole(site);
+  const clients = new Map(site.members.map((machine) => [machine, site.connect(machine.clientUrl)]));
+  await promises.membersAgree(site, clients, programs);
+}
