@@ -22,6 +22,7 @@ import {
   valueAt,
   wrongValue,
 } from "../../harness/data-states.js";
+import { freePort } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 
 type Five = [ClusterMember, ClusterMember, ClusterMember, ClusterMember, ClusterMember];
@@ -46,7 +47,7 @@ function etcdutl(...args: string[]): { status: number | null; output: string } {
   return { status, output: stdout + stderr };
 }
 
-/** Leaves the first member outvoted and stopped: a file has the name of the directory in which a repair builds its copy. */
+/** Leaves the first member outvoted and stopped: it listens where its peers do not send the copy. */
 async function outvoteWithoutRepair(): Promise<Five> {
   const members = await upgradeWithWrongValue(3);
   const [m0, m1, m2] = members;
@@ -54,9 +55,10 @@ async function outvoteWithoutRepair(): Promise<Five> {
   await eventually("the migrations", () => formatOf(m1) === 2 && formatOf(m2) === 2);
   const backup = `${m0.process.directory}/before`;
   cpSync(m0.process.dataDirectory, backup, { recursive: true });
-  const booting = m0.process.boot().catch(() => {});
+  const elsewhere = `exec "$@" --listen-peer-urls=http://127.0.0.1:${await freePort()}`;
+  const booting = m0.process.boot(["sh", "-c", elsewhere, "sh", "node", join(repository, "bin/etcd")]).catch(() => {});
   await untilLogged(m0, "differ from those of the majority");
-  await eventually("the record", () => recordedState(m0) !== undefined);
+  await eventually("the record", () => recordedState(m0) === "damaged");
   await m0.process.stop({ force: true });
   await booting;
   return members;
