@@ -27,12 +27,14 @@ export const damagedValue: string = createHash("sha512").update(damagedKey).dige
 export async function startDamagedCluster(options: {
   readonly peers: Kind;
   readonly isSecure: boolean;
+  readonly flags?: readonly string[];
 }): Promise<DamagedCluster> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-damaged-"));
   const authority = options.isSecure ? new Authority(directory, "authority") : undefined;
   const tls = authority && { tls: authority.sign("member") };
   const peerPorts = [await freePort(), await freePort(), await freePort()];
   const flags = ["--initial-cluster", peerPorts.map((port, i) => `m${i}=http://127.0.0.1:${port}`).join()];
+  flags.push(...(options.flags ?? []));
   const members = (await Promise.all(
     peerPorts.map((peerPort, i) =>
       Member.start({ name: `m${i}`, command: commands[i === 0 ? "ours" : options.peers], peerPort, flags, ...tls }),

@@ -83,3 +83,21 @@ test.each([false, true])("directly and through both proxies, with TLS: %s", asyn
   expect(await ours("alarm", "list")).toEqual({ isOk: true, out: "", log: "" });
   expect((await ours("member", "list")).out).toContain(urls[2]);
 });
+
+test("without the JSON gateway our etcdctl still says that the member is quarantined", async () => {
+  const cluster = await startDamagedCluster({ peers: "go", isSecure: false, flags: ["--enable-grpc-gateway=false"] });
+  closers.push(cluster.close);
+  const ours = (...args: string[]) =>
+    run(process.execPath, [join(repository, "bin/etcdctl"), `--endpoints=${cluster.urls[0]}`, ...args]);
+  expect((await ours("get", damagedKey)).log).toContain("the server refuses gRPC");
+  for (const command of [
+    "endpoint status",
+    "endpoint health",
+    "alarm list",
+    `snapshot save ${cluster.members[0].directory}/saved`,
+  ]) {
+    const { isOk, log } = await ours(...command.split(" "));
+    expect([isOk, log]).toEqual([false, expect.stringContaining("the member is quarantined")]);
+  }
+  expect((await ours("doctor")).out).toContain("quarantined");
+});

@@ -32,14 +32,14 @@ export const snapshotCommand: Command = {
       run: async ({ args, flags, connect, io }) => {
         const [path] = args;
         if (path === undefined || args.length > 1) throw badArguments("snapshot save expects one argument <filename>");
-        const { client, endpoints } = await connect();
+        const { clientOf, endpoints } = await connect();
         if (endpoints.length !== 1) {
           const message = `snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`;
           throw new ExitError(ExitCode.interrupted, message);
         }
         const timeoutMs = flags.has("command-timeout") ? flags.durationMs("command-timeout") : undefined;
         try {
-          const version = await saveSnapshot(client, path, { timeoutMs, terminal: io.terminal });
+          const version = await saveSnapshot(clientOf(...endpoints), path, { timeoutMs, terminal: io.terminal });
           io.out(`Snapshot saved at ${path}\n`);
           if (version !== "") io.out(`Server version ${version}\n`);
         } catch (error) {
