@@ -8,7 +8,7 @@ import { EtcdClient } from "@etcd-ts/client";
 import { Authority } from "./authority.js";
 import { commands, type Kind } from "./cluster/cluster.js";
 import { flipBitIn } from "./damage.js";
-import { Member } from "./member.js";
+import { type CertificateFiles, Member } from "./member.js";
 import { freePort } from "./ports.js";
 
 export interface DamagedCluster {
@@ -27,11 +27,13 @@ export const damagedValue: string = createHash("sha512").update(damagedKey).dige
 export async function startDamagedCluster(options: {
   readonly peers: Kind;
   readonly isSecure: boolean;
+  /** In place of one from the tests' authority, whose curve browsers do not support. */
+  readonly selfSigned?: CertificateFiles;
   readonly flags?: readonly string[];
 }): Promise<DamagedCluster> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-damaged-"));
   const authority = options.isSecure ? new Authority(directory, "authority") : undefined;
-  const tls = authority && { tls: authority.sign("member") };
+  const tls = authority && { tls: options.selfSigned ?? authority.sign("member") };
   const peerPorts = [await freePort(), await freePort(), await freePort()];
   const flags = ["--initial-cluster", peerPorts.map((port, i) => `m${i}=http://127.0.0.1:${port}`).join()];
   flags.push(...(options.flags ?? []));
@@ -41,7 +43,7 @@ export async function startDamagedCluster(options: {
     ),
   )) as [Member, Member, Member];
   const urls = members.map(({ endpoint }) => `${tls ? "https" : "http"}://${endpoint}`) as [string, string, string];
-  const caFile = authority?.certificate;
+  const caFile = options.selfSigned?.certificate ?? authority?.certificate;
   const client = new EtcdClient({ endpoints: [urls[0]], tls: tls && { caFile }, timeoutMs: 60_000 });
   await client.kv.put(damagedKey, damagedValue);
   // This waits until the row is in the file, from where a restarted member reads it.
