@@ -81,7 +81,8 @@ export class LeaseClient {
       try {
         return await this.#renewOnce(id, { ...options, timeoutMs: remainingMs });
       } catch (error) {
-        const mayPass = error instanceof EtcdError && !isHalt(error) && !(error instanceof UnreachableError);
+        const { length } = this.#caller.transport.endpoints;
+        const mayPass = error instanceof EtcdError && !isHalt(error, length) && !(error instanceof UnreachableError);
         if (!mayPass || this.#caller.closing.aborted) throw error;
         await this.#caller.sleep(retryMs, signal);
         if (signal?.aborted === true) throw abortReason(signal);

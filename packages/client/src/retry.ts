@@ -63,20 +63,25 @@ export function retryDelayMs(attempt: number, endpointCount: number, random: num
   return waitMs * (1 + waitJitter * (2 * random - 1));
 }
 
-/** True when a stream that carries watches or keepalives should not be opened again. Source: etcd isHaltErr. */
-export function isHalt({ code }: { readonly code: number }): boolean {
+/**
+ * True when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this one moves
+ * on from a learner, which every member that is replaced is for a while. Source: etcd isHaltErr.
+ */
+export function isHalt({ code, reason }: EtcdError, endpointCount: number): boolean {
+  if (reason !== undefined && refusedHere.has(reason)) return endpointCount < 2;
   return code !== Code.unavailable && code !== Code.internal && code !== Code.dataLoss;
 }
 
 /**
- * True for errors that an outage, an election or an overloaded or quarantined member causes, and that pass with them. Some
- * Go servers report their own deadline with the code UNKNOWN.
+ * True for errors that an outage, an election or an overloaded or quarantined member or a learner causes, and that pass
+ * with them. Some Go servers report their own deadline with the code UNKNOWN.
  */
 export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
   // The reason of an aborted signal passes for an EtcdError, under its own name.
   if (error instanceof DOMException) return false;
   const { code, reason, message } = error;
+  if (reason !== undefined && refusedHere.has(reason)) return true;
   if (reason === "requestTooManyRequests" || message === "context deadline exceeded") return true;
   return isUnserved(code);
 }

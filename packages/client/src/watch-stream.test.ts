@@ -244,6 +244,19 @@ describe("watches", () => {
     expect(streams.length).toBe(1);
   });
 
+  it("move on from a learner, unless it is the only endpoint", async () => {
+    const refusal = { code: 9, message: "etcdserver: rpc not supported for learner" };
+    const [two, one] = [new ScriptedServer(["one", "two"]), new ScriptedServer()];
+    const [streams, lone] = [two.stream(watch.watch), one.stream(watch.watch)];
+    const [watcher, ended] = [two.client.watch("k"), one.client.watch("k")];
+    await settle();
+    for (const stream of [streams[0], lone[0]]) stream!.end(refusal);
+    await expect(ended.next()).rejects.toMatchObject({ reason: "notSupportedForLearner" });
+    await two.clock.advance(1000);
+    accept(streams[1]!, creates(streams[1]!)[0]!.watchId, 5);
+    expect((await watcher.created).revision).toBe(5);
+  });
+
   it("end when the client is closed", async () => {
     const server = new ScriptedServer();
     server.stream(watch.watch);

@@ -302,7 +302,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     const error = thrown instanceof EtcdError ? thrown : new EtcdError({ code: 13, message: String(thrown) }, thrown);
     if (this.#caller.closing.aborted) return this.endAll(closedError());
     const cured = this.#caller.curedByToken(error);
-    if (!cured && (isHalt(error) || error instanceof UnreachableError)) return this.endAll(error);
+    const isFinal = isHalt(error, this.#caller.transport.endpoints.length) || error instanceof UnreachableError;
+    if (!cured && isFinal) return this.endAll(error);
     this.#opening = true;
     for (const watcher of [...this.#watchers.keys()]) watcher.interrupted(error);
     const delayMs = Math.min(backoffMaxMs, backoffMs * 2 ** this.#failures++) * (0.5 + this.#caller.clock.random() / 2);
