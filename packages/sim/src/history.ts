@@ -78,3 +78,10 @@ export type Fact =
   | { readonly kind: "return"; readonly id: number; readonly response: CallResult; readonly at: number }
   | { readonly kind: "watch"; readonly id: number; readonly spec: WatchSpec; readonly user?: string }
   | { readonly kind: "watched"; readonly id: number; readonly fact: WatchFact };
+
+export function describeFact(fact: Fact): string {
+  return JSON.stringify(fact, (name, value: unknown) => {
+    if (name === "data") return undefined;
+    return typeof value === "bigint" ? String(value) : value;
+  });
+}

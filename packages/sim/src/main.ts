@@ -12,6 +12,7 @@ const usage = `usage: npm run sim -- [options]
   --seed N          run one seed (default 1)
   --seeds COUNT     run that many seeds, from --seed on
   --minutes M       run seeds, from --seed on, until that many minutes have passed
+  --everything      runs with every feature on, and with what operators do
   --seconds S       virtual seconds of each run's faults (default ${defaultSeconds})
   --workers N       how many runs at a time (default with --seeds and --minutes: one for each core)
   --until-failure   stop at the first run that fails
@@ -31,6 +32,7 @@ const { values } = parseArgs({
     seeds: { type: "string" },
     minutes: { type: "string" },
     seconds: { type: "string" },
+    everything: { type: "boolean", default: false },
     workers: { type: "string" },
     /** Set by runner.ts when it starts this program as a worker. */
     worker: { type: "boolean", default: false },
@@ -69,7 +71,7 @@ async function main(): Promise<number> {
 }
 
 function parseOverrides(): Overrides {
-  const given = JSON.parse(values.overrides) as Overrides;
+  const given: Overrides = { ...(values.everything ? { everything: true } : {}), ...JSON.parse(values.overrides) };
   return values.seconds === undefined ? given : { ...given, seconds: Number(values.seconds) };
 }
 
@@ -188,7 +190,10 @@ async function timed(
 function describeRun(result: RunResult, overrides: Overrides, wallMs: number): string {
   const { options, violation, virtualMs, entries, responses, revision, traceHash, events } = result;
   const outcome = violation === undefined ? "ok" : "FAILED";
-  const counts = `${events} events ${entries} entries ${responses} responses revision ${revision}`;
+  const more = Object.entries(result.counts ?? {})
+    .map(([name, count]) => `${count} ${name} `)
+    .join("");
+  const counts = `${events} events ${entries} entries ${responses} responses ${more}revision ${revision}`;
   const speed = `${(virtualMs / 1000).toFixed(0)} s in ${(wallMs / 1000).toFixed(1)} s`;
   const lines = [`seed ${options.seed} ${outcome} ${speed} ${counts} trace ${traceHash.toString(16)}`];
   if (violation !== undefined) {

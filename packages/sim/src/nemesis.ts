@@ -60,7 +60,7 @@ export class Nemesis {
   /** What has happened, in order. */
   readonly steps: Step[] = [];
   #stopped = false;
-  /** No fault begins. */
+  /** No fault and no operation begins. */
   #isSuspended = false;
   /** While it lasts, members are cut off when they stand for election, or soon after they have won it. */
   #muting: { readonly until: number; readonly random: SimRandom } | undefined;
@@ -100,7 +100,9 @@ export class Nemesis {
     }
     if (operations.length > 0) {
       const random = this.#random.split("operations");
-      this.#plan("o", random, operationIntervalMs, (own) => this.#operate(own.pick(operations), own));
+      this.#plan("o", random, operationIntervalMs, (own) =>
+        this.#isSuspended ? undefined : this.#operate(own.pick(operations), own),
+      );
     }
     const { autoOperator } = this.#ports;
     if (autoOperator !== undefined) {

@@ -1,5 +1,6 @@
 /** What a run does, all drawn from its seed. */
 
+import { type IncidentKind, incidentKinds } from "./everything/guarantees.js";
 import { SimRandom } from "./random.js";
 
 /** Kinds of faults; a run has a random subset of them. */
@@ -46,8 +47,16 @@ export type OperationKind = (typeof operationKinds)[number];
 /** Those that leave the leader who it is. */
 const sureOperations: ReadonlySet<OperationKind> = new Set(["compact", "lease-burst"]);
 
+/** What a run with everything on may have, beside `join` and `users`. */
+const featureKinds = ["backup", "encryption", "maintenance", "sdk"] as const;
+export type Feature = (typeof featureKinds)[number];
+
 export interface SimOptions {
   readonly seed: number;
+  /** Whether it is a run of everything/run.ts. Only `overrides` choose it, and only then are the next two drawn. */
+  readonly everything?: boolean;
+  readonly features?: readonly Feature[];
+  readonly incidents?: readonly IncidentKind[];
   /** Virtual seconds of the safety phase. */
   readonly seconds: number;
   readonly members: 1 | 3 | 5;
@@ -55,6 +64,8 @@ export interface SimOptions {
   readonly restored?: boolean;
   /** Members run with `--join` of that form, under an operator of its own. With `one-url` the first member is the only founder. */
   readonly join?: "domain" | "urls" | "one-url" | undefined;
+  /** Whether a run with everything on does without `--join`. JSON has no `undefined` to override `join` with. */
+  readonly isStatic?: boolean;
   readonly clients: number;
   /** Requests per client and virtual second, on average. */
   readonly requestsPerSecond: number;
@@ -197,7 +208,30 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     operationIntervalMs: pick("operationInterval", [200, 700, 2000]),
     only: undefined,
   };
-  return { ...drawn, ...overrides };
+  if (overrides.everything !== true) return { ...drawn, ...overrides };
+  const everything: Overrides = {
+    seconds: 2 * defaultSeconds,
+    join:
+      (overrides.isStatic ?? draw("static").chance(0.2))
+        ? undefined
+        : pick("join", ["domain", "domain", "urls", "one-url"] as const),
+    features: featureKinds.filter((kind) => draw(`feature ${kind}`).chance(0.6)),
+    incidents: incidentKinds.filter((kind) => draw(`incident ${kind}`).chance(pick("incidentShare", [0.2, 0.4, 0.7]))),
+    members: draw("everything five").chance(0.1) ? 5 : pick("everything members", [1, 3, 3, 3, 3] as const),
+    users: draw("everything users").chance(0.4),
+    // Damage is an incident here. Fewer faults and requests leave time for the incidents.
+    faults: faults.filter((kind) => kind !== "damage"),
+    faultIntervalMs: pick("everything faultInterval", [1000, 3000, 6000]),
+    clients: draw("everything clients").between(2, 4),
+    requestsPerSecond: pick("everything requestsPerSecond", [1, 2, 5]),
+    valueBytes: pick("everything valueBytes", [0, 300]),
+    heartbeatMs: pick("everything heartbeat", [100, 200, 200]),
+    electionMs: 1000,
+    preVote: true,
+    starved: false,
+    renewsRevoked: false,
+  };
+  return { ...drawn, ...everything, ...overrides };
 }
 
 export function describeOptions(options: SimOptions): string {

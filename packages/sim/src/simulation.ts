@@ -8,7 +8,8 @@ import { Auditor } from "./auditor.js";
 import { AutoOperator } from "./auto-operator.js";
 import { Caller } from "./client.js";
 import { Cluster } from "./cluster.js";
-import type { Fact } from "./history.js";
+import { simulateEverything } from "./everything/run.js";
+import { describeFact, type Fact } from "./history.js";
 import { isLinearizable, registersOf } from "./linearizability.js";
 import { Nemesis, type Step } from "./nemesis.js";
 import type { SimOptions } from "./options.js";
@@ -31,6 +32,8 @@ export interface RunResult {
   readonly revision: number;
   /** Its faults and operations. */
   readonly steps: readonly Step[];
+  /** What a run with everything on has checked. */
+  readonly counts?: Readonly<Record<"clusters" | "grants" | "remedies" | "restores", number>>;
 }
 
 export interface RunOptions {
@@ -45,6 +48,7 @@ export interface RunOptions {
 const clockRateMax = 1.06;
 
 export async function simulate(options: SimOptions, runOptions: RunOptions = {}): Promise<RunResult> {
+  if (options.everything === true) return simulateEverything(options, runOptions);
   const run = new Run(options, runOptions);
   await run.disturb();
   if (run.violation === undefined) await run.recover();
@@ -168,11 +172,4 @@ class Run implements HealedRun {
   #say(line: () => string): void {
     this.#runOptions.log?.(`${this.world.now.toFixed(1).padStart(9)} ${line()}`);
   }
-}
-
-function describeFact(fact: Fact): string {
-  return JSON.stringify(fact, (name, value: unknown) => {
-    if (name === "data") return undefined;
-    return typeof value === "bigint" ? String(value) : value;
-  });
 }

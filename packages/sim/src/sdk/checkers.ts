@@ -1,6 +1,6 @@
 /**
- * What must hold of the SDK's recipes. What clients were told is compared with the store's state at every revision, which is
- * read by plain range requests and so does not depend on the code under test.
+ * What must hold of the SDK's recipes. What clients were told is compared with the store's state at every revision, which
+ * comes from the model and so does not depend on the code under test.
  */
 
 export interface StoredKey {
@@ -11,7 +11,7 @@ export interface StoredKey {
 export type State = ReadonlyMap<string, StoredKey>;
 
 /** The states of a cluster by revision. A restore begins a new timeline with the states up to the snapshot. */
-export type Timeline = readonly State[];
+export type Timeline = ReadonlyMap<number, State>;
 
 /** A client was told that it holds a lock or leads. */
 export interface Grant {
@@ -46,7 +46,10 @@ export function headOf(state: State | undefined, queue: string): string | undefi
 /** Never two holders whose keys both count: a key is granted only after it has been the oldest of its queue. */
 export function checkGrants(timelines: readonly Timeline[], grants: readonly Grant[]): string | undefined {
   const wrong = grants.find(({ queue, key, revision, applied }) =>
-    applied.every((last, i) => !timelines[i]?.slice(revision, last + 1).some((state) => headOf(state, queue) === key)),
+    applied.every(
+      (last, i) =>
+        ![...(timelines[i] ?? [])].some(([at, state]) => at >= revision && at <= last && headOf(state, queue) === key),
+    ),
   );
   return wrong && `${wrong.key} was granted ${wrong.queue}, but had never been first`;
 }
@@ -80,7 +83,7 @@ export function checkFollowed(
   prefix: string,
   seen: readonly string[],
 ): string | undefined {
-  const existed = timelines.flatMap((timeline) => timeline.map((state) => describeRange(state, prefix)));
+  const existed = timelines.flatMap((timeline) => [...timeline.values()].map((state) => describeRange(state, prefix)));
   let position = 0;
   for (const state of seen) {
     position = existed.indexOf(state, position);

@@ -14,8 +14,8 @@ export interface ProgramContext {
   readonly ttl: number;
   granted(queue: string, key: string, held: Held): void;
   followed(state: string): void;
-  /** Something that a healthy majority must never cause. */
-  suffered(what: string): void;
+  /** Something that a healthy majority must never cause has happened to what began at `sinceMs`. */
+  suffered(what: string, sinceMs: number): void;
 }
 
 export type Program = (context: ProgramContext) => Promise<unknown>;
@@ -47,7 +47,8 @@ export const programs: Readonly<Record<"locker" | "candidate" | "announcer" | "f
     const data = etcd.keyspace(dataPrefix);
     for (let count = 0; ; count++) {
       const key = String(random.integer(12));
-      await data.get(key).catch((error: unknown) => suffered(`a read failed: ${error}`));
+      const sinceMs = etcd.client.clock.now();
+      await data.get(key).catch((error: unknown) => suffered(`a read failed: ${error}`, sinceMs));
       const wait = { timeoutMs: 1000 };
       await (random.chance(0.2) ? data.delete(key, wait) : data.put(key, `${name} ${count}`, wait)).catch(
         unlessEtcdError,
@@ -61,13 +62,14 @@ export const programs: Readonly<Record<"locker" | "candidate" | "announcer" | "f
 async function work({ etcd, random, granted, suffered }: ProgramContext, queue: string, held: Held): Promise<void> {
   const key = toText(held.fence.key ?? new Uint8Array());
   granted(queue, key, held);
+  const sinceMs = etcd.client.clock.now();
   const isCareless = random.chance(0.5);
   for (let steps = random.pick([1, 1, 3, 12]); steps > 0 && (isCareless || held.isHeld()); steps--) {
     const write = op.put(fencedKey(queue), `${held.revision} ${key}`);
     await etcd.commit({ if: [held.fence], then: [write] }, { timeoutMs: 1000 }).catch(unlessEtcdError);
     await etcd.client.sleep(random.exponential(400));
   }
-  if (!held.isHeld()) suffered(`${key} was lost: ${held.signal.reason}`);
+  if (!held.isHeld()) suffered(`${key} was lost: ${held.signal.reason}`, sinceMs);
 }
 
 /** A write is sent once, so it may fail with any member. */

@@ -5,7 +5,7 @@
 
 import { type CallReceiver, type Connection, type ConnectionCall, EtcdError, type Transport } from "@etcd-ts/client";
 import type { InProcessConnection, MessageWriter } from "@etcd-ts/grpc";
-import type { Node } from "../cluster.js";
+import type { Running } from "../cluster.js";
 import type { Incarnation } from "../incarnation.js";
 import type { SimRandom } from "../random.js";
 
@@ -14,6 +14,13 @@ const retransmitMs = 100;
 const lost = { code: 14, message: "the connection is lost", unprocessed: false } as const;
 const canceled = { code: 1, message: "context canceled", unprocessed: false } as const;
 const timedOut = { code: 4, message: "context deadline exceeded", unprocessed: false } as const;
+
+/** What a client sees of a member. */
+interface Node {
+  readonly name: string;
+  readonly clientUrl: string;
+  readonly running: Pick<Running, "connection" | "incarnation"> | undefined;
+}
 
 export interface ClientNetwork {
   nodes(): readonly Node[];
@@ -36,15 +43,18 @@ export class SimTransport implements Transport {
   }
 
   get endpoints(): readonly string[] {
-    return this.#network.nodes().map(({ name }) => name);
+    return this.#network.nodes().map(({ clientUrl }) => clientUrl);
   }
 
   setEndpoints(): void {
     throw new Error("simulated clients know all members");
   }
 
-  connectTo(): Connection {
-    throw new Error("simulated clients do not choose a member");
+  connectTo(endpoint: string): Connection {
+    const node = this.#network.nodes().find(({ clientUrl }) => clientUrl === endpoint);
+    const server = node?.running?.connection;
+    if (node === undefined || server === undefined) throw new EtcdError({ ...lost, unprocessed: true });
+    return this.#connectionTo(node, server);
   }
 
   connect(

@@ -1,0 +1,153 @@
+/** Node's files, timers, clocks and random numbers for a simulated process, and stand-ins for gzip and age. */
+
+import { Readable, Transform, Writable } from "node:stream";
+import { constants, gunzipSync, gzipSync } from "node:zlib";
+import { type Disk, DiskError, type Env, type Timer } from "@etcd-ts/server/internal";
+import type { Host } from "./loader.js";
+
+export const ageKey = { recipient: "age1sim", identity: "AGE-SECRET-KEY-1SIM", path: "/config/age-key" } as const;
+
+export function nodeHost({ clock, disk, random }: Env): Host {
+  const setTimeout = (callback: () => void, delayMs = 0): object => {
+    let timer = clock.setTimer(delayMs, callback);
+    const refresh = (): void => {
+      timer.cancel();
+      timer = clock.setTimer(delayMs, callback);
+    };
+    const handle = { cancel: () => timer.cancel(), refresh, ref: () => handle, unref: () => handle };
+    return handle;
+  };
+  const sleep = (delayMs: number, value: unknown, { signal }: { signal?: AbortSignal } = {}): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const abort = (): void => reject(signal?.reason);
+      signal?.addEventListener("abort", abort);
+      clock.setTimer(delayMs, () => {
+        signal?.removeEventListener("abort", abort);
+        resolve(value);
+      });
+    });
+  const timeout = (delayMs: number): AbortSignal => {
+    const controller = new AbortController();
+    clock.setTimer(delayMs, () => controller.abort(new Error("timeout")));
+    return controller.signal;
+  };
+  const now = (): number => Math.floor(clock.wallTime());
+  const files = fileSystem(disk, () => String(random.integer(1e9)));
+  return {
+    modules: {
+      "node:fs/promises": files,
+      "node:fs": fileStreams(files),
+      "node:os": { tmpdir: () => "/tmp" },
+      "node:crypto": { randomBytes: (length: number) => Buffer.from(random.bytes(length)) },
+      "node:timers/promises": { setTimeout: sleep },
+      // Level 0 stores the bytes, so sizes are the same in every version of Node.
+      "node:zlib": {
+        constants,
+        createGzip: () => whole((bytes) => gzipSync(bytes, { level: 0 })),
+        createGunzip: () => whole(gunzipSync),
+      },
+      "age-encryption": { Encrypter, Decrypter },
+    },
+    globals: {
+      setTimeout,
+      setImmediate: setTimeout,
+      clearTimeout: (timer: Timer | undefined) => timer?.cancel(),
+      performance: { now: () => clock.now() },
+      AbortSignal: { timeout, any: AbortSignal.any },
+      Date: new Proxy(Date, {
+        get: (target, name) => (name === "now" ? now : Reflect.get(target, name)),
+        construct: (target, args) => Reflect.construct(target, args.length === 0 ? [now()] : args),
+      }),
+      Math: Object.create(Math, { random: { value: () => random.integer(2 ** 32) / 2 ** 32 } }),
+      crypto: { subtle: { importKey: async () => {} } },
+    },
+  };
+}
+
+function fileSystem(disk: Disk, uniqueName: () => string) {
+  const open = async (path: string, flags: string) => {
+    if (flags.includes("x") && (await disk.exists(path))) throw new DiskError("open", path, "EEXIST");
+    const file = await disk.open(path, flags === "r" ? "read" : "write");
+    return {
+      read: async (target: Uint8Array, at: number, length: number, offset: number) => {
+        const bytes = await file.read(offset, length);
+        target.set(bytes, at);
+        return { bytesRead: bytes.length };
+      },
+      appendFile: async (bytes: Uint8Array) => file.write(await file.size(), [bytes]),
+      stat: async () => ({ size: await file.size(), mtimeMs: Number.POSITIVE_INFINITY, isFile: () => true }),
+      sync: () => file.syncData(),
+      close: () => file.close(),
+    };
+  };
+  const mkdir = (path: string): Promise<string> => disk.makeDirectory(path).then(() => path);
+  return {
+    // A directory is opened only to be synced.
+    open: async (path: string, flags: string) =>
+      (await disk.list(path)).length > 0
+        ? ({ sync: () => disk.syncDirectory(path), close: async () => {} } as Awaited<ReturnType<typeof open>>)
+        : open(path, flags),
+    readFile: async (path: string, encoding?: "utf8") => {
+      const bytes = path === ageKey.path ? ageKey.identity : await disk.readFile(path);
+      if (bytes === undefined) throw new DiskError("open", path, "ENOENT");
+      return encoding === undefined ? Buffer.from(bytes) : Buffer.from(bytes).toString(encoding);
+    },
+    stat: async (path: string) => (await open(path, "r")).stat(),
+    mkdir,
+    mkdtemp: (prefix: string) => mkdir(prefix + uniqueName()),
+    readdir: async (path: string) => [...(await disk.list(path))],
+    rename: (from: string, to: string) => disk.rename(from, to),
+    rm: (path: string) => disk.remove(path),
+  };
+}
+
+function fileStreams({ open, readFile }: ReturnType<typeof fileSystem>): object {
+  async function* read(path: string): AsyncGenerator<unknown> {
+    yield await readFile(path);
+  }
+  const createWriteStream = (path: string): Writable => {
+    let file: Awaited<ReturnType<typeof open>>;
+    const create = async (): Promise<void> => {
+      file = await open(path, "wx");
+    };
+    return new Writable({
+      construct: (done) => void create().then(() => done(), done),
+      write: (bytes, _encoding, done) => void file.appendFile(bytes).then(() => done(), done),
+    });
+  };
+  return { createReadStream: (path: string) => Readable.from(read(path)), createWriteStream };
+}
+
+/** A stream that converts all its input at the end. */
+function whole(convert: (bytes: Uint8Array) => Uint8Array): Transform {
+  const pieces: Uint8Array[] = [];
+  return new Transform({
+    transform: (piece, _encoding, done) => {
+      pieces.push(piece);
+      done();
+    },
+    flush: (done) => {
+      try {
+        done(null, convert(Buffer.concat(pieces)));
+      } catch (error) {
+        done(error as Error);
+      }
+    },
+  });
+}
+
+/** There is one key, and it changes nothing: what matters here is that only its holder reads a file. */
+async function* unchanged(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) yield piece;
+}
+
+class Encrypter {
+  addRecipient(): void {}
+  readonly encrypt = async (pieces: AsyncIterable<Uint8Array>) => unchanged(pieces);
+}
+
+class Decrypter {
+  addIdentity(): void {}
+  readonly decrypt = async (pieces: AsyncIterable<Uint8Array>) => unchanged(pieces);
+}

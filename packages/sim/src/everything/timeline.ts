@@ -1,0 +1,129 @@
+/**
+ * One cluster, from its founding until it is lost. A restore or a forced start begins another timeline, whose model
+ * begins with a state of an earlier one.
+ */
+
+import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
+import { decodeLeaseRow, decodeRevisionKey } from "@etcd-ts/store";
+import { Auditor, difference } from "../auditor.js";
+import { seenKey } from "../client.js";
+import type { Fact, SeenKey } from "../history.js";
+import type { StateModel } from "../model.js";
+import { RaftAuditor } from "../raft-auditor.js";
+import { textOf } from "../text.js";
+import type { World } from "../world.js";
+
+/** The model after one of its entries. */
+export interface Moment {
+  readonly timeline: Timeline;
+  readonly index: number;
+}
+
+export interface TimelineStart {
+  /** Undefined for a cluster that begins empty. */
+  readonly from?: Moment;
+  /** The revision to which a restore has raised it. */
+  readonly bumpedTo?: number;
+  /** Entries of the log that are there at the start. */
+  readonly firstEntries: number;
+  readonly clusterId: bigint;
+}
+
+const clockRateMax = 1.06;
+const allKeys = { key: "", rangeEnd: "\0" };
+
+export class Timeline {
+  readonly auditor: Auditor;
+  readonly raft: RaftAuditor;
+  readonly clusterId: bigint;
+  /** The model's index of an entry, less its index in the log. */
+  readonly indexOffset: number;
+  /** What changes without a revision, by the model's index. */
+  readonly #unversioned: string[];
+  /** The highest revision that a leader has reported as backed up. */
+  shippedRevision = 0;
+
+  constructor(start: TimelineStart, world: World, violation: (reason: string) => void) {
+    const { from, bumpedTo, firstEntries } = start;
+    this.clusterId = start.clusterId;
+    this.auditor = new Auditor({ clockRateMax, violation });
+    const { model } = this;
+    this.#unversioned =
+      from === undefined ? [describeUnversioned(model)] : from.timeline.#unversioned.slice(0, from.index + 1);
+    if (from !== undefined) model.replay(from.timeline.model, from.index);
+    if (bumpedTo !== undefined) model.bump(bumpedTo);
+    this.indexOffset = model.index;
+    this.raft = new RaftAuditor(firstEntries, {
+      committed: ({ index, term, data, type }) =>
+        this.observe({ kind: "commit", index, term, data: type === 0 ? data : undefined, at: world.now }),
+      // A forced start applies the old cluster's last entries.
+      revisionAt: (index) => (index < firstEntries ? undefined : model.revisionAt(index + this.indexOffset)),
+      violation,
+    });
+    if (from !== undefined) this.raft.beginRestored();
+  }
+
+  get model(): StateModel {
+    return this.auditor.model;
+  }
+
+  observe(fact: Fact): void {
+    this.auditor.observe(fact);
+    if (fact.kind === "commit") this.#unversioned[this.model.index] = describeUnversioned(this.model);
+  }
+
+  /** When the cluster had this state at a revision, or why it never had it. */
+  find(
+    state: StoredState,
+    revision: number,
+    options: { readonly isExact: boolean; readonly except: string },
+  ): Moment | string {
+    const { model } = this;
+    const indexes = this.#unversioned.flatMap((_, index) => (model.revisionAt(index) === revision ? [index] : []));
+    if (indexes.length === 0) return `there was no revision ${revision}`;
+    const isCompared = ({ key }: SeenKey): boolean => key !== options.except;
+    const wrong = difference(model.range(allKeys, revision).filter(isCompared), state.keys.filter(isCompared));
+    if (wrong !== undefined) return wrong;
+    const index = indexes.findLast((each) => !options.isExact || this.#unversioned[each] === state.unversioned);
+    if (index !== undefined) return { timeline: this, index };
+    return `${state.unversioned} instead of ${[...new Set(indexes.map((each) => this.#unversioned[each]))].join(" or ")}`;
+  }
+}
+
+/** What the rows of a database hold. Those of keys must come in order. */
+export class StoredState {
+  readonly #keys = new Map<string, SeenKey>();
+  readonly #leases: bigint[] = [];
+  readonly #alarms: string[] = [];
+  readonly #auth = { isOn: false, revision: 1 };
+
+  readonly add = (bucket: string, key: Uint8Array, value: Uint8Array): undefined => {
+    if (bucket === "lease") this.#leases.push(decodeLeaseRow(value).id);
+    if (bucket === "alarm") this.#alarms.push(textOf(key));
+    if (bucket === "auth" && textOf(key) === "authEnabled") this.#auth.isOn = value[0] === 1;
+    if (bucket === "auth" && textOf(key) === "authRevision")
+      this.#auth.revision = Number(Buffer.from(value).readBigUInt64BE());
+    if (bucket !== "key" || value.length === 0) return;
+    const seen = seenKey(decodeKeyValue(value));
+    if (decodeRevisionKey(key).tombstone) this.#keys.delete(seen.key);
+    else this.#keys.set(seen.key, seen);
+  };
+
+  get keys(): readonly SeenKey[] {
+    return [...this.#keys.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  }
+
+  get unversioned(): string {
+    return describeUnversioned({ leaseIds: () => this.#leases, alarms: this.#alarms, permissions: this.#auth });
+  }
+}
+
+function describeUnversioned(
+  state: Pick<StateModel, "alarms" | "leaseIds"> & {
+    readonly permissions: Pick<StateModel["permissions"], "isOn" | "revision">;
+  },
+): string {
+  const { isOn, revision } = state.permissions;
+  const leases = state.leaseIds().map(String).sort();
+  return `leases [${leases}], ${state.alarms.length} alarms, authentication ${isOn ? "on" : "off"} at revision ${revision}`;
+}
