@@ -1,6 +1,6 @@
 /** Backups of Go etcd, which keeps no journal: exact where a backup was taken, and labeled between. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ContinuousBackup, findRestorePoint, Repository, takeBackup } from "@etcd-ts/backup";
@@ -38,7 +38,7 @@ test("an encrypted history goes on after a restart and a compaction, and not aft
   await expect(takeBackup(subject.client, backups, options)).rejects.toThrow("the keys at revision 3 differ");
 });
 
-test("a continuous backup goes on after a change of roles, and notices a wipe between two shipments", async () => {
+test("a continuous backup goes on after a change of roles, and notices other data between two shipments", async () => {
   const root = mkdtempSync(join(tmpdir(), "etcd-backup-"));
   const cluster = await Cluster.start({ kinds: ["go"] });
   const [{ client, process }] = cluster.members;
@@ -46,8 +46,25 @@ test("a continuous backup goes on after a change of roles, and notices a wipe be
   const shipper = new ContinuousBackup(client, backups, { fullIntervalMs: 1e12, keptMs: 0 });
   onTestFinished(async () => {
     await shipper.close().then(() => cluster.close());
+    rmSync(`${process.dataDirectory}.other`, { recursive: true, force: true });
     rmSync(root, { recursive: true });
   });
+  const swapData = async () => {
+    const [data, other] = [process.dataDirectory, `${process.dataDirectory}.other`];
+    await process.stop({ force: true });
+    renameSync(data, `${data}.old`);
+    if (existsSync(other)) renameSync(other, data);
+    renameSync(`${data}.old`, other);
+    await process.boot();
+    await cluster.leader();
+  };
+  // The second life is prepared first, and ends as the first does, so that the watch itself notices nothing.
+  await client.kv.put("a", "second life");
+  await client.kv.put("b", "first life");
+  await client.kv.delete("a");
+  await client.auth.roleAdd("role");
+  for (const key of "vwxyz") await client.kv.put(key, "second life");
+  await swapData();
   const ship = () => shipper.ship().then(() => shipper.settled());
   await client.kv.put("a", "first life").then(ship);
   await client.auth.roleAdd("role").then(ship);
@@ -55,12 +72,7 @@ test("a continuous backup goes on after a change of roles, and notices a wipe be
   await client.kv.delete("a").then(ship);
   const [first, ...others] = await backups.histories();
   expect(others).toEqual([]);
-  await process.stop({ force: true });
-  rmSync(process.dataDirectory, { recursive: true });
-  await process.boot();
-  await cluster.leader();
-  await client.auth.roleAdd("role");
-  for (const key of "vwxyz") await client.kv.put(key, "second life");
+  await swapData();
   await expect(ship()).rejects.toThrow("the member was replaced");
   await ship();
   const { keys } = await restoredStateOf(await findRestorePoint(backups, undefined, { history: first.id }));
