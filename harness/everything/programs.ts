@@ -5,6 +5,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { setMaxListeners } from "node:events";
 import { type Etcd, type Held, op } from "@etcd-ts/client";
 import { delay } from "../cluster/cluster.js";
 import { Load, WatchRecord, type Writer } from "../cluster/load.js";
@@ -33,6 +34,7 @@ export class Programs {
 
   constructor(site: Site) {
     this.#site = site;
+    setMaxListeners(100, this.#stop.signal);
     const routes = [site.endpoints, ...site.proxies.map(({ url }) => [url])];
     this.#routes = routes.map((endpoints) => site.connect(endpoints, user));
     const writers = [...this.#routes.map(({ client }) => client), ...routes.map((each) => goWriter(site, each))];

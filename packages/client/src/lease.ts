@@ -34,26 +34,20 @@ export class LeaseClient {
     ttl: number,
     options: CallOptions & { readonly id?: bigint } = {},
   ): Promise<WithHeader<LeaseGrantResponse>> {
-    check("the TTL", ttl, is.number);
-    checkOptions("grant", options, grantRules);
+    const { id, ...call } = checkOptions("grant", options, grantRules);
+    const request = { ttl: check("the TTL", ttl, is.number), id };
     let sentAt = 0;
     const onSend = (nowMs: number): void => {
       sentAt = nowMs;
     };
-    const response = await this.#caller.unary(
-      lease.leaseGrant,
-      { ttl, id: options.id },
-      { ...repeatable, onSend },
-      options,
-    );
+    const response = await this.#caller.unary(lease.leaseGrant, request, { ...repeatable, onSend }, call);
     this.#keepAlives.granted(response.id, sentAt + response.ttl * 1000);
     return response;
   }
 
   /** Ends a lease and deletes its keys. */
   async revoke(id: bigint, options: CallOptions = {}): Promise<WithHeader<LeaseRevokeResponse>> {
-    check("the lease", id, is.id);
-    return this.#caller.unary(lease.leaseRevoke, { id }, repeatable, options);
+    return this.#caller.unary(lease.leaseRevoke, { id: checkId(id) }, repeatable, options);
   }
 
   /** Seconds left; `ttl` −1 = there is no such lease. */
@@ -61,8 +55,7 @@ export class LeaseClient {
     id: bigint,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<WithHeader<LeaseTimeToLiveResponse>> {
-    check("the lease", id, is.id);
-    return this.#caller.unary(lease.leaseTimeToLive, { id, keys: options.keys }, repeatable, options);
+    return this.#caller.unary(lease.leaseTimeToLive, { id: checkId(id), keys: options.keys }, repeatable, options);
   }
 
   /** All leases. */
@@ -72,14 +65,14 @@ export class LeaseClient {
 
   /** Renews a lease once. Rejects with `leaseNotFound` when it is gone. */
   async keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<WithHeader<LeaseKeepAliveResponse>> {
-    check("the lease", id, is.id);
+    const leaseId = checkId(id);
     const { signal, timeoutMs = this.#caller.timeoutMs } = options;
     const deadline = timeoutMs === undefined ? undefined : this.#caller.clock.now() + timeoutMs;
     for (;;) {
       const remainingMs = deadline === undefined ? undefined : deadline - this.#caller.clock.now();
       if (remainingMs !== undefined && remainingMs <= 0) throw deadlineError();
       try {
-        return await this.#renewOnce(id, { ...options, timeoutMs: remainingMs });
+        return await this.#renewOnce(leaseId, { ...options, timeoutMs: remainingMs });
       } catch (error) {
         const { length } = this.#caller.transport.endpoints;
         const mayPass = error instanceof EtcdError && !isHalt(error, length) && !(error instanceof UnreachableError);
@@ -92,8 +85,7 @@ export class LeaseClient {
 
   /** Renews a lease for as long as it is wanted; all leases of the client share one stream. */
   keepAlive(id: bigint, options: KeepAliveOptions = {}): KeepAlive {
-    check("the lease", id, is.id);
-    return this.#keepAlives.start(id, options);
+    return this.#keepAlives.start(checkId(id), options);
   }
 
   /** Stops all keepalives; the leases run out by themselves. */
@@ -109,4 +101,8 @@ export class LeaseClient {
     }
     throw new EtcdError({ code: 14, message: "the keepalive stream ended without a response" });
   }
+}
+
+function checkId(id: bigint): bigint {
+  return check("the lease", id, is.id);
 }
