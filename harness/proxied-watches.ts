@@ -65,32 +65,12 @@ export async function compareRandomWatchers(
   { seed, rounds }: { readonly seed: number; readonly rounds: number },
 ): Promise<number> {
   const draw = seededDraw(seed);
-  const below = (count: number): number => Math.floor(draw() * count);
-  const pick = <T>(items: readonly T[]): T => items[below(items.length)] as T;
+  const { below, pick } = drawing(draw);
   const pairs = Array.from({ length: 4 }, () => [new RawWatch(member.endpoint), new RawWatch(proxy)] as const);
   const others = Array.from({ length: 3 }, () => new RawWatch(proxy));
   let revision = (await client.kv.put("filler", "")).header.revision;
 
-  /** Few enough ranges and options that most watches can be shared. */
-  const request = (): WatchCreateRequestInit => {
-    const [key, end] = pick([
-      ["a/", "a0"],
-      ["a/", "a0"],
-      ["a/", "a0"],
-      ["a/1", ""],
-      ["quiet", ""],
-      ["b", "a"],
-    ] as const);
-    const startRevision = pick([0, 0, revision + 1 + below(3), Math.max(1, revision - below(8)), 1 + below(revision)]);
-    const options = pick<WatchCreateRequestInit>([
-      {},
-      {},
-      { progressNotify: true },
-      { prevKv: true },
-      { filters: [0] },
-    ]);
-    return { key: toBytes(key), rangeEnd: toBytes(end), startRevision, fragment: draw() < 0.3, ...options };
-  };
+  const request = (): WatchCreateRequestInit => randomRequest(draw, revision);
   const write = async (): Promise<void> => {
     const keys = ["a/1", "a/2", "a/3", "b"].filter(() => draw() < 0.5);
     const value = (): Uint8Array => new Uint8Array(pick([0, 10, 10, 300_000]));
@@ -184,4 +164,26 @@ function transcriptOf({ responses }: RawWatch): { replies: string[]; watches: Re
     }
   }
   return { replies, watches };
+}
+
+/** Few enough ranges and options that most watches can be shared. */
+function randomRequest(draw: () => number, revision: number): WatchCreateRequestInit {
+  const { below, pick } = drawing(draw);
+  const [key, end] = pick([
+    ["a/", "a0"],
+    ["a/", "a0"],
+    ["a/", "a0"],
+    ["a/1", ""],
+    ["quiet", ""],
+    ["b", "a"],
+  ] as const);
+  const startRevision = pick([0, 0, revision + 1 + below(3), Math.max(1, revision - below(8)), 1 + below(revision)]);
+  const options = pick<WatchCreateRequestInit>([{}, {}, { progressNotify: true }, { prevKv: true }, { filters: [0] }]);
+  return { key: toBytes(key), rangeEnd: toBytes(end), startRevision, fragment: draw() < 0.3, ...options };
+}
+
+function drawing(draw: () => number): { below(count: number): number; pick<T>(items: readonly T[]): T } {
+  const below = (count: number): number => Math.floor(draw() * count);
+  const pick = <T>(items: readonly T[]): T => items[below(items.length)] as T;
+  return { below, pick };
 }

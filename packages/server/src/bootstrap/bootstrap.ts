@@ -22,7 +22,7 @@ import type { MemberSettings, PeerTransport } from "../member/member-parts.js";
 import { syncedWrites } from "../observability/metrics/measured.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { RepairFiles } from "../repair/repair-files.js";
-import type { Database } from "../storage/backend/database.js";
+import type { Database, DatabaseOptions } from "../storage/backend/database.js";
 import { withOwner } from "../storage/backend/owner.js";
 import type { CheckpointLimits } from "../storage/checkpoint/checkpointer.js";
 import { isDamage } from "../storage/checksums/damage.js";
@@ -130,11 +130,7 @@ async function openUnderLock(
   let member: Member | undefined;
   const mayBlockLoop = (): boolean =>
     member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
-  const databaseOptions = { cacheBytes: plan.blockCacheBytes, mayBlockLoop };
-  const env: Env = {
-    ...given,
-    openDatabase: (directory, wanted) => given.openDatabase(directory, { ...databaseOptions, ...wanted }),
-  };
+  const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop });
   const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   env.disk.onSynced = syncedWrites(options.metrics);
@@ -157,7 +153,6 @@ async function openUnderLock(
     .then(() => openStorage(env, config, directories, storage))
     .catch((cause: unknown) => openWithPlaceholder(env, config, directories, storage, cause));
   const { live, state, log, recorded, placeholder } = opened;
-  const ownedEnv = withOwner(env, log.wal.metadata);
   const failed = recordingLoss(env, directories, log.wal, {
     // With --join the record makes a learner, too, come back under a new id.
     needsNewId: () =>
@@ -167,7 +162,6 @@ async function openUnderLock(
     failed: options.failed,
   });
   const checkpoints = { env, memberDirectory, owner: log.wal.metadata, loaded: opened.checkpoint };
-  const diskSpace = new DiskSpace(env, memberDirectory);
   member = new Member({
     ...env,
     ...state,
@@ -179,12 +173,9 @@ async function openUnderLock(
     settings: { ...settingsOf(config, options.limits), logMemoryBytesMax: plan.raftLogBytes },
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
-    received: new ReceivedSnapshots(ownedEnv, memberDirectory, undefined, diskSpace),
-    defragmentation: new Defragmentation(ownedEnv, memberDirectory, diskSpace),
-    diskSpace,
+    ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory),
     checkpoints: config.memory ? undefined : { ...checkpoints, limits: options.limits?.checkpoint },
     memoryLimits,
-    repairFiles: new RepairFiles(ownedEnv, memberDirectory, diskSpace),
     forgetTokens: () => login.assigned?.forgetAll(),
     metrics: options.metrics,
     transport: options.makeTransport?.(log),
@@ -194,6 +185,24 @@ async function openUnderLock(
   if (placeholder !== undefined) member.startWithoutDatabase(placeholder.cause);
   const peers = new Map(log.members.map(({ id, peerUrls }) => [id, peerUrls]));
   return { member, peers, log: log.log, wal: log.wal, placeholder };
+}
+
+function withDatabaseDefaults(env: Env, defaults: DatabaseOptions): Env {
+  return { ...env, openDatabase: (directory, wanted) => env.openDatabase(directory, { ...defaults, ...wanted }) };
+}
+
+/** The parts that build a database beside the live one, and share the disk's free space. */
+function secondDatabases(
+  env: Env,
+  memberDirectory: string,
+): { diskSpace: DiskSpace; received: ReceivedSnapshots; defragmentation: Defragmentation; repairFiles: RepairFiles } {
+  const diskSpace = new DiskSpace(env, memberDirectory);
+  return {
+    diskSpace,
+    received: new ReceivedSnapshots(env, memberDirectory, undefined, diskSpace),
+    defragmentation: new Defragmentation(env, memberDirectory, diskSpace),
+    repairFiles: new RepairFiles(env, memberDirectory, diskSpace),
+  };
 }
 
 /** Whether the flags describe a new cluster of one. */

@@ -252,13 +252,18 @@ interface ClientServerParts {
   readonly isServing: () => boolean;
 }
 
-function clientServer(
+function requestBytesMaxOf(config: MemberConfig): number {
+  return config.maxRequestBytes + apiLimits.grpcOverheadBytes;
+}
+
+/** Serves everything but gRPC. */
+function httpHandler(
   env: Env,
   config: MemberConfig,
   pressure: ClientPressure,
-  { services, parts, lastHour, times, cluster, consoleQueue, refusal, isServing }: ClientServerParts,
-): GrpcServer {
-  const requestBytesMax = config.maxRequestBytes + apiLimits.grpcOverheadBytes;
+  { services, parts, lastHour, times, cluster, consoleQueue, isServing }: ClientServerParts,
+): HttpHandler {
+  const requestBytesMax = requestBytesMaxOf(config);
   const onTooLarge = (address: string): void => pressure.reportLimit("request-size", address);
   const gatewayOptions = { services, requestBytesMax, clock: env.clock, writeBase64: nodeBase64Writer };
   const handlerParts: ClientHandlerParts = {
@@ -299,10 +304,14 @@ function clientServer(
   const serving = createClientHandler(handlerParts);
   // A member without its database knows no users, so it serves nothing that needs a permission.
   const starting = createClientHandler({ ...handlerParts, gateway: refuseAsQuarantined, console: refuseAsQuarantined });
-  const http: HttpHandler = (exchange) => (isServing() ? serving : starting)(exchange);
+  return (exchange) => (isServing() ? serving : starting)(exchange);
+}
+
+function clientServer(env: Env, config: MemberConfig, pressure: ClientPressure, parts: ClientServerParts): GrpcServer {
+  const { services, refusal } = parts;
   const limits = {
     streamsMax: config.maxConcurrentStreams,
-    receiveMessageBytesMax: requestBytesMax,
+    receiveMessageBytesMax: requestBytesMaxOf(config),
     // A client sends its concurrent requests interleaved, so as many may be incomplete as the write queue holds.
     partialMessageBytesMax: Math.max(serverLimits.partialMessageBytesMax, memoryPlan(memoryLimitOf(config)).queueBytes),
     unsentConnectionBytesMax: connectionBacklogBytesMax(memoryLimitOf(config)),
@@ -315,7 +324,7 @@ function clientServer(
   };
   return new GrpcServer({
     services: new Map([...services, ...reflectionServices]),
-    http,
+    http: httpHandler(env, config, pressure, parts),
     limits,
     refusal,
     responseGate: pressure.responseGate,

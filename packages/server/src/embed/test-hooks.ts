@@ -6,7 +6,6 @@
  *     const etcd = etcdForTests(hooks);
  */
 
-import type { EtcdClient } from "@etcd-ts/client";
 import { type EmbeddedEtcd, type EmbedOptions, startEtcd } from "./embedded.js";
 
 type Hook = (work: () => Promise<void>) => unknown;
@@ -49,7 +48,7 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
   hooks.beforeEach(async () => {
     await endTest();
     await started().reset();
-    await forgetHistory(started().client.client);
+    await forgetHistory(started());
     test = new AbortController();
     started().client.client.scope = test.signal;
   });
@@ -68,7 +67,8 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
 }
 
 /** A compaction keeps the events of its own revision, so the last revision is that of a key that no test uses. */
-async function forgetHistory({ kv }: EtcdClient): Promise<void> {
+async function forgetHistory(etcd: EmbeddedEtcd): Promise<void> {
+  const { kv } = etcd.client.client;
   const key = "__etcd-ts/between-tests";
   if ((await kv.get(key)).header.revision === 1) return;
   await kv.put(key, "");

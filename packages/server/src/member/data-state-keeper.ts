@@ -13,6 +13,7 @@ import {
   type DataState,
   type KeptDatabase,
   readDataRecord,
+  sharersMax,
   unconfirmedRecord,
   writeDataRecord,
 } from "../storage/data-record.js";
@@ -27,8 +28,6 @@ export interface RecordedDatabase {
 }
 
 const retryMs = 5000;
-/** The latest ids are remembered. No cluster has as many members. */
-export const sharersMax = 64;
 /** Each takes the space of a database. */
 const keptMax = 4;
 

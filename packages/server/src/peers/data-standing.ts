@@ -4,9 +4,8 @@
  */
 
 import type { Standing } from "../member/data-state.js";
-import { sharersMax } from "../member/data-state-keeper.js";
 import type { Quarantine } from "../member/quarantine.js";
-import type { DataState } from "../storage/data-record.js";
+import { type DataState, sharersMax } from "../storage/data-record.js";
 import { hexId, parseHexId } from "./identity.js";
 
 type Headers = Readonly<Record<string, string>>;

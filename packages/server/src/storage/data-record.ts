@@ -41,6 +41,9 @@ export const unconfirmedRecord: DataRecord = { state: "unconfirmed", sharesVoteW
 /** Stands for the snapshot or backup from which the founders of a cluster were restored. */
 export const restoredSource = "0";
 
+/** Of `sharesVoteWith`, the latest so many ids are remembered. No cluster has as many members. */
+export const sharersMax = 64;
+
 const fileName = "STATE";
 
 /** `directory`: that of a database. Undefined when there is no record, and "unreadable" when the file holds none. */

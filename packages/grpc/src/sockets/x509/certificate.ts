@@ -6,8 +6,6 @@ import type { Policies } from "./policies.js";
 
 export interface Certificate {
   readonly x509: X509Certificate;
-  /** Lower-case hex without leading zero bytes. */
-  readonly serial: string;
   /** The encoded names, in hex. */
   readonly issuer: string;
   readonly subject: string;
@@ -111,7 +109,6 @@ export function parseCertificate(encoded: Uint8Array | string): Certificate {
   };
   return {
     x509,
-    serial: hex(serial).replace(/^(00)+/, ""),
     issuer: hex(issuer),
     subject: hex(subject),
     isVersion3: version === 2,

@@ -6,6 +6,7 @@
  * and when the verdict depends on it, and for a client that keeps leaking at most once a minute.
  */
 import type { TLSSocket } from "node:tls";
+import type { Certificate } from "./certificate.js";
 import { presentedChain, sentIntermediates, type TrustStore } from "./trust.js";
 
 interface SentChain {
@@ -25,13 +26,13 @@ export function revokedSerial(socket: TLSSocket, trust: TrustStore, revoked: Rea
   const [leaf, ...issuers] = presentedChain(socket);
   if (leaf === undefined || revoked.size === 0) return undefined;
   const isRevoked = (serial: string): boolean => revoked.has(serial);
-  const suspects = issuers.filter(({ serial }) => isRevoked(serial));
-  const certain = isRevoked(leaf.serial) ? leaf : suspects.find((issuer) => !trust.includes(issuer));
-  if (certain !== undefined) return certain.serial;
+  const suspects = issuers.filter((issuer) => isRevoked(serialOf(issuer)));
+  const certain = isRevoked(serialOf(leaf)) ? leaf : suspects.find((issuer) => !trust.includes(issuer));
+  if (certain !== undefined) return serialOf(certain);
   const client = leaf.x509.fingerprint256;
   let sent = lastSent.get(client);
   if (sent === undefined || ((suspects.length > 0 || sent.serials.some(isRevoked)) && mayReadAgain(sent))) {
-    const serials = sentIntermediates(socket).map(({ serial }) => serial);
+    const serials = sentIntermediates(socket).map(serialOf);
     sent = { serials, readMs: performance.now(), leaks: (sent?.leaks ?? 0) + Number(serials.length > 0) };
     if (lastSent.size >= limits.clients) lastSent.clear();
     lastSent.set(client, sent);
@@ -41,4 +42,9 @@ export function revokedSerial(socket: TLSSocket, trust: TrustStore, revoked: Rea
 
 function mayReadAgain({ serials, readMs, leaks }: SentChain): boolean {
   return serials.length === 0 || leaks < limits.unpacedLeaks || performance.now() - readMs >= limits.leakIntervalMs;
+}
+
+/** Lower-case hex without leading zero bytes. */
+function serialOf({ x509 }: Certificate): string {
+  return x509.serialNumber.toLowerCase().replace(/^(00)+|^0$/, "");
 }
