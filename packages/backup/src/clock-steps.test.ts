@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { candidatesAt } from "./clock-steps.js";
+import { believableAt, candidatesAt } from "./clock-steps.js";
 
 const minute = 60_000;
 /** Revisions from 1 on, at these minutes. A string is the time in a file's name. */
@@ -18,6 +18,12 @@ test.each([
   ["within a file that was dated late", [10, "12", 11, 13], 12, [3]],
   ["a day after the clock was in 1970", [3e7, 1, 3e7 + 5], 3e7 + 1440, [3]],
 ])("a time %s", (_, minutes, at, revisions) => expect(revisionsAt(minutes, at)).toEqual(revisions));
+
+test("a file beside the chain is not believed when it is dated before what it follows", () => {
+  const isBelievable = believableAt(stampsOf([10, 20, 30, "5"]), 15 * minute);
+  const file = (index, at) => isBelievable({ index, timeMs: at * minute });
+  expect([file(1, 0), file(3, 0), file(3, 30), file(4, 5)]).toEqual([true, false, true, true]);
+});
 
 test("a clock that never goes back leaves one candidate", () => {
   const property = fc.property(fc.array(fc.nat(100), { minLength: 1 }), fc.nat(100), (minutes, at) => {

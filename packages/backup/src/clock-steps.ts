@@ -28,6 +28,22 @@ export function candidatesAt(stamps: readonly Stamp[], timeMs: number): readonly
   );
 }
 
+/**
+ * For files that the stamps leave out, such as one that repeats what a chain has: whether its time can be believed. It cannot if
+ * it is not after `timeMs` although an earlier position was reached after that, so that its writer's clock was behind.
+ */
+export function believableAt(
+  stamps: readonly Stamp[],
+  timeMs: number,
+): (file: Pick<Stamp, "index" | "timeMs">) => boolean {
+  const firstLater = stamps.reduce(
+    (first, stamp) => (stamp.timeMs > timeMs ? Math.min(first, stamp.index) : first),
+    Number.POSITIVE_INFINITY,
+  );
+  const known = new Set(stamps.filter(({ isOfFile }) => isOfFile).map((stamp) => `${stamp.index} ${stamp.timeMs}`));
+  return (file) => file.timeMs > timeMs || file.index <= firstLater || known.has(`${file.index} ${file.timeMs}`);
+}
+
 /** Splits the stamps, in the order of their positions, wherever the time goes back. */
 function runsOf(stamps: readonly Stamp[]): readonly (readonly Stamp[])[] {
   const ordered = stamps.toSorted((a, b) => a.index - b.index || a.revision - b.revision || a.timeMs - b.timeMs);

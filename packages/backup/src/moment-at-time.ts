@@ -6,7 +6,7 @@ import { positionOf } from "./candidates.js";
 import { filesOf, type History, missingBetween } from "./catalogue.js";
 import { peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
-import { candidatesAt, type Stamp } from "./clock-steps.js";
+import { believableAt, candidatesAt, type Stamp } from "./clock-steps.js";
 import { BackupError, isUnreadable } from "./error.js";
 import { eachConcurrently } from "./repository.js";
 
@@ -26,12 +26,16 @@ const searchedCountMax = 500;
 
 /** The last known moment that is not after `time`. Rejects when there is none, or a file that may have a later one is lost. */
 export async function momentAtTime(history: History, time: Date): Promise<KnownMoment> {
-  const before = history.files.filter(({ takenAt }) => takenAt <= time);
-  refuseLaterFormat1(history, before, time);
-  await refuseAmbiguous(history, time);
+  const isBefore = ({ takenAt }: NamedFile): boolean => takenAt <= time;
+  refuseLaterFormat1(history, history.files.filter(isBefore), time);
+  const stamps = await stampsOf(history, time);
+  refuseAmbiguous(stamps, time);
+  const isBelievable = believableAt(stamps, +time);
+  const files = history.files.filter((file) => isBelievable({ timeMs: +file.takenAt, ...positionOf(file) }));
+  const before = files.filter(isBefore);
   const last = before.reduce<NamedFile | undefined>((a, b) => (a === undefined || isLater(b, a) ? b : a), undefined);
   const known = last && { time: last.takenAt, revision: last.last, index: last.origin?.index };
-  const later = history.files.filter((file) => last === undefined || isLater(file, last));
+  const later = files.filter((file) => last === undefined || isLater(file, last));
   const next = later.find(({ kind, origin }) => origin === undefined || kind !== "full") ?? later[0];
   if (next === undefined && known !== undefined) return known;
   const fail = (cause: string, Failure = BackupError): BackupError => {
@@ -101,8 +105,8 @@ async function stampsOf({ files, chains }: History, time: Date): Promise<readonl
   return stamps;
 }
 
-async function refuseAmbiguous(history: History, time: Date): Promise<void> {
-  const candidates = candidatesAt(await stampsOf(history, time), +time);
+function refuseAmbiguous(stamps: readonly Stamp[], time: Date): void {
+  const candidates = candidatesAt(stamps, +time);
   if (candidates.length < 2) return;
   const revisions = [...new Set(candidates.map(({ revision }) => revision))];
   throw new BackupError(
