@@ -184,6 +184,18 @@ describe("a call", () => {
     await late;
   });
 
+  it("fails for its deadline when its token is refused just then", async () => {
+    const server = new ScriptedServer(["one", "two"]);
+    const stalls = server.stream(kv.range);
+    server.unary(auth.authenticate, { token: "t" });
+    const read = expect(loggedIn(server).kv.get("k", { timeoutMs: 400 })).rejects.toMatchObject({ code: 4 });
+    // By now a copy of the request waits at the other member.
+    await server.clock.advance(350);
+    stalls[0]!.end({ code: 16, message: errorSpecs.invalidAuthToken.message });
+    await server.clock.advance(100);
+    await read;
+  });
+
   it("does not fetch tokens for ever", async () => {
     const server = new ScriptedServer();
     const puts = server.unary(kv.put, refusal("invalidAuthToken"));

@@ -327,12 +327,13 @@ export class Caller {
     const { attempt, deadline, rules, signal } = state;
     if (error.outcome === "unknown") state.outcome = "unknown";
     const over = deadline !== undefined && this.clock.now() >= deadline;
-    if (this.closing.aborted || signal?.aborted === true || over || attempt + 1 >= this.#options.attemptsMax)
-      throw error;
+    if (this.closing.aborted || signal?.aborted === true || attempt + 1 >= this.#options.attemptsMax) throw error;
+    // Without time for a new token the call fails for its deadline, which passes, and not for its token.
     if (this.curedByToken(error) && rules.anonymous !== true) {
       if (state.renewals++ >= renewalsMax) throw error;
       return this.#renewToken(state, carried);
     }
+    if (over) throw error;
     const endpointCount = rules.endpoint === undefined ? this.transport.endpoints.length : 1;
     if (!mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt })) throw error;
     const delayMs = retryDelayMs(attempt + 1, endpointCount, this.clock.random());

@@ -33,6 +33,9 @@ export function makeSlowRequests(parts: MemberParts, stagesOf: Consensus["stages
   });
 }
 
+/** Longer than a member normally lags behind the one that has issued a token. */
+const tokenWaitMs = 250;
+
 export function makeAuthentication(
   { parts, consensus }: Wiring,
   propose: (field: InternalField, request: Uint8Array, done: ProposalDone) => void,
@@ -41,7 +44,12 @@ export function makeAuthentication(
     ...parts.login,
     logger: parts.logger,
     table: parts.auth,
-    waitForIndex: (index, done) => consensus.waitForIndex(index, consensus.requestTimeoutMs, done),
+    // A token from before a restore names an index that may not come for years. After a linearizable read, every token that
+    // has been issued is known here.
+    waitForIndex: (index, done) =>
+      consensus.waitForIndex(index, tokenWaitMs, (reached) =>
+        reached ? done(true) : consensus.linearizableRead((refusal) => done(refusal === undefined)),
+      ),
     linearizableRead: () => new Promise((resolve) => consensus.linearizableRead(resolve)),
     propose: (request) => new Promise((resolve) => propose(InternalField.authenticate, request, resolve)),
   });
