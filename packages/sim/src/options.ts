@@ -144,9 +144,7 @@ export const defaultSeconds = 20;
 
 /** The options of a seed; `overrides` shrink or fix some of them, without shifting the others. */
 export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions {
-  // Each from a stream of its own, so that an option that is added leaves the others of a seed as they were.
-  const draw = (name: string): SimRandom => new SimRandom(seed, `option ${name}`);
-  const pick = <T>(name: string, values: readonly T[]): T => draw(name).pick(values);
+  const { draw, pick } = drawsOf(seed);
   const some = <T extends string>(values: readonly T[], chance: number): readonly T[] =>
     values.filter((value) => draw(value).chance(chance));
   /** That many of them, each as likely as the others. */
@@ -208,8 +206,13 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     operationIntervalMs: pick("operationInterval", [200, 700, 2000]),
     only: undefined,
   };
-  if (overrides.everything !== true) return { ...drawn, ...overrides };
-  const everything: Overrides = {
+  return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn, overrides) : {}), ...overrides };
+}
+
+/** What differs in a run with everything on. */
+function drawEverything(drawn: SimOptions, overrides: Overrides): Overrides {
+  const { draw, pick } = drawsOf(drawn.seed);
+  return {
     seconds: 2 * defaultSeconds,
     join:
       (overrides.isStatic ?? draw("static").chance(0.2))
@@ -220,7 +223,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     members: draw("everything five").chance(0.1) ? 5 : pick("everything members", [1, 3, 3, 3, 3] as const),
     users: draw("everything users").chance(0.4),
     // Damage is an incident here. Fewer faults and requests leave time for the incidents.
-    faults: faults.filter((kind) => kind !== "damage"),
+    faults: drawn.faults.filter((kind) => kind !== "damage"),
     faultIntervalMs: pick("everything faultInterval", [1000, 3000, 6000]),
     clients: draw("everything clients").between(2, 4),
     requestsPerSecond: pick("everything requestsPerSecond", [1, 2, 5]),
@@ -231,7 +234,12 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     starved: false,
     renewsRevoked: false,
   };
-  return { ...drawn, ...everything, ...overrides };
+}
+
+/** Each option has a stream of its own, so that one that is added leaves the others of a seed as they were. */
+function drawsOf(seed: number) {
+  const draw = (name: string): SimRandom => new SimRandom(seed, `option ${name}`);
+  return { draw, pick: <T>(name: string, values: readonly T[]): T => draw(name).pick(values) };
 }
 
 export function describeOptions(options: SimOptions): string {

@@ -365,6 +365,8 @@ class Watcher {
   readonly #ports: ClientPorts;
   readonly #caller: Caller;
   readonly #range: KeyRange;
+  /** With everything on, all members may refuse watches for a long time. */
+  readonly #pausesAtEnd: boolean;
   #handle: ReturnType<typeof this.open> | undefined;
   #generation = 0;
   #calm = false;
@@ -385,6 +387,7 @@ class Watcher {
       { key, rangeEnd: "\0" },
     ]);
     this.#next = random.pick([0, 1]);
+    this.#pausesAtEnd = options.everything === true;
   }
 
   start(): void {
@@ -452,7 +455,11 @@ class Watcher {
           observe({ kind: "progress", revision });
       },
       onEnd: () => {
-        if (generation === this.#generation) this.#reopen();
+        const reopen = (): void => {
+          if (generation === this.#generation) this.#reopen();
+        };
+        if (this.#pausesAtEnd) this.#cluster.world.schedule(50, reopen);
+        else reopen();
       },
     });
     if (handle === undefined) return undefined;

@@ -10,6 +10,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
+import { compileModule } from "../regression/compile.js";
 import { packagesDirectory } from "../regression/copy.js";
 
 /** What differs between processes. */
@@ -62,53 +63,64 @@ export function programLoader(): Promise<Loader> {
 }
 
 async function prepare(): Promise<Loader> {
-  const { chunks, externals } = await bundle();
   const shared = new Map<string, object>();
-  for (const name of externals) {
-    if (neverLoaded.test(name) && !harmless.test(name)) continue;
-    shared.set(name, await import(name.startsWith("server/") ? pathToFileURL(pathOf(name)).href : name));
+  const compiled = new Map<string, ReturnType<typeof compileFunction>>();
+  // The set grows while it is visited.
+  const names = new Set(Object.values(entries));
+  for (const name of names) {
+    if (isPerProcess(name)) {
+      const body = functionBodyOf(name, (imported) => names.add(imported));
+      compiled.set(name, compileFunction(body, ["require", "exports", ...globalNames], { filename: pathOf(name) }));
+    } else if (harmless.test(name) || !neverLoaded.test(name)) {
+      shared.set(name, await import(name.startsWith("server/") ? pathToFileURL(pathOf(name)).href : name));
+    }
   }
-  const parameters = ["require", "exports", ...globalNames];
-  const compiled = new Map(
-    chunks.map(([filename, code]) => [filename, compileFunction(code, parameters, { filename })]),
-  );
   return ({ modules, globals }) => {
     const loaded = new Map<string, object>();
-    const require = (specifier: string): object => {
-      const name = specifier.replace(/^\.\//, "");
+    const require = (name: string): object => {
       const known = loaded.get(name);
       if (known !== undefined) return known;
       const exports = { ...shared.get(name), ...modules[name] };
-      loaded.set(name, exports);
       compiled.get(name)?.(require, exports, ...globalNames.map((each) => globals[each]));
+      loaded.set(name, exports);
       return exports;
     };
-    return (name) => require(`${name}.js`) as Entries[typeof name];
+    return (name) => require(entries[name]) as Entries[typeof name];
   };
 }
 
-async function bundle(): Promise<{ chunks: (readonly [string, string])[]; externals: ReadonlySet<string> }> {
-  const externals = new Set<string>();
-  const resolveId = (specifier: string, importer: string | undefined) => {
-    if (importer === undefined) return pathOf(specifier);
-    if (specifier === "@etcd-ts/backup") return pathOf(entries.backup);
-    const name = specifier.startsWith(".") ? nameOf(join(dirname(importer), specifier)) : specifier;
-    if (isPerProcess(name)) return pathOf(name);
-    externals.add(name);
-    return { id: name, external: true };
+/**
+ * A module as the body of a function. Our modules have only named imports and exports, and no cycles; anything else does
+ * not compile or load. rolldown could do this, but its bundler sometimes keeps a short-lived process from exiting.
+ */
+function functionBodyOf(name: string, onImport: (name: string) => void): string {
+  const path = pathOf(name);
+  const source = readFileSync(path, "utf8");
+  const required = (specifier: string): string => {
+    const relativeName = specifier.startsWith(".") ? nameOf(join(dirname(path), specifier)) : specifier;
+    const imported = relativeName.replace(/^@etcd-ts\/backup$/, entries.backup).replace(/^@etcd-ts\/(?=backup)/, "");
+    onImport(imported);
+    return `require(${JSON.stringify(imported)})`;
   };
-  const { rolldown } = await import("rolldown");
-  const build = await rolldown({
-    input: entries,
-    platform: "node",
-    transform: { target: "es2023" },
-    plugins: [{ name: "simulated-process", resolveId }],
-    logLevel: "silent",
-  });
-  const { output } = await build.generate({ format: "cjs", dynamicImportInCjs: false, strict: true });
-  await build.close();
-  const chunks = output.flatMap((chunk) => (chunk.type === "chunk" ? [[chunk.fileName, chunk.code] as const] : []));
-  return { chunks, externals };
+  const exported: string[] = [];
+  const body = (extension === ".ts" ? compileModule(source, { path }) : source)
+    .replace(/^(import|export) \{([^}]*)\}(?: from "(.*)")?;/gm, (_, kind, list: string, from: string | undefined) => {
+      const pairs = list.split(",").map((item) => item.trim().split(" as "));
+      const bindings = pairs.flatMap(([inner, outer = inner]) => (inner ? [{ inner, outer }] : []));
+      if (kind === "import")
+        return `const { ${bindings.map(({ inner, outer }) => `${inner}: ${outer}`)} } = ${required(from ?? "")};`;
+      exported.push(
+        ...bindings.map(({ inner, outer }) => `${outer}: ${from === undefined ? "" : `${required(from)}.`}${inner}`),
+      );
+      return "";
+    })
+    .replace(/^import "(.*)";/gm, (_, from) => `${required(from)};`)
+    .replace(/\bimport\("([^"]*)"\)/g, (_, from) => `Promise.resolve(${required(from)})`)
+    .replace(/^export ((?:async )?function\*? |class |const )(\w+)/gm, (_, keyword, declared) => {
+      exported.push(declared);
+      return keyword + declared;
+    });
+  return `"use strict"; ${body}\nObject.assign(exports, { ${exported} });`;
 }
 
 function isPerProcess(name: string): boolean {

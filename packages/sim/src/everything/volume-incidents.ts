@@ -186,7 +186,17 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
   async "start-empty"({ site, random, suspend }) {
     suspend();
     for (const name of Object.keys(site.flags)) if (name.startsWith("restore-")) delete site.flags[name];
-    if (site.timelines[0]?.clusterId === site.timeline?.clusterId) site.loseCluster(random);
+    const former = site.timeline;
+    if (former === undefined || former.clusterId !== site.timelines[0]?.clusterId) return;
+    site.loseCluster(random);
+    if (!site.has("backup") || random.chance(0.3)) return;
+    // It reaches the store only when no position shows that it is another cluster.
+    site.bucket.fault = "is down";
+    const { revision, index } = former.model;
+    const isAhead = ({ model }: Timeline): boolean =>
+      model.revision > revision && model.index - index >= model.revision - revision;
+    await site.until(20_000, () => site.timeline !== undefined && isAhead(site.timeline));
+    site.bucket.fault = undefined;
   },
 };
 
