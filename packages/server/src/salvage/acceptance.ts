@@ -1,7 +1,10 @@
-/** Which damage an operator may accept: that in a value. Anything else would change which keys exist, or who may use them. */
+/**
+ * Which damage an operator may accept: that in the value of a key. Anything else would change which keys exist, when
+ * they expire, who may use them, or who is a member.
+ */
 
 import { compareBytes } from "@etcd-ts/api";
-import { RecordHead } from "@etcd-ts/store/internal";
+import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { tableNames } from "../storage/backend/database.js";
 import { isTombstoneKey } from "../storage/backend/revision-key.js";
 import { describeRow } from "../storage/checksums/damage.js";
@@ -26,8 +29,7 @@ function objectionTo({ codec: { crc32c } }: SalvageEnv, rows: StoredRows): strin
   const ignore = (): void => {};
   const { compaction } = new StateRows(new MendedRows({ name: "", rows }, [], crc32c, ignore), ignore);
   const keys = new KeySurvey(compaction, crc32c, ignore);
-  for (const name of ["auth", "meta", "key"] as const) {
-    const table = tableNames.indexOf(name);
+  for (const [table, name] of tableNames.entries()) {
     for (const piece of rows.pieces(table)) {
       for (const row of piece.kind === "row" ? [piece] : piece.remains()) {
         const isSuspect = piece.kind === "gap" || row.isDamaged;
@@ -37,7 +39,8 @@ function objectionTo({ codec: { crc32c } }: SalvageEnv, rows: StoredRows): strin
         }
         const wasExact = keys.isExact;
         keys.addRow({ ...row, isDamaged: false });
-        const changesKey = row.isDamaged && (isTombstoneKey(row.key) || hasOtherHead(row, correctedValue(crc32c, row)));
+        const changesKey =
+          row.isDamaged && (isTombstoneKey(row.key) || differsBeyondValue(row, correctedValue(crc32c, row)));
         if (changesKey || (isSuspect && wasExact && !keys.isExact)) {
           return `${describeRow(table, row.key)} is damaged in more than its value`;
         }
@@ -47,15 +50,14 @@ function objectionTo({ codec: { crc32c } }: SalvageEnv, rows: StoredRows): strin
   return undefined;
 }
 
-/** Whether key, revisions or version differ from those that were written. */
-function hasOtherHead({ value }: StoredRow, written: Uint8Array | undefined): boolean {
+/** Whether key, revisions, version or lease differ from those that were written. */
+function differsBeyondValue({ value }: StoredRow, written: Uint8Array | undefined): boolean {
   if (written === undefined) return false;
-  const [found, expected] = [value, written].map((record) => {
-    const head = new RecordHead();
-    head.read(record);
-    return { ...head, key: record.subarray(head.keyStart, head.keyEnd) };
-  });
-  if (found === undefined || expected === undefined) return false;
-  const fields = ["createRevision", "modRevision", "version"] as const;
-  return compareBytes(found.key, expected.key) !== 0 || fields.some((field) => found[field] !== expected[field]);
+  try {
+    const [found, expected] = [decodeKeyValue(value), decodeKeyValue(written)];
+    const fields = ["createRevision", "modRevision", "version", "lease"] as const;
+    return compareBytes(found.key, expected.key) !== 0 || fields.some((field) => found[field] !== expected[field]);
+  } catch {
+    return true;
+  }
 }

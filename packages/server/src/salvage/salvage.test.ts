@@ -187,6 +187,29 @@ describe.each([1, 2] as const)("format %i", (format) => {
     expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain('table "auth"');
   });
 
+  test.each([
+    ["authUsers", "hash of root", 0],
+    ["authRoles", "secrets/", 0],
+    ["lease", "\x91\x11\x10\x64", 3],
+  ])("a flipped bit in table %s cannot be accepted, and is corrected", async (table, text, offset) => {
+    const perm = { permType: 0, key: bytes("secrets/"), rangeEnd: bytes("secrets0") };
+    const role = [{ authRoleAdd: { name: "reader" } }, { authRoleGrantPermission: { name: "reader", perm } }];
+    const dataDir = await directory([{ leaseGrant: { id: 0x1122334455667788n, ttl: 100 } }, ...role, ...auth], {
+      format,
+    });
+    flipAt(dataDir, text, offset, 0x10);
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain(`table "${table}"`);
+    expect((await salvaged([dataDir])).lines).toEqual([expect.stringMatching(/^recovered: /)]);
+  });
+
+  test("a flipped bit in a key's lease cannot be accepted, since the key would never expire", async () => {
+    const dataDir = await directory([{ leaseGrant: { id: 5n, ttl: 100 } }, put("lock", "holder", { lease: 5n })], {
+      format,
+    });
+    flipAt(dataDir, "holder\x30\x05", 7, 0x02);
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain("2.0 is damaged in more than its value");
+  });
+
   test("a lost root needs a new password", async () => {
     const dataDir = await directory(auth, { format });
     flipAt(dataDir, "hash of root", 0, 0x5a);
