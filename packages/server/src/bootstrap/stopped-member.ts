@@ -167,8 +167,10 @@ async function withDatabase<Result>(
     refuseNewerData(backend, state.membership);
     const facts = databaseFacts(found, backend, state.membership);
     if (walDirectory !== undefined) await applyLog(env, walDirectory, backend, state, facts);
-    else if (facts.applied.index === 0)
-      throw new BootstrapError(`${facts.description} has applied no entry: it is empty`);
+    else if (facts.applied.index === 0) {
+      const advice = "if the member was killed just after its first start, start it and stop it again";
+      throw new BootstrapError(`${facts.description} has applied no entry: it is empty; ${advice}`);
+    }
     followClusterVersion(backend, state);
     await backend.flush();
     return await use(backend, state);

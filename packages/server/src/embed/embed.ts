@@ -113,12 +113,13 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
     await migrateFormat(member);
     if (rootPassword !== undefined) await enableAuthentication(member, config, rootPassword, () => end.hasEnded);
+    if (!config.memory) await markAsOurs(env.disk, config.dataDir);
     clients.serve();
     crashes.serving();
     tasks.start();
     await continuousBackup?.start(member);
+    // Nothing may be awaited after this line: until the caller has `close`, a signal skips the clean stop.
     env.logger.log("info", "ready to serve client requests");
-    if (!config.memory) await markAsOurs(env.disk, config.dataDir);
     return { clientUrls, member, close };
   } catch (error) {
     await Promise.all([closeProbes?.(), close()]);
