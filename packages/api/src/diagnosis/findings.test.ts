@@ -210,3 +210,26 @@ test("without a quorum, only members that may still have their data are to be re
     expect.stringMatching(/and start the other members with empty/),
   ]);
 });
+
+const damaged = { isQuarantined: true };
+
+test.each([{}, joined])("a quarantined member is not to be stopped while the quorum needs its vote (%#)", (mode) => {
+  expect(adviceFor(up("1", "2", { ...damaged, ...mode }), up("2", "1", mode), down("3"))).toEqual([
+    expect.stringMatching(/^Do not stop m1 yet: the quorum needs its vote\. First bring back m3\./),
+    expect.stringMatching(/stop it, move its data directory aside/i),
+  ]);
+  expect(adviceFor(up("1", "23", { ...damaged, ...mode }), up("2", "13", mode), up("3", "12", mode))).toEqual([
+    expect.stringMatching(/stop it, move its data directory aside/i),
+  ]);
+});
+
+test.each([
+  [{}, ["member remove 1", "member add --peer-urls=http://p1 m1"]],
+  [joined, ["member remove 1", ""]],
+])("one of two voters is removed before it is stopped (%#)", (mode, commands) => {
+  const state = stateOf([up("1", "2", { ...damaged, ...mode }), up("2", "1", mode)]);
+  const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false };
+  const steps = remedyFor(findingsIn(state, undefined)[0], context);
+  expect(steps[0].text).toContain("while it still runs");
+  expect(steps.map((step) => step.commands.join().replace("etcdctl --endpoints=http://c2 ", ""))).toEqual(commands);
+});

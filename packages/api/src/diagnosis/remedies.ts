@@ -185,10 +185,29 @@ export function admissionSteps(context: RemedyContext): readonly Step[] {
 }
 
 function replacementSteps(context: RemedyContext, text: string, member: ReportedMember | undefined): readonly Step[] {
-  if (hasAutoMembership(context.state) && (member === undefined || !lacksJoin(member))) {
-    return [{ text: context.words.steps.replaceAutomatically, commands: [] }, ...admissionSteps(context)];
+  const { state, words } = context;
+  const isAutomatic = hasAutoMembership(state) && (member === undefined || !lacksJoin(member));
+  const commands = member === undefined ? [] : replacement(context, member);
+  const usual = isAutomatic
+    ? [{ text: words.steps.replaceAutomatically, commands: [] }, ...admissionSteps(context)]
+    : [{ text, commands }];
+  if (member === undefined || !isVoteNeeded(state, member)) return usual;
+  const missing = state.members.filter((other) => !other.isLearner && !isUp(state, other));
+  if (missing.length > 0) {
+    const keep = words.keepVote(nameOf(member), missing.map(nameOf).join(", "));
+    return [{ text: keep, commands: checks(context, missing) }, ...usual];
   }
-  return [{ text, commands: member === undefined ? [] : replacement(context, member) }];
+  return [
+    { text: words.steps.removeRunning, commands: commands.slice(0, 1) },
+    ...(isAutomatic ? usual : [{ text: words.steps.addAgain, commands: commands.slice(1) }]),
+  ];
+}
+
+/** Whether the other voters lose their quorum when `member` stops. A damaged member still votes. */
+function isVoteNeeded(state: ClusterState, member: ReportedMember): boolean {
+  const voters = state.members.filter(({ isLearner }) => !isLearner);
+  const up = voters.filter((voter) => isUp(state, voter));
+  return voters.length > 1 && up.includes(member) && up.length === quorumOf(voters.length);
 }
 
 function replacement(context: RemedyContext, member: ReportedMember): readonly string[] {

@@ -57,6 +57,8 @@ export const diagnosisWords = {
     `The commit index of ${members} is not known here. Compare it with that of ${survivor} before the next step, and take that step on the member with the highest.`,
   forceNewCluster: (member: string, { isAutomatic }: { readonly isAutomatic: boolean }): string =>
     `Only if the unreachable members are lost for good, and not just cut off from here: stop all members and start a new cluster from ${member}, which has the highest known commit index. Writes that it has not seen committed are lost. On its host, set DATA_DIR and add its usual URL and TLS flags. Afterwards remove --force-new-cluster, and ${isAutomatic ? "start" : "add"} the other members with empty data directories.`,
+  keepVote: (member: string, missing: string): string =>
+    `Do not stop ${member} yet: the quorum needs its vote. First bring back ${missing}. To check:`,
   checkLink: (member: string): string =>
     `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
   moveLeaderToJoin: (leader: string, member: string): string =>
@@ -80,13 +82,16 @@ export const diagnosisWords = {
       "It repairs itself as soon as a healthy member sends it a copy. Go on only if its log says that none can.",
     replaceQuarantined:
       "Stop it, move its data directory aside and check its disk. Then replace it, and start it with the settings that the second command prints:",
+    removeRunning: "The quorum needs its vote, so remove it while it still runs:",
+    addAgain:
+      "Stop it, move its data directory aside and check its disk. Then add it again, and start it with the settings that this prints:",
     restoreBackup:
-      "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot.",
+      "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot. Without one, etcdutl salvage saves what is intact.",
     compareHashes: "Compare the members' hashes:",
     startMissingVoters:
       "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. To check them:",
     chooseVersion:
-      "Otherwise compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept: see docs/operations/corruption.md.",
+      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept: see docs/operations/corruption.md.",
     discardVersion:
       "Stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
     replaceCorrupt:

@@ -202,6 +202,10 @@ export const healthWords = {
       `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。`,
   ),
   checkLink: both(english.checkLink, (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`),
+  keepVote: both(
+    english.keepVote,
+    (member, missing) => `暂时不要停止 ${member}：多数派需要它的投票。请先恢复 ${missing}。检查命令：`,
+  ),
   moveLeaderToJoin: both(
     english.moveLeaderToJoin,
     (leader, member) => `leader ${leader} 没有设置 --join，因此不会添加成员。请让 ${member} 成为 leader：`,
@@ -225,11 +229,14 @@ export const healthWords = {
     repairCopying: "它正在用其他成员的副本自行修复，完成后会恢复服务。请检查它的磁盘。",
     repairWaiting: "一旦有健康成员发来副本，它就会自行修复。仅当其日志表明没有成员能提供副本时，才继续下一步。",
     replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
-    restoreBackup: "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。",
+    removeRunning: "多数派需要它的投票，因此请在它仍在运行时将其移除：",
+    addAgain: "停止该成员，移走其数据目录并检查磁盘。然后重新添加它，并用此命令输出的设置启动：",
+    restoreBackup:
+      "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。如果两者都没有，可用 etcdutl salvage 保存完好的数据。",
     compareHashes: "比较各成员的哈希：",
     startMissingVoters: "请保留数据，启动已停止的成员。如果某个版本因此获得多数，其余成员会自行修复。检查命令：",
     chooseVersion:
-      "否则请先比较哈希，再比较键，并判定哪个版本正确。如果哈希都相同，说明另一个版本已被快照替换，保存在 member/lmdb-N.kept 中：参见 docs/operations/corruption.md。",
+      "如果没有任何版本获得多数，请先比较哈希，再比较键，并判定哪个版本正确。如果哈希都相同，说明另一个版本已被快照替换，保存在 member/lmdb-N.kept 中：参见 docs/operations/corruption.md。",
     discardVersion:
       "停止所有持有错误版本的成员。在每个成员上设置 DATA_DIR，移走数据库，但保留日志。全部完成后再启动它们：它们会复制正确的版本。Go etcd 或早期版本的成员则必须替换。",
     replaceCorrupt: "如果警报持续，请替换哈希不同的成员，并以空数据目录启动它：",

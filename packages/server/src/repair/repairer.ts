@@ -46,7 +46,7 @@ const backlogBytesMax = 2 * 2 ** 30;
 const backlogCheckMs = 1000;
 
 const guide = "see docs/operations/corruption.md";
-const restore = `restore a backup ("etcdutl snapshot restore"); ${guide}`;
+const restore = `restore a backup ("etcdutl snapshot restore") or save what is intact ("etcdutl salvage"); ${guide}`;
 const accept = 'keep the data as they are ("etcdutl verify --accept-damage")';
 
 export class Repairer {
