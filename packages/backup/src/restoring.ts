@@ -134,10 +134,11 @@ async function momentIn(history: History, histories: readonly History[], time: D
 }
 
 /**
- * Rejects unless the choice is clear: a newer history takes the place of an older one only if its cluster was founded from it.
+ * Rejects unless the choice is clear: a newer history takes the place of an older one only if its cluster was founded from it, or
+ * from one of its predecessors.
  */
 export function chooseHistory(directory: string, histories: readonly History[], id: string | undefined): History {
-  const current = histories.filter((history) => !histories.some((other) => isSuccessor(other, history)));
+  const current = histories.filter((history) => !histories.some((other) => replaces(other, history, histories)));
   if (histories.length === 0) throw new BackupError(`${directory} has no full backup`);
   const chosen = id === undefined && current.length === 1 ? current[0] : histories.find((history) => history.id === id);
   if (chosen !== undefined) return chosen;
@@ -147,11 +148,22 @@ export function chooseHistory(directory: string, histories: readonly History[], 
 }
 
 /** Not if the old cluster has gone on: then the new one is a copy, and no replacement. */
-function isSuccessor(successor: History, history: History): boolean {
-  const overlapMs = successor.clusterId === history.clusterId ? handoverMs : 0;
-  return (
-    successor.predecessor === history.id && +history.newest.takenAt < +(successor.files[0]?.takenAt ?? 0) + overlapMs
-  );
+function replaces(successor: History, history: History, histories: readonly History[]): boolean {
+  if (successor === history || !ancestryOf(history, histories).has(successor.predecessor)) return false;
+  const isHandover = successor.clusterId === history.clusterId;
+  if (isHandover && history.newest.last > successor.newest.last) return false;
+  return +history.newest.takenAt < +(successor.files[0]?.takenAt ?? 0) + (isHandover ? handoverMs : 0);
+}
+
+/** The ids of a history and of all that it has descended from. */
+function ancestryOf({ id }: History, histories: readonly History[]): ReadonlySet<string | undefined> {
+  const ids = new Set([id]);
+  // The loop also visits what it adds.
+  for (const known of ids) {
+    const predecessor = histories.find((history) => history.id === known)?.predecessor;
+    if (predecessor !== undefined) ids.add(predecessor);
+  }
+  return ids;
 }
 
 async function provenStateAt(backup: OpenChain, target: StateTarget): Promise<StateAtRevision | undefined> {
