@@ -81,6 +81,18 @@ async function startTwin() {
   return twin;
 }
 
+/** Leaves the store as release 85653a8c writes it: without proofs and without records. */
+async function removeProofs() {
+  const [decrypter, encrypter] = [new Decrypter(), new Encrypter()];
+  decrypter.addIdentity(readFileSync(key.identityFile, "utf8"));
+  encrypter.addRecipient(key.recipients[0]);
+  for (const path of readdirSync(store).map((name) => join(store, name))) {
+    if (path.endsWith(".age"))
+      writeFileSync(path, await encrypter.encrypt(await decrypter.decrypt(readFileSync(path))));
+    else rmSync(path);
+  }
+}
+
 /** Makes a method of a store fail for some objects, until the returned function is called. */
 function deny(objects, method, pattern = /^/) {
   const allowed = objects[method];
@@ -162,14 +174,7 @@ describe("a history is continued only when data proves it", () => {
     await put("a");
     await until("a timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
     const { history } = await backUp();
-    const [decrypter, encrypter] = [new Decrypter(), new Encrypter()];
-    decrypter.addIdentity(readFileSync(key.identityFile, "utf8"));
-    encrypter.addRecipient(key.recipients[0]);
-    for (const path of readdirSync(store).map((name) => join(store, name))) {
-      if (path.endsWith(".age"))
-        writeFileSync(path, await encrypter.encrypt(await decrypter.decrypt(readFileSync(path))));
-      else rmSync(path);
-    }
+    await removeProofs();
     await put("b");
     const { ship, seen } = await shipperOf(subject, { keptMs: 1 });
     await ship();
@@ -248,6 +253,24 @@ describe("the store's record", () => {
     );
     writeFileSync(path, readFileSync(path).subarray(0, -1));
     expect(await removedAfterDays(10, 10)).toEqual([0, 2]);
+  });
+
+  test("a manual backup beside an earlier release's encrypted history removes nothing until it is alone", async () => {
+    await put("a").then(() => backUp());
+    await removeProofs();
+    const last = readdirSync(store).find((name) => name.includes("-full-"));
+    const counts = [];
+    for (const count of [0, 1, 2, 3]) {
+      counts.push(...(await removedAfterDays(10)));
+      // The earlier release goes on in its own history. Only the name of its file matters.
+      const [index, revision] = [1000 + count, 3 + count];
+      const name = last.replace(/-\d+-full-\d+\.db/, `-${index}-${index + 1}-changes-${revision}-${revision}.pb`);
+      cpSync(join(store, last), join(store, name));
+    }
+    expect([counts, await removedAfterDays(10, 10)]).toEqual([
+      [0, 0, 0, 0],
+      [0, 4],
+    ]);
   });
 
   test("a manual backup does not write in clear into an encrypted store", async () => {

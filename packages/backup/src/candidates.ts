@@ -3,7 +3,7 @@
 import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { isLater, type NamedFile } from "./backup-file.js";
-import type { History } from "./catalogue.js";
+import { type History, mayBeOfCluster } from "./catalogue.js";
 import { type EndFacts, isEmpty } from "./lineage.js";
 import { type Repository, withStableListing } from "./repository.js";
 import type { SourceMember } from "./source-member.js";
@@ -36,7 +36,7 @@ export function survey(
     const histories = await repository.histories(signal);
     const member = await openMember();
     const { clusterId } = member.source;
-    const own = histories.filter((history) => (history.clusterId ?? clusterId) === clusterId);
+    const own = histories.filter((history) => mayBeOfCluster(history, clusterId));
     const candidates: Candidate[] = [];
     for (const history of own.reverse().slice(0, candidateCountMax)) {
       const { files, newest } = history;

@@ -202,3 +202,8 @@ function addTo<Value>(groups: Map<string, Value[]>, key: string, value: Value): 
   if (group === undefined) groups.set(key, [value]);
   else group.push(value);
 }
+
+/** Format 1 does not name its cluster. */
+export function mayBeOfCluster(history: History, clusterId: bigint | undefined): boolean {
+  return (history.clusterId ?? clusterId) === clusterId;
+}

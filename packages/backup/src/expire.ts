@@ -2,7 +2,7 @@
 
 import type { CancelSignal } from "@etcd-ts/client";
 import type { NamedFile } from "./backup-file.js";
-import type { History } from "./catalogue.js";
+import { type History, mayBeOfCluster } from "./catalogue.js";
 import type { ObjectStore } from "./object-store.js";
 import { readRetention, writeRetention } from "./records.js";
 import type { Repository } from "./repository.js";
@@ -14,7 +14,7 @@ const inheritedCountMax = 8;
 /** Brings the history's record up to date, and returns the retention in milliseconds. Undefined: none is known. */
 export async function settleRetention(
   store: ObjectStore,
-  { id, newest }: History,
+  { id, clusterId, newest }: History,
   histories: readonly History[],
   writer: Pick<RetentionFacts, "keptMs" | "isKeptMsDefault" | "markBefore" | "markAfter">,
   signal: CancelSignal | undefined,
@@ -22,11 +22,14 @@ export async function settleRetention(
   const record = await readRetention(store, id, signal);
   const inherits = writer.isKeptMsDefault === true && writer.markBefore === undefined;
   const othersKeptMs: number[] = [];
+  let hasUnrecordedSibling = false;
   for (const other of inherits ? histories.filter((each) => each.id !== id).slice(-inheritedCountMax) : []) {
     const { keptMs } = await readRetention(store, other.id, signal);
     if (keptMs !== undefined) othersKeptMs.push(keptMs);
+    else hasUnrecordedSibling ||= mayBeOfCluster(other, clusterId);
   }
-  const decided = decideRetention({ ...writer, record, othersKeptMs, nowMs: Date.now(), revision: newest.last });
+  const others = { othersKeptMs, hasUnrecordedSibling };
+  const decided = decideRetention({ ...writer, ...others, record, nowMs: Date.now(), revision: newest.last });
   if (JSON.stringify(decided) !== JSON.stringify(record)) await writeRetention(store, id, decided, signal);
   return decided.keptMs;
 }

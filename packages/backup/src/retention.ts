@@ -19,7 +19,9 @@ export interface RetentionFacts {
   readonly record: RetentionRecord;
   /** The recorded retentions of the store's other histories. */
   readonly othersKeptMs: readonly number[];
-  /** The history as the writer found it and as it leaves it. `markBefore` is undefined if the writer has begun the history. */
+  /** Another history of this cluster id has no retention, so a member of an earlier release may be writing it. */
+  readonly hasUnrecordedSibling?: boolean | undefined;
+  /** The cluster's histories as the writer found them and as it leaves them. `markBefore` is undefined if the writer has begun the history. */
   readonly markBefore: string | undefined;
   readonly markAfter: string;
   readonly nowMs: number;
@@ -37,11 +39,13 @@ export function decideRetention(facts: RetentionFacts): RetentionRecord {
   if (facts.isKeptMsDefault !== true) return { keptMs };
   if (record.keptMs !== undefined) return { keptMs: record.keptMs };
   if (markBefore === undefined) {
-    if (othersKeptMs.length === 0) return { keptMs };
-    return { keptMs: othersKeptMs.includes(0) ? 0 : Math.max(...othersKeptMs) };
+    if (othersKeptMs.length > 0) return { keptMs: othersKeptMs.includes(0) ? 0 : Math.max(...othersKeptMs) };
+    if (facts.hasUnrecordedSibling !== true) return { keptMs };
   }
   const { soleWriter } = record;
-  if (soleWriter?.mark !== markBefore) return { soleWriter: { mark, sinceMs: nowMs, sinceRevision: revision } };
+  if (soleWriter?.mark !== (markBefore ?? mark)) {
+    return { soleWriter: { mark, sinceMs: nowMs, sinceRevision: revision } };
+  }
   const isEstablished = nowMs - soleWriter.sinceMs >= keptMs && revision > soleWriter.sinceRevision;
   return isEstablished ? { keptMs } : { soleWriter: { ...soleWriter, mark } };
 }

@@ -1,12 +1,13 @@
 /** Takes a backup of a cluster, ours or Go's, into a directory; then applies the retention and runs the copy command. */
 
+import { createHash } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { CancelSignal, EtcdClient } from "@etcd-ts/client";
 import { type BackupFile, totalBytesOf } from "./backup-file.js";
 import { BackupRun, type NewHistoryPolicy, type RunResult } from "./backup-run.js";
 import { survey } from "./candidates.js";
-import { type History, historiesIn } from "./catalogue.js";
+import { type History, historiesIn, mayBeOfCluster } from "./catalogue.js";
 import { copyNewFiles } from "./copy.js";
 import { filesIn, prepareDirectory } from "./directory.js";
 import { DirectoryStore } from "./directory-store.js";
@@ -114,7 +115,7 @@ async function take(
   const before = histories.find(({ id }) => id === result.history);
   const after = await repository.histories(signal);
   const history = after.find(({ id }) => id === result.history);
-  const marks = { markBefore: before && markOf(before), markAfter: markOf(history) };
+  const marks = { markBefore: before && markOf(histories, member.source), markAfter: markOf(after, member.source) };
   const keptMs = history && (await settleRetention(store, history, after, { ...options, ...marks }, signal));
   const removed = history === undefined ? 0 : await removeExpired(repository, history, keptMs ?? 0, signal);
   const kept = await repository.histories(signal);
@@ -145,9 +146,11 @@ export function writesClearText(repository: Repository, histories: readonly Hist
   );
 }
 
-/** Changes whenever anybody adds a later state to the history. */
-function markOf(history: History | undefined): string {
-  return `${history?.newest.origin?.index ?? 0}-${history?.newest.last ?? 0}`;
+/** Changes whenever anybody adds a later state to one of the cluster's histories. */
+function markOf(histories: readonly History[], { clusterId }: BackupSource): string {
+  const own = histories.filter((history) => mayBeOfCluster(history, clusterId));
+  const ends = own.map(({ id, newest }) => `${id}-${newest.origin?.index ?? 0}-${newest.last}`);
+  return createHash("sha256").update(ends.sort().join()).digest("hex").slice(0, 16);
 }
 
 /**
