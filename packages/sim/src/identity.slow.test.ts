@@ -36,6 +36,17 @@ async function expectRejoin(scenario, node, oldId) {
   expect(scenario.hasSetAside(node)).toBe(true);
 }
 
+/** A restart at which nobody responds leaves the member waiting; one with `--unsafe-rejoin` does not. */
+async function expectOnlyOverrideStarts(scenario, node) {
+  scenario.stop(node);
+  scenario.start(node);
+  expect(await scenario.startsWithin(node, 15_000)).toBe(false);
+  scenario.stop(node);
+  node.flags = { "unsafe-rejoin": "true" };
+  scenario.start(node);
+  expect(await scenario.startsWithin(node, 15_000)).toBe(true);
+}
+
 describe("an old copy of a volume", () => {
   test.each([
     ["urls", 1, "replaced"],
@@ -155,7 +166,8 @@ describe("an old copy of a volume", () => {
     expect([await scenario.startsWithin(a, 10_000), scenario.hasSetAside(a)]).toEqual([false, false]);
     expect(rivalsOf(b)).toEqual(["other-cluster"]);
     scenario.stop(b, c);
-    expect(await scenario.startsWithin(a, 10_000)).toBe(true);
+    expect(await scenario.startsWithin(a, 15_000)).toBe(false);
+    await expectOnlyOverrideStarts(scenario, a);
   });
 });
 
@@ -211,6 +223,8 @@ describe("the only founder of three members", () => {
     await scenario.until("it stops", 2000, () => !a.serving);
     expect([await scenario.startsWithin(a, 10_000), scenario.hasSetAside(a)]).toEqual([false, false]);
     expect([rivalsOf(b), (await scenario.put(b)).kind]).toEqual([["other-cluster"], "ok"]);
+    scenario.isolate(a);
+    await expectOnlyOverrideStarts(scenario, a);
   });
 });
 
@@ -300,6 +314,28 @@ describe("a clone of a member's volume", () => {
     await scenario.settled();
     expect(urlsOf(a, d.memberId)).toEqual([d.peerUrl]);
   });
+
+  test.each(["starts", "runs"])(
+    "of the only voter keeps its place from the old volume that %s beside it",
+    async (how) => {
+      const scenario = new JoinScenario("urls", 1);
+      await scenario.settled();
+      const [a] = scenario.cluster.nodes;
+      const d = clone(scenario, a);
+      if (how === "starts") scenario.stop(a);
+      else scenario.isolate(a);
+      scenario.start(d);
+      await scenario.until("it has moved", 20_000, () => d.serving && urlsOf(d, d.memberId).join() === d.peerUrl);
+      expect((await scenario.put(d)).kind).toBe("ok");
+      if (how === "starts") scenario.start(a);
+      else scenario.cluster.fabric.heal();
+      await scenario.run(15_000);
+      expect([a.serving, d.serving]).toEqual([false, true]);
+      scenario.stop(d);
+      expect(await scenario.startsWithin(a, 15_000)).toBe(false);
+      await expectOnlyOverrideStarts(scenario, a);
+    },
+  );
 });
 
 describe("silence proves nothing", () => {

@@ -199,8 +199,8 @@ export class AutoMembership {
       const outcome = await checkAtStart(this.#parts, {
         own: () => ownIdentity(this.#parts, opened, admitted),
         contacts: record?.kind === "removed" ? record.contacts : [],
-        wasDuplicate: record?.kind === "duplicate",
-        noteDuplicate: () => writeRecord(env.disk, config.dataDir, { kind: "duplicate" }),
+        displacement: record?.kind === "duplicate" || record?.kind === "superseded" ? record : undefined,
+        noteDisplacement: (found) => writeRecord(env.disk, config.dataDir, found),
         held: (reason) => {
           checking.heldFor = reason;
           env.logger.log("warn", "automatic membership: this member waits, and sends no Raft message", { reason });

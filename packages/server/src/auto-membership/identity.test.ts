@@ -98,8 +98,26 @@ test.each([
 });
 
 test("a known copy needs a URL that leads to it", () => {
-  const judge = (own) => judgeIdentity(self(own), [], { wasDuplicate: true }).kind;
+  const found = judgeIdentity(self(), [peer({ id: 1 })]);
+  const judge = (own) => judgeIdentity(self(own), [], found).kind;
   expect([judge({}), judge({ reachedUrls: [urlOf(1)] })]).toEqual(["elsewhere", "current"]);
+});
+
+test("a volume whose member has moved away needs a newer table to get its URL back", () => {
+  const own = self({ reachedUrls: [urlOf(1)] });
+  const found = judgeIdentity(own, [peer({ id: 1, url: "http://new:1", ...atNewUrl, appliedIndex: 20 })]);
+  const judge = (...contacts) => judgeIdentity(own, contacts, found).kind;
+  expect([judge(), judge(peer({ appliedIndex: 15 })), judge(peer({ appliedIndex: 21 }))]).toEqual([
+    "elsewhere",
+    "elsewhere",
+    "current",
+  ]);
+});
+
+test("only a copy of the only voter is told that it may hold writes of its own", () => {
+  const reason = (voters) => judgeIdentity(self({ voters }), [peer({ id: 1, voters })]).reason;
+  expect(reason([1])).toContain("may hold writes that it lacks");
+  expect(reason([1, 2, 3])).not.toContain("--unsafe-rejoin");
 });
 
 test.each([

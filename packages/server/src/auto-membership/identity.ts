@@ -32,12 +32,24 @@ export interface LoggedMembers {
   readonly learnerIds: readonly bigint[];
 }
 
+/** The URLs of a member's id, and the applied index of the table that gives them. */
+export interface Place {
+  readonly urls: readonly string[];
+  readonly index: number;
+}
+
+/** Another process runs in the member's place. That stays true when the other one falls silent. */
+export type Displacement =
+  /** It has the member's id, at the id's URL. */
+  | ({ readonly kind: "duplicate"; readonly reason: string } & Place)
+  /** A larger cluster has a member at its URL. */
+  | { readonly kind: "superseded"; readonly reason: string };
+
 export type Verdict =
   | { readonly kind: "current" }
   /** It must never run under this id again. */
   | { readonly kind: "obsolete"; readonly reason: string }
-  /** `duplicate`: another process has its id at its URL. `superseded`: a larger cluster has a member at its URL. */
-  | { readonly kind: "duplicate" | "superseded"; readonly reason: string }
+  | Displacement
   /** Nothing shows that the URLs of its id lead to this process. */
   | { readonly kind: "elsewhere"; readonly reason: string };
 
@@ -47,12 +59,8 @@ interface Witness extends Claim {
   readonly isRunning: boolean;
 }
 
-/** `wasDuplicate`: it has been found to be a copy, so a URL is its own only if that leads to this process. */
-export function judgeIdentity(
-  own: OwnIdentity,
-  contacts: readonly Contact[],
-  { wasDuplicate }: { readonly wasDuplicate: boolean } = { wasDuplicate: false },
-): Verdict {
+/** `earlier`: what has been found before. After a duplicate, a URL is its own only if that leads to this process. */
+export function judgeIdentity(own: OwnIdentity, contacts: readonly Contact[], earlier?: Displacement): Verdict {
   const witnesses = witnessesIn(own, contacts);
   const peers = witnesses.filter((witness) => isSameCluster(own, witness));
   const remover = peers.find((peer) => peer.isSubjectRemoved && (!hasDiverged(own, peer) || outranks(peer, own)));
@@ -71,30 +79,36 @@ export function judgeIdentity(
   if (successor !== undefined) {
     const reason =
       `its files are of cluster ${hexId(own.clusterId)}, but its peer URL belongs to the larger cluster ${successor.clusterId} ` +
-      `at ${successor.url}; to join that one, move the data directory aside, and to keep these files, stop that cluster`;
+      `at ${successor.url}; to join that one, move the data directory aside, and to keep these files, stop that cluster ` +
+      "and start this member once with --unsafe-rejoin";
     return { kind: "superseded", reason };
   }
-  return judgeUrls(own, peers, wasDuplicate);
+  return earlier?.kind === "superseded" ? earlier : judgeUrls(own, peers, earlier);
 }
 
-function judgeUrls(own: OwnIdentity, peers: readonly Witness[], wasDuplicate: boolean): Verdict {
-  const urls = currentUrls(own, peers);
+/** `taken`: where another process has been found under its id. */
+function judgeUrls(own: OwnIdentity, peers: readonly Witness[], taken: Place | undefined): Verdict {
+  const { urls, index } = currentPlace(own, peers, taken);
   const twin = peers.find((peer) => idOf(peer.id) === own.id && urls.includes(peer.url));
   if (twin !== undefined) {
-    const reason = `its files are a copy of those of ${nameOf(twin)}; to join as a new member, start it with an empty data directory and a peer URL of its own`;
-    return { kind: "duplicate", reason };
+    // The only voter moves without anybody's consent, so either side may have the only copy of a write.
+    const caution = isSoleVoter(own)
+      ? "; they may hold writes that it lacks: to keep these files, stop that process and start this one once with --unsafe-rejoin"
+      : "";
+    const reason = `its files are a copy of those of ${nameOf(twin)}${caution}; to join as a new member, move the data directory aside and give it a peer URL of its own`;
+    return { kind: "duplicate", reason, urls, index };
   }
-  const ownUrls = wasDuplicate ? own.reachedUrls : [...own.advertisedUrls, ...own.reachedUrls];
+  const ownUrls = taken === undefined ? [...own.advertisedUrls, ...own.reachedUrls] : own.reachedUrls;
   if (urls.length === 0 || sharesUrl(urls, ownUrls)) return { kind: "current" };
   const reason =
     `its files are those of member ${hexId(own.id)} at ${urls.join()}, which does not lead to this process; if the member has moved, ` +
     `run "etcdctl member update ${hexId(own.id)} --peer-urls=${own.advertisedUrls.join()}" or, without a quorum, start it once ` +
-    "with --unsafe-rejoin; if the files are a copy, start it with an empty data directory";
+    "with --unsafe-rejoin; if the files are a copy, move the data directory aside";
   return { kind: "elsewhere", reason };
 }
 
 /** The URLs of its id in the newest member table that gives any. */
-function currentUrls(own: OwnIdentity, peers: readonly Witness[]): readonly string[] {
+function currentPlace(own: OwnIdentity, peers: readonly Witness[], taken: Place | undefined): Place {
   const urlsIn = (table: readonly ClusterMember[]): readonly string[] =>
     table.find(({ id }) => id === own.id)?.peerUrls ?? [];
   const stored = urlsIn(own.members);
@@ -105,8 +119,9 @@ function currentUrls(own: OwnIdentity, peers: readonly Witness[]): readonly stri
       // An earlier release does not say how new its table is. It can confirm a move, but not overrule the stored URL.
       return { urls, index: appliedIndex ?? (sharesUrl(urls, own.advertisedUrls) ? own.appliedIndex + 1 : 0) };
     });
-  const candidates = [{ urls: stored, index: own.appliedIndex }, ...tables].filter(({ urls }) => urls.length > 0);
-  return candidates.sort((a, b) => b.index - a.index)[0]?.urls ?? [];
+  // A running member may apply more entries between the finding and its stop.
+  const known = { urls: taken?.urls ?? stored, index: Math.max(taken?.index ?? 0, own.appliedIndex) };
+  return [known, ...tables].filter(({ urls }) => urls.length > 0).sort((a, b) => b.index - a.index)[0] ?? known;
 }
 
 /** Signs that a second cluster, or a second process with a member's id, exists. */

@@ -8,6 +8,7 @@ import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { textOf } from "./exchange.js";
+import type { Displacement } from "./identity.js";
 import { type Founding, foundingOf, isId, parseFields } from "./messages.js";
 
 const fileName = "JOIN";
@@ -48,12 +49,7 @@ export interface RemovedRecord {
   readonly finding?: string | undefined;
 }
 
-/** Another process has responded under this member's id at its URL. */
-export interface DuplicateRecord {
-  readonly kind: "duplicate";
-}
-
-export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord | DuplicateRecord;
+export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord | Displacement;
 
 /** `urls`: where members may be, besides those of its table. */
 export function removedRecord(member: Member, urls: readonly string[], finding?: string): RemovedRecord {
@@ -67,10 +63,13 @@ export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecor
   // A process that was killed may have renamed the file and not synced the directory.
   await disk.syncDirectory(dataDir);
   const fields = parseFields(textOf(bytes));
-  const { kind, id, clusterId, members, contacts } = fields;
+  const { kind, id, clusterId, members, contacts, reason, urls, index } = fields;
   const [founding, hasStarted] = [foundingOf(fields["founding"]), fields["hasStarted"] !== false];
   if (kind === "founded" && founding !== undefined) return { kind, founding, hasStarted };
-  if (kind === "duplicate") return { kind };
+  if (kind === "superseded") return { kind, reason: String(reason) };
+  if (kind === "duplicate" && Array.isArray(urls) && typeof index === "number") {
+    return { kind, reason: String(reason), urls: urls.map(String), index };
+  }
   if (!isId(id)) return undefined;
   if (kind === "agreed" && founding !== undefined) return { kind, id, founding };
   const finding = typeof fields["finding"] === "string" ? fields["finding"] : undefined;

@@ -88,16 +88,16 @@ export class MemberDuties {
   }
 
   /** What the next start has to know. */
-  #recordOf({ kind, reason }: StoppingVerdict): JoinRecord | undefined {
-    if (kind === "obsolete") return removedRecord(this.#member, this.#parts.callers.urls, reason);
-    return kind === "duplicate" ? { kind } : undefined;
+  #recordOf(verdict: StoppingVerdict): JoinRecord {
+    if (verdict.kind !== "obsolete") return verdict;
+    return removedRecord(this.#member, this.#parts.callers.urls, verdict.reason);
   }
 
-  #end(record: JoinRecord | undefined, reason?: string): void {
+  #end(record: JoinRecord, reason?: string): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
     const { env, config } = this.#parts;
-    void Promise.resolve(record && writeRecord(env.disk, config.dataDir, record))
+    void writeRecord(env.disk, config.dataDir, record)
       .catch((error: unknown) =>
         env.logger.log("warn", "automatic membership: failed to record the removal", { error: String(error) }),
       )

@@ -4,6 +4,7 @@ import { hexId } from "../peers/identity.js";
 import type { EntryId } from "../peers/message-gate.js";
 import { founderUrls } from "./addresses.js";
 import {
+  type Displacement,
   isSoleVoter,
   isVouchedFor,
   judgeIdentity,
@@ -11,7 +12,7 @@ import {
   type OwnIdentity,
   type Verdict,
 } from "./identity.js";
-import { type JoinParts, listenMs, longListenMs, sleep } from "./parts.js";
+import { type JoinParts, listenMs, sleep } from "./parts.js";
 import { Poll } from "./poll.js";
 
 const reminderMs = 30_000;
@@ -20,10 +21,10 @@ export interface StartCheckPorts {
   own(): OwnIdentity;
   /** Peer URLs to ask besides those of the founders, the member table and the callers. */
   readonly contacts: readonly string[];
-  /** An earlier start has found its files to be a copy of a running member's. */
-  readonly wasDuplicate: boolean;
-  /** Makes that finding durable. */
-  noteDuplicate(): Promise<void>;
+  /** What an earlier process has found on these files. */
+  readonly displacement: Displacement | undefined;
+  /** Makes such a finding durable. */
+  noteDisplacement(found: Displacement): Promise<void>;
   /** It has to wait, for this reason. */
   held(reason: string): void;
 }
@@ -33,17 +34,19 @@ export type StartOutcome =
   /** `hasMoved`: the member table has to get the advertised URLs. `committed`: see `latestCommitted`. */
   | { readonly kind: "start"; readonly hasMoved: boolean; readonly committed: EntryId | undefined };
 
-/** Waits for as long as the identity is in doubt. Rejects as `noteDuplicate` does. */
+/** Waits for as long as the identity is in doubt. Rejects as `noteDisplacement` does. */
 export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Promise<StartOutcome> {
   const { env, config, join, size, callers, intervalMs } = parts;
   // Only the reached URLs change while the member has not been started.
   const stored = ports.own();
   const own = (): OwnIdentity => ({ ...stored, reachedUrls: callers.reachedUrls });
   const storedUrls = stored.members.find(({ id }) => id === stored.id)?.peerUrls ?? [];
+  let { displacement } = ports;
   const urls = (): readonly string[] => [
     ...stored.members.flatMap(({ peerUrls }) => peerUrls),
     ...founderUrls(join.target, size.value),
     ...ports.contacts,
+    ...(displacement?.kind === "duplicate" ? displacement.urls : []),
     ...callers.urls,
   ];
   const poll = new Poll(parts, { subjectId: hexId(stored.id), senderUrl: stored.advertisedUrls[0] });
@@ -57,21 +60,17 @@ export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Pr
       (storedUrls.every(isSettled) && isVouchedFor(stored, poll.contacts)),
   );
 
-  let { wasDuplicate } = ports;
-  let heldUntil = 0;
   let logged = { reason: "", at: 0 };
   for (;;) {
     const now = env.clock.now();
-    const verdict = judgeIdentity(own(), poll.contacts, { wasDuplicate });
+    const verdict = judgeIdentity(own(), poll.contacts, displacement);
     if (verdict.kind === "obsolete") return { ...verdict, urls: poll.contacts.map(({ url }) => url) };
-    if (verdict.kind === "duplicate" && !wasDuplicate) {
-      wasDuplicate = true;
-      await ports.noteDuplicate();
+    if ((verdict.kind === "duplicate" || verdict.kind === "superseded") && !isSameFinding(verdict, displacement)) {
+      displacement = verdict;
+      await ports.noteDisplacement(verdict);
     }
-    // The other cluster may only be electing a leader.
-    if (verdict.kind === "superseded") heldUntil = now + longListenMs(parts);
-    const mayMove = config.unsafeRejoin || (isSoleVoter(stored) && !wasDuplicate);
-    if (now >= heldUntil && mayStart(verdict, { mayMove })) {
+    const mayMove = config.unsafeRejoin || (isSoleVoter(stored) && displacement === undefined);
+    if (mayStart(verdict, { mayMove })) {
       return {
         kind: "start",
         hasMoved: verdict.kind === "elsewhere",
@@ -85,6 +84,10 @@ export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Pr
     poll.ask(urls());
     await sleep(env.clock, intervalMs);
   }
+}
+
+function isSameFinding(found: Displacement, earlier: Displacement | undefined): boolean {
+  return found.kind === earlier?.kind && found.reason === earlier.reason;
 }
 
 function mayStart({ kind }: Verdict, { mayMove }: { readonly mayMove: boolean }): boolean {
