@@ -6,7 +6,7 @@ import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import { founderUrls } from "./addresses.js";
-import { judgeIdentity, type OwnIdentity, rivalsOf, type Verdict } from "./identity.js";
+import { isVouchedFor, judgeIdentity, type OwnIdentity, rivalsOf, type Verdict } from "./identity.js";
 import type { Contact, StatusRequest } from "./messages.js";
 import { advertisedUrls, type JoinParts } from "./parts.js";
 import { Poll } from "./poll.js";
@@ -46,13 +46,16 @@ export class IdentityWatch {
     return this.#rivals;
   }
 
-  /** Whether those who call this member removed are of a cluster that has split from this one, and has no better right. */
+  /**
+   * Whether those who call this member removed are of a cluster that has split from this one, and has no better right.
+   * They may have stopped since, so it is enough that a member with a leader still counts this one in.
+   */
   async isRemovalDisputed(): Promise<boolean> {
     const own = this.#ports.own();
     const poll = new Poll(this.#parts, this.#request);
     const isObsolete = (): boolean => judgeIdentity(own, poll.contacts).kind === "obsolete";
     await poll.gather(() => own.members.flatMap(({ peerUrls }) => peerUrls), 0, isObsolete);
-    return !isObsolete() && poll.contacts.some(reportsRemoval);
+    return !isObsolete() && (poll.contacts.some(reportsRemoval) || isVouchedFor(own, poll.contacts));
   }
 
   start(): void {
