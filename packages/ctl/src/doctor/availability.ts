@@ -49,7 +49,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   const findings = findingsIn(state, undefined);
   const results = findings.map((finding, index) => {
     const member = "member" in finding ? finding.member : undefined;
-    const error = member?.probe.error;
+    const error = finding.kind === "copyHeld" ? undefined : member?.probe.error;
     // The other remedies need a member with intact data.
     const steps = allDamaged === undefined && hasRemedy(findings, index) ? remedyFor(finding, context) : [];
     if (finding.kind === "waiting") {

@@ -72,6 +72,14 @@ test("a copy that does not start is a warning", () => {
   ]);
 });
 
+test("the error of an unreachable member is not given as that of its copy", () => {
+  const reports = joined({ rivals: [{ kind: "held", memberId: "3", clusterId: "9" }] });
+  const lines = problems([up("1", reports), up("2"), { kind: "failed", error: "refused" }]);
+  expect(lines.filter((line) => line.includes("The error was: refused"))).toEqual([
+    expect.stringMatching(/^warning members: m3/),
+  ]);
+});
+
 const startedAt = (seconds) => ({ metrics: `process_start_time_seconds ${seconds}\n` });
 
 test.each([

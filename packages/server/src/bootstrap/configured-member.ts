@@ -4,7 +4,7 @@ import type { Membership } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import { isSameText } from "../config/peer-urls.js";
-import { withAdvice } from "../storage/recovery-advice.js";
+import { replaceOrRestore, withAdvice } from "../storage/recovery-advice.js";
 
 /**
  * Two processes under one id would each cast its vote. A member may change its name and its URLs, so only a configuration
@@ -25,5 +25,6 @@ export function checkConfiguredMember(
   const finding =
     `write-ahead log ${log.directory} belongs to member ${own.id.toString(16)} (${own.name}), but --name and ` +
     `--initial-advertise-peer-urls are those of member ${configured.id.toString(16)} (${configured.name})`;
-  throw new BootstrapError(withAdvice(finding));
+  const advice = `start ${configured.name} on its own data directory, since the volumes may be swapped; where that is lost, ${replaceOrRestore}`;
+  throw new BootstrapError(withAdvice(finding, advice));
 }
