@@ -51,6 +51,9 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     case "twoClusters":
       return [{ text: steps.chooseCluster, commands: [] }];
     case "copyHeld": {
+      if (!state.members.some((member) => member !== finding.member && !member.isLearner)) {
+        return [{ text: steps.compareCopy, commands: [] }];
+      }
       const update = `member update ${formatId(finding.member.id)} --peer-urls=${variable("PEER_URLS")}`;
       return [
         { text: steps.emptyCopy, commands: [] },

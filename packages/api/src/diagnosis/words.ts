@@ -68,7 +68,9 @@ export const diagnosisWords = {
   steps: {
     chooseCluster:
       "Stop the clients, and find out which side has the data that you need. Stop the processes of the other side and keep a copy of their data directories, which may hold acknowledged writes. Then add those machines again with empty data directories.",
-    emptyCopy: "If it runs on a copy, stop it, and start it with an empty data directory or not at all.",
+    emptyCopy: "If it runs on a copy, stop it and move its data directory aside. Then start it again, or not at all.",
+    compareCopy:
+      "The member is the only voter, so the waiting process may be the original, and may hold writes that the member lacks. To go on from its files, stop the member and start that process once with --unsafe-rejoin. Otherwise stop it and move its data directory aside.",
     updateUrls: "Only if the member has moved and no longer runs at its old URL, set PEER_URLS to its new ones:",
     replaceByHand:
       "Or replace it by hand: stop it, run these commands, and start it with an empty data directory and the settings that the second one prints, in place of the --join flags.",

@@ -80,6 +80,13 @@ test("the error of an unreachable member is not given as that of its copy", () =
   ]);
 });
 
+test("a copy of the only member is kept, and the commands name their endpoints", () => {
+  const reports = joined({ clusterSize: 1, rivals: [{ kind: "held", memberId: "1", clusterId: "9" }] });
+  const [line] = problems([up("1", reports)]);
+  expect(line).toContain("may hold writes");
+  expect(line).not.toContain("ENDPOINTS");
+});
+
 const startedAt = (seconds) => ({ metrics: `process_start_time_seconds ${seconds}\n` });
 
 test.each([
