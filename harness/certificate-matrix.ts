@@ -88,6 +88,10 @@ export class VerifyingMember {
     this.#authority.revoke(...serials.map((serial) => ({ serial: Buffer.from(serial, "hex") })));
   }
 
+  port(endpoint: Endpoint): number {
+    return this.#ports[endpoint];
+  }
+
   async admits(layout: Pick<Layout, "cert" | "key">, endpoint: Endpoint): Promise<boolean> {
     return (await this.#request(layout, endpoint, "TLSv1.3")).failure === undefined;
   }

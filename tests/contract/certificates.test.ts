@@ -3,10 +3,12 @@
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TLSSocket } from "node:tls";
-import { clientTlsSource, dial, presentedChain } from "@etcd-ts/grpc/internal";
+import { createServer, type TLSSocket } from "node:tls";
+import { connect } from "@etcd-ts/client";
+import { clientTlsSource, type DialTls, dial, presentedChain } from "@etcd-ts/grpc/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import {
   certificateLayouts,
@@ -22,10 +24,10 @@ const isGo = process.env["CONTRACT_SUBJECT"] === "go";
 const directory = mkdtempSync(join(tmpdir(), "etcd-certificates-"));
 const layouts = certificateLayouts();
 const numbered = numberedLayouts();
+const command = isGo ? [join(root, "tests/interop/bin/etcd")] : [process.execPath, join(root, "bin/etcd")];
 let member: VerifyingMember;
 
 beforeAll(async () => {
-  const command = isGo ? [join(root, "tests/interop/bin/etcd")] : [process.execPath, join(root, "bin/etcd")];
   member = await VerifyingMember.start(command, [...layouts, numbered.first], directory);
 });
 
@@ -117,6 +119,61 @@ test.skipIf(isGo)("a refused server gets an alert at the next attempt, and is se
   await refusal();
   await new Promise((resolve) => server.close(resolve));
   await expect(attempt(good).toArray()).rejects.toMatchObject({ code: "ECONNREFUSED" });
+});
+
+const rootsOf = (ca: string) =>
+  ca
+    .split(/(?=-----BEGIN)/)
+    .filter((pem) => new X509Certificate(pem).subject === new X509Certificate(pem).issuer)
+    .join("");
+
+/** Whether the server answers our client. */
+async function answers(port: number, tls: DialTls): Promise<boolean> {
+  const socket = dial({ host: "127.0.0.1", port }, { ...tls, rejectUnauthorized: false });
+  socket.write("GET /version HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
+  return (await socket.toArray().catch(() => [])).length > 0;
+}
+
+test.each(["client", "peer", "proxy"] as const)(
+  "on the %s port our client is not refused for the number of an authority in its CA file",
+  async (endpoint) => {
+    onTestFinished(() => member.revoke());
+    member.revoke("1000");
+    const admitted = [];
+    for (const { ca, cert, key } of [numbered.second, numbered.second, numbered.first]) {
+      admitted.push(await answers(member.port(endpoint), clientTlsSource({ ca, cert, key })()));
+    }
+    expect(admitted).toEqual([true, true, false]);
+  },
+);
+
+test.each(["TLSv1.2", "TLSv1.3"] as const)(
+  "a server that lacks the intermediate gets it from our client's CA file after one refusal, over %s",
+  async (maxVersion) => {
+    const { ca, cert, key } = numbered.second;
+    const server = createServer({ ca: rootsOf(ca), cert, key, maxVersion, requestCert: true }, (socket) => {
+      socket.on("error", () => socket.destroy()).once("data", () => socket.end("hello"));
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close());
+    const attempt = () => answers((server.address() as AddressInfo).port, clientTlsSource({ ca, cert, key })());
+    expect([await attempt(), await attempt(), await attempt()]).toEqual([false, true, true]);
+  },
+);
+
+test("the SDK's first call reaches a member that lacks the intermediate", async () => {
+  const { ca, cert, key } = numbered.second;
+  const own = await VerifyingMember.start(
+    command,
+    [{ ...numbered.second, ca: rootsOf(ca) }],
+    mkdtempSync(`${directory}/`),
+  );
+  onTestFinished(() => own.close());
+  const etcd = await connect(`https://127.0.0.1:${own.port("client")}`, {
+    tls: { ca, cert, key, insecureSkipVerify: true },
+  });
+  onTestFinished(() => etcd.close());
+  await expect(etcd.client.kv.put("k", "v")).resolves.toBeDefined();
 });
 
 test.skipIf(isGo)("a verified chain lists every intermediate for the revocation check, in any order", async () => {

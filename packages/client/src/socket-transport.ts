@@ -60,6 +60,10 @@ const backoffMs = 100;
 const backoffMaxMs = 5_000;
 const backoffFactor = 1.6;
 
+/** How a connection ends when the server refuses the client's certificate. */
+const refusalSigns =
+  /alert (unknown ca|bad certificate|handshake failure)|peer closed|ECONNRESET|EPIPE|before the server responded/;
+
 interface Waiter {
   readonly resolve: (connection: Connection) => void;
   readonly reject: (error: unknown) => void;
@@ -336,12 +340,23 @@ class Server {
           this.#failures = 0;
           this.why = "";
           this.#owner.onReady();
-        } else if (state === "draining" || state === "closed") this.#lost(why, wasReady);
+        } else if (state === "draining" || state === "closed") {
+          const hasOtherChain = tls?.completingContext !== undefined && !wasReady && this.#failures === 0;
+          if (hasOtherChain && !this.#over && refusalSigns.test(why)) this.#connectWithOtherChain();
+          else this.#lost(why, wasReady);
+        }
       },
     });
     this.#channel = channel;
     // How it ends is told by `onState`.
     channel.connect().catch(() => {});
+  }
+
+  /** `dial` sends another chain after a refusal, so the endpoint has not failed before that is refused too. */
+  #connectWithOtherChain(): void {
+    this.#failures++;
+    this.#channel = undefined;
+    this.#timer = this.#options.clock.setTimer(0, () => this.#connect());
   }
 
   #lost(why: string, wasReady: boolean): void {

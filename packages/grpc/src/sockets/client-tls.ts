@@ -1,6 +1,6 @@
 /** The TLS options of a client, from PEM text or from files that may be rotated while it runs. */
 import { readFileSync } from "node:fs";
-import { createSecureContext } from "node:tls";
+import { clientContexts } from "./client-chain.js";
 import type { DialTls } from "./dial.js";
 import { TrustStore } from "./x509/trust.js";
 
@@ -32,7 +32,7 @@ export function clientTlsSource(settings: ClientTlsSettings = {}): () => DialTls
       const contents = JSON.stringify([ca, cert, key]);
       if (last?.contents === contents) return last.options;
       const options: DialTls = {
-        secureContext: createSecureContext({ ca, cert, key }),
+        ...clientContexts({ ca, cert, key }),
         trust: new TrustStore(ca),
         expectedHost: settings.serverName || undefined,
         acceptsCommonName: settings.requireSubjectAltName !== true,

@@ -2,6 +2,7 @@
 
 import { connect as connectNet, isIP, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from "node:tls";
+import { type ClientContexts, connectWithChain } from "./client-chain.js";
 import { systemResolver } from "./dns/resolver.js";
 import { nextTick } from "./real-timers.js";
 import { alertRecord, alertSecret } from "./tls-alert.js";
@@ -9,7 +10,7 @@ import { type Certificate, parseCertificate } from "./x509/certificate.js";
 import { hostnameError } from "./x509/names.js";
 import { TrustStore } from "./x509/trust.js";
 
-export interface DialTls extends ConnectionOptions {
+export interface DialTls extends ConnectionOptions, Pick<ClientContexts, "completingContext"> {
   /** The name or address that the server's certificate must be valid for; default: `servername`, or else the host. */
   readonly expectedHost?: string | undefined;
   /** A server's certificate without alternative names is matched by its common name, as Node does and Go does not. */
@@ -42,15 +43,18 @@ export function dial(target: NetConnectOpts, tls?: DialTls): Socket {
   const server = "port" in target ? `${target.host} ${target.port}` : target.path;
   const { onread: _, ...tcpOptions } = options;
   const tcp = refusedServers.delete(server) ? connectNet({ ...tcpOptions, autoSelectFamily: false }) : undefined;
-  const socket = connectTls({
-    ...(options as ConnectionOptions),
-    ...tls,
-    ...(tcp && { socket: tcp }),
-    // The handshake carries neither an address nor a final dot. Source: RFC 6066 §3.
-    servername: isIP(host) === 0 ? host.replace(/\.$/, "") : "",
-    rejectUnauthorized: false,
-    checkServerIdentity: () => undefined,
-  });
+  const socket = connectWithChain(server, tls, (secureContext) =>
+    connectTls({
+      ...(options as ConnectionOptions),
+      ...tls,
+      ...(secureContext && { secureContext }),
+      ...(tcp && { socket: tcp }),
+      // The handshake carries neither an address nor a final dot. Source: RFC 6066 §3.
+      servername: isIP(host) === 0 ? host.replace(/\.$/, "") : "",
+      rejectUnauthorized: false,
+      checkServerIdentity: () => undefined,
+    }),
+  );
   if (!(tls.rejectUnauthorized ?? process.env["NODE_TLS_REJECT_UNAUTHORIZED"] !== "0")) return socket;
   let secret: Buffer | undefined;
   if (tcp !== undefined) {

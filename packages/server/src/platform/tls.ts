@@ -6,11 +6,12 @@
 
 import { constants } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { createSecureContext, type SecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
+import { createSecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
 import type { TlsGuard, TlsSource } from "@etcd-ts/grpc";
 import {
   type Certificate,
   canonicalAddress,
+  clientContexts,
   commonNameOf,
   type DialTls,
   hostnameError,
@@ -37,12 +38,12 @@ const nodeVersions: Readonly<Record<TlsVersion, "TLSv1.2" | "TLSv1.3">> = { "TLS
 
 /**
  * What `make` makes of the files of a context: the same object while none of them has changed. Files that are just being
- * replaced, and do not fit each other, change nothing. Throws when there has never been a context.
+ * replaced, and do not fit each other, change nothing: `make` throws for them. Throws when there has never been a context.
  */
 function fromFiles<Options>(
   files: Pick<TlsFiles, "certFile" | "keyFile" | "trustedCaFile">,
   config: TlsVersions,
-  make: (options: SecureContextOptions, context: SecureContext) => Options,
+  make: (options: SecureContextOptions) => Options,
 ): () => Options {
   const { certFile, keyFile, trustedCaFile } = files;
   const { tlsMaxVersion } = config;
@@ -64,7 +65,7 @@ function fromFiles<Options>(
         ...(ciphers === undefined ? {} : { ciphers }),
         ...(ca === undefined ? {} : { ca }),
       };
-      made = { options: make(options, createSecureContext(options)) };
+      made = { options: make(options) };
     } catch (error) {
       if (made === undefined) throw error;
     }
@@ -78,14 +79,18 @@ function verifiesClients(files: TlsFiles): boolean {
 
 /** Needs `tlsGuard`: it lets every client finish its handshake. */
 export function serverTls(files: TlsFiles, config: TlsVersions): TlsSource {
-  return fromFiles(files, config, (context) => ({
-    ...context,
-    requestCert: verifiesClients(files),
-    rejectUnauthorized: false,
-    // The guard checks one handshake: a renegotiation could present another certificate, and a resumed session does not
-    // present its chain, which may have expired or been revoked since.
-    secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (verifiesClients(files) ? constants.SSL_OP_NO_TICKET : 0),
-  }));
+  return fromFiles(files, config, (context) => {
+    // Only a check of the files: the listener makes its own context.
+    createSecureContext(context);
+    return {
+      ...context,
+      requestCert: verifiesClients(files),
+      rejectUnauthorized: false,
+      // The guard checks one handshake: a renegotiation could present another certificate, and a resumed session does not
+      // present its chain, which may have expired or been revoked since.
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (verifiesClients(files) ? constants.SSL_OP_NO_TICKET : 0),
+    };
+  });
 }
 
 /** The authorities in the CA file, or those of the system. A file that cannot be read just now changes nothing. */
@@ -215,11 +220,11 @@ function describe(leaf: Certificate): ShownCertificate {
 function clientTls(files: TlsFiles, config: MemberConfig): () => DialTls {
   const own =
     files.clientCertFile === "" ? files : { ...files, certFile: files.clientCertFile, keyFile: files.clientKeyFile };
-  return fromFiles(own, config, ({ ca }, secureContext) => ({
-    secureContext,
+  return fromFiles(own, config, (context) => ({
+    ...clientContexts(context),
     // With auto TLS the peers' certificates are self-signed too.
     rejectUnauthorized: !files.isSelfSigned,
-    trust: new TrustStore(ca),
+    trust: new TrustStore(context.ca),
     expectedHost: files.serverName || undefined,
     checkCertificate(certificate) {
       const error = disallowed(describe(certificate), files);
