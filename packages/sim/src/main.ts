@@ -206,4 +206,6 @@ process.on("unhandledRejection", (reason) => {
   console.error("unhandled rejection", reason);
   process.exit(1);
 });
-process.exitCode = await main();
+const exitCode = await main();
+// An etcdctl that a run has left unfinished would keep the process alive.
+process.stdout.write("", () => process.exit(exitCode));

@@ -64,8 +64,6 @@ export interface SimOptions {
   readonly restored?: boolean;
   /** Members run with `--join` of that form, under an operator of its own. With `one-url` the first member is the only founder. */
   readonly join?: "domain" | "urls" | "one-url" | undefined;
-  /** Whether a run with everything on does without `--join`. JSON has no `undefined` to override `join` with. */
-  readonly isStatic?: boolean;
   readonly clients: number;
   /** Requests per client and virtual second, on average. */
   readonly requestsPerSecond: number;
@@ -206,18 +204,15 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     operationIntervalMs: pick("operationInterval", [200, 700, 2000]),
     only: undefined,
   };
-  return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn, overrides) : {}), ...overrides };
+  return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn) : {}), ...overrides };
 }
 
 /** What differs in a run with everything on. */
-function drawEverything(drawn: SimOptions, overrides: Overrides): Overrides {
+function drawEverything(drawn: SimOptions): Overrides {
   const { draw, pick } = drawsOf(drawn.seed);
   return {
     seconds: 2 * defaultSeconds,
-    join:
-      (overrides.isStatic ?? draw("static").chance(0.2))
-        ? undefined
-        : pick("join", ["domain", "domain", "urls", "one-url"] as const),
+    join: draw("static").chance(0.2) ? undefined : pick("join", ["domain", "domain", "urls", "one-url"] as const),
     features: featureKinds.filter((kind) => draw(`feature ${kind}`).chance(0.6)),
     incidents: incidentKinds.filter((kind) => draw(`incident ${kind}`).chance(pick("incidentShare", [0.2, 0.4, 0.7]))),
     members: draw("everything five").chance(0.1) ? 5 : pick("everything members", [1, 3, 3, 3, 3] as const),

@@ -91,7 +91,7 @@ async function prepare(): Promise<Loader> {
 
 /**
  * A module as the body of a function. Our modules have only named imports and exports, and no cycles; anything else does
- * not compile or load. rolldown could do this, but its bundler sometimes keeps a short-lived process from exiting.
+ * not compile or load.
  */
 function functionBodyOf(name: string, onImport: (name: string) => void): string {
   const path = pathOf(name);

@@ -80,8 +80,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     const { site, random } = scene;
     const { autoOperator } = site;
     if (autoOperator === undefined || !(await scene.calm())) return;
-    const ownerOf = ({ name }: VolumeCopy): Node | undefined =>
-      site.members.find((node) => node.name === name && autoOperator.mayLose(node));
+    const ownerOf = ({ name }: VolumeCopy): Node | undefined => site.members.find((node) => node.name === name);
     const copies = scene.copies.filter((copy) => copy.timeline === site.timeline && ownerOf(copy) !== undefined);
     if (copies.length === 0) return;
     // The oldest are the most different.
@@ -156,7 +155,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
       node.wasDamaged ||= site.canary.isFlipped;
       site.earlierReleases.delete(node);
       site.switchOn(node);
-      await site.sleep(random.exponential(1500));
+      await site.sleep(random.exponential(node === lost ? 6000 : 1500));
       if (!isRolling || !random.chance(0.5)) continue;
       for (const each of [node, random.pick(nodes)])
         site.cluster.crash(each, { losesPower: false, downMs: each === node ? 100 : 3000 });
@@ -190,12 +189,14 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     if (former === undefined || former.clusterId !== site.timelines[0]?.clusterId) return;
     site.loseCluster(random);
     if (!site.has("backup") || random.chance(0.3)) return;
-    // It reaches the store only when no position shows that it is another cluster.
+    // It reaches the store only after a restart at which no position shows that it is another cluster.
     site.bucket.fault = "is down";
     const { revision, index } = former.model;
     const isAhead = ({ model }: Timeline): boolean =>
       model.revision > revision && model.index - index >= model.revision - revision;
     await site.until(20_000, () => site.timeline !== undefined && isAhead(site.timeline));
+    await site.sleep(2000);
+    for (const node of site.present) site.cluster.crash(node, { losesPower: false, downMs: 100 });
     site.bucket.fault = undefined;
   },
 };

@@ -3,6 +3,7 @@
 import type { Bug } from "./bug.js";
 import { applyBugs } from "./bugs/apply.js";
 import { diskBugs } from "./bugs/disk.js";
+import { everythingBugs } from "./bugs/everything.js";
 import { leasesBugs } from "./bugs/leases.js";
 import { membershipBugs } from "./bugs/membership.js";
 import { networkBugs } from "./bugs/network.js";
@@ -23,4 +24,5 @@ export const bugs: readonly Bug[] = [
   ...membershipBugs,
   ...networkBugs,
   ...permissionsBugs,
+  ...everythingBugs,
 ];

@@ -1,0 +1,125 @@
+/** Where two features meet, or an operator does something ordinary at a bad moment. Runs with everything on find them. */
+
+import type { IncidentKind } from "../../everything/guarantees.js";
+import type { Overrides } from "../../options.js";
+import type { Bug, Replay } from "../bug.js";
+
+/** Only the kinds of incidents are chosen, to save time. Their order, victims and moments come from the seed. */
+function run(seed: number, incidents: readonly IncidentKind[], overrides: Overrides): Replay {
+  const light = { faults: [], operations: [], users: false, clients: 2, requestsPerSecond: 2, heartbeatMs: 200 };
+  return { seed, overrides: { everything: true, ...light, incidents, ...overrides } };
+}
+
+const three: Overrides = { members: 3, features: [], join: "urls" };
+const oneFounder: Overrides = { ...three, join: "one-url", seconds: 25 };
+const backedUp: Overrides = { members: 1, features: ["backup"], join: "domain" };
+
+export const everythingBugs: readonly Bug[] = [
+  {
+    name: "outvoted-forgotten",
+    history: "our own: an outvoted member that restarts while a peer is down serves its wrong value again",
+    file: "server/src/member/data-state-keeper.ts",
+    find: 'record: typeof record === "object" ? record : unconfirmedRecord',
+    replace: "record: unconfirmedRecord",
+    replay: run(1, ["upgrade"], three),
+  },
+  {
+    name: "old-copy-leads",
+    history: "our own: a member on a copy from the time of one voter elects itself, although it reaches the others",
+    file: "server/src/auto-membership/identity.ts",
+    find: "const peers = witnesses.filter((witness) => isSameCluster(own, witness));",
+    replace: "const peers = [];",
+    replay: run(1, ["old-copy"], oneFounder),
+  },
+  {
+    name: "founder-founds-again",
+    history: "our own: the only founder is wiped, does not hear of the other members, and founds a second cluster",
+    file: "server/src/auto-membership/callers.ts",
+    find: "times.set(url, this.#clock.now());",
+    replace: ";",
+    replay: run(1, ["wipe-founder"], oneFounder),
+  },
+  {
+    name: "clone-takes-part",
+    history: "our own: a member with another URL on a clone of a volume votes under the original's id",
+    file: "server/src/auto-membership/identity.ts",
+    find: "return judgeUrls(own, peers, wasDuplicate);",
+    replace: 'return { kind: "current" };',
+    replay: run(1, ["clone"], three),
+  },
+  {
+    name: "quota-ignores-proposals",
+    history: "our own: concurrent transactions that each take the first free key are all admitted",
+    file: "server/src/quotas/reservations.ts",
+    find: "Math.min(byKey[unit], byWrite[unit])",
+    replace: "Math.min(byKey[unit], growth?.[unit] ?? 0)",
+    replay: run(3, ["exceed-quota"], { ...three, members: 1 }),
+  },
+  {
+    name: "watch-ends-at-learner",
+    history:
+      "our own: the SDK's watch, and with it lead, lock and follow, ends for good at a member that is being replaced",
+    file: "client/src/retry.ts",
+    find: "if (reason !== undefined && refusedHere.has(reason)) return endpointCount < 2;",
+    replace: "",
+    unitTest: "client/src/watch-stream.test.ts",
+    replay: undefined,
+  },
+  {
+    name: "manual-backup-expires",
+    history: "our own: a manual backup applies its default retention to the store of a cluster that keeps more",
+    file: "backup/src/retention.ts",
+    find: "if (facts.isKeptMsDefault !== true) return { keptMs };",
+    replace: "return { keptMs };",
+    replay: run(3, ["manual-backup", "days-pass"], backedUp),
+  },
+  {
+    name: "manual-backup-in-clear",
+    history: "our own: a manual backup without --recipient writes the database in clear into an encrypted store",
+    file: "backup/src/take-backup.ts",
+    find: "if (!writesClearText(repository, histories)) return;",
+    replace: "return;",
+    replay: run(1, ["manual-backup"], { ...backedUp, features: ["backup", "encryption"] }),
+  },
+  {
+    name: "stale-history-restored",
+    history: "our own: --restore-history stays set, and the next restore ignores all that has happened since",
+    file: "backup/src/founding.ts",
+    find: "if (predecessor !== point.history.id) await refuseStaleChoice(repository, others, point, choice);",
+    replace: "",
+    replay: run(1, ["restore"], backedUp),
+  },
+  {
+    name: "restored-revision-reused",
+    history: "our own: a restore of an earlier state begins at a revision that the store has already",
+    file: "backup/src/founding.ts",
+    find: "bumpAbove(revision, [history, ...others]);",
+    replace: "bumpStep;",
+    replay: run(11, ["restore"], backedUp),
+  },
+  {
+    name: "time-runs-backwards",
+    history: "our own: after the clock was set back, a restore by time gives a later state as exact",
+    file: "backup/src/moment-at-time.ts",
+    find: "refuseAmbiguous(stamps, time);",
+    replace: "",
+    replay: run(1, ["clock-step"], backedUp),
+  },
+  {
+    name: "misdated-manual-backup",
+    history:
+      "our own: a manual backup from a host whose clock is behind makes a restore by time give a later state as exact",
+    file: "backup/src/clock-steps.ts",
+    find: "file.index <= firstLater",
+    replace: "true",
+    replay: run(1, ["clock-step", "manual-backup"], backedUp),
+  },
+  {
+    name: "lag-without-full-backup",
+    history: "our own: the lag is 0 while the full backup is missing and cannot be stored again",
+    file: "backup/src/continuous/continuous-backup.ts",
+    find: "if (this.#doubt === undefined) this.#listener.caughtUp",
+    replace: "this.#listener.caughtUp",
+    replay: run(3, ["lose-backup"], backedUp),
+  },
+];
