@@ -11,6 +11,7 @@ import {
   decodeAuthRoleGrantPermissionRequest,
   decodeAuthRoleRevokePermissionRequest,
   decodeAuthUserAddRequest,
+  decodeAuthUserChangePasswordRequest,
   decodeAuthUserGrantRoleRequest,
   decodeAuthUserRevokeRoleRequest,
   type TxnRequest,
@@ -124,6 +125,7 @@ export class PermissionModel {
         break;
       }
       case InternalField.authUserChangePassword:
+        if (!this.#users.has(decodeAuthUserChangePasswordRequest(data, start, end).name)) return false;
         break;
       case InternalField.authUserGrantRole: {
         const { user, role } = decodeAuthUserGrantRoleRequest(data, start, end);
@@ -165,8 +167,9 @@ export class PermissionModel {
         const revoked = { key: textOf(key), rangeEnd: textOf(rangeEnd) };
         const grants = this.#roles.get(role) ?? [];
         const left = grants.filter(({ range }) => !isSame(range, revoked));
+        if (left.length === grants.length) return false;
         this.#roles.set(role, left);
-        return left.length < grants.length;
+        return true;
       }
       default:
         return false;

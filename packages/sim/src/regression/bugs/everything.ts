@@ -43,8 +43,8 @@ export const everythingBugs: readonly Bug[] = [
     name: "clone-takes-part",
     history: "our own: a member with another URL on a clone of a volume votes under the original's id",
     file: "server/src/auto-membership/identity.ts",
-    find: "return judgeUrls(own, peers, wasDuplicate);",
-    replace: 'return { kind: "current" };',
+    find: "judgeUrls(own, peers, earlier);",
+    replace: '{ kind: "current" };',
     replay: run(1, ["clone"], three),
   },
   {
