@@ -60,7 +60,8 @@ export class Operator {
       output.split("\n").find((line) => line.startsWith('{"status"')) ?? output,
     ) as Diagnosis;
 
-    for (const [trouble, since] of this.#troubles) {
+    for (const trouble of site.troubles()) {
+      const since = this.#troubles.get(trouble) ?? startedAt;
       if (since > startedAt - deadlines.reportMs || trouble.endsWith("does not serve yet")) continue;
       if (diagnosis.status === "healthy" || (diagnosis.status === "warning" && trouble.endsWith("another cluster")))
         site.report(`doctor says ${diagnosis.status}, but ${trouble}`);
