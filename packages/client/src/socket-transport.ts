@@ -341,7 +341,7 @@ class Server {
           this.why = "";
           this.#owner.onReady();
         } else if (state === "draining" || state === "closed") {
-          const hasOtherChain = tls?.completingContext !== undefined && !wasReady && this.#failures === 0;
+          const hasOtherChain = tls?.otherContext !== undefined && !wasReady && this.#failures === 0;
           if (hasOtherChain && !this.#over && refusalSigns.test(why)) this.#connectWithOtherChain();
           else this.#lost(why, wasReady);
         }

@@ -10,7 +10,7 @@ import { type Certificate, parseCertificate } from "./x509/certificate.js";
 import { hostnameError } from "./x509/names.js";
 import { TrustStore } from "./x509/trust.js";
 
-export interface DialTls extends ConnectionOptions, Pick<ClientContexts, "completingContext"> {
+export interface DialTls extends ConnectionOptions, Pick<ClientContexts, "otherContext"> {
   /** The name or address that the server's certificate must be valid for; default: `servername`, or else the host. */
   readonly expectedHost?: string | undefined;
   /** A server's certificate without alternative names is matched by its common name, as Node does and Go does not. */
