@@ -1,9 +1,16 @@
 /** A store never mixes histories, loses a good backup or passes for healthy when it is not. */
 
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ContinuousBackup, findRestorePoint, Repository, takeBackup, verifyBackups } from "@etcd-ts/backup";
+import {
+  ContinuousBackup,
+  findRestorePoint,
+  listBackups,
+  Repository,
+  takeBackup,
+  verifyBackups,
+} from "@etcd-ts/backup";
 import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
@@ -101,6 +108,13 @@ function deny(objects, method, pattern = /^/) {
   return () => Object.assign(objects, { [method]: allowed });
 }
 
+/** Whether a shipper has begun to save a snapshot. The member fixes its state before it sends the first bytes. */
+const hasSnapshot = () =>
+  readdirSync(root)
+    .filter((name) => name.startsWith("etcd-backup-"))
+    .flatMap((scratch) => readdirSync(join(root, scratch)).map((name) => join(root, scratch, name)))
+    .some((path) => /snapshot-\w+$/.test(path) && statSync(path).size > 0);
+
 describe("a history is continued only when data proves it", () => {
   test("without the private key, a crash and a compaction continue it, and a wipe does not", async () => {
     await put("precious");
@@ -181,6 +195,16 @@ describe("a history is continued only when data proves it", () => {
     expect([await historyIds(), await restored()]).toEqual([[history, seen.history], await stateOf(subject.client)]);
   });
 
+  test("a backup says whether its new history is the default of a restore", async () => {
+    await put("a");
+    await until("a timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
+    await backUp().then(removeProofs);
+    expect(await backUp()).toMatchObject({ isNewHistory: true, isDefaultHistory: true });
+    await subject.wipe();
+    await subject.start();
+    expect(await backUp({ newHistory: "allow" })).toMatchObject({ isNewHistory: true, isDefaultHistory: false });
+  });
+
   test("files of twins that have reached one history all the same are not joined by a restore", async () => {
     const first = await shipperOf(subject);
     await first.ship();
@@ -207,7 +231,7 @@ describe("a history is continued only when data proves it", () => {
 
   test.each([
     ["keeps the revisions", 1e6, undefined],
-    ["reports the gap once the buffer is full", 1000, [{ firstRevision: 3, lastRevision: 21 }]],
+    ["reports the gap once the buffer is full", 1000, [{ firstRevision: 4, lastRevision: 21 }]],
   ])("a new leader whose store is absent during a compaction %s", async (_, diskBytes, gaps) => {
     const first = await shipperOf(subject);
     await put("kept").then(first.ship).then(first.close);
@@ -216,14 +240,126 @@ describe("a history is continued only when data proves it", () => {
     const second = await shipperOf(subject, { buffer: { memoryBytes: 300, diskBytes } });
     const allow = deny(second.objects, "list");
     await expect(second.ship()).rejects.toThrow("denied");
+    await until("a snapshot", 20_000, async () => hasSnapshot() || undefined);
     for (let i = 0; i < 19; i++) await put("a", `${i}`);
     await subject.client.kv.compact(22, { physical: true });
     allow();
     await second.ship();
     const reports = await read(verifyBackups);
     expect(reports.map(({ gaps, problems }) => [gaps, problems])).toEqual([[gaps, []]]);
-    expect(second.seen.warnings).toEqual(gaps ? [expect.stringMatching(/^revisions 3 to 21 were compacted/)] : []);
-    if (gaps === undefined) expect((await restored(undefined, 3)).keys).toContain("a=before it leads 3 3 1 0");
+    expect(second.seen.warnings).toEqual(gaps ? [expect.stringMatching(/^revisions 4 to 21 were compacted/)] : []);
+    expect((await restored(undefined, 3)).keys).toContain("a=before it leads 3 3 1 0");
+  });
+});
+
+describe("all keys are rewritten and compacted while a new leader's store is absent", () => {
+  const compact = (revision) => subject.client.kv.compact(revision, { physical: true });
+  const restart = () => subject.stop().then(() => subject.start());
+  const gapsOf = async (inspect) => (await read(inspect)).map(({ gaps, problems }) => [gaps, problems]);
+
+  /** The history ends with revision 3, and the member has compacted its last revision. */
+  async function endHistory(unshipped, recipients = key.recipients) {
+    const first = await shipperOf(subject, {}, recipients);
+    await first.ship();
+    await put("a", "2").then(() => put("a", "3"));
+    await first.ship().then(first.close);
+    for (const name of unshipped) await put(name, "unshipped");
+    await compact(3 + unshipped.length);
+    await restart();
+    return first.seen.history;
+  }
+
+  /** Makes the revisions from `first` to 12. */
+  async function rewriteWithout(method, first, options = {}, recipients = key.recipients) {
+    const second = await shipperOf(subject, options, recipients);
+    const allow = deny(second.objects, method);
+    await expect(second.ship()).rejects.toThrow("denied");
+    await until("a snapshot", 20_000, async () => hasSnapshot() || undefined);
+    for (let revision = first; revision <= 12; revision++) await put("a", `${revision}`);
+    await compact(12);
+    await expect(second.ship()).rejects.toThrow("denied");
+    allow();
+    await second.ship();
+    expect([hasSnapshot(), await restored(second.seen.history)]).toEqual([false, await stateOf(subject.client)]);
+    return second.seen;
+  }
+
+  async function expectRevisions(history, first) {
+    for (const revision of [first, 11])
+      expect((await restored(history, revision)).keys).toContain(`a=${revision} 2 ${revision} ${revision - 1} 0`);
+  }
+
+  test.each([
+    ["encrypted", true],
+    ["clear", false],
+  ])("the %s history continues with every revision", async (_, isEncrypted) => {
+    const recipients = isEncrypted ? key.recipients : [];
+    const history = await endHistory([], recipients);
+    expect(await rewriteWithout("list", 4, {}, recipients)).toMatchObject({ history, fulls: [], warnings: [] });
+    await expectRevisions(history, 4);
+    expect(await gapsOf(verifyBackups)).toEqual([[undefined, []]]);
+  });
+
+  test("a store that does not respond counts as absent", async () => {
+    const history = await endHistory([]);
+    const { objects, ship, seen } = await shipperOf(subject);
+    const list = objects.list.bind(objects);
+    const outage = until("a snapshot", 20_000, async () => hasSnapshot() || undefined).then(async () => {
+      for (let revision = 4; revision <= 12; revision++) await put("a", `${revision}`);
+      await compact(12);
+    });
+    objects.list = (...args) => outage.then(() => list(...args));
+    await ship();
+    expect(seen.history).toBe(history);
+    await expectRevisions(history, 4);
+  });
+
+  test("a gap from before the leader took office does not grow", async () => {
+    const history = await endHistory(["b", "b"]);
+    expect(await rewriteWithout("list", 6)).toMatchObject({ history });
+    expect((await restored(history, 6)).keys).toContain("a=6 2 6 3 0");
+    expect(await gapsOf(verifyBackups)).toEqual([[[{ firstRevision: 4, lastRevision: 4 }], []]]);
+  });
+
+  test("a full buffer leaves a gap in the same history", async () => {
+    const history = await endHistory([]);
+    expect(await rewriteWithout("list", 4, { buffer: { memoryBytes: 300, diskBytes: 500 } })).toMatchObject({
+      history,
+    });
+    expect(await gapsOf(verifyBackups)).toEqual([[[{ firstRevision: 4, lastRevision: 11 }], []]]);
+  });
+
+  test.each(["list", "put"])(
+    "without proof a new history has the revisions, although %s has failed",
+    async (method) => {
+      const afterHistory = await endHistory(["a", "a"]);
+      const { history, newHistoryReason } = await rewriteWithout(method, 6);
+      expect(newHistoryReason).toContain("no key of the last backup is left");
+      await expectRevisions(history, 6);
+      const gaps = [{ firstRevision: 4, lastRevision: 4, afterHistory }];
+      for (const inspect of [listBackups, verifyBackups]) {
+        expect(await gapsOf(inspect)).toEqual([
+          [undefined, []],
+          [gaps, []],
+        ]);
+      }
+    },
+  );
+
+  test("a cluster with other data does not continue the history", async () => {
+    const history = await endHistory([]);
+    await subject.wipe();
+    await subject.start();
+    for (let i = 0; i < 20; i++) await subject.client.auth.status();
+    await put("a", "2").then(() => put("a", "other"));
+    await compact(3);
+    for (let i = 0; i < 3; i++) await restart();
+    const seen = await rewriteWithout("list", 4);
+    expect([seen.newHistoryReason, await historyIds()]).toEqual([
+      "the keys at revision 3 differ",
+      [history, seen.history],
+    ]);
+    await expectRevisions(seen.history, 4);
   });
 });
 

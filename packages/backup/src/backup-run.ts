@@ -7,6 +7,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { copyFile, link } from "node:fs/promises";
 import type { Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
 import { type BackupFile, isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
@@ -15,7 +16,7 @@ import { type History, lastFileOf } from "./catalogue.js";
 import type { RecordVisitor } from "./changes-file.js";
 import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
 import { withPart } from "./directory.js";
-import { BackupError, EncryptedFileError } from "./error.js";
+import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
 import { placeAmong } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
@@ -32,6 +33,12 @@ import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
  * if the directory has backups of the same cluster id, or begins one in any case.
  */
 export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow";
+
+/** A snapshot that the member's running process gave earlier. The file stays the caller's. */
+export interface SavedSnapshot {
+  readonly path: string;
+  readonly takenAt: Date;
+}
 
 export interface RunOptions extends Survey {
   /** Where new files are written. */
@@ -50,6 +57,8 @@ export interface RunOptions extends Survey {
   canResume?(candidate: Candidate): boolean;
   /** Whether a file is written although only the Raft index has advanced, so that the member's journal continues it. */
   readonly recordsIndex?: boolean | undefined;
+  /** It is compared and stored in place of a new snapshot. The caller has the changes that follow it. */
+  readonly saved?: SavedSnapshot | undefined;
 }
 
 export interface RunResult {
@@ -108,7 +117,9 @@ export class BackupRun {
     if (candidates.length === 0 && histories.length > 0) this.#refuseOtherCluster(clusterId);
     try {
       const result = latest === undefined ? undefined : await this.#fromJournal(await this.#targetOf(latest));
-      return result ?? (await this.#withSnapshot(latest, (taken) => this.#place(taken)));
+      return (
+        result ?? (await this.#fromSaved(latest)) ?? (await this.#withSnapshot(latest, (taken) => this.#place(taken)))
+      );
     } finally {
       for (const { readable } of this.#targets.values()) await readable?.backup.close();
     }
@@ -159,21 +170,35 @@ export class BackupRun {
     }
   }
 
+  /** Undefined when there is no saved snapshot, or it is damaged. */
+  async #fromSaved(latest: History | undefined): Promise<ProvenResult | undefined> {
+    const { directory, saved, candidates, findings } = this.#options;
+    if (saved === undefined) return undefined;
+    const open = candidates.filter(({ history }) => findings?.get(history.id)?.kind !== "contradicts");
+    const place = (earlier: Taken): Promise<ProvenResult> =>
+      open.every((candidate) => hasReached(earlier, candidate))
+        ? this.#place(earlier)
+        : this.#withSnapshot(latest, (taken) => this.#place(taken, earlier));
+    return withPart(directory, async (path) => {
+      // A full backup takes the file, and its upload may fail.
+      await link(saved.path, path).catch(() => copyFile(saved.path, path));
+      return this.#useSnapshot(path, saved.takenAt, place);
+    }).catch((error: unknown) => {
+      if (isUnreadable(error) || (error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+      throw error;
+    });
+  }
+
   async #withSnapshot(
     latest: History | undefined,
     save: (taken: Taken) => Promise<ProvenResult>,
   ): Promise<ProvenResult> {
-    const { directory, member, pacer } = this.#options;
+    const { directory, member } = this.#options;
     for (let attempt = 1; attempt <= snapshotAttemptsMax; attempt++) {
       const result = await withPart(directory, async (path) => {
         await member.saveSnapshot(path);
         // Afterwards, so that nothing in the snapshot is later than its time.
-        const takenAt = timeAfter(latest);
-        const chain = { full: { path, takenAt, first: 0, last: 0, sizeBytes: 0 }, changes: [] };
-        return OpenChain.use(chain, pacer, async (snapshot) => {
-          const taken = await this.#examine(snapshot, takenAt);
-          return taken && save(taken);
-        });
+        return this.#useSnapshot(path, timeAfter(latest), save);
       });
       if (result !== undefined) return result;
     }
@@ -181,6 +206,18 @@ export class BackupRun {
   }
 
   /** Undefined when the snapshot does not have the member's hash. */
+  #useSnapshot(
+    path: string,
+    takenAt: Date,
+    save: (taken: Taken) => Promise<ProvenResult>,
+  ): Promise<ProvenResult | undefined> {
+    const chain = { full: { path, takenAt, first: 0, last: 0, sizeBytes: 0 }, changes: [] };
+    return OpenChain.use(chain, this.#options.pacer, async (snapshot) => {
+      const taken = await this.#examine(snapshot, takenAt);
+      return taken && save(taken);
+    });
+  }
+
   async #examine(snapshot: OpenChain, takenAt: Date): Promise<Taken | undefined> {
     const { member } = this.#options;
     const state = await snapshot.fullState();
@@ -198,19 +235,20 @@ export class BackupRun {
     return { ...capture, takenAt, keyHash, isCompared, proof: await proofOfSnapshot(capture) };
   }
 
-  /** Adds the snapshot to the history that it continues, or to a new one. */
-  async #place(taken: Taken): Promise<ProvenResult> {
+  /** Adds a snapshot to the history that it continues, or to a new one. The earlier one is used wherever it is late enough. */
+  async #place(taken: Taken, earlier: Taken = taken): Promise<ProvenResult> {
+    const takenFor = (candidate: Candidate): Taken => (hasReached(earlier, candidate) ? earlier : taken);
     const { location, histories, candidates, findings, newHistory, isFull } = this.#options;
     const placement = await placeAmong(candidates, async (candidate) => {
       const known = findings?.get(candidate.history.id) ?? silent;
       if (known.kind === "contradicts") return { kind: "differs", reason: known.reason };
-      return lineageOf(taken, candidate, (await this.#targetOf(candidate.history)).readable, known);
+      return lineageOf(takenFor(candidate), candidate, (await this.#targetOf(candidate.history)).readable, known);
     });
     if (placement.kind !== "new") {
       const { history, header } = placement.candidate;
       if (placement.kind === "behind") return unchanged(history, undefined);
       if (this.#options.canResume?.(placement.candidate) === true) return unchanged(history, header?.proof);
-      return this.#continue(await this.#targetOf(history), taken);
+      return this.#continue(await this.#targetOf(history), takenFor(placement.candidate));
     }
     const first = placement.latest;
     if (first?.kind === "differs" && newHistory === "refuse") {
@@ -218,7 +256,7 @@ export class BackupRun {
     }
     const isNewHistory = histories.length > 0;
     const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
-    return { ...(await this.#saveFull(randomBytes(4).toString("hex"), taken, undefined)), reason, isNewHistory };
+    return { ...(await this.#saveFull(randomBytes(4).toString("hex"), earlier, undefined)), reason, isNewHistory };
   }
 
   async #continue(target: Target, taken: Taken): Promise<ProvenResult> {
@@ -304,6 +342,10 @@ const newHistoryAdvice = 'use another directory, or run "etcdctl backup --new-hi
 /** A time in the future was noted by a wrong clock, and must not put off the next full backup for ever. */
 export function isOld({ takenAt }: BackupFile, intervalMs: number): boolean {
   return Math.abs(Date.now() - takenAt.getTime()) >= intervalMs;
+}
+
+function hasReached({ position }: Taken, { position: end }: Candidate): boolean {
+  return position.revision >= end.revision && position.index >= end.index;
 }
 
 function unchanged({ id, newest }: History, proof: Proof | undefined): ProvenResult {

@@ -4,7 +4,7 @@ import type { FileHeader, Uncertainty } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { decodeRevisionKey } from "@etcd-ts/store";
 import { type BackupFile, isLater, nameOf, totalBytesOf } from "./backup-file.js";
-import { type Chain, filesOf, type History, lastFileOf, missingBetween } from "./catalogue.js";
+import { type Chain, filesOf, type History, lastFileOf, mayBeOfCluster, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader } from "./changes-file.js";
 import { openChecked, openUnchecked } from "./checksum.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
@@ -36,8 +36,13 @@ export interface HistoryReport {
   readonly isEncrypted?: boolean | undefined;
   /** Files that are missing or damaged, as sentences. */
   readonly problems: readonly string[];
-  /** Revisions between two ranges that the cluster had compacted before they were backed up. Absent when there are none. */
-  readonly gaps?: readonly { readonly firstRevision: number; readonly lastRevision: number }[] | undefined;
+  /**
+   * Revisions between two ranges that the cluster had compacted before they were backed up. With `afterHistory`, they lie between
+   * the end of that history and the first range. Absent when there are none.
+   */
+  readonly gaps?:
+    | readonly { readonly firstRevision: number; readonly lastRevision: number; readonly afterHistory?: string }[]
+    | undefined;
 }
 
 export interface RestorableRange {
@@ -87,21 +92,39 @@ async function inspect(
   const reports: HistoryReport[] = [];
   for (const history of id === undefined ? all : [chooseHistory(locationOf(backups), all, id)]) {
     if (checkChain !== undefined) await prefetch(history.files, signal);
-    reports.push(await new Inspection(history).run(checkFile, checkChain));
+    reports.push(await new Inspection(history, historyBefore(history, all)).run(checkFile, checkChain));
   }
   return reports;
 }
 
+/** The history that the cluster was backed up into when this one began, unless it has been wiped or restored in between. */
+function historyBefore(history: History, all: readonly History[]): History | undefined {
+  const [first] = history.files;
+  if (first?.origin === undefined) return undefined;
+  const lastTimeOf = ({ files }: History): number =>
+    files.reduce((time, { takenAt }) => (takenAt <= first.takenAt ? Math.max(time, +takenAt) : time), 0);
+  const before = all
+    .filter((other) => other !== history && mayBeOfCluster(other, history.clusterId) && lastTimeOf(other) > 0)
+    .sort((left, right) => lastTimeOf(left) - lastTimeOf(right))
+    .at(-1);
+  if (before === undefined) return undefined;
+  // Each revision takes an entry, so fewer entries mean a new Raft log or a bumped revision.
+  const entries = first.origin.index - (before.newest.origin?.index ?? 0);
+  return entries >= first.last - before.newest.last ? before : undefined;
+}
+
 class Inspection {
   readonly #history: History;
+  readonly #before: History | undefined;
   readonly #problems: string[];
   readonly #unreadable = new Set<BackupFile>();
   readonly #headers = new Map<BackupFile, FileHeader | undefined>();
   readonly #encrypted = new Set<BackupFile>();
   readonly #undecrypted: string[] = [];
 
-  constructor(history: History) {
+  constructor(history: History, before: History | undefined) {
     this.#history = history;
+    this.#before = before;
     this.#problems = history.gaps.map(({ message }) => message);
   }
 
@@ -125,9 +148,15 @@ class Inspection {
         await checkChain?.(chain, this.#headers.get(chain.changes.at(-1) ?? chain.state ?? chain.full));
         const oldest = await this.#oldestRevisionOf(chain);
         ranges.push(this.#rangeOf(chain, oldest ?? chain.full.last, ranges.at(-1)));
-        const before = files.findLast((file) => isLater(chain.full, file));
+        const own = files.findLast((file) => isLater(chain.full, file));
+        const other = own === undefined ? this.#before : undefined;
+        const before = own ?? other?.newest;
         if (before !== undefined && oldest !== undefined && before.last + 1 < oldest) {
-          gaps.push({ firstRevision: before.last + 1, lastRevision: oldest - 1 });
+          gaps.push({
+            firstRevision: before.last + 1,
+            lastRevision: oldest - 1,
+            ...(other && { afterHistory: other.id }),
+          });
         }
       });
     }

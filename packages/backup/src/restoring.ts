@@ -138,13 +138,18 @@ async function momentIn(history: History, histories: readonly History[], time: D
  * from one of its predecessors.
  */
 export function chooseHistory(directory: string, histories: readonly History[], id: string | undefined): History {
-  const current = histories.filter((history) => !histories.some((other) => replaces(other, history, histories)));
   if (histories.length === 0) throw new BackupError(`${directory} has no full backup`);
-  const chosen = id === undefined && current.length === 1 ? current[0] : histories.find((history) => history.id === id);
+  const chosen = id === undefined ? defaultHistory(histories) : histories.find((history) => history.id === id);
   if (chosen !== undefined) return chosen;
   const list = histories.map(({ id, newest }) => `${id} (revision ${newest.last} at ${newest.takenAt.toISOString()})`);
   const problem = id === undefined ? `${histories.length} histories` : `no history ${JSON.stringify(id)}`;
   throw new BackupError(`${directory} has ${problem}; choose one with --history: ${list.join(", ")}`);
+}
+
+/** The one that has taken the place of all others, if there is one. */
+export function defaultHistory(histories: readonly History[]): History | undefined {
+  const current = histories.filter((history) => !histories.some((other) => replaces(other, history, histories)));
+  return current.length === 1 ? current[0] : undefined;
 }
 
 /** Not if the old cluster has gone on: then the new one is a copy, and no replacement. */

@@ -18,6 +18,7 @@ import { Pacer } from "./pacer.js";
 import type { ReceiveOptions } from "./receive-snapshot.js";
 import { claimHistory, writerOf } from "./records.js";
 import { type Backups, Repository } from "./repository.js";
+import { defaultHistory } from "./restoring.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
 import { succeedUnproven } from "./succession.js";
 
@@ -60,6 +61,8 @@ export interface TakenBackup extends BackupReport, Omit<RunResult, keyof BackupR
   readonly source: BackupSource;
   /** Nothing was removed, because no retention was chosen or is recorded. */
   readonly isRetentionUnknown?: boolean | undefined;
+  /** A restore that names no history would use this one now. */
+  readonly isDefaultHistory?: boolean | undefined;
 }
 
 /** The backup is in the directory, but not all of it has been copied. The next backup copies what is left. */
@@ -120,7 +123,11 @@ async function take(
   const removed = history === undefined ? 0 : await removeExpired(repository, history, keptMs ?? 0, signal);
   const kept = await repository.histories(signal);
   const totalBytes = totalBytesOf(kept.flatMap(({ files }) => files));
-  const backup = { ...result, source: member.source, totalBytes, removed, isRetentionUnknown: keptMs === undefined };
+  const backup = {
+    ...{ ...result, source: member.source, totalBytes, removed },
+    isRetentionUnknown: keptMs === undefined,
+    isDefaultHistory: defaultHistory(kept)?.id === result.history,
+  };
   if (copyCommand === "") return backup;
   const copying = { command: copyCommand, timeoutMs, copyTimeoutMs, signal };
   await copyNewFiles(directory, await historiesIn(directory), copying).catch((error) => {

@@ -17,6 +17,7 @@ import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
 import { OtherWriters } from "./other-writers.js";
 import { RecordBuffer } from "./record-buffer.js";
 import { Standby } from "./standby.js";
+import { StandbySnapshot } from "./standby-snapshot.js";
 import { isRestorable, replay, replayedCountMax } from "./takeover.js";
 
 /** A member that is known to continue a history. */
@@ -37,12 +38,16 @@ export interface Start {
   readonly buffer: RecordBuffer;
 }
 
+/** A store that has not been listed within this time counts as absent. */
+const surveyMsMax = 2000;
+
 export class Attacher {
   readonly #client: EtcdClient;
   readonly #repository: Repository;
   readonly #options: ContinuousOptions;
   readonly #pacer: Pacer;
   readonly #standby = new Standby();
+  readonly #snapshot: StandbySnapshot;
   /** Histories that have files of another cluster, by their ids. */
   readonly #abandoned = new Map<string, Finding>();
 
@@ -51,15 +56,29 @@ export class Attacher {
     this.#repository = repository;
     this.#options = options;
     this.#pacer = pacer;
+    this.#snapshot = new StandbySnapshot(client, options.timeoutMs ?? defaults.timeoutMs);
   }
 
   /** With `earlier`, and if the member is still the same process, its history gets a full backup for `fullReason`. */
   async attach(earlier: Attachment | undefined, fullReason: string | undefined): Promise<Start> {
-    const { signal } = this.#pacer;
-    const { listener, refusesClearText, timeoutMs = defaults.timeoutMs, buffer = bufferDefault } = this.#options;
     await this.#repository.clearDownloads();
-    if (earlier === undefined) this.#standby.start(this.#client, await this.#repository.scratch(), buffer);
-    const found = await survey(this.#repository, () => this.openMember(), signal);
+    const list = (): Promise<Survey> => survey(this.#repository, () => this.openMember(), this.#pacer.signal);
+    if (earlier !== undefined) return this.#attach(await list(), earlier, fullReason);
+    const directory = await this.#repository.scratch();
+    this.#standby.start(this.#client, directory, this.#options.buffer ?? bufferDefault);
+    await this.#snapshot.discardIfDiskIsFull();
+    const timer = setTimeout(() => void this.#snapshot.save(directory), surveyMsMax);
+    try {
+      return await this.#attach(await list().finally(() => clearTimeout(timer)), undefined, fullReason);
+    } catch (error) {
+      if (this.#pacer.signal?.aborted !== true) void this.#snapshot.save(directory);
+      throw error;
+    }
+  }
+
+  async #attach(found: Survey, earlier: Attachment | undefined, fullReason: string | undefined): Promise<Start> {
+    const { signal } = this.#pacer;
+    const { listener, refusesClearText, timeoutMs = defaults.timeoutMs } = this.#options;
     const { histories, member } = found;
     if (refusesClearText === true) refuseClearText(this.#repository, histories);
     const journal = await member.journalAfter(0);
@@ -80,18 +99,18 @@ export class Attacher {
     const paths = before?.files.map(({ path }) => path) ?? [];
     const writers = known?.writers ?? new OtherWriters(this.#repository, history, paths, () => this.openMember());
     const attachment = { member, source, history, writers, hasBegun: known?.hasBegun ?? before === undefined };
-    // The watch begins before the upload, which may take long enough for a compaction.
-    const own = result.file === undefined ? await this.#standby.take(position.revision) : undefined;
-    const start = { attachment, position, proof, buffer: own ?? (await this.startBuffer(position.revision)) };
+    // A watch runs during the upload, which may take long enough for a compaction. The standby's outlasts a failed upload.
+    const own = this.#standby.holding(position.revision) ? undefined : await this.startBuffer(position.revision);
     try {
       await this.#upload(result, histories, () =>
         before ? writers.announce(this.#pacer) : this.#recordSuccession(history, found),
       );
     } catch (error) {
-      await start.buffer.close();
+      await own?.close();
       throw error;
     }
-    await this.#standby.close();
+    const buffer = own ?? (await this.#standby.take(position.revision)) ?? (await this.startBuffer(position.revision));
+    await this.close();
     if (earlier?.history !== history || source.journalId !== earlier.source.journalId) {
       listener?.started?.(history, position.revision, result.isNewHistory ? result.reason : undefined);
       if (writesClearText(this.#repository, histories)) {
@@ -104,7 +123,7 @@ export class Attacher {
         `revisions ${first} to ${last} were compacted before they were backed up, and cannot be restored`,
       );
     }
-    return start;
+    return { attachment, position, proof, buffer };
   }
 
   /** A full backup beside the shipments. */
@@ -138,8 +157,9 @@ export class Attacher {
     return member;
   }
 
-  close(): Promise<void> {
-    return this.#standby.close();
+  async close(): Promise<void> {
+    // What cannot be removed now goes with the scratch directory.
+    await Promise.allSettled([this.#standby.close(), this.#snapshot.close()]);
   }
 
   async #place(
@@ -148,8 +168,10 @@ export class Attacher {
     fullReason: string | undefined,
   ): Promise<ProvenResult> {
     const findings = new Map(this.#abandoned);
-    const canResume = ({ history, header, position }: Candidate): boolean =>
+    // A member may have compacted what follows the history. The saved snapshot then has the oldest state that is left.
+    const canResume = ({ history, header, position }: Candidate, savedRevision: number): boolean =>
       fullReason === undefined &&
+      (position.revision >= savedRevision || this.#standby.holding(position.revision) !== undefined) &&
       header?.proof !== undefined &&
       journal !== undefined &&
       journal.start.index <= position.index &&
@@ -168,12 +190,16 @@ export class Attacher {
       const { finding, isConclusive } = await replay(witness, position, header, since, this.#pacer);
       findings.set(history.id, finding);
       if (finding.kind === "contradicts") continue;
-      if (!isConclusive || !canResume(candidate)) break;
+      if (!isConclusive || !canResume(candidate, this.#snapshot.isStarted ? Number.POSITIVE_INFINITY : 0)) break;
       const nothing = { file: undefined, reason: undefined, isNewHistory: false, isCompared: true, uncertainties: [] };
       return { ...nothing, history: history.id, revision: position.revision, proof: header?.proof };
     }
-    const options = { ...(await this.#runOptions(found)), findings, canResume, isFull: fullReason !== undefined };
-    const result = await new BackupRun(options).run();
+    const saved = await this.#snapshot.of(journal?.id);
+    const result = await new BackupRun({
+      ...(await this.#runOptions(found)),
+      ...{ findings, saved, isFull: fullReason !== undefined },
+      canResume: (candidate) => canResume(candidate, saved?.revision ?? 0),
+    }).run();
     await this.#repository.clearDownloads();
     return result.isNewHistory ? result : { ...result, reason: fullReason ?? result.reason };
   }

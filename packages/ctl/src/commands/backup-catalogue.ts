@@ -65,9 +65,10 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
 }
 
 function gapTexts({ gaps = [] }: HistoryReport): readonly string[] {
-  return gaps.map(({ firstRevision: first, lastRevision: last }) => {
+  return gaps.map(({ firstRevision: first, lastRevision: last, afterHistory }) => {
     const revisions = first === last ? `revision ${last} was` : `revisions ${first} to ${last} were`;
-    return `${revisions} compacted before a backup, and cannot be restored`;
+    if (afterHistory === undefined) return `${revisions} compacted before a backup, and cannot be restored`;
+    return `${revisions} lost between history ${afterHistory} and this one, and cannot be restored`;
   });
 }
 

@@ -122,7 +122,11 @@ function reportText(backup: TakenBackup): string {
   const lines = [savedText(backup)];
   if (reason !== undefined) lines.push(`A full backup: ${reason}`);
   if (reason !== undefined || !source.isCurrent) lines.push(sourceText(backup));
-  if (isNewHistory) lines.push(`History ${history} is new; the earlier ones are kept, and a restore needs --history`);
+  if (isNewHistory) {
+    const restore =
+      backup.isDefaultHistory === true ? "uses the new one unless they get later revisions" : "needs --history";
+    lines.push(`History ${history} is new; the earlier ones are kept, and a restore ${restore}`);
+  }
   lines.push(...uncertainties.map(uncertaintyText));
   if (removed > 0) lines.push(`Removed ${removed} expired full backups with their changes`);
   if (backup.isRetentionUnknown === true) {
