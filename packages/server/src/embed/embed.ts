@@ -55,7 +55,7 @@ export interface StartOptions {
   readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
 }
 
-/** Starts a member and answers when it is ready. Rejects with the fault that kept it from starting. */
+/** Starts a member and resolves when it is ready. Rejects with the fault that kept it from starting. */
 export async function startMember(given: GivenConfig, options: StartOptions = {}): Promise<Etcd> {
   const { world, config, access, rootPassword } = await worldOf(completeConfig(given), options);
   let close = (): Promise<void> => access.ports.close();
@@ -87,9 +87,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       // Before clients are drained, which takes the whole grace period when they have watches.
       await member.resign();
       await tasks.stop();
-      assembled.versions.stop();
-      assembled.corruption.stop();
-      await assembled.repairer.stop();
+      await stopChecks(assembled);
       await clients.close(requestTimeoutMs(config));
       await continuousBackup?.stop(); // After the last write of a client.
       await member.stop();
@@ -239,4 +237,10 @@ function createMetrics(config: MemberConfig): MemberMetrics {
     metrics.featureEnabled.with(name, stage).value = config.featureGates[name as FeatureGate] ? 1 : 0;
   }
   return metrics;
+}
+
+function stopChecks({ versions, corruption, repairer }: Awaited<ReturnType<typeof enterCluster>>): Promise<void> {
+  versions.stop();
+  corruption.stop();
+  return repairer.stop();
 }
