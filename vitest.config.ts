@@ -9,7 +9,12 @@ const foreign = [
   "tests/robustness/{power-loss,member}.test.ts",
 ];
 /** Tests that take long or hold a bound on real time. `.ci/full` runs them. */
-const long = ["tests/long/**/*.test.ts", "tests/contract/{examples,sdk-faults,sdk-outages}.test.ts"];
+const long = [
+  "tests/long/**/*.test.ts",
+  "tests/contract/{certificates,examples,sdk-faults,sdk-outages}.test.ts",
+  "packages/raft/src/testing/model.slow.test.ts",
+  "packages/sim/src/runner.slow.test.ts",
+];
 /** Contracts that our member meets, and Go etcd in the foreign tests: they hold what we think of etcd to it. */
 const contracts = [
   "tests/contract/{auth,auth-streams,certificates,client,client-services,compat-etcd3,examples,sdk,sdk-auth,sdk-faults}.test.ts",
@@ -58,7 +63,7 @@ export default defineConfig({
         isolate: false,
       }),
       fromSources({ name: "mocking", include: mocking }),
-      fromBuild({ name: "slow", include: ["packages/*/src/**/*.slow.test.ts"] }),
+      fromBuild({ name: "slow", include: ["packages/*/src/**/*.slow.test.ts"], exclude: long }),
       fromBuild({ name: "system", include: ["tests/**/*.test.ts"], exclude: [...foreign, ...long] }),
       fromBuild({ name: "etcd3", include: etcd3Contracts }, ourEtcd3),
       fromBuild({ name: "long", include: long }),

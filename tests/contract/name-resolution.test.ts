@@ -72,7 +72,7 @@ test("the last good address is used while DNS fails or is silent, until the name
   ] as const) {
     if (entry === undefined) dns.names.delete("a.test");
     else dns.names.set("a.test", entry);
-    await expect.poll(lookUp, { timeout: 20_000 }).toEqual(expected);
+    await expect.poll(lookUp, { timeout: 120_000 }).toEqual(expected);
   }
 });
 

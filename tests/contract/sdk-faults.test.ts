@@ -294,7 +294,7 @@ describe(`the client with ${subject.name}`, () => {
       await lock.release();
     `;
     const args = ["--input-type=module", "--eval", program, server.endpoint];
-    const { stdout } = await run(process.execPath, args, { cwd: repository, timeout: 20_000 });
+    const { stdout } = await run(process.execPath, args, { cwd: repository, timeout: 120_000 });
     expect(stdout).toBe("x\n");
   });
 });

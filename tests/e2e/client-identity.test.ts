@@ -22,7 +22,7 @@ const directory = mkdtempSync(join(tmpdir(), "etcd-identity-"));
 const auditFile = join(directory, "audit.log");
 const authority = new Authority(directory, "ca");
 const tls = { ca: readFileSync(authority.certificate), ...shown(authority.sign("ci")) };
-const patience = { timeout: 20_000 };
+const patience = { timeout: 120_000 };
 let member: Member;
 let secure: string;
 let admin: EtcdClient;

@@ -26,7 +26,7 @@ beforeAll(async () => {
       ...["--peer-trusted-ca-file", file("authority.crt"), "--peer-client-cert-auth"],
     ],
   });
-}, 60_000);
+});
 
 afterAll(async () => {
   await cluster?.close();

@@ -42,7 +42,7 @@ beforeAll(async () => {
   await member.stop();
   log = linesOf(member.logFile);
   audit = linesOf(auditFile);
-}, 60_000);
+});
 
 afterAll(async () => {
   await member?.close();

@@ -53,4 +53,4 @@ test("a member that is restored from a snapshot or a backup enforces the rules o
     await kv.put("/q/2", "");
     await expect(kv.put("/q/3", "")).rejects.toThrow('quota "q" exceeded');
   }
-}, 60_000);
+});

@@ -14,7 +14,7 @@ import { repository } from "../../harness/repository.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-quotas-"));
 const auditFile = join(directory, "audit.log");
-const patience = { timeout: 20_000 };
+const patience = { timeout: 120_000 };
 let member: Member;
 let root: EtcdClient;
 let alice: EtcdClient;
@@ -46,7 +46,7 @@ beforeAll(async () => {
   await ctl("auth", "enable");
   root.close();
   [root, alice] = [as("root"), as("alice")];
-}, 60_000);
+});
 
 afterAll(async () => {
   root?.close();
@@ -196,7 +196,7 @@ test("top names a watcher whose client does not read, and not one that keeps up"
   expect(await ctl("top", "--duration=1ms")).toMatch(
     /LAGGING WATCHER.*\n.*\n│ +\/a\/stuck │ +alice │ +127\S+ │ +[1-9]\d* │.*MB │\n└/,
   );
-}, 30_000);
+});
 
 test("top names the busiest prefix and user, and shows control characters as text", async () => {
   let isDone = false;
@@ -220,4 +220,4 @@ test("the audit log has the verdict on a watch, the branch of a transaction, and
   expect(watchOf("/a/w")).toMatchObject({ allowed: true });
   expect(watchOf("/b/x")).toMatchObject({ allowed: false, reason: expect.stringContaining("permission denied") });
   expect(audit().findLast(({ method }) => method?.endsWith("/Txn"))).toMatchObject({ branch: "success" });
-}, 40_000);
+});

@@ -24,4 +24,4 @@ test("a member that gets SIGTERM as it becomes ready stops cleanly", async () =>
   await once(child, "close");
   expect(log).toContain("closed etcd server");
   expect(etcdutl("migrate", "--data-dir", dataDirectory, "--target-version", "3.6").status).toBe(0);
-}, 60_000);
+});

@@ -108,7 +108,7 @@ beforeAll(async () => {
   client.close();
   // What waits is sent before the end.
   await member.stop();
-}, 60_000);
+});
 
 afterAll(async () => {
   collector.forceShutdown();
@@ -198,4 +198,4 @@ test("the OTEL variables apply, and only transient failures are retried, as late
   expect((attempts[2]?.atMs ?? 0) - (attempts[1]?.atMs ?? 0)).toBeGreaterThan(1090);
   expect(attempts[0]?.request).toMatch(/named-by-variable/);
   expect(attempts[0]?.request).toMatch(/"zone".*"west"/);
-}, 90_000);
+});

@@ -16,8 +16,8 @@ import { until } from "../../harness/cluster/cluster.js";
 import { freePorts } from "../../harness/ports.js";
 import { repository } from "../../harness/repository.js";
 
-const autoMembership = "../../../tests/e2e/auto-membership.test.ts";
-const damagedRows = "../../../tests/e2e/damaged-rows.test.ts";
+const autoMembership = "../../../tests/long/auto-membership.test.ts";
+const damagedRows = "../../../tests/long/damaged-rows.test.ts";
 const quotas = "../../../tests/e2e/quotas.test.ts";
 const repair = "../../../tests/e2e/repair.test.ts";
 
@@ -33,8 +33,8 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_network_snapshot_send_inflights_total: ["peers/snapshot-transfer.test.ts", "inflight: 0"],
   etcd_ts_auto_membership_cluster_size: [autoMembership, "etcd_ts_auto_membership_cluster_size 3"],
   etcd_ts_auto_membership_steps_total: [autoMembership, "etcd_ts_auto_membership_steps_total"],
-  etcd_ts_auto_compaction_enabled: ["../../../tests/e2e/auto-maintenance.test.ts", "autoCompactionEnabled"],
-  etcd_ts_auto_maintenance_total: ["../../../tests/e2e/auto-maintenance.test.ts", "metrics.autoMaintenance"],
+  etcd_ts_auto_compaction_enabled: ["../../../tests/long/auto-maintenance.test.ts", "autoCompactionEnabled"],
+  etcd_ts_auto_maintenance_total: ["../../../tests/long/auto-maintenance.test.ts", "metrics.autoMaintenance"],
   etcd_ts_repairs_total: [repair, "etcd_ts_repairs_total"],
   etcd_ts_repair_failures_total: [repair, "etcd_ts_repair_failures_total"],
   etcd_ts_repair_blocked: [repair, "etcd_ts_repair_blocked"],
@@ -49,7 +49,7 @@ const drivenByParts: Readonly<Record<string, readonly [file: string, text: strin
   etcd_ts_checksum_failures_total: [damagedRows, "etcd_ts_checksum_failures_total [1-9]"],
   etcd_ts_scrubbed_bytes_total: [damagedRows, "etcd_ts_scrubbed_bytes_total [1-9]"],
   etcd_ts_scrub_last_completed_timestamp_seconds: [damagedRows, "etcd_ts_scrub_last_completed_timestamp_seconds [1-9]"],
-  etcd_ts_backup_lag_seconds: ["../../../tests/e2e/backup-url.test.ts", "etcd_ts_backup_lag_seconds"],
+  etcd_ts_backup_lag_seconds: ["../../../tests/long/backup-url.test.ts", "etcd_ts_backup_lag_seconds"],
   etcd_ts_backup_failures_total: ["maintenance/backup-schedule.test.ts", "failures: 1"],
   etcd_ts_audit_lines_dropped_total: ["platform/logger.test.ts", "lines.onDropped = "],
   etcd_ts_queue_depth: ["scheduler/scheduler.test.ts", "metrics.depth"],

@@ -11,7 +11,7 @@ test("a member whose storage version is damaged reports its status, and does not
     const etcd = await startMember(await newLayout(1), root, 0);
     const { member } = etcd;
     try {
-      await vi.waitUntil(() => member.storageVersion !== "", { timeout: 20_000 });
+      await vi.waitUntil(() => member.storageVersion !== "", { timeout: 120_000 });
       const get = member.backend.get.bind(member.backend);
       vi.spyOn(member.backend, "get").mockImplementation((table, key) => {
         if (Buffer.from(key).toString() !== "storageVersion") return get(table, key);

@@ -28,4 +28,4 @@ test("the counter in the README runs as written", async () => {
   await import(/* @vite-ignore */ pathToFileURL(file).href);
   log.mockRestore();
   expect(printed).toEqual([[6, 6, 6]]);
-}, 60_000);
+});

@@ -9,7 +9,7 @@ export interface Exception {
 }
 
 const database = "reads or damages the live database as a bbolt file";
-const corruption: Exception = { reason: database, instead: "tests/e2e/corruption.test.ts" };
+const corruption: Exception = { reason: database, instead: "tests/long/corruption.test.ts" };
 
 export const exceptions: Readonly<Record<string, Exception>> = {
   TestAuthority: {
@@ -20,7 +20,7 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   TestPeriodicCheckDetectsCorruption: corruption,
   TestCompactHashCheckDetectCorruption: corruption,
   TestCompactHashCheckDetectCorruptionWithFeatureGate: corruption,
-  TestHTTPLivezReadyzHandler: { reason: `${database}, in its last case`, instead: "tests/e2e/corruption.test.ts" },
+  TestHTTPLivezReadyzHandler: { reason: `${database}, in its last case`, instead: "tests/long/corruption.test.ts" },
   TestCtlV3DefragOffline: { reason: `${database}, by Go's etcdutl`, instead: "tests/e2e/etcdutl.test.ts" },
   TestBreakConsistentIndexNewerThanSnapshot: { reason: database, instead: "packages/server/src/start" },
   TestForceNewCluster_MemberCount: { reason: `${database}, at its end`, instead: "TestForceNewCluster" },

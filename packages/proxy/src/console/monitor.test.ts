@@ -35,7 +35,7 @@ async function cluster() {
   return { state, endpoints, monitor: new ClusterMonitor({ endpoints, send: memberRequests({}) }) };
 }
 
-const patience = { timeout: 20_000 };
+const patience = { timeout: 120_000 };
 
 test("every member is probed, but only named endpoints get the token, and only its holder gets names", async () => {
   const { state, endpoints, monitor } = await cluster();

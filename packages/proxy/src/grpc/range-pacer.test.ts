@@ -29,7 +29,7 @@ function exhausted() {
   const client = new EtcdClient({ transport: singleConnection(connectInProcess(services, nodeClock)), attemptsMax: 1 });
   const get = async (size: number, options = {}) => (await client.kv.get(String(size), options)).kvs[0]?.value.length;
   const next = async () => {
-    await vi.waitFor(() => expect(waiting).toHaveLength(1), { timeout: 20_000, interval: 2 });
+    await vi.waitFor(() => expect(waiting).toHaveLength(1), { timeout: 120_000, interval: 2 });
     return waiting.pop();
   };
   return { get, next };

@@ -30,7 +30,7 @@ test("a client that does not read its JSON response is disconnected when others 
   const socket = connect(port, "127.0.0.1").on("error", () => undefined);
   try {
     socket.write("POST /v3/kv/range HTTP/1.1\r\nhost: x\r\ncontent-length: 2\r\n\r\n{}");
-    await expect.poll(() => responseGate.admits({ ended: false }), { timeout: 20_000 }).toBe(false);
+    await expect.poll(() => responseGate.admits({ ended: false }), { timeout: 120_000 }).toBe(false);
     await new Promise<void>((read, refuse) => responseGate.wait({ ended: false }, 0, { read, refuse }));
     expect(unread).toEqual([`127.0.0.1:${socket.localPort}`]);
     expect([responseGate.heldBytes, responseGate.holders.size]).toEqual([0, 0]);

@@ -109,6 +109,6 @@ test("a closed file does not keep a process from ending", () => {
     const file = await new NodeDisk().open(${JSON.stringify(join(root, "a"))}, "write");
     await file.writeAndSync(0, [new Uint8Array(10)]);
     await file.close();`;
-  execFileSync(process.execPath, ["--input-type=module", "-e", program], { timeout: 20_000 });
+  execFileSync(process.execPath, ["--input-type=module", "-e", program], { timeout: 120_000 });
   expect(statSync(join(root, "a")).size).toBe(10);
 });

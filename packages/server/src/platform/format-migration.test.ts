@@ -76,7 +76,7 @@ test("when the disk takes no more writes from any step on, CURRENT names a whole
     await database.close();
   }
   expect(formats.join("")).toMatch(/^1{6,}2{2,}$/);
-}, 120_000);
+});
 
 test("a migration leaves the member room on the disk", async () => {
   const { member, live } = await formatOne();

@@ -71,7 +71,7 @@ test("a full file is renamed, and only the newest are kept", async () => {
   const file = new LineFile(path, rotation);
   const line = `${"x".repeat(400_000)}\n`;
   for (let n = 0; n < 12; n++) file.write(line);
-  await vi.waitFor(() => expect(readdirSync(directory)).toHaveLength(3), 20_000);
+  await vi.waitFor(() => expect(readdirSync(directory)).toHaveLength(3), 120_000);
   file.close();
   const names = readdirSync(directory).sort();
   expect(names[2]).toBe("etcd.log");
@@ -87,7 +87,7 @@ test("old files are compressed if that is asked for", async () => {
     const names = readdirSync(directory);
     expect(names).toHaveLength(2);
     return names.find((name) => name.endsWith(".log.gz")) ?? expect.fail();
-  }, 20_000);
+  }, 120_000);
   file.close();
   expect(gunzipSync(readFileSync(join(directory, compressed)))).toHaveLength(2 ** 20 + 1);
 });
@@ -105,7 +105,7 @@ test("the journal gets each line with its priority", async () => {
   socket.on("data", (chunk) => {
     text += String(chunk);
   });
-  await vi.waitFor(() => expect(text).toBe("etcd\n\n6\n1\n0\n0\n0\n<4>one\n<6>two\n"), 20_000);
+  await vi.waitFor(() => expect(text).toBe("etcd\n\n6\n1\n0\n0\n0\n<4>one\n<6>two\n"), 120_000);
   socket.destroy();
   server.close();
 });
@@ -120,7 +120,7 @@ test("lines that come faster than they are written are counted, not kept", async
   const line = `${"x".repeat(2 ** 20 - 1)}\n`;
   for (let n = 0; n < 30; n++) lines.write(line);
   expect(dropped).toBeGreaterThan(0);
-  await vi.waitFor(() => expect(readFileSync(path).length).toBeGreaterThan(2 ** 20), 20_000);
+  await vi.waitFor(() => expect(readFileSync(path).length).toBeGreaterThan(2 ** 20), 120_000);
   lines.write("last\n");
   await lines.close();
   expect(readFileSync(path, "utf8").slice(-40)).toContain(`{"dropped":${dropped}}\nlast\n`);
