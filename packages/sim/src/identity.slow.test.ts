@@ -315,6 +315,18 @@ describe("a clone of a member's volume", () => {
     expect(urlsOf(a, d.memberId)).toEqual([d.peerUrl]);
   });
 
+  test.each([1, 3])("of a founder of %i is known as one while only its log has the member table", async (size) => {
+    const scenario = new JoinScenario("urls", size);
+    const [a] = scenario.cluster.nodes;
+    await scenario.until("it is started", 60_000, () => a.member !== undefined);
+    const d = clone(scenario, a);
+    scenario.stop(a);
+    scenario.start(d);
+    expect(await scenario.startsWithin(d, 15_000)).toBe(size === 1);
+    if (size === 1)
+      await scenario.until("it has moved", 20_000, () => d.serving && urlsOf(d, d.memberId).join() === d.peerUrl);
+  });
+
   test.each(["starts", "runs"])(
     "of the only voter keeps its place from the old volume that %s beside it",
     async (how) => {

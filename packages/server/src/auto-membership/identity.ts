@@ -19,6 +19,8 @@ export interface OwnIdentity {
   /** URLs to which a signed request was sent that arrived at this process. */
   readonly reachedUrls: readonly string[];
   readonly members: readonly ClusterMember[];
+  /** The URLs with which the log adds this member, while the database has not applied that entry. */
+  readonly loggedUrls?: readonly string[] | undefined;
   readonly appliedIndex: number;
   /** Removals that it knows to be committed. */
   readonly removedIds: readonly bigint[];
@@ -107,11 +109,16 @@ function judgeUrls(own: OwnIdentity, peers: readonly Witness[], taken: Place | u
   return { kind: "elsewhere", reason };
 }
 
+/** The URLs that its own files give its id. */
+export function storedUrlsOf({ id, members, loggedUrls }: OwnIdentity): readonly string[] {
+  return members.find((member) => member.id === id)?.peerUrls ?? loggedUrls ?? [];
+}
+
 /** The URLs of its id in the newest member table that gives any. */
 function currentPlace(own: OwnIdentity, peers: readonly Witness[], taken: Place | undefined): Place {
   const urlsIn = (table: readonly ClusterMember[]): readonly string[] =>
     table.find(({ id }) => id === own.id)?.peerUrls ?? [];
-  const stored = urlsIn(own.members);
+  const stored = storedUrlsOf(own);
   const tables = peers
     .filter(({ isQuarantined }) => !isQuarantined)
     .map(({ table, appliedIndex }) => {

@@ -3,7 +3,7 @@
 import { emptyBytes } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { ConfChangeType, EntryType, noLimit } from "@etcd-ts/raft";
-import { type Member as ClusterMember, memberToJson, stringifyExact } from "@etcd-ts/store";
+import { type Member as ClusterMember, memberToJson, readContext, stringifyExact } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import type { OwnIdentity } from "./identity.js";
@@ -34,7 +34,9 @@ export function ownIdentity(
     voterIds: [...new Set([...idsOf(false), ...changed(ConfChangeType.addNode)])],
     learnerIds: [...idsOf(true), ...changed(ConfChangeType.addLearnerNode)],
   };
+  const addition = changes.find(({ type, nodeId }) => nodeId === id && type === ConfChangeType.addNode);
   return {
+    loggedUrls: addition && readContext({ ...addition, context: addition.context ?? emptyBytes })?.member.peerUrls,
     ...{ id, clusterId, appliedIndex, instance: parts.instance },
     advertisedUrls: advertisedUrls(parts),
     reachedUrls: parts.callers.reachedUrls,

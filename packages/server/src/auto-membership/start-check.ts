@@ -10,6 +10,7 @@ import {
   judgeIdentity,
   latestCommitted,
   type OwnIdentity,
+  storedUrlsOf,
   type Verdict,
 } from "./identity.js";
 import { type JoinParts, listenMs, sleep } from "./parts.js";
@@ -40,9 +41,10 @@ export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Pr
   // Only the reached URLs change while the member has not been started.
   const stored = ports.own();
   const own = (): OwnIdentity => ({ ...stored, reachedUrls: callers.reachedUrls });
-  const storedUrls = stored.members.find(({ id }) => id === stored.id)?.peerUrls ?? [];
+  const storedUrls = storedUrlsOf(stored);
   let { displacement } = ports;
   const urls = (): readonly string[] => [
+    ...storedUrls,
     ...stored.members.flatMap(({ peerUrls }) => peerUrls),
     ...founderUrls(join.target, size.value),
     ...ports.contacts,
