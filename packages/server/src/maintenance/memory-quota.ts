@@ -31,7 +31,7 @@ export interface MemoryQuotaParts {
 /** The program itself, the Raft log, caches and requests in flight. */
 const reservedBytes = 256 << 20;
 /** What must be left beside a single large response: the program, and earlier responses that V8 has not collected yet. */
-const programBytes = 160 << 20;
+const programBytes = 184 << 20;
 /** Of the rest. What remains is for garbage, for the history of deletions, and for large responses. */
 const stateShare = 0.6;
 /** Of what the index and the leases leave of the rest. */
