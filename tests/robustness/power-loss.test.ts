@@ -22,6 +22,18 @@ const finished = { status: 0, stderr: "" };
 
 test("the log of operations accounts for everything in the directory", () => {
   expect(lives.run({ entries: 100, seed: 1 })).toEqual(finished);
+  expectCompleteLog();
+});
+
+test("it does so too after a kill while another thread writes", () => {
+  // Slow syncs keep the database's thread between a write and its record.
+  for (let killAt = 60; killAt < 160; killAt += 7) {
+    expect(lives.run({ entries: 100_000, seed: killAt, killAt, holdMs: 20 }).status).toBeNull();
+    expectCompleteLog();
+  }
+});
+
+function expectCompleteLog(): void {
   const loss = new PowerLoss(readShimLog(lives.log), lives.directory);
   loss.advanceTo(loss.length);
   const rebuilt = lives.beside("rebuilt");
@@ -31,7 +43,7 @@ test("the log of operations accounts for everything in the directory", () => {
   for (const name of files) {
     expect(readFileSync(join(rebuilt, name)).equals(readFileSync(join(lives.directory, name))), name).toBe(true);
   }
-});
+}
 
 test("nothing acknowledged is lost in a power cut, and nothing altered", async () => {
   expect(lives.run({ entries: 150, seed: 2 })).toEqual(finished);

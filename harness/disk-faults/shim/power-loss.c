@@ -9,7 +9,7 @@
  *   SHIM_NO_SYNC    1: no sync of a file happens or is logged, though all succeed: a test that does not fail then sees nothing
  *   SHIM_FULL_AT    n: the n-th write to a file in this process and all later ones fail with ENOSPC; 0 or unset = none
  *   SHIM_HOLD_MS    milliseconds every sync of a file takes longer
- *   SHIM_KILL_AT    n: the process is killed as soon as its n-th record is logged; 0 or unset = never
+ *   SHIM_KILL_AT    n: the process is killed when its n-th record and all changes under way are logged; 0 or unset = never
  *
  * A record is `struct header`, native byte order, then both paths and the data. Writes and changes of names are logged
  * after they are done, before the caller knows; a sync when it begins and again when it has ended.
@@ -85,6 +85,29 @@ __attribute__((constructor)) static void start(void) {
   sync_numbers = (int64_t)getpid() << 32;
 }
 
+/* A kill between a change and its record would leave the log incomplete, so it waits for the other threads' changes. */
+static int changing_threads, is_dying;
+static __thread int change_depth;
+
+static void end_change(int *unused) {
+  (void)unused;
+  if (kill_at == 0 || --change_depth > 0) return;
+  int others = __atomic_sub_fetch(&changing_threads, 1, __ATOMIC_SEQ_CST);
+  if (!__atomic_load_n(&is_dying, __ATOMIC_SEQ_CST)) return;
+  if (others == 0) kill(getpid(), SIGKILL);
+  for (;;) pause();
+}
+
+static int begin_change(void) {
+  if (kill_at == 0 || change_depth++ > 0) return 0;
+  __atomic_add_fetch(&changing_threads, 1, __ATOMIC_SEQ_CST);
+  if (__atomic_load_n(&is_dying, __ATOMIC_SEQ_CST)) end_change(NULL);
+  return 0;
+}
+
+/* Lasts until the function returns. */
+#define CHANGE int change __attribute__((cleanup(end_change))) = begin_change()
+
 static int is_watched(const char *path) {
   if (log_fd < 0 || strncmp(path, directory, directory_length) != 0) return 0;
   if (path[directory_length] != '/' && path[directory_length] != 0) return 0;
@@ -122,6 +145,7 @@ static uint64_t inode_of_fd(int fd) {
 
 static void record(int kind, int flags, const char *path, const char *second, uint64_t inode, int64_t offset,
                    const struct iovec *data, int count, size_t data_length) {
+  CHANGE;
   int saved = errno;
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
@@ -144,7 +168,7 @@ static void record(int kind, int flags, const char *path, const char *second, ui
   /* One append is one record, whatever other threads and processes do. */
   if (syscall(SYS_write, log_fd, bytes, size) != (ssize_t)size) abort();
   free(bytes);
-  if (__atomic_add_fetch(&records, 1, __ATOMIC_SEQ_CST) == kill_at) kill(getpid(), SIGKILL);
+  if (__atomic_add_fetch(&records, 1, __ATOMIC_SEQ_CST) == kill_at) __atomic_store_n(&is_dying, 1, __ATOMIC_SEQ_CST);
   errno = saved;
 }
 
@@ -160,6 +184,7 @@ static int opened(int fd, const char *path, int flags, int existed) {
 }
 
 static int open_watched(int at, const char *path, int flags, mode_t mode, const char *full) {
+  CHANGE;
   int existed = access(full, F_OK) == 0;
   return opened((int)syscall(SYS_openat, at, path, flags, mode), full, flags, existed);
 }
@@ -221,6 +246,7 @@ static int is_full(int fd) {
 static off_t written_at(int fd, ssize_t written) { return lseek(fd, 0, SEEK_CUR) - written; }
 
 ssize_t write(int fd, const void *bytes, size_t size) {
+  CHANGE;
   if (is_full(fd)) return -1;
   ssize_t written = syscall(SYS_write, fd, bytes, size);
   if (log_fd < 0 || written <= 0) return written;
@@ -229,6 +255,7 @@ ssize_t write(int fd, const void *bytes, size_t size) {
 }
 
 ssize_t writev(int fd, const struct iovec *data, int count) {
+  CHANGE;
   if (is_full(fd)) return -1;
   ssize_t written = syscall(SYS_writev, fd, data, count);
   if (log_fd < 0 || written <= 0) return written;
@@ -237,6 +264,7 @@ ssize_t writev(int fd, const struct iovec *data, int count) {
 
 #define PWRITE(name) \
   ssize_t name(int fd, const void *bytes, size_t size, off_t offset) { \
+    CHANGE; \
     if (is_full(fd)) return -1; \
     ssize_t written = syscall(SYS_pwrite64, fd, bytes, size, offset); \
     struct iovec data = {(void *)bytes, size}; \
@@ -247,6 +275,7 @@ PWRITE(pwrite64)
 
 #define PWRITEV(name) \
   ssize_t name(int fd, const struct iovec *data, int count, off_t offset) { \
+    CHANGE; \
     if (is_full(fd)) return -1; \
     NEXT(name); \
     ssize_t written = real(fd, data, count, offset); \
@@ -257,6 +286,7 @@ PWRITEV(pwritev64)
 
 #define FTRUNCATE(name) \
   int name(int fd, off_t length) { \
+    CHANGE; \
     int result = (int)syscall(SYS_ftruncate, fd, length); \
     char path[PATH_MAX]; \
     if (log_fd >= 0 && result == 0 && path_of_fd(fd, path)) \
@@ -287,6 +317,7 @@ int fsync(int fd) { return synced(fd, SYS_fsync); }
 int fdatasync(int fd) { return synced(fd, SYS_fdatasync); }
 
 int renameat(int from_at, const char *from, int to_at, const char *to) {
+  CHANGE;
   char full[PATH_MAX], second[PATH_MAX];
   int is_from = absolute(from_at, from, full), is_to = absolute(to_at, to, second);
   int result = (int)syscall(SYS_renameat2, from_at, from, to_at, to, 0);
@@ -297,6 +328,7 @@ int renameat(int from_at, const char *from, int to_at, const char *to) {
 int rename(const char *from, const char *to) { return renameat(AT_FDCWD, from, AT_FDCWD, to); }
 
 int unlinkat(int at, const char *path, int flags) {
+  CHANGE;
   char full[PATH_MAX];
   int is_ours = absolute(at, path, full);
   int result = (int)syscall(SYS_unlinkat, at, path, flags);
@@ -308,6 +340,7 @@ int unlink(const char *path) { return unlinkat(AT_FDCWD, path, 0); }
 int rmdir(const char *path) { return unlinkat(AT_FDCWD, path, AT_REMOVEDIR); }
 
 int mkdirat(int at, const char *path, mode_t mode) {
+  CHANGE;
   char full[PATH_MAX];
   int is_ours = absolute(at, path, full);
   int result = (int)syscall(SYS_mkdirat, at, path, mode);
