@@ -91,6 +91,13 @@ describe("a suite with etcd", () => {
     await new Promise((elected) => ends.push(etcd.client.lead("e", "me", elected).catch((error) => error)));
   });
   const ends: Promise<unknown>[] = [];
+
+  test("takes many announcements without a warning of a leak", async () => {
+    const warn = hooks.vi.spyOn(process, "emitWarning");
+    hooks.onTestFinished(() => warn.mockRestore());
+    await Promise.all(Array.from({ length: 20 }, (_, i) => etcd.client.announce(`hosts/${i}`, "", { ttl: 600 })));
+    expect(warn).not.toHaveBeenCalled();
+  });
 });
 
 describe("a suite with etcd and flags", () => {

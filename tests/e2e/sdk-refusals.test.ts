@@ -1,8 +1,9 @@
 /** The SDK's long-running calls while quotas and rate limits refuse their requests. */
 
+import { randomBytes } from "node:crypto";
 import { connect } from "@etcd-ts/client";
 import { startEtcd } from "@etcd-ts/server";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 
 const ttl = 600;
 let server;
@@ -103,4 +104,32 @@ test("a full prefix fails tryLock, and lock and announce wait for room", async (
   const held = await Promise.all(waits);
   expect(await count("/full/")).toBe(3);
   await Promise.all(held.map((each) => each.release()));
+});
+
+test("a leader whose work meets a rate limit leads again", async () => {
+  const stop = new AbortController();
+  let terms = 0;
+  const work = async () => {
+    if (++terms === 2) return stop.abort("led again");
+    await exhaustRate();
+    await app.client.kv.get("/a").finally(() => root.client.quota.delete("q"));
+  };
+  await expect(app.lead("/again", "", work, { ttl, signal: stop.signal })).rejects.toBe("led again");
+});
+
+test("a lock waits while the database is full, and a reset disarms the alarm", async () => {
+  await using full = await startEtcd({ memory: true, "quota-backend-bytes": 1_000_000, "log-level": "fatal" });
+  const { client } = full;
+  const fill = async () => {
+    for (;;) await client.client.kv.put("large", randomBytes(100_000));
+  };
+  await expect(fill()).rejects.toMatchObject({ reason: "noSpace" });
+  const grant = vi.spyOn(client.client.lease, "grant");
+  const stop = new AbortController();
+  const waiting = client.lock("l", { ttl, signal: stop.signal }).catch((end) => end);
+  await expect.poll(() => grant.mock.calls.length).toBeGreaterThan(1);
+  stop.abort("still waiting");
+  expect(await waiting).toBe("still waiting");
+  await full.reset();
+  expect((await client.client.maintenance.alarmList()).alarms).toEqual([]);
 });

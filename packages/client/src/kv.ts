@@ -59,7 +59,7 @@ export interface TxnOptions extends CallOptions {
 }
 
 /** Pairs in one answer when a range is read in pages. */
-const pageLimit = 1000;
+export const pageLimit = 1000;
 
 /** The service KV: reads, writes, transactions, compaction. Source: etcd rpc.proto, service KV. */
 export class KvClient {

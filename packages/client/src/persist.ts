@@ -1,5 +1,6 @@
 /** Waiting through outages: pauses and retries for work that has no deadline of its own. */
 
+import { setMaxListeners } from "node:events";
 import { type EtcdError, isEtcdError } from "@etcd-ts/api";
 import { type Bounds, bounded, type Wait } from "./bounds.js";
 import type { EtcdClient } from "./client.js";
@@ -58,7 +59,11 @@ export async function persistently<T>(
 export function boundedInScope<T>(client: EtcdClient, wait: Wait, work: (bounds: Bounds) => Promise<T>): Promise<T> {
   const { scope } = client;
   return bounded(client.clock, wait, (bounds) => {
-    if (scope !== undefined) bounds.endWith(scope, closedError);
+    if (scope !== undefined) {
+      // Every wait and announcement of a test listens to it, which Node would take for a leak.
+      setMaxListeners(0, scope);
+      bounds.endWith(scope, closedError);
+    }
     return work(bounds);
   });
 }

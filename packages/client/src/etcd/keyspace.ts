@@ -4,6 +4,7 @@ import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { bounded, type Wait } from "../bounds.js";
 import type { EtcdClient } from "../client.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
+import { pageLimit } from "../kv.js";
 import { type Loop, leavable } from "../leavable.js";
 import { type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
 import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
@@ -12,7 +13,7 @@ import { type Change, Entries, type Entry, entryOf } from "./entries.js";
 import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
 import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
-import { descendingPages, pageLimit, readKeys, watchEvents } from "./reads.js";
+import { descendingPages, readKeys, watchEvents } from "./reads.js";
 
 export interface KeyspaceOptions {
   /**

@@ -10,8 +10,6 @@ import { op } from "../ops.js";
 import { backOff, isTemporary } from "../persist.js";
 import type { WatchOptions } from "../watch.js";
 
-/** Pairs in one response. */
-export const pageLimit = 1000;
 /** Source: etcd's default of --max-txn-ops. */
 const txnOpsMax = 128;
 
