@@ -19,7 +19,7 @@ import { repository } from "../../harness/repository.js";
 const autoMembership = "../../../tests/long/auto-membership.test.ts";
 const damagedRows = "../../../tests/long/damaged-rows.test.ts";
 const quotas = "../../../tests/e2e/quotas.test.ts";
-const repair = "../../../tests/e2e/repair.test.ts";
+const repair = "../../../tests/long/repair.test.ts";
 
 /** What rare failures count is driven by the tests of the parts that fail. */
 const drivenByParts: Readonly<Record<string, readonly [file: string, text: string]>> = {

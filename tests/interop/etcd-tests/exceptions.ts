@@ -21,10 +21,10 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   TestCompactHashCheckDetectCorruption: corruption,
   TestCompactHashCheckDetectCorruptionWithFeatureGate: corruption,
   TestHTTPLivezReadyzHandler: { reason: `${database}, in its last case`, instead: "tests/long/corruption.test.ts" },
-  TestCtlV3DefragOffline: { reason: `${database}, by Go's etcdutl`, instead: "tests/e2e/etcdutl.test.ts" },
+  TestCtlV3DefragOffline: { reason: `${database}, by Go's etcdutl`, instead: "tests/long/etcdutl.test.ts" },
   TestBreakConsistentIndexNewerThanSnapshot: { reason: database, instead: "packages/server/src/start" },
   TestForceNewCluster_MemberCount: { reason: `${database}, at its end`, instead: "TestForceNewCluster" },
-  TestEtctlutlMigrate: { reason: `${database}, by Go's etcdutl`, instead: "tests/e2e/etcdutl.test.ts" },
+  TestEtctlutlMigrate: { reason: `${database}, by Go's etcdutl`, instead: "tests/long/etcdutl.test.ts" },
   TestNoMetricsMissing: {
     reason: "wants the metrics of Go's runtime, go_*; it misses no others",
     instead: "tests/interop/metrics.test.ts",
