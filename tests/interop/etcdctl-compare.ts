@@ -320,7 +320,7 @@ function withoutHeader(bytes: Buffer): string {
 
 /** What our tools have besides: in help and in completions. */
 const ownCommands =
-  /^[ \t]*(?:(?:backup|doctor|quota|replace|space|top)|(?:backup|convert|doctor|dump|quota|replace|restore|save|space|status|top|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|etcdctl for a running one|backup in a directory|keeps the quorum|live keys and history|rate limit related commands|lagging watchers|what to do|against its checksums))\n/gm;
+  /^[ \t]*(?:(?:backup|doctor|quota|replace|space|top)|(?:backup|convert|doctor|dump|quota|replace|restore|salvage|save|space|status|top|verify)\s+\S.* (?:\(runs etcdutl\)|Go etcd starts from|as text|etcdctl for a running one|backup in a directory|keeps the quorum|live keys and history|rate limit related commands|lagging watchers|what to do|against its checksums|lists what is lost))\n/gm;
 
 /** `--debug` lets the gRPC library speak, below the settings. */
 function withoutGrpcLog(text: string): string {
