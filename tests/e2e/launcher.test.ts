@@ -87,3 +87,18 @@ test("the launcher changes neither the priority nor a V8 flag", () => {
   const plain = spawnSync(process.execPath, ["-p", report], { encoding: "utf8" }).stdout.trim();
   expect(launch("etcd")).toBe(plain);
 });
+
+test.each([
+  ["etcd", programs.etcd.bundle],
+  ["etcdctl", programs.etcdctl.bundle],
+])("the build leaves a code cache that a start of %s accepts", (_, bundle) => {
+  const script = `
+    const { run } = require("./bin/start.js");
+    process.argv.splice(1, 0, "program", "--help");
+    process.stderr.write("rejected: " + run(require("node:path").resolve("packages/${bundle}")).cachedDataRejected);`;
+  const { stderr } = spawnSync(process.execPath, ["-e", script], {
+    cwd: new URL("../..", import.meta.url),
+    encoding: "utf8",
+  });
+  expect(stderr).toContain("rejected: false");
+});
