@@ -127,7 +127,7 @@ spec:
               app: "etcd"
       containers:
         - name: etcd
-          image: "etcd-ts:0.1.0"
+          image: "etcd-ts:1.0.0-rc.1"
           imagePullPolicy: IfNotPresent
           command: [etcd]
           env:

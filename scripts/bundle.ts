@@ -15,6 +15,7 @@ import { build } from "rolldown";
 import { makeCodeCaches } from "./code-cache.js";
 import { writeConsolePage } from "./console-page.js";
 import { nativeParts } from "./native-parts.js";
+import { stampCommit } from "./release/commit.js";
 
 interface Bundle {
   readonly directory: string;
@@ -53,6 +54,7 @@ const bundles: readonly Bundle[] = [
 const neededLater =
   /node_modules.(?:jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry|@grpc|@js-sdsl|@?protobufjs|long\b|lodash.camelcase)|span-exporter|packages.backup|config-file|issue-certificate/;
 
+stampCommit(process.cwd());
 for (const { directory, programs, libraries, threads } of bundles) {
   // Renamed when whole: a launcher meets no part of a bundle.
   const unfinished = `${directory}.new`;

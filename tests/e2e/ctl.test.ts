@@ -158,6 +158,9 @@ describe("etcdctl", () => {
     const { stdout, status } = spawnSync(process.execPath, [join(root, "bin", "etcdctl"), "version"], {
       timeout: 60_000,
     });
-    expect([status, stdout.toString()]).toEqual([0, "etcdctl version: 3.7.5\nAPI version: 3.7\n"]);
+    expect([status, stdout.toString()]).toEqual([
+      0,
+      expect.stringMatching(/^etcdctl version: 3\.7\.5\nAPI version: 3\.7\netcd-ts version: .+\n$/),
+    ]);
   });
 });

@@ -3,6 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { build } from "@etcd-ts/api/internal/build";
 import { EtcdClient } from "@etcd-ts/client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Member } from "../../harness/member.js";
@@ -24,6 +25,8 @@ const linesOf = (path: string): readonly Line[] =>
 
 beforeAll(async () => {
   member = await Member.start({
+    "etcd-ts-version": build.version,
+    "git-sha": build.commit,
     name: "seen",
     command: ["node", join(repository, "bin/etcd")],
     flags: [

@@ -12,6 +12,7 @@ import { once } from "node:events";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { build, formatBuild } from "@etcd-ts/api/internal/build";
 import { parse } from "yaml";
 import { Checks, report } from "../../harness/checks.js";
 import { environmentOf, filesOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
@@ -121,7 +122,10 @@ async function runCluster(containers: Containers): Promise<void> {
 function checkVersions(): void {
   match(call("etcd", "--version"), /^etcd Version: 3\.7\.5\n/);
   for (const tool of ["etcdctl", "etcdutl"])
-    strictEqual(call(tool, "version"), `${tool} version: 3.7.5\nAPI version: 3.7\n`);
+    strictEqual(
+      call(tool, "version"),
+      `${tool} version: 3.7.5\nAPI version: 3.7\netcd-ts version: ${formatBuild(build)}\n`,
+    );
 }
 
 try {

@@ -360,6 +360,7 @@ function dropLogs(text: string): string {
 function normalizeText(text: string, step: Omit<Step, "args">): string {
   let result = text
     .replace(ownCommands, "")
+    .replace(/^etcd-ts version: .*\n/m, "")
     .replace(addedFlags, "")
     // Addresses in the trace of a panicking etcdctl.
     .replace(/goroutine 1 \[running\][\s\S]*/, "TRACE")

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { getPriority, hostname } from "node:os";
+import { build, formatBuild } from "@etcd-ts/api/internal/build";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { versionText } from "./config/help.js";
 import { configFilePath, loadConfig } from "./config/load-config.js";
@@ -38,7 +39,7 @@ async function main(): Promise<void> {
     },
     version: versionText({
       version: serverVersion,
-      gitSha: undefined,
+      build,
       nodeVersion: process.version,
       platform: process.platform,
       architecture: process.arch,
@@ -74,6 +75,8 @@ async function main(): Promise<void> {
       logStrays(env);
       env.logger.log("info", "starting an etcd server", {
         "etcd-version": serverVersion,
+        "etcd-ts-version": build.version,
+        "git-sha": build.commit,
         "node-version": process.version,
         nice: getPriority(),
         "go-os": process.platform,
@@ -149,7 +152,7 @@ function welcome(config: MemberConfig): string {
   const urls = config.listenClientUrls.map((url) => url.text).join(", ");
   const endpoint = config.advertiseClientUrls[0]?.text ?? "http://localhost:2379";
   return `
-etcd ${serverVersion} is ready: clients at ${urls}, data in ${config.memory ? "memory only" : config.dataDir}
+etcd-ts ${formatBuild(build)} is ready: clients at ${urls}, data in ${config.memory ? "memory only" : config.dataDir}
 
   try   bin/etcdctl --endpoints=${endpoint} put greeting hello
         bin/etcdctl --endpoints=${endpoint} get greeting

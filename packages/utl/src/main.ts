@@ -4,6 +4,7 @@
  * Source: etcd etcdutl/etcdutl (command names, flags, texts, exit codes).
  */
 
+import { build, formatBuild } from "@etcd-ts/api/internal/build";
 import {
   type Command,
   helpCommand,
@@ -43,6 +44,7 @@ const versionCommand: Command<Invocation> = {
   short: "Prints the version of etcdutl",
   run: async ({ io }) => {
     io.out(`etcdutl version: ${serverVersion}\nAPI version: ${serverVersion.replace(/\.\d+$/, "")}\n`);
+    io.out(`etcd-ts version: ${formatBuild(build)}\n`);
   },
 };
 

@@ -3,6 +3,7 @@
  * quorum. All ids are decimal digits, and "0" means none.
  */
 
+import type { Build } from "../build.js";
 import { formatId } from "./format.js";
 
 export interface ClusterMember {
@@ -22,7 +23,10 @@ export interface Alarm {
 /** A member's own view of itself and of the cluster. */
 export interface MemberView {
   readonly id: string;
+  /** The version of etcd that it follows. */
   readonly version: string;
+  /** Absent in Go etcd and in releases before 1.0. */
+  readonly build?: Build | undefined;
   readonly term: number;
   readonly vote: string;
   readonly leader: string;

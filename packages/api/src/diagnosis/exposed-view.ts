@@ -21,9 +21,11 @@ export function viewIn(variables: string, metrics: string): MemberView {
   if (raft === undefined) throw new Error("/debug/vars has no Raft status");
   const leader = decimal(raft.lead);
   const clusterSize = Number(/^etcd_ts_auto_membership_cluster_size (\d+)$/m.exec(metrics)?.[1] ?? 0);
+  const [build] = samples(metrics, "etcd_ts_build_info");
   return {
     id: decimal(raft.id),
     version: samples(metrics, "etcd_server_version")[0]?.("server_version") ?? "",
+    ...(build && { build: { version: build("version"), commit: build("commit") } }),
     term: raft.term,
     vote: decimal(raft.vote),
     leader,

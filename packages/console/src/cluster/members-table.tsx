@@ -2,6 +2,7 @@
 
 import type { ClusterState, ReportedMember } from "@etcd-ts/api/internal";
 import { highestCommit, isUp, leaderOf } from "@etcd-ts/api/internal";
+import { formatBuild } from "@etcd-ts/api/internal/build";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useCell } from "../basics/cell.js";
@@ -123,7 +124,10 @@ function MemberCells({ member, state }: RowProps): JSX.Element {
         {isStale && <span class="hint"> {words.lastSeen}</span>}
       </td>
       <td data-label={words.behindLeader}>{number(probe.view && highestCommit(state) - probe.view.appliedIndex)}</td>
-      <td data-label={words.version}>{lastView?.version || "–"}</td>
+      <td data-label={words.version}>
+        {lastView?.version || "–"}
+        {lastView?.build && <div class="hint">etcd-ts {formatBuild(lastView.build)}</div>}
+      </td>
       <td data-label={words.address} class="mono">
         {member.clientUrls.join(", ") || "–"}
       </td>

@@ -1,3 +1,4 @@
+import { build, formatBuild } from "@etcd-ts/api/internal/build";
 import type { Command } from "../context.js";
 import { groups } from "./groups.js";
 
@@ -10,5 +11,6 @@ export const versionCommand: Command = {
   group: groups.utility,
   run: async ({ io }) => {
     io.out(`etcdctl version: ${etcdVersion}\nAPI version: ${etcdVersion.replace(/\.\d+$/, "")}\n`);
+    io.out(`etcd-ts version: ${formatBuild(build)}\n`);
   },
 };

@@ -6,9 +6,12 @@ import { diagnosisText } from "./output.js";
 
 const day = 86_400;
 const now = 100 * day;
-const member = (name, version = "3.7.5") => ({
+const member = (name, version = "3.7.5", build = undefined) => ({
   ...{ id: "1", name, peerUrls: [], clientUrls: ["http://c"], isLearner: false },
-  probe: { kind: "responded", view: { id: "1", version, leader: "1", term: 2, committedIndex: 3, connected: [] } },
+  probe: {
+    kind: "responded",
+    view: { id: "1", version, build, leader: "1", term: 2, committedIndex: 3, connected: [] },
+  },
 });
 
 function severityOf(check, values, words = []) {
@@ -83,6 +86,16 @@ test.each([
 test("different versions are named", () => {
   expect(checkVersions([member("a"), member("b", "3.6.1")])).toMatchObject([
     { severity: "warning", message: expect.stringContaining("a 3.7.5, b 3.6.1") },
+  ]);
+});
+
+test("builds of etcd-ts are compared among the members that report one", () => {
+  const built = (name, commit) => member(name, "3.7.5", { version: "1.0.0", commit });
+  expect(checkVersions([built("a", "abc"), built("b", "abc"), member("go")])).toMatchObject([
+    { severity: "ok", message: "The members that respond run etcd-ts 1.0.0 (abc) and 3.7.5." },
+  ]);
+  expect(checkVersions([built("a", "abc"), built("b", "def")])).toMatchObject([
+    { severity: "warning", message: expect.stringContaining("a etcd-ts 1.0.0 (abc), b etcd-ts 1.0.0 (def)") },
   ]);
 });
 

@@ -3,6 +3,7 @@
 import {
   etcdctl,
   formatMoment,
+  type MemberView,
   nameOf,
   quotaShareMax,
   type RemedyContext,
@@ -11,6 +12,7 @@ import {
   shellWord,
   syncSecondsMax,
 } from "@etcd-ts/api/internal";
+import { formatBuild } from "@etcd-ts/api/internal/build";
 import { formatDuration, humanBytes } from "@etcd-ts/cli";
 import type { Validity } from "./certificates.js";
 import { gauge, quantileBucket } from "./metric-values.js";
@@ -190,12 +192,24 @@ export function checkCertificates(certificates: readonly Validity[], nowMs: numb
   return [result("certificates", "ok", `The first of ${certificates.length} certificates expires at ${date(first)}.`)];
 }
 
+/** Go etcd and releases before 1.0 report no build, so only their version of etcd is compared. */
 export function checkVersions(members: readonly ReportedMember[]): readonly CheckResult[] {
-  const known = members.flatMap((member) => (member.probe.view ? [[nameOf(member), member.probe.view.version]] : []));
-  const [version, other] = new Set(known.map(([, each]) => each));
-  if (other === undefined) return [result("versions", "ok", `The members that respond run ${version}.`)];
-  const message = `The members run different versions: ${known.map((pair) => pair.join(" ")).join(", ")}.`;
+  const known = members.flatMap((member) =>
+    member.probe.view ? [{ ...member.probe.view, name: nameOf(member) }] : [],
+  );
+  const versions = new Set(known.map(({ version }) => version));
+  const builds = new Set(known.flatMap(({ build }) => (build ? [formatBuild(build)] : [])));
+  if (versions.size <= 1 && builds.size <= 1) {
+    return [
+      result("versions", "ok", `The members that respond run ${[...new Set(known.map(versionOf))].join(" and ")}.`),
+    ];
+  }
+  const message = `The members run different versions: ${known.map((each) => `${each.name} ${versionOf(each)}`).join(", ")}.`;
   return [result("versions", "warning", message, { text: "Finish the upgrade, one member at a time.", commands: [] })];
+}
+
+function versionOf({ version, build }: MemberView): string {
+  return build ? `etcd-ts ${formatBuild(build)}` : version;
 }
 
 function isEtcdTs(metrics: string): boolean {

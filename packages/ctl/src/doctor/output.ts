@@ -46,10 +46,10 @@ export function diagnosisText({ status, state, results }: Diagnosis): string {
 export function diagnosisJson({ status, state, results }: Diagnosis): string {
   const members = state.members.map((member) => {
     const { id, name, peerUrls, clientUrls, isLearner, probe } = member;
-    const { version, term, committedIndex, appliedIndex, connected } = probe.view ?? {};
+    const { version, build, term, committedIndex, appliedIndex, connected } = probe.view ?? {};
     return {
       ...{ id: formatId(id), name, state: roleOf(state, member), isLearner, peerUrls, clientUrls },
-      ...{ version, term, committedIndex, appliedIndex },
+      ...{ version, build, term, committedIndex, appliedIndex },
       connectedTo: connected?.filter((peer) => peer !== id).map(formatId),
       error: probe.error,
     };

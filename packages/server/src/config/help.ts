@@ -1,5 +1,6 @@
 /** The texts of `etcd --help`, of a wrong command line and of `etcd --version`. */
 
+import type { Build } from "@etcd-ts/api/internal/build";
 import { featureGateTable } from "./feature-gates.js";
 import { flagNames, flagTable, helpGroups } from "./flags.js";
 
@@ -47,7 +48,7 @@ function gatesHelp(): string {
 export interface BuildFacts {
   /** The etcd version that is spoken, e.g. `3.7.3`. */
   readonly version: string;
-  readonly gitSha: string | undefined;
+  readonly build: Build;
   /** As `process.version`, `process.platform` and `process.arch` give them. */
   readonly nodeVersion: string;
   readonly platform: string;
@@ -56,12 +57,13 @@ export interface BuildFacts {
 
 const goArchitectures: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le" };
 
-/** Four lines with etcd's names, since scripts read them. */
+/** The first four lines have etcd's names, since scripts read them. */
 export function versionText(facts: BuildFacts): string {
   const architecture = goArchitectures[facts.architecture] ?? facts.architecture;
   return `etcd Version: ${facts.version}
-Git SHA: ${facts.gitSha ?? "Not provided"}
+Git SHA: ${facts.build.commit}
 Go Version: none (node ${facts.nodeVersion})
 Go OS/Arch: ${facts.platform}/${architecture}
+etcd-ts Version: ${facts.build.version}
 `;
 }

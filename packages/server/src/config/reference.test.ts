@@ -30,16 +30,16 @@ test("the sample file says what an empty one does", () => {
   expect(sample).toEqual(empty);
 });
 
-test("the version is printed as etcd prints it", () => {
+test("the version is printed as etcd prints it, followed by that of etcd-ts", () => {
   const facts = {
     version: "3.7.3",
-    gitSha: undefined,
+    build: { version: "1.2.3", commit: "0123456789ab" },
     nodeVersion: "v20.19.0",
     platform: "linux",
     architecture: "x64",
   };
   expect(versionText(facts)).toBe(
-    "etcd Version: 3.7.3\nGit SHA: Not provided\nGo Version: none (node v20.19.0)\nGo OS/Arch: linux/amd64\n",
+    "etcd Version: 3.7.3\nGit SHA: 0123456789ab\nGo Version: none (node v20.19.0)\nGo OS/Arch: linux/amd64\netcd-ts Version: 1.2.3\n",
   );
 });
 

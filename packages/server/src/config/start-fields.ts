@@ -3,6 +3,7 @@
  * of one that does not do what it should. Source: etcd server/embed/etcd.go print.
  */
 
+import { build } from "@etcd-ts/api/internal/build";
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { MemberUrl } from "@etcd-ts/store";
 import { serverVersion } from "../version.js";
@@ -13,6 +14,8 @@ export function startFields(config: MemberConfig): Readonly<Record<string, unkno
   const { autoCompaction, discovery } = config;
   return {
     "etcd-version": serverVersion,
+    "etcd-ts-version": build.version,
+    "git-sha": build.commit,
     name: config.name,
     "data-dir": config.dataDir,
     "wal-dir": config.walDir ?? "",

@@ -2,6 +2,7 @@
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { BackupView, MemberView } from "@etcd-ts/api/internal";
+import { build } from "@etcd-ts/api/internal/build";
 import type { Member } from "../../member/member.js";
 import { serverVersion } from "../../version.js";
 
@@ -24,6 +25,7 @@ export function trackMemberView(member: Member): () => MemberView {
       ...last,
       id: String(member.memberId),
       version: serverVersion,
+      build,
       term,
       vote: String(vote),
       leader: String(member.leader),

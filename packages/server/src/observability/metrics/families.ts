@@ -4,6 +4,7 @@
  */
 
 import { grpcCodeNames } from "@etcd-ts/api";
+import { build } from "@etcd-ts/api/internal/build";
 import type { Histogram } from "./histogram.js";
 import type { LabelledHistograms, LabelledNumbers, LabelValues } from "./labelled.js";
 import type { GrpcMethodMetrics, MemberMetrics, PeerMetrics, SnapshotMetrics } from "./member-metrics.js";
@@ -143,12 +144,21 @@ function* handledByCode({ handled }: GrpcMethodMetrics, labels: LabelValues): It
   for (const [code, name] of grpcCodeNames.entries()) yield { labels: [name, ...labels], value: handled[code] ?? 0 };
 }
 
+const buildInfo: Family = {
+  name: "etcd_ts_build_info",
+  type: "gauge",
+  help: "Version and commit of etcd-ts. Always 1.",
+  labels: ["commit", "version"],
+  read: () => [{ labels: [build.commit, build.version], value: 1 }],
+};
+
 /** All families but those of the process, in order of their names. */
 export const families: readonly Family[] = [
   // Who this is.
   fact("etcd_cluster_version", "cluster_version", "Version the cluster runs at.", (m) => m.clusterVersion),
   fact("etcd_server_version", "server_version", "Version of this member.", (m) => m.serverVersion),
   fact("etcd_server_go_version", "server_go_version", "What this member runs on.", (m) => m.runtimeVersion),
+  buildInfo,
   fact("etcd_server_id", "server_id", "This member's id.", (m) => m.memberId),
   gauges("etcd_server_feature_enabled", ["name", "stage"], "Whether a feature gate is on.", (m) => m.featureEnabled),
 
