@@ -13,6 +13,7 @@ import { Failure } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
 import { useRequest } from "../parts/use-request.js";
 import { addressOf } from "../place.js";
+import { spelledOut } from "../values/spelled-out.js";
 import { type FolderRow, readFolderPage } from "./folder-page.js";
 
 export interface FolderTableProps {
@@ -96,7 +97,11 @@ function Row({ row, prefix, at }: { readonly row: FolderRow } & Pick<FolderTable
         )}
       </th>
       <td data-label={words.value}>
-        {preview === "" ? <i class="quiet-text">{note}</i> : <span class="value-preview mono">{preview}</span>}
+        {preview === "" ? (
+          <i class="quiet-text">{note}</i>
+        ) : (
+          <span class="value-preview mono">{spelledOut(preview)}</span>
+        )}
       </td>
       <td data-label={words.size}>{formatBytes(sizeBytes)}</td>
       <td data-label={words.revision}>{formatNumber(row.modRevision, language)}</td>

@@ -7,6 +7,7 @@ import { useConsole, useWords } from "../context.js";
 import { Failure } from "../parts/notice.js";
 import { VirtualRows } from "../parts/virtual-rows.js";
 import { addressOf, type Place } from "../place.js";
+import { spelledOut } from "../values/spelled-out.js";
 import { type SearchState, type SearchTarget, search } from "./search.js";
 
 export type { SearchTarget };
@@ -54,7 +55,7 @@ export function SearchResults({ needle, target, at, place }: SearchResultsProps)
     return (
       <a key={key} class={`tree-row found${isCurrent ? " current" : ""}`} href={addressOf({ page: "key", key, at })}>
         <span class="tree-label">{showKey(key)}</span>
-        {target === "value" && <span class="excerpt">{excerpt}</span>}
+        {target === "value" && <span class="excerpt">{spelledOut(excerpt)}</span>}
       </a>
     );
   };

@@ -6,6 +6,7 @@
 import { after, type ByteText, decodeText } from "../basics/bytes.js";
 import type { KeyRange } from "../basics/ranges.js";
 import type { RangeQuery, RangeResult } from "../gateway/api.js";
+import { joinLines } from "../values/preview.js";
 import { hasControls } from "../values/value-kind.js";
 
 export type SearchTarget = "key" | "value";
@@ -79,7 +80,7 @@ export function excerptOf(value: ByteText, at: number): string {
     .slice(start, start + excerptBytes)
     .replace(/^[\x80-\xbf]{1,3}/, "")
     .replace(/[\xc0-\xff][\x80-\xbf]{0,2}$/, "");
-  const text = decodeText(whole)?.replace(/\s+/g, " ").trim() ?? "";
+  const text = joinLines(decodeText(whole) ?? "").trim();
   return hasControls(text) ? "" : `${start > 0 ? "…" : ""}${text}`;
 }
 

@@ -12,6 +12,8 @@ import { type Change, follow } from "../gateway/watch.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { addressOf, placeOf } from "../place.js";
 import { DiffView } from "../values/diff-view.js";
+import { joinLines } from "../values/preview.js";
+import { spelledOut } from "../values/spelled-out.js";
 import { hasControls } from "../values/value-kind.js";
 
 interface Seen {
@@ -163,7 +165,7 @@ function ChangeRow({ seen: { change, time } }: { readonly seen: Seen }): JSX.Ele
       <button type="button" class="change-head" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
         <span class="change-kind">{words.changeKinds[kind]}</span>
         <span class="change-key mono">{showKey(key)}</span>
-        <span class="change-value mono">{glimpse(now?.value)}</span>
+        <span class="change-value mono">{spelledOut(glimpse(now?.value))}</span>
         <span class="change-revision">{formatNumber(revision, language)}</span>
         <time>{time}</time>
       </button>
@@ -181,5 +183,5 @@ function ChangeRow({ seen: { change, time } }: { readonly seen: Seen }): JSX.Ele
 function glimpse(value: ByteText | undefined): string {
   if (value === undefined) return "";
   const text = decodeText(value.length > 300 ? value.slice(0, 300).replace(/[\x80-\xff]+$/, "") : value);
-  return text === undefined || hasControls(text) ? formatBytes(value.length) : text.replace(/\s+/g, " ");
+  return text === undefined || hasControls(text) ? formatBytes(value.length) : joinLines(text);
 }

@@ -7,7 +7,8 @@ import { formatId } from "../basics/format.js";
 import { useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { DiffView } from "../values/diff-view.js";
-import { previewOf } from "../values/preview.js";
+import { beginningOf } from "../values/preview.js";
+import { spelledOut } from "../values/spelled-out.js";
 import type { EntryLease } from "./key-file.js";
 
 export interface ListedChange {
@@ -44,7 +45,7 @@ function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
   const words = useWords();
   const [isOpen, setOpen] = useState(false);
   const kind = changeKind(change);
-  const preview = useMemo(() => previewOf(value ?? ""), [value]);
+  const preview = useMemo(() => spelledOut(beginningOf(value ?? "") ?? ""), [value]);
   return (
     <li>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>

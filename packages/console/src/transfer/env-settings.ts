@@ -1,20 +1,19 @@
 /**
- * A `.env` file: lines of `NAME=value`, optionally after `export`. Variables are not expanded. The usual libraries skip
- * lines that they cannot read; this refuses them, with their number.
+ * A `.env` file, with the values that `node --env-file` gives it: lines of `NAME=value`, optionally after `export`.
+ * Variables are not expanded. Node skips a line that it cannot read and whatever follows a closing quote; this refuses
+ * them, with the line's number.
  */
 
 import { encodeText } from "../basics/bytes.js";
 import { withLineFeeds } from "../values/text-edit.js";
 import { lineAt } from "./file-text.js";
 import { ImportError } from "./import-error.js";
-import type { Setting } from "./settings.js";
-
-const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', $: "$", "\\": "\\" };
+import type { Caveat, Setting } from "./settings.js";
 
 /** Throws `ImportError`. */
 export function envSettings(source: string): readonly Setting[] {
   const text = withLineFeeds(source);
-  const settings: Setting[] = [];
+  const settings = new Map<string, Setting>();
   let offset = 0;
   const take = (pattern: RegExp): RegExpExecArray | null => {
     pattern.lastIndex = offset;
@@ -26,31 +25,33 @@ export function envSettings(source: string): readonly Setting[] {
     if (take(/#[^\n]*/y) !== null) continue;
     const start = offset;
     const line = (): number => lineAt(text, start);
-    const field = take(/(?:export[ \t]+)?([\p{L}\p{N}_./-]+)[ \t]*=/uy)?.[1];
+    const field = take(/(?:export[ \t]+)?([^\s=]+)[ \t]*=/y)?.[1];
     if (field === undefined) throw new ImportError({ kind: "notAssignment" }, line());
     const quote = take(/[ \t]*(["'`])/y)?.[1];
+    const caveats: Caveat[] = [];
     let value: string;
     if (quote === undefined) {
-      // As in a shell, `#` begins a comment only after a space.
-      const rest = (take(/[^\n]*/y)?.[0] ?? "").replace(/[ \t]#.*/s, "");
-      value = rest.trim();
+      const [, written = "", comment = ""] = take(/([^#\n]*)([^\n]*)/y) ?? [];
+      if (comment !== "" && !/[ \t]$/.test(written)) caveats.push("cutAtHash");
+      value = written.replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, "");
     } else {
-      const end = closingQuote(text, offset, quote);
-      if (end === undefined) throw new ImportError({ kind: "unclosedQuote", field }, line());
+      // A backslash does not escape a quote, so that "C:\tools\" is a path.
+      const end = text.indexOf(quote, offset);
+      if (end < 0) throw new ImportError({ kind: "unclosedQuote", field }, line());
       value = text.slice(offset, end);
-      if (quote === '"') value = value.replace(/\\(.)/g, (whole, letter: string) => escapes[letter] ?? whole);
+      if (quote === '"' && value.includes("\\n")) {
+        caveats.push("escapedLineFeed");
+        value = value.replaceAll("\\n", "\n");
+      }
       offset = end + 1;
       if (take(/[ \t]*(#[^\n]*)?(\n|$)/y) === null) throw new ImportError({ kind: "afterQuote", field }, line());
     }
-    settings.push({ path: [encodeText(field)], value: encodeText(value), isJson: false, line });
+    const bytes = encodeText(value);
+    const earlier = settings.get(field);
+    if (earlier !== undefined && (earlier.value !== bytes || earlier.caveats?.includes("redefined"))) {
+      caveats.push("redefined");
+    }
+    settings.set(field, { path: [encodeText(field)], value: bytes, isJson: false, line, caveats });
   }
-  return settings;
-}
-
-function closingQuote(text: string, start: number, quote: string): number | undefined {
-  for (let at = start; at < text.length; at++) {
-    if (text[at] === quote) return at;
-    if (quote === '"' && text[at] === "\\") at++;
-  }
-  return undefined;
+  return [...settings.values()];
 }

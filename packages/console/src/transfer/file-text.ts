@@ -7,9 +7,9 @@ export function decodeFile(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
   const text = decodeOrUndefined(bytes, encoding, { stream: false });
   if (text === undefined) throw new ImportError({ kind: "encoding" }, lineOfInvalidByte(bytes, encoding));
-  // UTF-32 and most binary files decode without an error, but into control characters.
-  const control = text.search(/[^\P{Cc}\t\n\r\x7f-\x9f]/u);
-  if (control >= 0) throw new ImportError({ kind: "encoding" }, lineAt(text, control));
+  // UTF-32 and most binary files decode without an error, but into text with zeros.
+  const zero = text.indexOf("\0");
+  if (zero >= 0) throw new ImportError({ kind: "encoding" }, lineAt(text, zero));
   return text;
 }
 

@@ -17,6 +17,9 @@ export interface ImportPlanProps {
   readonly onPolicy: (policy: MissingLeasePolicy) => void;
 }
 
+/** Names that a caveat lists. */
+const namesMax = 10;
+
 export function ImportPlan(props: ImportPlanProps): JSX.Element {
   const { file, planned, policy } = props;
   const words = useWords();
@@ -41,6 +44,12 @@ export function ImportPlan(props: ImportPlanProps): JSX.Element {
           {(file.format === "keys" ? words.importJsonValues : words.importLists)(file.jsonValueCount)}
         </Notice>
       )}
+      {[...(file.caveats ?? [])].map(([caveat, names]) => (
+        <Notice key={caveat} kind="past">
+          {words.importCaveats[caveat]} <span class="mono">{names.slice(0, namesMax).join(", ")}</span>
+          {names.length > namesMax && ` ${words.andMore(names.length - namesMax)}`}
+        </Notice>
+      ))}
       <MissingLeases {...props} />
       <ChangeList changes={written} />
     </>

@@ -31,8 +31,8 @@ test.each([
   ],
   [
     ".env.local",
-    `# a\nexport A = 1 # b\nB=a#b=c\nC="x\\ny\\"\\q" # c\nD='\\n $A\n#2'\nE=\nF= # d\nG=\${A}é\nA=1`,
-    { A: "1", B: "a#b=c", C: 'x\ny"\\q', D: "\\n $A\n#2", E: "", F: "", G: encodeText("$" + "{A}é") },
+    `# a\nexport A = 1 # b\nB='a#b=c'\nC="x\\ny\\t\\" # c\nD='\\n $A\n#2'\nE=\nF= # d\nG=\${A}é\nA=1`,
+    { A: "1", B: "a#b=c", C: "x\ny\\t\\", D: "\\n $A\n#2", E: "", F: "", G: encodeText("$" + "{A}é") },
   ],
 ])("%s is read alike in every encoding, with every line ending, and without its name", async (name, text, expected) => {
   const files = [text, `\ufeff${text}`, text.replaceAll("\n", "\r\n"), text.replaceAll("\n", "\r")];
@@ -84,7 +84,7 @@ test.each([
   [".env", "A=1\nB: 2", "line 2: notAssignment"],
   [".env", 'A=1\nB="2\nC=3', "line 2: unclosedQuote B"],
   [".env", 'A=1\nB="2\nC="3"', "line 2: afterQuote B"],
-  [".env", "A=1\nA=2", "line 2: duplicateKey p/A"],
+  [".env", 'A=1\nB="a\\"b"', "line 2: afterQuote B"],
   [".env", Buffer.from("A=1\rB=caf\xe9", "latin1"), "line 2: encoding"],
 ])("refuses %s, case %#", async (name, file, message) => {
   const error = await read(name, file).catch((caught) => caught);

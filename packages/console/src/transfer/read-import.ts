@@ -7,7 +7,7 @@ import type { ImportFormat } from "./import-formats.js";
 import { JsonDocument } from "./json-document.js";
 import { jsonSettings } from "./json-settings.js";
 import { type KeyFile, readKeyFile } from "./read-key-file.js";
-import { type Destination, entriesOf } from "./settings.js";
+import { type Caveat, caveatsOf, type Destination, entriesOf } from "./settings.js";
 import { yamlSettings } from "./yaml-settings.js";
 
 export interface ImportFile {
@@ -17,6 +17,7 @@ export interface ImportFile {
 
 export interface ReadImport extends KeyFile {
   readonly format: ImportFormat;
+  readonly caveats?: ReadonlyMap<Caveat, readonly string[]>;
 }
 
 /** Throws `ImportError`. */
@@ -35,7 +36,8 @@ export async function readImport(
     const settings =
       document !== undefined ? jsonSettings(document) : format === "env" ? envSettings(text) : await yamlSettings(text);
     const jsonValueCount = settings.filter(({ isJson }) => isJson).length;
-    return { format, entries: entriesOf(settings, destination), jsonValueCount, isPartial: false };
+    const entries = entriesOf(settings, destination);
+    return { format, entries, jsonValueCount, isPartial: false, caveats: caveatsOf(settings) };
   } catch (error) {
     // The parsers recurse, so thousands of nested brackets overflow the stack.
     throw error instanceof RangeError ? new ImportError({ kind: "expandsTooFar" }) : error;

@@ -4,6 +4,9 @@ import { type ByteText, showKey } from "../basics/bytes.js";
 import { ImportError } from "./import-error.js";
 import type { Entry } from "./key-file.js";
 
+/** A rule of the file's format that has made a value differ from what its author may have meant. */
+export type Caveat = "cutAtHash" | "escapedLineFeed" | "redefined";
+
 export interface Setting {
   /** The names from the top of the file down to the value. */
   readonly path: readonly ByteText[];
@@ -12,6 +15,7 @@ export interface Setting {
   readonly isJson: boolean;
   /** Counting lines takes a pass over the file, so it is done only for an error. */
   readonly line: () => number;
+  readonly caveats?: readonly Caveat[];
 }
 
 export interface Destination {
@@ -32,4 +36,17 @@ export function entriesOf(settings: readonly Setting[], { prefix, separator }: D
     entries.set(key, { key, value });
   }
   return [...entries.values()];
+}
+
+/** The names of the settings that each caveat applies to, as `showKey` writes them. */
+export function caveatsOf(settings: readonly Setting[]): ReadonlyMap<Caveat, readonly string[]> {
+  const names = new Map<Caveat, string[]>();
+  for (const { path, caveats = [] } of settings) {
+    for (const caveat of caveats) {
+      const list = names.get(caveat) ?? [];
+      names.set(caveat, list);
+      list.push(showKey(path.join(".").slice(0, 200)));
+    }
+  }
+  return names;
 }

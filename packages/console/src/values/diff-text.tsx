@@ -1,6 +1,7 @@
 /** One line of a diff, with the changed part highlighted and invisible characters spelled out. */
 
 import type { ComponentChildren, JSX } from "preact";
+import { spelledOut } from "./spelled-out.js";
 import { commonEnds } from "./value-diff.js";
 
 export interface DiffTextProps {
@@ -13,11 +14,10 @@ export interface DiffTextProps {
 const contextMax = 200;
 /** Characters of a change that are shown; a browser takes seconds to lay out a megabyte. */
 const changeMax = 20_000;
-const invisible = /((?![ \t])[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}])/u;
 
 export function DiffText({ text, other }: DiffTextProps): JSX.Element {
-  if (other === undefined) return <>{spelledOut(shortened(text, changeMax))}</>;
-  if (other === text) return <>{spelledOut(shortened(text, 10 * contextMax))}</>;
+  if (other === undefined) return <>{shown(shortened(text, changeMax))}</>;
+  if (other === text) return <>{shown(shortened(text, 10 * contextMax))}</>;
   let { prefix, suffix } = commonEnds(text, other);
   // A surrogate pair stays whole.
   if (/[\ud800-\udbff]/.test(text[prefix - 1] ?? "")) prefix--;
@@ -26,9 +26,9 @@ export function DiffText({ text, other }: DiffTextProps): JSX.Element {
   return (
     <>
       {prefix > contextMax && "…"}
-      {spelledOut(text.slice(Math.max(0, prefix - contextMax), prefix))}
-      {end > prefix && <mark>{spelledOut(shortened(text.slice(prefix, end), changeMax))}</mark>}
-      {spelledOut(text.slice(end, end + contextMax))}
+      {shown(text.slice(Math.max(0, prefix - contextMax), prefix))}
+      {end > prefix && <mark>{shown(shortened(text.slice(prefix, end), changeMax))}</mark>}
+      {shown(text.slice(end, end + contextMax))}
       {suffix > contextMax && "…"}
     </>
   );
@@ -38,14 +38,6 @@ function shortened(text: string, lengthMax: number): string {
   return text.length > lengthMax ? `${text.slice(0, lengthMax / 2)} […] ${text.slice(-lengthMax / 2)}` : text;
 }
 
-function spelledOut(text: string): ComponentChildren {
-  return text.split(invisible).map((part, index) => {
-    if (index % 2 === 0) return part;
-    const code = (part.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
-    return (
-      <span key={index} class="invisible-character">
-        {part === "\r" ? "CR" : `U+${code}`}
-      </span>
-    );
-  });
+function shown(text: string): ComponentChildren {
+  return spelledOut(text, { keepsTabs: true });
 }

@@ -21,13 +21,25 @@ export const transferWords = {
       keys: "Read as an export or as etcdctl's output. Keys keep their full names, whichever folder is open.",
       json: "Read as plain JSON. Nested objects become folders under the prefix.",
       yaml: "Read as YAML. Nested mappings become folders under the prefix, and values are stored as they are written.",
-      env: "Read as .env. Each variable becomes a key under the prefix. References such as $HOME are not expanded.",
+      env: "Read as .env, by the rules of node --env-file. Each variable becomes a key under the prefix. References such as $HOME are not expanded.",
     },
     {
       keys: "按导出文件或 etcdctl 的输出读取。键按完整名称写入，与当前目录无关。",
       json: "按普通 JSON 读取。嵌套对象成为前缀下的目录。",
       yaml: "按 YAML 读取。嵌套映射成为前缀下的目录，值按原样保存。",
-      env: "按 .env 读取。每个变量成为前缀下的一个键，$HOME 之类的引用不会展开。",
+      env: "按 .env 读取，规则与 node --env-file 相同。每个变量成为前缀下的一个键，$HOME 之类的引用不会展开。",
+    },
+  ),
+  importCaveats: both(
+    {
+      cutAtHash: "Outside quotes, # begins a comment. Put the value in quotes if the # belongs to it:",
+      escapedLineFeed: "In double quotes, \\n is a line break. Use single quotes if it belongs to a path:",
+      redefined: "The last value counts where a name is given several:",
+    },
+    {
+      cutAtHash: "引号之外的 # 表示注释开始。如果 # 是值的一部分，请给值加上引号：",
+      escapedLineFeed: "双引号中的 \\n 表示换行。如果它是路径的一部分，请改用单引号：",
+      redefined: "同一名称有多个值时，以最后一个为准：",
     },
   ),
   importPrefix: both("Into the prefix", "导入到前缀"),
@@ -84,7 +96,8 @@ export const transferWords = {
       unknownTag: (tag: string) => `The tag ${tag} is unknown. Remove it, or put the value in quotes.`,
       unknownAlias: (alias: string) => `No earlier anchor is named ${alias}. If this is text, put it in quotes.`,
       unclosedQuote: (field: string) => `The value of ${field} has no closing quote.`,
-      afterQuote: (field: string) => `The value of ${field} goes on after its closing quote, or lacks one.`,
+      afterQuote: (field: string) =>
+        `The value of ${field} goes on after its closing quote, or lacks one. A backslash does not escape a quote: put the value in another kind of quotes.`,
     },
     {
       missingField: (field) => `条目缺少 ${field}。`,
@@ -99,7 +112,8 @@ export const transferWords = {
       unknownTag: (tag) => `未知标签 ${tag}。请删除它，或给值加上引号。`,
       unknownAlias: (alias) => `前面没有名为 ${alias} 的锚点。如果这是文本，请加上引号。`,
       unclosedQuote: (field) => `${field} 的值缺少结束引号。`,
-      afterQuote: (field) => `${field} 的值在结束引号之后还有内容，或缺少结束引号。`,
+      afterQuote: (field) =>
+        `${field} 的值在结束引号之后还有内容，或缺少结束引号。反斜杠不能转义引号，请改用另一种引号。`,
     },
   ),
   importSyntax: both(
