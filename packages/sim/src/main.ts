@@ -66,8 +66,7 @@ async function main(): Promise<number> {
   if (values.seeds === undefined && values.minutes === undefined) {
     return report(await timed(drawOptions(Number(values.seed), overrides), overrides, log));
   }
-  const workers = Number(values.workers ?? availableParallelism());
-  return workers > 1 ? runSeedsOn(workers, overrides) : runSeeds(overrides);
+  return runSeedsOn(Number(values.workers ?? availableParallelism()), overrides);
 }
 
 function parseOverrides(): Overrides {
@@ -78,23 +77,6 @@ function parseOverrides(): Overrides {
 function report(failed: boolean): number {
   console.log(failed ? "0 passed, 1 failed" : "1 passed, 0 failed");
   return failed ? 1 : 0;
-}
-
-async function runSeeds(overrides: Overrides): Promise<number> {
-  const first = Number(values.seed);
-  const end = values.seeds === undefined ? Number.POSITIVE_INFINITY : first + Number(values.seeds);
-  const endsAt = values.minutes === undefined ? Number.POSITIVE_INFINITY : Date.now() + Number(values.minutes) * 60_000;
-  let passed = 0;
-  let failed = 0;
-  for (let seed = first; seed < end && Date.now() < endsAt; seed++) {
-    if (await timed(drawOptions(seed, overrides), overrides)) {
-      failed++;
-      if (failed === 1 && !values["no-shrink"]) await shrinkAndPrint(seed, overrides, shrinkRunsMax.first);
-    } else passed++;
-    if (failed > 0 && values["until-failure"]) break;
-  }
-  console.log(`${passed} passed, ${failed} failed`);
-  return failed === 0 ? 0 : 1;
 }
 
 /** Gives the seeds to workers, and says how fast they were. */
@@ -179,7 +161,7 @@ async function shrinkAndPrint(seed: number, overrides: Overrides, runsMax: numbe
 async function timed(
   options: ReturnType<typeof drawOptions>,
   overrides: Overrides,
-  log: Parameters<typeof simulate>[1] = {},
+  log: Parameters<typeof simulate>[1],
 ): Promise<boolean> {
   const startedAt = performance.now();
   const result = await simulate(options, log);

@@ -53,7 +53,7 @@ export class SimRandom implements Random {
   }
 
   bytes(length: number): Uint8Array {
-    return Uint8Array.from({ length }, () => this.integer(256));
+    return new Uint8Array(length).map(() => this.integer(256));
   }
 
   #next(): number {

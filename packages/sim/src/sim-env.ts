@@ -1,6 +1,6 @@
 /** The world of one incarnation of a member, under virtual time. */
 
-import { createHash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import { crc32c } from "@etcd-ts/api";
 import {
   type Bcrypt,
@@ -32,10 +32,10 @@ export interface Machine {
 
 const digest: Digest = {
   sha1: (bytes) => createHash("sha1").update(bytes).digest(),
-  sha256: (bytes) => createHash("sha256").update(bytes).digest(),
+  sha256: (bytes) => hash("sha256", bytes, "buffer"),
   startSha256: () => {
-    const hash = createHash("sha256");
-    return { update: (bytes) => void hash.update(bytes), finish: () => hash.digest() };
+    const running = createHash("sha256");
+    return { update: (bytes) => void running.update(bytes), finish: () => running.digest() };
   },
   crc32c,
 };
@@ -44,7 +44,7 @@ const digest: Digest = {
 const bcrypt: Bcrypt = {
   parallelMax: 1,
   hash: async (password) => `$2a$${createHash("sha1").update(password).digest("hex")}`,
-  verify: async (password, hash) => Buffer.from(hash).equals(Buffer.from(await bcrypt.hash(password, 4))),
+  verify: async (password, stored) => Buffer.from(stored).equals(Buffer.from(await bcrypt.hash(password, 4))),
 };
 
 /** Nothing shrinks, so blocks travel as they are: what zlib returns may differ between versions of Node. */

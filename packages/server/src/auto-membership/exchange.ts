@@ -17,6 +17,7 @@ const requestBytesMax = 4096;
 const responseBytesMax = 256 * 1024;
 const tokenLengthMin = 16;
 const sha256BlockBytes = 64;
+const hexDigits = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 const plainText = { "content-type": "text/plain; charset=utf-8" };
 
 type ExchangeEnv = Pick<Env, "clock" | "digest" | "network" | "random">;
@@ -108,5 +109,5 @@ export function textOf(bytes: Uint8Array): string {
 }
 
 export function hex(bytes: Uint8Array): string {
-  return [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  return bytes.reduce((text, byte) => text + hexDigits[byte], "");
 }

@@ -150,8 +150,12 @@ function claimIn(fields: Fields): Claim | undefined {
   };
 }
 
-export function tableOf({ members }: { readonly members: string }): readonly ClusterMember[] {
-  return parseMembers(encodeUtf8(members)) ?? [];
+/** Every response carries a table, and nearly always the same one. */
+let lastTable: { readonly text: string; readonly members: readonly ClusterMember[] } | undefined;
+
+export function tableOf({ members: text }: { readonly members: string }): readonly ClusterMember[] {
+  if (lastTable?.text !== text) lastTable = { text, members: parseMembers(encodeUtf8(text)) ?? [] };
+  return lastTable.members;
 }
 
 export function foundingOf(value: unknown): Founding | undefined {

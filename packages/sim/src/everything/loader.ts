@@ -78,7 +78,7 @@ async function prepare(): Promise<Loader> {
   return ({ modules, globals }) => {
     const loaded = new Map<string, object>();
     const require = (name: string): object => {
-      const known = loaded.get(name);
+      const known = loaded.get(name) ?? (name in modules ? undefined : shared.get(name));
       if (known !== undefined) return known;
       const exports = { ...shared.get(name), ...modules[name] };
       compiled.get(name)?.(require, exports, ...globalNames.map((each) => globals[each]));

@@ -81,6 +81,11 @@ function fileSystem(disk: Disk, uniqueName: () => string) {
       close: () => file.close(),
     };
   };
+  const readFile = async (path: string): Promise<Buffer> => {
+    const bytes = path === ageKey.path ? ageKey.identity : await disk.readFile(path);
+    if (bytes === undefined) throw new DiskError("open", path, "ENOENT");
+    return Buffer.from(bytes);
+  };
   const mkdir = (path: string): Promise<string> => disk.makeDirectory(path).then(() => path);
   return {
     // A directory is opened only to be synced.
@@ -88,16 +93,16 @@ function fileSystem(disk: Disk, uniqueName: () => string) {
       (await disk.list(path)).length > 0
         ? ({ sync: () => disk.syncDirectory(path), close: async () => {} } as Awaited<ReturnType<typeof open>>)
         : open(path, flags),
-    readFile: async (path: string, encoding?: "utf8") => {
-      const bytes = path === ageKey.path ? ageKey.identity : await disk.readFile(path);
-      if (bytes === undefined) throw new DiskError("open", path, "ENOENT");
-      return encoding === undefined ? Buffer.from(bytes) : Buffer.from(bytes).toString(encoding);
-    },
+    readFile: async (path: string, encoding?: "utf8") =>
+      encoding === undefined ? readFile(path) : (await readFile(path)).toString(encoding),
     stat: async (path: string) => (await open(path, "r")).stat(),
     mkdir,
     mkdtemp: (prefix: string) => mkdir(prefix + uniqueName()),
     readdir: async (path: string) => [...(await disk.list(path))],
     rename: (from: string, to: string) => disk.rename(from, to),
+    // As on a file system without hard links.
+    link: (_from: string, to: string) => Promise.reject(new DiskError("link", to, "EPERM")),
+    copyFile: async (from: string, to: string) => (await open(to, "wx")).appendFile(await readFile(from)),
     rm: (path: string) => disk.remove(path),
   };
 }

@@ -39,7 +39,7 @@ export class Timeline {
   /** The model's index of an entry, less its index in the log. */
   readonly indexOffset: number;
   /** What changes without a revision, by the model's index. */
-  readonly #unversioned: string[];
+  readonly #unversioned: Unversioned[];
   /** The highest revision that a leader has reported as backed up. */
   shippedRevision = 0;
 
@@ -49,7 +49,7 @@ export class Timeline {
     this.auditor = new Auditor({ clockRateMax, violation });
     const { model } = this;
     this.#unversioned =
-      from === undefined ? [describeUnversioned(model)] : from.timeline.#unversioned.slice(0, from.index + 1);
+      from === undefined ? [unversionedOf(model)] : from.timeline.#unversioned.slice(0, from.index + 1);
     if (from !== undefined) model.replay(from.timeline.model, from.index);
     if (bumpedTo !== undefined) model.bump(bumpedTo);
     this.indexOffset = model.index;
@@ -69,7 +69,7 @@ export class Timeline {
 
   observe(fact: Fact): void {
     this.auditor.observe(fact);
-    if (fact.kind === "commit") this.#unversioned[this.model.index] = describeUnversioned(this.model);
+    if (fact.kind === "commit") this.#unversioned[this.model.index] = unversionedOf(this.model);
   }
 
   /** When the cluster had this state at a revision, or why it never had it. */
@@ -84,9 +84,10 @@ export class Timeline {
     const isCompared = ({ key }: SeenKey): boolean => key !== options.except;
     const wrong = difference(model.range(allKeys, revision).filter(isCompared), state.keys.filter(isCompared));
     if (wrong !== undefined) return wrong;
-    const index = indexes.findLast((each) => !options.isExact || this.#unversioned[each] === state.unversioned);
+    const described = indexes.map((each) => describe(this.#unversioned[each] as Unversioned));
+    const index = options.isExact ? indexes[described.lastIndexOf(state.unversioned)] : indexes.at(-1);
     if (index !== undefined) return { timeline: this, index };
-    return `${state.unversioned} instead of ${[...new Set(indexes.map((each) => this.#unversioned[each]))].join(" or ")}`;
+    return `${state.unversioned} instead of ${[...new Set(described)].join(" or ")}`;
   }
 }
 
@@ -114,16 +115,24 @@ export class StoredState {
   }
 
   get unversioned(): string {
-    return describeUnversioned({ leaseIds: () => this.#leases, alarms: this.#alarms, permissions: this.#auth });
+    return describe({ leaseIds: this.#leases, alarmCount: this.#alarms.length, ...this.#auth });
   }
 }
 
-function describeUnversioned(
-  state: Pick<StateModel, "alarms" | "leaseIds"> & {
-    readonly permissions: Pick<StateModel["permissions"], "isOn" | "revision">;
-  },
-): string {
-  const { isOn, revision } = state.permissions;
-  const leases = state.leaseIds().map(String).sort();
-  return `leases [${leases}], ${state.alarms.length} alarms, authentication ${isOn ? "on" : "off"} at revision ${revision}`;
+interface Unversioned {
+  readonly leaseIds: readonly bigint[];
+  readonly alarmCount: number;
+  /** Of authentication. */
+  readonly isOn: boolean;
+  readonly revision: number;
+}
+
+function unversionedOf(model: StateModel): Unversioned {
+  const { isOn, revision } = model.permissions;
+  return { leaseIds: model.leaseIds(), alarmCount: model.alarms.length, isOn, revision };
+}
+
+function describe({ leaseIds, alarmCount, isOn, revision }: Unversioned): string {
+  const leases = leaseIds.map(String).sort();
+  return `leases [${leases}], ${alarmCount} alarms, authentication ${isOn ? "on" : "off"} at revision ${revision}`;
 }

@@ -9,7 +9,7 @@
  *     i32  CRC-32C of all of the above
  */
 
-import { bytesFromLatin1, crc32c } from "@etcd-ts/api";
+import { bytesFromLatin1, crc32c, emptyBytes } from "@etcd-ts/api";
 import { writeUint64 } from "../../uint64.js";
 import { BlockDamage } from "./block.js";
 import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
@@ -59,17 +59,19 @@ export function dataBytes(trees: Root["trees"]): number {
 }
 
 export function encodeRoot({ nextId, peakBytes, trees }: Root): Uint8Array {
-  const fields = trees.flatMap((tree) => {
-    if (tree === undefined) return [0, 0];
-    const reference = encodeReference(tree.top);
-    return [tree.height, reference.length, ...reference];
-  });
-  const end = headerBytes + fields.length;
+  const references = Array.from(trees, (tree) => (tree === undefined ? emptyBytes : encodeReference(tree.top)));
+  const end = references.reduce((sum, { length }) => sum + 2 + length, headerBytes);
   const bytes = new Uint8Array(end + 4);
   bytes[0] = format;
   setUint48(bytes, 1, nextId);
   setUint48(bytes, 7, peakBytes);
-  bytes.set(fields, headerBytes);
+  let at = headerBytes;
+  for (const [table, reference] of references.entries()) {
+    bytes[at] = trees[table]?.height ?? 0;
+    bytes[at + 1] = reference.length;
+    bytes.set(reference, at + 2);
+    at += 2 + reference.length;
+  }
   setInt32(bytes, end, crc32c(0, bytes, 0, end));
   return bytes;
 }
