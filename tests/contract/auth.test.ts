@@ -18,6 +18,7 @@ import {
   maintenance,
   messageBytes,
   reasonOfMessage,
+  retries,
   space,
   watch,
 } from "@etcd-ts/api";
@@ -132,6 +133,7 @@ const rows: readonly Row[] = [
   row(maintenance.snapshot, {}, root("ok")),
   row(maintenance.moveLeader, { targetId: 1n }, root("badLeaderTransferee")),
   row(maintenance.downgrade, { action: 0, version: "x" }, root("wrongDowngradeVersionFormat")),
+  row(retries.position, {}, anybody("ok")),
   row(space.usage, {}, root("ok")),
   row(load.quotas, {}, root("ok")),
   row(load.top, { durationMs: 1 }, root("ok")),
@@ -215,7 +217,7 @@ describe(subject.name, () => {
     });
   }
 
-  const ownServices = ["spacepb.Space", "backuppb.Backup", "loadpb.Load"];
+  const ownServices = ["spacepb.Space", "backuppb.Backup", "loadpb.Load", "retrypb.Retries"];
   const known = rows.filter(({ method }) => subject === ourMember || !ownServices.includes(method.service));
   it.each(known)("$title", async (each) => {
     const outcomes: string[] = [];

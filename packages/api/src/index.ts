@@ -82,6 +82,7 @@ export {
   maintenance,
   methodsByHttpPath,
   methodsByPath,
+  retries,
   space,
   watch,
 } from "./services.js";

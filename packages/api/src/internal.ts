@@ -1,4 +1,4 @@
-/** What the console shares with `etcdctl`: the diagnosis of a cluster, and quota rules. Not promised to users. */
+/** What our packages share: the diagnosis of a cluster, the records of safe retries, and quota rules. Not promised to users. */
 
 export {
   type Alarm,
@@ -57,4 +57,13 @@ export {
 } from "./diagnosis/topology.js";
 export { heldAtStart, isWaiting, waitingToJoin } from "./diagnosis/waiting.js";
 export { type DiagnosisWords, diagnosisWords } from "./diagnosis/words.js";
+export {
+  decodeRepeat,
+  decodeWriteId,
+  encodeRepeat,
+  encodeWriteId,
+  sizeRepeat,
+  sizeWriteId,
+  type WriteId,
+} from "./gen/retrypb.js";
 export { type QuotaRule, quotaKeyPrefix, quotaNameError, quotaRuleError, quotaRulesMax } from "./quota-rule.js";

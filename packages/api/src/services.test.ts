@@ -14,6 +14,7 @@ it("has every RPC of etcd 3.7, and our own", () => {
     "etcdserverpb.Watch": 1,
     "grpc.health.v1.Health": 3,
     "loadpb.Load": 2,
+    "retrypb.Retries": 1,
     "spacepb.Space": 1,
     "v3electionpb.Election": 5,
     "v3lockpb.Lock": 2,

@@ -15,6 +15,7 @@ export {
   load,
   lock,
   maintenance,
+  retries,
   space,
   watch,
 } from "./gen/services.js";

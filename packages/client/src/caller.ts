@@ -1,5 +1,6 @@
 /** Makes the calls of all services: metadata, deadlines, retries, errors. */
 
+import { Buffer } from "node:buffer";
 import { EtcdError, kv, type Method, type Outcome, zeroByte } from "@etcd-ts/api";
 import { createResponseHeader, type ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { GrpcError, type MetadataEntries, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
@@ -9,9 +10,11 @@ import { decodeCopy } from "./decode-copy.js";
 import { abortReason, Code, closedError, deadlineError } from "./errors.js";
 import { hedge } from "./hedge.js";
 import { isUnserved, MemberHealth } from "./member-health.js";
-import { mayRetry, retryDelayMs } from "./retry.js";
+import { attemptsMax, mayRetry, retryDelayMs } from "./retry.js";
+import { keyHeader, RetryPositions } from "./retry-positions.js";
 import { Tokens } from "./tokens.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
+import { type Sending, WriteAttempts } from "./write-attempts.js";
 
 /** What every method of the client takes. */
 export interface CallOptions {
@@ -32,13 +35,15 @@ export type Answer<T> = WithHeader<T>;
 export interface CallRules {
   /** Doing it twice does no harm: it is retried, and also sent to another member when one does not respond. */
   readonly repeatable: boolean;
+  /** @internal A write that members deduplicate: where they confirm that, it gets a key and is retried. */
+  readonly takesKey?: boolean;
   /** This server and no other. */
   readonly endpoint?: string | undefined;
   /** Only the call's own timeout counts, e.g. for a defragmentation. */
   readonly untimed?: boolean;
   /** It carries no token: it is the one that fetches it. */
   readonly anonymous?: boolean;
-  /** Told when each attempt leaves, on the client's clock. */
+  /** Told when each attempt leaves, on the client's clock, unless it may get the response of an earlier one. */
   readonly onSend?: (nowMs: number) => void;
 }
 
@@ -53,6 +58,8 @@ export interface CallerOptions {
   readonly clock: ClientClock;
   readonly timeoutMs: number | undefined;
   readonly attemptsMax: number;
+  /** @internal See `EtcdClientOptions.retryWrites`. */
+  readonly retryWrites?: boolean;
   /** Fetches a token; undefined: calls carry none, or always `token`. */
   readonly authenticate: ((caller: Caller) => Promise<string | undefined>) | undefined;
   readonly token: string | undefined;
@@ -81,6 +88,7 @@ export class Caller {
   /** Ends the pauses under way; a listener on `closing` for each would be more than Node takes without a warning. */
   readonly #sleepers: Set<() => void> = new Set();
   readonly #tokens: Tokens;
+  readonly #positions: RetryPositions | undefined;
   #busyCount = 0;
 
   constructor(options: CallerOptions) {
@@ -89,6 +97,7 @@ export class Caller {
     this.transport = options.transport;
     this.clock = options.clock;
     this.health = new MemberHealth(this.transport, this.clock, (connection) => this.#probe(connection));
+    this.#positions = options.retryWrites === true ? new RetryPositions(this.clock) : undefined;
     this.#tokens = new Tokens({
       token,
       authenticate: authenticate === undefined ? undefined : () => authenticate(this),
@@ -98,6 +107,11 @@ export class Caller {
   /** Milliseconds for a call that says nothing else; undefined = for ever. */
   get timeoutMs(): number | undefined {
     return this.#options.timeoutMs;
+  }
+
+  /** @internal */
+  get retriesWrites(): boolean {
+    return this.#positions !== undefined;
   }
 
   /** Aborted when the client is closed. */
@@ -124,16 +138,12 @@ export class Caller {
     rules: CallRules,
     options: CallOptions = {},
   ): Promise<WithHeader<Response>> {
-    const { request: encoder, response: decoder } = method;
-    const wire = {
-      sizeBytes: encoder.size(request),
-      write: (target: Uint8Array, offset: number): void => void encoder.encode(request, target, offset),
-      decode: (message: Uint8Array, mayKeep?: boolean): Response => decodeCopy(decoder, message, mayKeep),
-    };
+    const attempts = this.#attemptsOf(rules, options);
+    const wire = wireOf(method, request, { encodesOnce: attempts !== undefined });
     const signal = options.signal ?? undefined;
     const timeoutMs = options.timeoutMs ?? (rules.untimed === true ? undefined : this.#options.timeoutMs);
     const deadline = timeoutMs === undefined ? undefined : this.clock.now() + timeoutMs;
-    const state: RetryState = { attempt: 0, renewals: 0, outcome: "notDone", deadline, rules, signal };
+    const state: RetryState = { attempt: 0, renewals: 0, outcome: "notDone", deadline, rules, signal, attempts };
     this.setBusy(true);
     try {
       for (; ; state.attempt++) {
@@ -146,22 +156,34 @@ export class Caller {
         const connection = picked instanceof Promise ? await picked : picked;
         const carried = this.#tokens.metadata;
         const metadata = options.metadata === undefined ? carried : [...carried, ...options.metadata];
-        rules.onSend?.(this.clock.now());
+        if (attempts?.isRepeat !== true) rules.onSend?.(this.clock.now());
         try {
           const sending = { metadata, timeoutMs: remainingMs, signal };
           const { message } = await (rules.endpoint === undefined && this.health.hasChoice
-            ? this.#sendTracked(connection, method.path, wire, rules, sending)
-            : unary(connection, method.path, wire, sending));
+            ? this.#sendTracked(connection, method.path, wire, state, sending)
+            : send({ connection, opener: connection, attempts }, method.path, wire, sending));
           return withHeader(message);
         } catch (thrown) {
           await this.#prepareRetry(failureOf(thrown), state, carried);
         }
       }
     } catch (error) {
+      if (attempts?.isInDoubt === true) state.outcome = "unknown";
       throw signal?.aborted === true ? abortReason(signal) : withOutcome(error, state.outcome);
     } finally {
+      attempts?.end();
       this.setBusy(false);
     }
+  }
+
+  /** A key that the program has set itself is left to the program. */
+  #attemptsOf({ takesKey, repeatable }: CallRules, { metadata }: CallOptions): WriteAttempts | undefined {
+    if (this.#positions === undefined || takesKey !== true) return undefined;
+    if (metadata?.some(([name]) => name.toLowerCase() === keyHeader) === true) return undefined;
+    return new WriteAttempts(this.#positions, this.clock, {
+      repeatable,
+      endpointCount: this.transport.endpoints.length,
+    });
   }
 
   /** One attempt among several members: records which of them respond, and hedges what may be repeated. */
@@ -169,14 +191,14 @@ export class Caller {
     first: Connection,
     path: string,
     wire: UnaryRequest<Response>,
-    { repeatable, untimed }: CallRules,
-    options: CallOptions & { readonly metadata: MetadataEntries },
+    { rules: { repeatable, untimed }, attempts }: RetryState,
+    options: Sending,
   ): Promise<{ readonly message: Response }> {
     const { health, clock } = this;
-    const send = async (connection: Connection, opener: Connection, timeoutMs: number | undefined) => {
+    const sendTo = async (connection: Connection, opener: Connection, timeoutMs: number | undefined) => {
       health.sent(connection);
       try {
-        const response = await unary(opener, path, wire, { ...options, timeoutMs });
+        const response = await send({ connection, opener, attempts }, path, wire, { ...options, timeoutMs });
         health.responded(connection);
         return response;
       } catch (error) {
@@ -185,8 +207,9 @@ export class Caller {
         throw error;
       }
     };
-    if (!repeatable || untimed === true) return send(first, first, options.timeoutMs);
-    return hedge(first, { health, clock, timeoutMs: options.timeoutMs, send });
+    if ((!repeatable && attempts === undefined) || untimed === true) return sendTo(first, first, options.timeoutMs);
+    const maySend = (): boolean => attempts?.maySend !== false;
+    return hedge(first, { health, clock, timeoutMs: options.timeoutMs, maySend, send: sendTo });
   }
 
   /** A linearizable read, which a member cannot serve while it is cut off from the leader. */
@@ -324,10 +347,14 @@ export class Caller {
   /** Returns when the call may be made again, throws its error when not. */
   async #prepareRetry(failure: Failure, state: RetryState, carried: MetadataEntries): Promise<void> {
     const { error } = failure;
-    const { attempt, deadline, rules, signal } = state;
+    const { attempt, deadline, rules, signal, attempts } = state;
     if (error.outcome === "unknown") state.outcome = "unknown";
     const over = deadline !== undefined && this.clock.now() >= deadline;
-    if (this.closing.aborted || signal?.aborted === true || attempt + 1 >= this.#options.attemptsMax) throw error;
+    // A write in doubt is worth its whole time, unless the program has limited the attempts.
+    const goesToDeadline =
+      attempts?.isRepeat === true && Number.isFinite(deadline) && this.#options.attemptsMax === attemptsMax;
+    const isExhausted = !goesToDeadline && attempt + 1 >= this.#options.attemptsMax;
+    if (this.closing.aborted || signal?.aborted === true || isExhausted) throw error;
     // Without time for a new token the call fails for its deadline, which passes, and not for its token.
     if (this.curedByToken(error) && rules.anonymous !== true) {
       if (state.renewals++ >= renewalsMax) throw error;
@@ -335,7 +362,8 @@ export class Caller {
     }
     if (over) throw error;
     const endpointCount = rules.endpoint === undefined ? this.transport.endpoints.length : 1;
-    if (!mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt })) throw error;
+    if (!(attempts?.goesOn(error) ?? mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt })))
+      throw error;
     const delayMs = retryDelayMs(attempt + 1, endpointCount, this.clock.random());
     if (deadline !== undefined && this.clock.now() + delayMs >= deadline) throw error;
     if (delayMs > 0) await this.sleep(delayMs, signal);
@@ -357,6 +385,38 @@ interface RetryState {
   readonly deadline: number | undefined;
   readonly rules: CallRules;
   readonly signal: CancelSignal | undefined;
+  /** For a write that may get a key. */
+  readonly attempts: WriteAttempts | undefined;
+}
+
+/** `encodesOnce`: all attempts have the bytes that the request has now, even if the program changes its buffers. */
+function wireOf<Request, RequestInit, Response, ResponseInit>(
+  { request: encoder, response: decoder }: Method<Request, RequestInit, Response, ResponseInit>,
+  request: RequestInit,
+  { encodesOnce }: { readonly encodesOnce: boolean },
+): UnaryRequest<Response> {
+  const sizeBytes = encoder.size(request);
+  const decode = (message: Uint8Array, mayKeep?: boolean): Response => decodeCopy(decoder, message, mayKeep);
+  if (!encodesOnce)
+    return { sizeBytes, write: (target, offset) => void encoder.encode(request, target, offset), decode };
+  const bytes = Buffer.allocUnsafe(sizeBytes);
+  encoder.encode(request, bytes, 0);
+  return { sizeBytes, write: (target, offset) => target.set(bytes, offset), decode };
+}
+
+/** One attempt at the member behind `connection`, whose call is opened through `opener`. */
+function send<Response>(
+  {
+    connection,
+    opener,
+    attempts,
+  }: { readonly connection: Connection; readonly opener: Connection; readonly attempts: WriteAttempts | undefined },
+  path: string,
+  wire: UnaryRequest<Response>,
+  sending: Sending,
+): Promise<{ readonly message: Response }> {
+  if (attempts === undefined) return unary(opener, path, wire, sending);
+  return attempts.send(connection, sending, (attempt) => unary(opener, path, wire, attempt));
 }
 
 function isServed(error: unknown): boolean {

@@ -47,6 +47,11 @@ export interface EtcdClientOptions {
    * waits some seconds for a server that does not listen yet. Servers that were reached once are always waited for.
    */
   readonly waitForReady?: boolean | undefined;
+  /**
+   * Whether a write whose outcome is unknown is sent again until its deadline, where the cluster guarantees to apply it only once.
+   * Default true.
+   */
+  readonly retryWrites?: boolean | undefined;
   /** A PING goes out after so many milliseconds of silence while calls are open; 0 = never. Default 10 000. */
   readonly keepaliveTimeMs?: number | undefined;
   /** A server that does not answer the PING within so many milliseconds is given up. Default 5 000. */
@@ -66,6 +71,8 @@ export interface TransportClientOptions {
   readonly timeoutMs?: number | undefined;
   /** Attempts for one call; 1 = failures are the caller's. Default 100. */
   readonly attemptsMax?: number | undefined;
+  /** As for endpoints, but false by default. Each `Connection` must then lead to one server process for all its life. */
+  readonly retryWrites?: boolean | undefined;
 }
 
 const defaultTimeoutMs = 10_000;
@@ -111,6 +118,7 @@ const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClie
   timeoutMs: is.number,
   dialTimeoutMs: is.number,
   waitForReady: is.boolean,
+  retryWrites: is.boolean,
   keepaliveTimeMs: is.number,
   keepaliveTimeoutMs: is.number,
   sendMessageBytesMax: is.number,
@@ -153,6 +161,7 @@ export class EtcdClient {
       clock,
       timeoutMs: timeoutMs === 0 ? undefined : timeoutMs,
       attemptsMax: ("attemptsMax" in options ? options.attemptsMax : undefined) ?? attemptsMax,
+      retryWrites: options.retryWrites ?? !("transport" in options),
       token: credentials !== undefined && "token" in credentials ? credentials.token : undefined,
       authenticate: credentials === undefined || "token" in credentials ? undefined : authenticator(credentials),
     });

@@ -4,6 +4,7 @@
  * hedging does not multiply the load on a slow cluster.
  */
 
+import { GrpcError } from "@etcd-ts/grpc";
 import { type MemberHealth, silenceMsMax } from "./member-health.js";
 import type { ClientClock, Connection, ConnectionCall, Timer } from "./transport.js";
 
@@ -17,6 +18,8 @@ export interface HedgedRequest<T> {
   readonly clock: ClientClock;
   /** Milliseconds left for the call; undefined = no deadline. */
   readonly timeoutMs: number | undefined;
+  /** Whether it may be sent once more right now. Default: always. */
+  maySend?(): boolean;
   /** Sends the request to `connection`, opening the call through `opener`. */
   send(connection: Connection, opener: Connection, timeoutMs: number | undefined): Promise<T>;
 }
@@ -56,8 +59,10 @@ export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<
           finish();
         },
         (error: unknown) => {
+          // A copy that no server has processed is no reason to give up the others.
+          if (--pending > 0 && error instanceof GrpcError && error.unprocessed) return;
           failure ??= { error };
-          if (--pending > 0) return;
+          if (pending > 0) return;
           reject(failure.error);
           finish();
         },
@@ -74,7 +79,7 @@ export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<
       // Timers may fire a little early.
       if (health.isSilent(last, delayMs * 0.9)) health.suspect(last);
       else if (clock.now() - startedAt < busyMs) return;
-      const other = health.pickOther(used);
+      const other = request.maySend?.() === false ? undefined : health.pickOther(used);
       if (other !== undefined) sendTo(other);
     }
 

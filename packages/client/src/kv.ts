@@ -33,6 +33,8 @@ import { callRules, check, checkOptions, is } from "./options.js";
 const repeatable = { repeatable: true };
 /** Whether it happened may be unknown when it fails: it is never sent twice. */
 const once = { repeatable: false };
+/** As `once`, except where the cluster deduplicates it. */
+const write = { repeatable: false, takesKey: true };
 
 /** Which pairs are read, how, and how old they may be. */
 export interface ReadOptions extends GetOptions {
@@ -171,23 +173,23 @@ export class KvClient {
     }
   }
 
-  /** Writes a value. Sent once: see `EtcdError.outcome` when it fails. */
+  /** Writes a value, at most once: see `EtcdError.outcome` when it fails. */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<WithHeader<PutResponse>> {
     const call = checkOptions("put", options, putRules);
-    return this.#caller.unary(kv.put, putRequest(key, value, call), once, call);
+    return this.#caller.unary(kv.put, putRequest(key, value, call), write, call);
   }
 
   /** Deletes one key, or with a range option many. */
   async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<WithHeader<DeleteRangeResponse>> {
     const call = checkOptions("delete", options, deleteRules);
-    return this.#caller.unary(kv.deleteRange, deleteRequest(key, call), once, call);
+    return this.#caller.unary(kv.deleteRange, deleteRequest(key, call), write, call);
   }
 
   /** Compares, then does one of two lists of operations, at one revision. */
   async txn(txn: Txn, options: TxnOptions = {}): Promise<WithHeader<TxnResponse>> {
     const call = checkOptions("txn", options, requestRules);
     const request = txnRequest(txn);
-    return this.#caller.unary(kv.txn, request, (call.idempotent ?? onlyReads(request)) ? repeatable : once, call);
+    return this.#caller.unary(kv.txn, request, (call.idempotent ?? onlyReads(request)) ? repeatable : write, call);
   }
 
   /** Forgets all revisions below `revision`. `physical`: answers when their space is free again. */

@@ -15,8 +15,12 @@ import { callRules, check, checkOptions, is, type Rules } from "./options.js";
 import { isHalt } from "./retry.js";
 
 const repeatable = { repeatable: true };
+/** Without deduplication, a repeat leaves an unused lease to expire, or finds the lease gone. */
+const write = { repeatable: true, takesKey: true };
 /** Pause before a lease is asked to be renewed again. */
 const retryMs = 25;
+/** Leases that one call is granted, if each has expired before its response arrived. */
+const grantsMax = 3;
 const grantRules: Rules = { ...callRules, id: is.id };
 
 /** The service Lease. TTLs are seconds. Source: etcd rpc.proto, service Lease. */
@@ -36,18 +40,34 @@ export class LeaseClient {
   ): Promise<WithHeader<LeaseGrantResponse>> {
     const { id, ...call } = checkOptions("grant", options, grantRules);
     const request = { ttl: check("the TTL", ttl, is.number), id };
+    const { clock, retriesWrites } = this.#caller;
+    const deadline = clock.now() + (call.timeoutMs ?? this.#caller.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const timeLeft = (): CallOptions =>
+      Number.isFinite(deadline) ? { ...call, timeoutMs: Math.max(1, deadline - clock.now()) } : call;
     let sentAt = 0;
     const onSend = (nowMs: number): void => {
       sentAt = nowMs;
     };
-    const response = await this.#caller.unary(lease.leaseGrant, request, { ...repeatable, onSend }, call);
-    this.#keepAlives.granted(response.id, sentAt + response.ttl * 1000);
-    return response;
+    for (let options: CallOptions = call, grants = 1; ; options = timeLeft(), grants++) {
+      const response = await this.#caller.unary(lease.leaseGrant, request, { ...write, onSend }, options);
+      // The response may be that of a much earlier attempt, whose lease has aged or expired since.
+      if (retriesWrites && clock.now() - sentAt > (response.ttl * 1000) / 3) {
+        const renewedAt = clock.now();
+        const error = await this.keepAliveOnce(response.id, timeLeft()).then(
+          () => undefined,
+          (thrown: unknown) => thrown,
+        );
+        if (error === undefined) sentAt = renewedAt;
+        else if (error instanceof EtcdError && error.reason === "leaseNotFound" && grants < grantsMax) continue;
+      }
+      this.#keepAlives.granted(response.id, sentAt + response.ttl * 1000);
+      return response;
+    }
   }
 
   /** Ends a lease and deletes its keys. */
   async revoke(id: bigint, options: CallOptions = {}): Promise<WithHeader<LeaseRevokeResponse>> {
-    return this.#caller.unary(lease.leaseRevoke, { id: checkId(id) }, repeatable, options);
+    return this.#caller.unary(lease.leaseRevoke, { id: checkId(id) }, write, options);
   }
 
   /** Seconds left; `ttl` −1 = there is no such lease. */

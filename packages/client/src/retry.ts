@@ -1,8 +1,8 @@
 /**
  * When a failed call is made again.
  *
- * Reads and calls that may be done twice are repeated when the server says that it is unavailable. Everything else is
- * repeated only when it has surely not been done: it never reached a server, or was refused before it was looked at.
+ * Reads and calls that may be done twice are repeated when the server says that it is unavailable. So are writes
+ * that the cluster deduplicates (`write-attempts.ts`). Everything else is repeated only when it has surely not been done: it never reached a server, or was refused before it was looked at.
  * etcd's own client also repeats a write that the server answered with a deadline of its own; whether that write
  * happens is not known, so this one does not.
  *

@@ -433,6 +433,16 @@ export class RawNode {
     return this.#raft.log.slice(index + 1, this.committed + 1, noLimit);
   }
 
+  /** @internal Of the whole log, with the entries that are not durable yet. */
+  get lastIndex(): number {
+    return this.#raft.log.lastIndex();
+  }
+
+  /** @internal All entries after `index`, which is at most `lastIndex`. */
+  entriesAfter(index: number): readonly Entry[] | "compacted" {
+    return this.#raft.log.slice(index + 1, this.lastIndex + 1, noLimit);
+  }
+
   /** The leader of the term, as far as it is known; 0 without one. */
   get lead(): NodeId {
     return this.#raft.lead;

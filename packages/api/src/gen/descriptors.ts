@@ -765,6 +765,29 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "index", jsonName: "index", property: "index", number: 2, kind: "uint64" },
     { name: "term", jsonName: "term", property: "term", number: 3, kind: "uint64" },
   ],
+  "retrypb.PositionRequest": [
+  ],
+  "retrypb.PositionResponse": [
+    { name: "header", jsonName: "header", property: "header", number: 1, kind: "message", presence: true, type: "etcdserverpb.ResponseHeader" },
+    { name: "position", jsonName: "position", property: "position", number: 2, kind: "string" },
+    { name: "key_prefix", jsonName: "keyPrefix", property: "keyPrefix", number: 3, kind: "string" },
+  ],
+  "retrypb.WriteId": [
+    { name: "name", jsonName: "name", property: "name", number: 1, kind: "string" },
+    { name: "user", jsonName: "user", property: "user", number: 2, kind: "string" },
+    { name: "fingerprint", jsonName: "fingerprint", property: "fingerprint", number: 3, kind: "uint32" },
+    { name: "flow", jsonName: "flow", property: "flow", number: 4, kind: "uint32" },
+    { name: "position_index", jsonName: "positionIndex", property: "positionIndex", number: 5, kind: "int64" },
+    { name: "position_revision", jsonName: "positionRevision", property: "positionRevision", number: 6, kind: "int64" },
+  ],
+  "retrypb.Repeat": [
+    { name: "request_id", jsonName: "requestId", property: "requestId", number: 1, kind: "uint64", exact: true },
+    { name: "index", jsonName: "index", property: "index", number: 2, kind: "int64" },
+    { name: "revision", jsonName: "revision", property: "revision", number: 3, kind: "int64" },
+    { name: "fields", jsonName: "fields", property: "fields", number: 4, kind: "bytes" },
+    { name: "code", jsonName: "code", property: "code", number: 5, kind: "uint32" },
+    { name: "message", jsonName: "message", property: "message", number: 6, kind: "string" },
+  ],
   "snappb.snapshot": [
     { name: "crc", jsonName: "crc", property: "crc", number: 1, kind: "uint32" },
     { name: "data", jsonName: "data", property: "data", number: 2, kind: "bytes", presence: true },

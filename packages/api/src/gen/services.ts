@@ -5,6 +5,7 @@ import * as backuppb from "./backuppb.js";
 import * as etcdserverpb from "./etcdserverpb.js";
 import * as healthpb from "./healthpb.js";
 import * as loadpb from "./loadpb.js";
+import * as retrypb from "./retrypb.js";
 import * as spacepb from "./spacepb.js";
 import * as v3electionpb from "./v3electionpb.js";
 import * as v3lockpb from "./v3lockpb.js";
@@ -659,6 +660,20 @@ const loadpbTopResponseCodec: MessageCodec<loadpb.TopResponse, loadpb.TopRespons
   decode: loadpb.decodeTopResponse,
   size: loadpb.sizeTopResponse,
   encode: loadpb.encodeTopResponse,
+};
+const retrypbPositionRequestCodec: MessageCodec<retrypb.PositionRequest, retrypb.PositionRequestInit> = {
+  typeName: "retrypb.PositionRequest",
+  create: retrypb.createPositionRequest,
+  decode: retrypb.decodePositionRequest,
+  size: retrypb.sizePositionRequest,
+  encode: retrypb.encodePositionRequest,
+};
+const retrypbPositionResponseCodec: MessageCodec<retrypb.PositionResponse, retrypb.PositionResponseInit> = {
+  typeName: "retrypb.PositionResponse",
+  create: retrypb.createPositionResponse,
+  decode: retrypb.decodePositionResponse,
+  size: retrypb.sizePositionResponse,
+  encode: retrypb.encodePositionResponse,
 };
 const spacepbUsageRequestCodec: MessageCodec<spacepb.UsageRequest, spacepb.UsageRequestInit> = {
   typeName: "spacepb.UsageRequest",
@@ -1347,6 +1362,25 @@ export const load: {
   },
 };
 
+export const retries: {
+  /**
+   * What a client sends as `retry-position` with every attempt of a later write. The call must carry `idempotency-key` and
+   * `retry-position` itself, with any values, to show that they reach the member.
+   */
+  readonly position: Method<retrypb.PositionRequest, retrypb.PositionRequestInit, retrypb.PositionResponse, retrypb.PositionResponseInit>;
+} = {
+  position: {
+    service: "retrypb.Retries",
+    name: "Position",
+    path: "/retrypb.Retries/Position",
+    request: retrypbPositionRequestCodec,
+    response: retrypbPositionResponseCodec,
+    clientStreaming: false,
+    serverStreaming: false,
+    httpPost: [],
+  },
+};
+
 export const space: {
   /** The prefixes that take the space of the asked member's database, the largest first. */
   readonly usage: Method<spacepb.UsageRequest, spacepb.UsageRequestInit, spacepb.UsageResponse, spacepb.UsageResponseInit>;
@@ -1462,6 +1496,7 @@ export const allMethods: readonly AnyMethod[] = [
   ...Object.values(auth),
   ...Object.values(health),
   ...Object.values(load),
+  ...Object.values(retries),
   ...Object.values(space),
   ...Object.values(election),
   ...Object.values(lock),

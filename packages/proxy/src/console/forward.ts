@@ -14,7 +14,13 @@ export interface ForwardOptions {
 }
 
 /** Other headers, such as cookies, are not forwarded. */
-const requestHeaders = ["accept", "authorization", "content-type", "grpc-metadata-hasleader"] as const;
+const requestHeaders = [
+  "accept",
+  "authorization",
+  "content-type",
+  "grpc-metadata-hasleader",
+  "idempotency-key",
+] as const;
 
 /** The page has shorter limits, and the longest of them is for defragmentation. This one is for other callers. */
 const idleMsMax = 35 * 60_000;

@@ -31,6 +31,8 @@ const carried: ReadonlySet<string> = new Set([
   "authorization",
   "client-api-version",
   "hasleader",
+  "idempotency-key",
+  "retry-position",
   "token",
   "traceparent",
   "tracestate",

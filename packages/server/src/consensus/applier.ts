@@ -13,6 +13,7 @@ import { type ConfChange, type ConfState, type Entry, EntryType } from "@etcd-ts
 import {
   type ApplyOptions,
   type Backend,
+  type Budget,
   type Membership,
   type MembershipEffect,
   type Outcome,
@@ -37,6 +38,10 @@ export interface ApplierPorts {
   /** Puts a change into force in raft; `nodeId` 0 changes nothing. */
   applyConfChange(change: ConfChange): ConfState;
   wantsResult(id: bigint): boolean;
+  /** Before a normal entry is applied or skipped. Returns `ApplyOptions.keptRangeBudget`. */
+  entryBegins?(entry: Entry): Budget | undefined;
+  /** After that, and before `applied` and `settle`. */
+  entryEnded?(entry: Entry, outcome: Outcome): void;
   /** The entry of a request was applied, in `ms` milliseconds; before whoever waits for its result is told. */
   applied(entry: Entry, outcome: Outcome, ms: number): void;
   /** The result of a proposal, whoever made it. */
@@ -94,7 +99,12 @@ export class Applier {
     start: { readonly index: number; readonly term: number; readonly confState: ConfState },
   ) {
     this.#ports = ports;
-    this.#options = { shouldApply: true, wantsResult: (id) => ports.wantsResult(id), nowMs: 0 };
+    this.#options = {
+      shouldApply: true,
+      wantsResult: (id) => ports.wantsResult(id),
+      keptRangeBudget: undefined,
+      nowMs: 0,
+    };
     this.#index = start.index;
     this.#term = start.term;
     this.#confState = start.confState;
@@ -254,9 +264,13 @@ export class Applier {
     const { machine } = this.#ports;
     this.#options.shouldApply = shouldApply;
     // The clock is looked at once for each entry: one ends where the next begins.
-    if (!machine.busy) this.#beganMs = this.#lookedAtMs;
+    if (!machine.busy) {
+      this.#beganMs = this.#lookedAtMs;
+      this.#options.keptRangeBudget = this.#ports.entryBegins?.(entry);
+    }
     const outcome = machine.busy ? machine.resume(units) : machine.apply(entry, this.#options, units);
     if (outcome === undefined) return false;
+    this.#ports.entryEnded?.(entry, outcome);
     if (outcome.kind === "empty") this.#ports.termBegan();
     else if (outcome.kind !== "skipped") {
       this.#lookedAtMs = this.#ports.clock.now();

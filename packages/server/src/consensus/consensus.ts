@@ -10,6 +10,8 @@ import { type ConfChange, isLocalTarget, type Message, MessageType, none, type S
 import type { Outcome, Sender } from "@etcd-ts/store";
 import { OperationTimes } from "../observability/metrics/operation-times.js";
 import type { Refusal } from "../refusal.js";
+import { asProposal, boundProposalType, repeatType } from "../retries/peer-messages.js";
+import { Retries } from "../retries/retries.js";
 import { waitLimits } from "../scheduler/limits.js";
 import { AppliedWaits } from "./applied-waits.js";
 import { Applier, type ConfChangeOutcome } from "./applier.js";
@@ -20,7 +22,7 @@ import { LogRetention } from "./log-retention.js";
 import { ClientActivity } from "./pacing.js";
 import { PendingRevocations } from "./pending-revocations.js";
 import type { ConsensusParts, ConsensusPorts } from "./ports.js";
-import { type ProposalDone, Proposals } from "./proposals.js";
+import { type ProposalDone, Proposals, type Writer } from "./proposals.js";
 import { RaftLoop } from "./raft-loop.js";
 import { type ReadDone, ReadIndexLoop } from "./read-index.js";
 import { RequestIds } from "./request-ids.js";
@@ -40,6 +42,7 @@ export class Consensus {
   readonly applier: Applier;
   readonly leadership: Leadership;
   readonly revocations: PendingRevocations;
+  readonly retries: Retries;
   readonly #parts: ConsensusParts;
   readonly #ports: ConsensusPorts;
   readonly #loop: RaftLoop;
@@ -67,6 +70,7 @@ export class Consensus {
     this.#reads = this.#makeReads();
     this.leadership = this.#makeLeadership();
     this.#proposals = this.#makeProposals();
+    this.retries = this.#makeRetries();
     this.revocations = new PendingRevocations(parts.raft, this.applier);
     this.#retention = new LogRetention(parts, ports, this.#loop);
     this.#campaigns = new Campaigns(parts, ports, {
@@ -132,10 +136,17 @@ export class Consensus {
   /**
    * Proposes a request. `request` is its encoded message, copied before the call returns; `done` is called once, after
    * this member has applied it or when it will not. `startedAt`: when the request came, monotonic milliseconds; now if
-   * it is left out.
+   * it is left out. `writer`: the client's call, unless the request is the member's own.
    */
-  propose(field: InternalField, request: Uint8Array, sender: Sender, done: ProposalDone, startedAt?: number): void {
-    this.#proposals.propose(field, request, sender, done, startedAt);
+  propose(
+    field: InternalField,
+    request: Uint8Array,
+    sender: Sender,
+    done: ProposalDone,
+    startedAt?: number,
+    writer?: Writer,
+  ): void {
+    this.#proposals.propose(field, request, sender, done, startedAt, writer);
   }
 
   /** Proposes a configuration change and waits until it is in force, or for good: returns a function that gives up. */
@@ -171,6 +182,8 @@ export class Consensus {
 
   /** A message from another member. */
   receive(message: Message): void {
+    if (message.type === boundProposalType) return this.#loop.step(asProposal(message));
+    if (message.type === repeatType) return this.retries.repeatReceived(message);
     // Raft would take it for an answer of this member's own storage.
     if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
     if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
@@ -211,6 +224,8 @@ export class Consensus {
   installed(index: number): void {
     this.#committedIndex = Math.max(this.#committedIndex, index);
     this.#lookForPeers();
+    this.#proposals.snapshotInstalled();
+    this.retries.snapshotInstalled(index);
     this.#retention.keeper.installed(index);
     this.#reads.applied(index);
     this.#appliedWaits.applied(index);
@@ -235,6 +250,7 @@ export class Consensus {
     for (const change of confChangesBetween(this.status().confState, confState)) this.#loop.applyConfChange(change);
     this.#lookForPeers();
     this.applier.jumpTo(this.applier.index, this.applier.term, confState);
+    this.retries.databaseRepaired();
     // A skipped entry has no result, so whoever waits for one times out now. The first call notes the term.
     this.#proposals.tick(this.#parts.clock.now());
     this.#proposals.tick(Number.POSITIVE_INFINITY);
@@ -270,6 +286,9 @@ export class Consensus {
         snapshotPersisted: (snapshot, installed) => ports.install(snapshot, installed),
         send: (messages) => ports.send(this.#campaigns.failover.marked(messages)),
         holdsProposals: () => this.#campaigns.failover.holdsProposals,
+        bindsProposals: (leader) => ports.supportsRetries(leader) === true,
+        forwarding: (proposals) => this.#proposals.forwarding(proposals),
+        appending: (from, proposals) => this.retries.screen(from, proposals),
         proposalDropped: (key, reason) => this.#proposals.dropped(key, reason),
         failed: (error) => ports.failed(error),
         beforeIteration: () => this.#reads.startRound(),
@@ -302,7 +321,12 @@ export class Consensus {
         membership,
         backend: () => ports.backend(),
         applyConfChange: (change) => this.#loop.applyConfChange(change),
-        wantsResult: (id) => this.#proposals.isAwaited(id),
+        wantsResult: (id) => this.#proposals.isAwaited(id) || this.retries.isEntryAwaited,
+        entryBegins: (entry) => this.retries.entryBegins(entry),
+        entryEnded: ({ index }, outcome) => {
+          this.#proposals.entryApplied(machine.requestId);
+          this.retries.entryEnded(index, machine.requestId, outcome, this.applier.appliedAtMs);
+        },
         applied: (entry, outcome, ms) => {
           if (machine.requestField !== undefined) this.#times.applied(machine.requestField, outcome, ms);
           ports.entryApplied(entry, outcome, ms);
@@ -319,6 +343,7 @@ export class Consensus {
           this.leadership.termBegan();
         },
         progressed: (applied, appliedTerm, confState, bytes) => {
+          this.#proposals.progressed(appliedTerm);
           this.#reads.applied(applied);
           this.#appliedWaits.applied(applied);
           this.#retention.keeper.applied(applied, appliedTerm, confState, bytes);
@@ -378,6 +403,7 @@ export class Consensus {
     const { clock, metrics, settings } = this.#parts;
     return new Proposals({
       clock,
+      counts: metrics,
       ids: this.ids,
       loop: this.#loop,
       maxRequestBytes: settings.maxRequestBytes,
@@ -395,6 +421,16 @@ export class Consensus {
     });
   }
 
+  #makeRetries(): Retries {
+    const { send, supportsRetries, revision } = this.#ports;
+    return new Retries(this.#parts, {
+      ...{ send, supportsRetries, revision },
+      proposals: this.#proposals,
+      appliedIndex: () => this.applier.index,
+      whenApplied: (index, done) => this.waitForIndex(index, this.requestTimeoutMs, (reached) => reached && done()),
+    });
+  }
+
   // Inside.
 
   #tick(idleMs: number): void {
@@ -406,6 +442,7 @@ export class Consensus {
     const now = this.#parts.clock.now();
     this.#appliedWaits.tick(now);
     this.#proposals.tick(now);
+    this.retries.tick(now);
     this.#retention.tick(now);
     const { clientReceivedBytes } = this.#parts.metrics;
     this.#loop.hasClients = this.#clientActivity.hasClients(this.#ports.watcherCount(), clientReceivedBytes, now);

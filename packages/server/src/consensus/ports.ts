@@ -21,6 +21,8 @@ export interface ConsensusSettings {
   readonly walCatchUpBytesMax?: number | undefined;
   /** See `MemoryPlan.raftLogBytes`. */
   readonly logMemoryBytesMax?: number;
+  /** @internal See `MemoryPlan.writeRecordBytes`. */
+  readonly writeRecordBytesMax?: number;
   /** See `applyUnitsPerTurn`. */
   readonly applyUnitsPerTurn: number;
   /** @deprecated Ignored: a member with peers never syncs its WAL on the event loop. */
@@ -60,6 +62,10 @@ export interface ConsensusPorts {
   /** See `FastFailoverPorts`. */
   connectedSince(id: bigint): number | undefined;
   probe(id: bigint, done: (isRefused: boolean) => void): void;
+  /** See `PeerTransport.supportsRetries`. */
+  supportsRetries(id?: bigint): boolean | undefined;
+  /** The current revision of the store. */
+  revision(): number;
   membershipChanged(effect: MembershipEffect): void;
   /** The entry of a request was applied within `ms` milliseconds. */
   entryApplied(entry: Entry, outcome: Outcome, ms: number): void;

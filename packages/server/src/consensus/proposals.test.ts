@@ -3,7 +3,7 @@ import type { ConfChange, StepRefusal } from "@etcd-ts/raft";
 import { beforeEach, expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { Proposals } from "./proposals.js";
-import type { RaftLoop } from "./raft-loop.js";
+import type { PendingProposal, RaftLoop } from "./raft-loop.js";
 import { RequestIds } from "./request-ids.js";
 
 const dropped: StepRefusal = { kind: "proposal-dropped", message: "raft proposal dropped" } as unknown as StepRefusal;
@@ -11,16 +11,11 @@ const loop = {
   isSuspended: false,
   refusal: undefined as StepRefusal | undefined,
   proposed: [] as ConfChange[],
-  /** Keys by the term in which raft took them. */
-  taken: [] as { readonly key: number; readonly term: number }[],
   term: 1,
-  propose(_: Uint8Array, key: number): void {
-    this.taken.push({ key, term: this.term });
+  propose(proposal: PendingProposal): void {
+    proposal.term = this.term;
   },
   withdraw: () => false,
-  lastTakenBefore(term: number): number {
-    return this.taken.findLast((one) => one.term < term)?.key ?? 0;
-  },
   proposeConfChange(change: ConfChange): StepRefusal | undefined {
     if (this.refusal === undefined) this.proposed.push(change);
     return this.refusal;
@@ -32,12 +27,13 @@ let appliedTerm: number;
 let outcomes: string[];
 
 beforeEach(() => {
-  Object.assign(loop, { isSuspended: false, refusal: undefined, proposed: [], taken: [], term: 1 });
+  Object.assign(loop, { isSuspended: false, refusal: undefined, proposed: [], term: 1 });
   appliedTerm = 1;
   takesConfChanges = false;
   outcomes = [];
   proposals = new Proposals({
     clock: { now: () => 0 } as Clock,
+    counts: { proposalsRepeated: 0, writesDeduplicated: 0 },
     ids: new RequestIds(1n, 0),
     loop: loop as unknown as RaftLoop,
     maxRequestBytes: 1000,

@@ -6,20 +6,25 @@
  * refused at once. One that has no result in time fails: with the client's deadline if raft has not seen it, else with
  * the likely reason, and then it may still be applied.
  *
- * What was sent to a leader that failed fails sooner: what its successor has of it is applied before the successor's own
- * first entry. After that only what is still on its way can come, passed on by the old leader.
+ * Whatever a new leader has of its predecessor's log is applied before its own first entry. A proposal that was bound to the
+ * earlier term and has not come by then never will, and is proposed again (docs/internals/retries.md). Any other fails soon
+ * afterwards, because only what the old leader passes on can still come.
  *
  * Source: etcd server/etcdserver/v3_server.go processInternalRaftRequestOnce.
  */
 
 import { encodeInternalRequest, type InternalField, sizeInternalRequest } from "@etcd-ts/api";
+import type { WriteId } from "@etcd-ts/api/internal";
 import type { ConfChange } from "@etcd-ts/raft";
 import type { Outcome, Sender } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import { deadlineExceeded, proposalDropped, type Refusal } from "../refusal.js";
+import { type AppliedWrite, conflictOf } from "../retries/deduplicator.js";
+import { forgotten, type WriteResult } from "../retries/results.js";
+import { sizeInEntry, writeToEntry } from "../retries/write-id.js";
 import { waitLimits } from "../scheduler/limits.js";
 import type { ConfChangeOutcome } from "./applier.js";
-import type { RaftLoop } from "./raft-loop.js";
+import type { PendingProposal, RaftLoop } from "./raft-loop.js";
 import type { RequestIds } from "./request-ids.js";
 import { SlabAllocator } from "./slab.js";
 import { type Waiter, Waiters } from "./waiters.js";
@@ -28,7 +33,21 @@ import { type Waiter, Waiters } from "./waiters.js";
 export type ProposalOutcome = Outcome | { readonly kind: "failed"; readonly refusal: Refusal };
 export type ProposalDone = (outcome: ProposalOutcome) => void;
 
+/** A client's write with an id, which may be a repeat. */
+export interface Attempt {
+  readonly id: WriteId;
+  /** Ends the call with what an earlier attempt came to. The proposal's outcome is then "skipped". */
+  repeat(result: WriteResult): void;
+}
+
+/** The call for which a write is proposed. */
+export interface Writer {
+  readonly ended: boolean;
+  readonly attempt?: Attempt | undefined;
+}
+
 export interface ProposalPorts {
+  readonly counts: { proposalsRepeated: number; writesDeduplicated: number };
   readonly clock: Clock;
   readonly ids: RequestIds;
   readonly loop: RaftLoop;
@@ -52,8 +71,15 @@ export interface ProposalPorts {
 
 const slabBytes = 256 * 1024;
 
-interface Proposal extends Waiter<ProposalOutcome> {
+const skipped: Outcome = { kind: "skipped" };
+const lostWithLeader: ProposalOutcome = { kind: "failed", refusal: "timeoutDueToLeaderFail" };
+
+interface Proposal extends Waiter<ProposalOutcome>, PendingProposal {
   readonly field: InternalField;
+  /** Undefined for the member's own. */
+  readonly writer: Writer | undefined;
+  /** False once it may have been applied, and for what a leader decided by itself. */
+  mayRepeat: boolean;
 }
 
 interface AwaitedConfChange extends Waiter<ConfChangeOutcome> {
@@ -72,10 +98,14 @@ export class Proposals {
   readonly #confChanges = new Waiters<ConfChangeOutcome, AwaitedConfChange>(waitLimits.confChanges);
   /** Those of `#confChanges` that raft has not seen. */
   #pendingConfChanges: PendingConfChange[] = [];
+  /** Those of `#waiting` that have an id, by its name. */
+  readonly #named = new Map<string, Proposal[]>();
   readonly #slab = new SlabAllocator(slabBytes);
   /** The term that was applied at the last tick, and since when it is. */
   #term = 0;
   #termSince = 0;
+  /** The term of the entries that were applied last. */
+  #progressTerm = 0;
   #stopped = false;
 
   constructor(ports: ProposalPorts) {
@@ -93,6 +123,7 @@ export class Proposals {
     sender: Sender,
     done: ProposalDone,
     startedAt: number = this.#ports.clock.now(),
+    writer?: Writer,
   ): void {
     const { loop, ids } = this.#ports;
     if (this.#stopped) return done({ kind: "failed", refusal: "stopped" });
@@ -105,10 +136,39 @@ export class Proposals {
     const header = { id: ids.full(suffix), username, authRevision };
     const size = sizeInternalRequest(field, request.length, header);
     if (size > this.#ports.maxRequestBytes) return done({ kind: "failed", refusal: "requestTooLarge" });
-    const data = this.#slab.allocate(size);
-    data.set(request, encodeInternalRequest(field, request.length, header, data, 0));
-    this.#waiting.add(suffix, { startedAt, done, field });
-    loop.propose(data, suffix);
+    const id = writer?.attempt?.id;
+    // The id does not count towards the size limit: a request that fits without one fits with one.
+    const idSize = id === undefined ? 0 : sizeInEntry(id);
+    const data = this.#slab.allocate(idSize + size);
+    if (id !== undefined) writeToEntry(id, data);
+    data.set(request, encodeInternalRequest(field, request.length, header, data, idSize));
+    const proposal: Proposal = {
+      data,
+      key: suffix,
+      term: 0,
+      isBound: false,
+      startedAt,
+      done: id === undefined ? done : this.#leavingName(id.name, suffix, done),
+      field,
+      writer,
+      mayRepeat: writer !== undefined || !loop.isLeader,
+    };
+    this.#waiting.add(suffix, proposal);
+    if (id !== undefined) this.#named.set(id.name, [...(this.#named.get(id.name) ?? []), proposal]);
+    loop.propose(proposal);
+  }
+
+  #leavingName(name: string, key: number, done: ProposalDone): ProposalDone {
+    return (outcome) => {
+      const named = this.#named.get(name) ?? [];
+      if (named.length <= 1) this.#named.delete(name);
+      else
+        this.#named.set(
+          name,
+          named.filter((other) => other.key !== key),
+        );
+      done(outcome);
+    };
   }
 
   /**
@@ -157,6 +217,78 @@ export class Proposals {
     proposal.done(outcome);
   }
 
+  /** The entry of a request is applied. Its result may be settled later. */
+  entryApplied(id: bigint): void {
+    const key = this.#waiting.count === 0 ? undefined : this.#ports.ids.suffixOf(id);
+    const proposal = key === undefined ? undefined : this.#waiting.get(key);
+    if (proposal !== undefined) proposal.mayRepeat = false;
+  }
+
+  /** Entries are applied up to one of `term`. Proposes again what an earlier term has lost for certain. */
+  progressed(term: number): void {
+    if (term === this.#progressTerm) return;
+    this.#progressTerm = term;
+    const isLost = (each: Proposal): boolean => each.mayRepeat && each.isBound && each.term < term;
+    for (const proposal of this.#waiting.filter(isLost)) {
+      if (proposal.writer?.ended === true) {
+        this.#fail(proposal.key, lostWithLeader);
+        continue;
+      }
+      proposal.term = 0;
+      proposal.isBound = false;
+      this.#ports.counts.proposalsRepeated++;
+      this.#ports.loop.propose(proposal);
+    }
+  }
+
+  /** A snapshot has replaced entries that this member never saw. Any proposal that has left may be among them. */
+  snapshotInstalled(): void {
+    for (const proposal of this.#waiting.filter(({ term }) => term > 0)) proposal.mayRepeat = false;
+  }
+
+  /** Of proposals for a leader without support, those that may go to it. An attempt with a position must be checked. */
+  forwarding(proposals: readonly PendingProposal[]): readonly PendingProposal[] {
+    if (this.#named.size === 0) return proposals;
+    return proposals.filter(({ key }) => {
+      if ((this.#waiting.get(key)?.writer?.attempt?.id.positionIndex ?? 0) === 0) return true;
+      this.#repeat(key, forgotten);
+      return false;
+    });
+  }
+
+  awaitsName(name: string): boolean {
+    return this.#named.has(name);
+  }
+
+  /** An entry with an id is applied: the other attempts with that name get its result. */
+  settleByName(requestId: bigint, { id, outcome, result }: AppliedWrite): void {
+    const named = this.#named.get(id.name);
+    if (named === undefined) return;
+    const ownKey = this.#ports.ids.suffixOf(requestId);
+    for (const { key, term, writer } of named) {
+      if (key === ownKey || writer?.attempt === undefined) continue;
+      if (term === 0) this.#ports.loop.withdraw(key);
+      const conflict = conflictOf(writer.attempt.id, id);
+      if (conflict !== undefined || outcome === undefined) this.#repeat(key, conflict ?? result);
+      else if (this.#waiting.settle(key, outcome)) this.#ports.counts.writesDeduplicated++;
+    }
+  }
+
+  /** The leader of `term` has not appended a request, whose client gets `result` instead. */
+  repeat(id: bigint, term: number, result: WriteResult): void {
+    const key = this.#ports.ids.suffixOf(id);
+    // What an earlier leader says is not true of a request that has been proposed again since.
+    if (key !== undefined && this.#waiting.get(key)?.term === term) this.#repeat(key, result);
+  }
+
+  #repeat(key: number, result: WriteResult): void {
+    const proposal = this.#waiting.take(key);
+    if (proposal === undefined) return;
+    this.#ports.counts.writesDeduplicated++;
+    proposal.writer?.attempt?.repeat(result);
+    proposal.done(skipped);
+  }
+
   settleConfChange(id: bigint, outcome: ConfChangeOutcome): void {
     const key = this.#ports.ids.suffixOf(id);
     if (key !== undefined) this.#confChanges.settle(key, outcome);
@@ -164,10 +296,14 @@ export class Proposals {
 
   /** Raft refused a proposal, or it was taken back before raft saw it. */
   dropped(key: number, reason: "by raft" | "no leader"): void {
+    this.#fail(key, { kind: "failed", refusal: reason === "no leader" ? "noLeader" : proposalDropped });
+  }
+
+  #fail(key: number, outcome: ProposalOutcome): void {
     const proposal = this.#waiting.take(key);
     if (proposal === undefined) return;
     this.#ports.ended(proposal.field, "failure", this.#ports.clock.now() - proposal.startedAt);
-    proposal.done({ kind: "failed", refusal: reason === "no leader" ? "noLeader" : proposalDropped });
+    proposal.done(outcome);
   }
 
   /** To be called at every tick. */
@@ -190,18 +326,17 @@ export class Proposals {
       (change) => isSettled && change.term !== undefined && change.term < term,
       () => ({ kind: "refused", reason: "timeoutDueToLeaderFail" }),
     );
-    const lastLost = isSettled ? loop.lastTakenBefore(term) : 0;
+    const isLost = (proposal: Proposal): boolean => isSettled && proposal.term > 0 && proposal.term < term;
     this.#waiting.end(
-      ({ startedAt }, key) => startedAt <= now - timeoutMs || key <= lastLost,
-      (key, { startedAt, field }) => {
-        this.#ports.ended(field, "failure", now - startedAt);
-        return { kind: "failed", refusal: this.#failureOf(key, startedAt, lastLost) };
+      (proposal) => proposal.startedAt <= now - timeoutMs || isLost(proposal),
+      (_key, proposal) => {
+        this.#ports.ended(proposal.field, "failure", now - proposal.startedAt);
+        return isLost(proposal) ? lostWithLeader : { kind: "failed", refusal: this.#timeoutOf(proposal) };
       },
     );
   }
 
-  #failureOf(key: number, startedAt: number, lastLost: number): Refusal {
-    if (key <= lastLost) return "timeoutDueToLeaderFail";
+  #timeoutOf({ key, startedAt }: Proposal): Refusal {
     return this.#ports.loop.withdraw(key) ? deadlineExceeded : this.#ports.timeoutReason(startedAt);
   }
 

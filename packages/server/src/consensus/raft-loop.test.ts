@@ -44,6 +44,8 @@ const limits = {
   proposalBatchBytesMax: 1_000_000,
 };
 
+const proposal = (key: number) => ({ data: new Uint8Array(1), key, term: 0, isBound: false });
+
 const none = () => {};
 const unheard = {
   softStateChanged: none,
@@ -126,7 +128,7 @@ function follower(work?: () => number, readsWait = () => false, isDiskBusy = () 
 test("a proposal of the turn in which a leader is given up waits for the next leader", () => {
   const { loop, turn, heartbeat, sent, dropped } = follower();
   heartbeat();
-  loop.propose(new Uint8Array(1), 7);
+  loop.propose(proposal(7));
   for (let i = 0; i < 2 * electionTick; i++) loop.tick();
   turn();
   expect(loop.softState.lead).toBe(0n);
@@ -171,13 +173,16 @@ test("it is known which proposals went to an earlier leader", () => {
     turn();
   };
   lead(1);
-  loop.propose(new Uint8Array(1), 7);
+  const [first, second] = [proposal(7), proposal(8)];
+  loop.propose(first);
   turn();
-  expect([1, 2].map((term) => loop.lastTakenBefore(term))).toEqual([0, 7]);
   lead(2);
-  loop.propose(new Uint8Array(1), 8);
+  loop.propose(second);
   turn();
-  expect([1, 2, 3].map((term) => loop.lastTakenBefore(term))).toEqual([0, 7, 8]);
+  expect([first, second]).toMatchObject([
+    { term: 1, isBound: false },
+    { term: 2, isBound: false },
+  ]);
 });
 
 test("what comes in during a write becomes writes of limited size, and is acknowledged when all of them are done", async () => {

@@ -37,6 +37,7 @@ import {
   type StepRefusal,
 } from "@etcd-ts/raft";
 import type { Clock, Logger } from "../env.js";
+import { boundProposal } from "../retries/peer-messages.js";
 import { inLoopBytesMax } from "../storage/wal/wal.js";
 import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
 import { DiskStall } from "./disk-stall.js";
@@ -81,6 +82,12 @@ export interface RaftLoopEvents {
   written(entries: readonly Entry[], beganMs: number, endedMs: number): void;
   /** Raft refused a proposal, or never saw it, since nobody leads and this member's disk hangs. */
   proposalDropped(key: number, reason: "by raft" | "no leader"): void;
+  /** Whether the leader has confirmed that it takes proposals that are bound to a term. */
+  bindsProposals?(leader: NodeId): boolean;
+  /** Proposals are about to go to a leader that does not; returns those that may. */
+  forwarding?(proposals: readonly PendingProposal[]): readonly PendingProposal[];
+  /** This member leads, and is about to append these proposals of a member; returns those that it should. */
+  appending?<Proposal extends Pick<Entry, "data">>(from: NodeId, proposals: readonly Proposal[]): readonly Proposal[];
   /** The member cannot go on: its log could not be written, or is not what the cluster relies on. */
   failed(error: Error): void;
   /** Whether proposals should wait although a leader is known. `poke` must follow when that ends. */
@@ -112,10 +119,15 @@ export interface RaftLoopOptions {
   readonly proposalBatchBytesMax: number;
 }
 
-/** A proposal that has not been handed to raft yet; without a leader it waits. */
-interface PendingProposal {
+/** A proposal on its way to the log; without a leader it waits. The loop fills in how it left. */
+export interface PendingProposal {
+  /** Must not change. */
   readonly data: Uint8Array;
   readonly key: number;
+  /** The term in which it was appended or sent to the leader; 0 before that. */
+  term: number;
+  /** Whether it can be appended in that term only. */
+  isBound: boolean;
 }
 
 export class RaftLoop {
@@ -130,8 +142,6 @@ export class RaftLoop {
   /** Raft gives a transferee one election timeout, and an election may take another. */
   readonly #forwardedHoldMs: number;
   #isTransferring = false;
-  /** The term in which raft took the last proposal, its key, and the key of the last one of an earlier term. */
-  #taken = { term: 0, key: 0, earlierKey: 0 };
   #appendWork: Message[] = [];
   /** What a follower applies once it has acknowledged what it was sent. */
   #applyWork: Message[] = [];
@@ -223,14 +233,25 @@ export class RaftLoop {
     const isRequest = message.type === MessageType.prop || message.type === MessageType.readIndex;
     if (isRequest && this.isSuspended) return;
     if (this.isLeader && (isRequest || message.type === MessageType.heartbeatResp)) this.#pacing.heard(message);
-    if (message.type === MessageType.prop && (!this.#takesProposals || !this.#forwarded.isEmpty)) {
-      this.#forwarded.hold(message, this.#clock.now() + this.#forwardedHoldMs);
-      return this.poke();
-    }
+    if (message.type === MessageType.prop) return this.#stepProposal(message);
     const { committed } = this.#raft;
     const refusal = this.#raft.step(message);
     if (message.type === MessageType.appResp && this.#raft.committed > committed) this.#pacing.committed(message.from);
     if (refusal !== undefined && isFatalRefusal(refusal)) this.#fail(new LogLostError(refusal.message));
+    this.#pokeIfNeeded();
+  }
+
+  /** Another member's proposals. A `logTerm` binds them to that term: they are appended here in it, or nowhere. */
+  #stepProposal(message: Message): void {
+    const { id, lead, term } = this.#raft;
+    if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return;
+    if (!this.#takesProposals || !this.#forwarded.isEmpty) {
+      this.#forwarded.hold(message, this.#clock.now() + this.#forwardedHoldMs);
+      return this.poke();
+    }
+    const entries =
+      (lead === id ? this.#events.appending?.(message.from, message.entries) : undefined) ?? message.entries;
+    if (entries.length > 0) this.#raft.step(entries === message.entries ? message : { ...message, entries });
     this.#pokeIfNeeded();
   }
 
@@ -250,20 +271,12 @@ export class RaftLoop {
 
   /**
    * Hands an entry's data to raft as soon as a leader is known; `proposalDropped` is called with the key when raft
-   * refuses it. The data must not change afterwards. The caller bounds how many it has under way, and withdraws what it
-   * gives up.
+   * refuses it. The caller bounds how many it has under way, and withdraws what it gives up.
    */
-  propose(data: Uint8Array, key: number): void {
-    this.#proposals.push({ data, key });
+  propose(proposal: PendingProposal): void {
+    this.#proposals.push(proposal);
     this.#hasNewProposals = true;
     this.poke();
-  }
-
-  /** Key of the last proposal that raft took before `term`; 0 without one, or while raft takes some of a later term. */
-  lastTakenBefore(term: number): number {
-    const taken = this.#taken;
-    if (taken.term < term) return taken.key;
-    return taken.term === term ? taken.earlierKey : 0;
   }
 
   /** Takes a proposal back that raft has not seen; false when raft has it. */
@@ -358,9 +371,6 @@ export class RaftLoop {
       for (const message of this.#forwarded.take(this.#clock.now())) this.step(message);
     }
     if (this.#proposals.length === 0 || !this.#takesProposals) return;
-    const { term } = this;
-    if (term !== this.#taken.term) this.#taken = { term, key: 0, earlierKey: this.#taken.key };
-    this.#taken.key = this.#proposals.at(-1)?.key ?? 0;
     while (this.#proposals.length > 0) {
       let count = 0;
       let bytes = 0;
@@ -369,10 +379,22 @@ export class RaftLoop {
         bytes += proposal.data.length;
         count++;
       }
-      const batch = this.#proposals.splice(0, count);
-      const refusal = this.#raft.proposeMany(batch);
-      if (refusal !== undefined) for (const { key } of batch) this.#events.proposalDropped(key, "by raft");
+      this.#handOver(this.#proposals.splice(0, count));
     }
+  }
+
+  #handOver(batch: readonly PendingProposal[]): void {
+    const { id, lead, term } = this.#raft;
+    const events = this.#events;
+    const isBound = lead === id || events.bindsProposals?.(lead) === true;
+    for (const proposal of batch) {
+      proposal.term = term;
+      proposal.isBound = isBound;
+    }
+    if (isBound && lead !== id) return events.send([boundProposal({ from: id, to: lead }, term, batch)]);
+    const taken = (isBound ? events.appending?.(id, batch) : events.forwarding?.(batch)) ?? batch;
+    if (taken.length === 0 || this.#raft.proposeMany(taken) === undefined) return;
+    for (const { key } of taken) events.proposalDropped(key, "by raft");
   }
 
   /** By raft's own word: the last Ready may speak of a leader that a tick or a message of this turn has ended. */

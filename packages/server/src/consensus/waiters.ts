@@ -40,6 +40,11 @@ export class Waiters<T, Each extends Waiter<T> = Waiter<T>> {
     return this.#waiters.take(key);
   }
 
+  /** Those that `isWanted`, the lowest key first. */
+  filter(isWanted: (waiter: Each) => boolean): readonly Each[] {
+    return this.#waiters.entries(isWanted).map(([, waiter]) => waiter);
+  }
+
   /** Ends a wait with its result; false when nobody waits under this key. */
   settle(key: number, result: T): boolean {
     const waiter = this.#waiters.take(key);

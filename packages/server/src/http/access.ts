@@ -33,7 +33,7 @@ export function withAccess(handler: MemberHandler, { cors, hosts, refusesCommonN
       return commonNameRefused(exchange);
     }
     const allowedOrigin = allowsAll ? "*" : cors.includes(origin) ? origin : undefined;
-    if (allowedOrigin !== undefined) exchange.commonHeaders = corsHeaders(allowedOrigin);
+    if (allowedOrigin !== undefined) exchange.commonHeaders = corsHeaders(allowedOrigin, exchange.headers);
     else if (isFromForeignPage(exchange)) return foreignPageRefused(exchange);
     if (exchange.method === "OPTIONS") return exchange.respond(200, {}, "");
     handler(exchange);
@@ -91,9 +91,11 @@ This requirement has been added to help prevent "DNS Rebinding" attacks (CVE-201
   );
 }
 
-function corsHeaders(origin: string): HttpHeaders {
+/** They are etcd's, unless a page asks whether it may send an idempotency key. */
+function corsHeaders(origin: string, request: HttpHeaders): HttpHeaders {
+  const key = /idempotency-key/i.test(request["access-control-request-headers"] ?? "") ? ", idempotency-key" : "";
   return {
-    "access-control-allow-headers": "accept, content-type, authorization",
+    "access-control-allow-headers": `accept, content-type, authorization${key}`,
     "access-control-allow-methods": "POST, GET, OPTIONS, PUT, DELETE",
     "access-control-allow-origin": origin,
   };

@@ -14,12 +14,13 @@ const metadataPrefix = "grpc-metadata-";
 
 /**
  * `Authorization` becomes the metadata of that name, without the word `Bearer`; `Grpc-Metadata-X` becomes `x`;
- * `Grpc-Timeout` the deadline. Other headers stay behind.
+ * `Idempotency-Key` keeps its name; `Grpc-Timeout` becomes the deadline. Other headers stay behind.
  */
 export function readCallHead(headers: HttpHeaders): CallHead {
   const metadata: (readonly [string, MetadataValue])[] = [];
   for (const [name, value] of Object.entries(headers)) {
     if (name === "authorization") metadata.push([name, value.replace(/^bearer\s+/i, "")]);
+    if (name === "idempotency-key") metadata.push([name, value]);
     if (!name.startsWith(metadataPrefix)) continue;
     const key = name.slice(metadataPrefix.length);
     if (!key.endsWith("-bin")) {

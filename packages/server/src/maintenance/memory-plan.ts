@@ -14,6 +14,8 @@ export interface MemoryPlan {
   readonly commitBytes: number;
   /** The requests that wait in any one queue. */
   readonly queueBytes: number;
+  /** @internal The results of writes with an id, which are kept for their repeats. */
+  readonly writeRecordBytes: number;
 }
 
 export function memoryPlan(totalBytes: number = Number.POSITIVE_INFINITY): MemoryPlan {
@@ -25,5 +27,6 @@ export function memoryPlan(totalBytes: number = Number.POSITIVE_INFINITY): Memor
     raftLogBytes: share(64, 64),
     commitBytes: share(256, 8),
     queueBytes: share(16, 512),
+    writeRecordBytes: share(32, 32),
   };
 }

@@ -65,6 +65,11 @@ export interface PeerTransport {
   connectedSince?(id: bigint): number | undefined;
   /** Reports whether every URL of a peer refuses a new connection. */
   probe?(id: bigint, done: (isRefused: boolean) => void): void;
+  /**
+   * @internal Whether a peer takes part in safe retries, as its last stream said; undefined before it had one. Without an id:
+   * false if any peer does not.
+   */
+  supportsRetries?(id?: bigint): boolean | undefined;
   readonly leases: LeaseForwarding;
   /** Asks the leader to promote a learner. */
   promote(promotion: Promotion, done: (result: Promoted) => void): void;

@@ -43,6 +43,7 @@ import { ReadTimes } from "../observability/metrics/read-times.js";
 import { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Refusal } from "../refusal.js";
+import type { Retries } from "../retries/retries.js";
 import { TurnShare } from "../scheduler/iteration-budget.js";
 import { sliceUnits, writes } from "../scheduler/limits.js";
 import { Scheduler } from "../scheduler/scheduler.js";
@@ -98,6 +99,8 @@ export class Member {
   readonly headers: MemberHeaders;
   /** What calls may ask. */
   readonly requests: Requests;
+  /** @internal */
+  readonly retries: Retries;
   /** Called on the leader with the revision after the revoke. */
   onLeaseExpired: ((id: bigint, revision: number) => void) | undefined;
   onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
@@ -162,6 +165,7 @@ export class Member {
     this.slow = makeSlowRequests(parts, (index) => this.#consensus.stagesOf(index));
     this.#consensus = new Consensus(parts, this.#consensusPorts());
     this.ids = this.#consensus.ids;
+    this.retries = this.#consensus.retries;
     this.#database = new MemberDatabase(parts, {
       consensus: this.#consensus,
       quarantine: this.quarantine,
@@ -530,6 +534,8 @@ export class Member {
       activeSince: (id) => transport?.activeSince(id),
       connectedSince: (id) => transport?.connectedSince?.(id),
       probe: (id, done) => transport?.probe?.(id, done),
+      supportsRetries: (id) => transport?.supportsRetries?.(id),
+      revision: () => this.mvcc.currentRevision(),
       membershipChanged: (effect) => {
         logMembership(this, effect);
         transport?.membershipChanged(effect);
@@ -576,8 +582,8 @@ export class Member {
       clock,
       lessor,
       backend: () => this.backend,
-      propose: (field, request, sender, done, arrivedMs) => {
-        this.#consensus.propose(field, request, sender, done, arrivedMs);
+      propose: (field, request, sender, done, arrivedMs, writer) => {
+        this.#consensus.propose(field, request, sender, done, arrivedMs, writer);
       },
       linearizableRead: (done) => this.#consensus.linearizableRead(done),
       raiseNoSpace: (done) => this.#ownRequests.raiseNoSpace(done),

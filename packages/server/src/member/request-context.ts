@@ -1,6 +1,7 @@
 /** A call as the member sees it: who asks, and where it is told that there will be no answer. */
 
 import type { Sender } from "@etcd-ts/store";
+import type { Attempt } from "../consensus/proposals.js";
 import type { Refusal } from "../refusal.js";
 import type { Flow } from "../scheduler/fair-queue.js";
 
@@ -20,6 +21,8 @@ export interface RequestContext {
   readonly ended: boolean;
   /** Set while its write is proposed and has no result. It may then be applied although the call has ended. */
   isProposed?: boolean;
+  /** @internal Set for a write with an id. */
+  readonly attempt?: Attempt | undefined;
   /** Whether what clients have asked for and not yet taken leaves room for one more answer. */
   readonly hasRoom: boolean;
   /** Calls `goOn` once there is room, or refuses when that takes too long; `keptBytes` is what the request takes meanwhile. */

@@ -22,7 +22,7 @@ import type {
   SlicedRead,
   Task,
 } from "@etcd-ts/store";
-import type { ProposalDone, ProposalOutcome } from "../consensus/proposals.js";
+import type { ProposalDone, ProposalOutcome, Writer } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
@@ -100,7 +100,14 @@ export interface RequestPorts {
   readonly quota: Quota;
   backend(): Backend;
   /** `arrivedMs`: when the request came. */
-  propose(field: InternalField, request: Uint8Array, sender: Caller, done: ProposalDone, arrivedMs: number): void;
+  propose(
+    field: InternalField,
+    request: Uint8Array,
+    sender: Caller,
+    done: ProposalDone,
+    arrivedMs: number,
+    writer: Writer,
+  ): void;
   /** When the entry applied last was. */
   appliedAtMs(): number;
   readonly times: ReadTimes;
@@ -201,6 +208,8 @@ export class Requests {
     requester.isProposed = true;
     const respond: ProposalDone = (outcome) => {
       requester.isProposed = false;
+      // A repeat has got the response of an earlier attempt.
+      if (outcome.kind === "skipped") return writes.finished(ticket, undefined, 0);
       try {
         const ms = appliedAtMs() - arrivedMs;
         if (ms > slow.msMax && outcome.kind !== "failed") slow.write(requester.call, ms);
@@ -214,7 +223,7 @@ export class Requests {
     };
     // The token may have been revoked while the write waited.
     if (caller === undefined) respond({ kind: "failed", refusal: "invalidAuthToken" });
-    else propose(field, bytes, caller, respond, ticket.timeoutFromMs);
+    else propose(field, bytes, caller, respond, ticket.timeoutFromMs, requester);
   }
 
   /** `answer` is called at once, or when the read is confirmed; the requester hears of refusals. */

@@ -23,12 +23,16 @@ export function parseHexId(text: string | undefined): bigint | undefined {
   return text !== undefined && /^[0-9a-fA-F]{1,16}$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }
 
+/** On both sides of a peer stream: this member takes part in safe retries (docs/internals/retries.md). */
+export const retriesHeader = "x-etcd-ts-retries";
+
 export function requestHeaders(local: LocalIdentity): Record<string, string> {
   return {
     "x-server-from": hexId(local.memberId),
     "x-server-version": serverVersion,
     "x-min-cluster-version": minClusterVersion,
     "x-etcd-cluster-id": hexId(local.clusterId),
+    [retriesHeader]: "1",
     "x-peerurls": local.peerUrls().join(","),
   };
 }

@@ -11,6 +11,7 @@ import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { type Entry, EntryType, type Message, MessageType } from "@etcd-ts/raft";
 import { faultOfRequest } from "@etcd-ts/store";
 import type { PostResponse } from "../env.js";
+import { boundProposalType } from "../retries/peer-messages.js";
 import type { LocalIdentity } from "./identity.js";
 
 export interface Recipient {
@@ -50,7 +51,7 @@ export function malformed({ type, entries }: Message): string | undefined {
   // Raft would wait for a database that does not come.
   if (type === MessageType.snap) return "wrong raft message type";
   // The entries of other types are no log entries.
-  if (type !== MessageType.app && type !== MessageType.prop) return undefined;
+  if (type !== MessageType.app && type !== MessageType.prop && type !== boundProposalType) return undefined;
   for (const entry of entries) {
     const fault = faultOfEntry(entry);
     if (fault !== undefined) return `entry ${entry.index} cannot be applied: ${fault}`;

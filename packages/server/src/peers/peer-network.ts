@@ -183,6 +183,10 @@ export class PeerNetwork implements PeerTransport {
     return this.#transport.connectedSince(id);
   }
 
+  supportsRetries(id?: bigint): boolean | undefined {
+    return this.#transport.supportsRetries(id);
+  }
+
   probe(id: bigint, done: (isRefused: boolean) => void): void {
     this.#transport.refusesConnections(id).then(done, () => done(false));
   }

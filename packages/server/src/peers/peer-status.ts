@@ -7,10 +7,12 @@
 
 import type { Clock, Logger } from "../env.js";
 import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
-import { hexId } from "./identity.js";
+import { hexId, retriesHeader } from "./identity.js";
 
 export class PeerStatus {
   readonly metrics: PeerMetrics;
+  /** As the headers of the last stream said; undefined before the first. */
+  supportsRetries: boolean | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #id: bigint;
@@ -45,6 +47,11 @@ export class PeerStatus {
   /** Monotonic milliseconds since when at least one stream has been open; undefined while none is. */
   get connectedSince(): number | undefined {
     return this.#connectedSince;
+  }
+
+  /** The peer's headers for a stream in either direction. */
+  introduced(headers: Readonly<Record<string, string>>): void {
+    this.supportsRetries = headers[retriesHeader] === "1";
   }
 
   streamOpened(): void {

@@ -12,7 +12,7 @@ import type { ServedRequest } from "../env.js";
 import { createPeerMetrics, type PeerMetrics } from "../observability/metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { readBody } from "./body.js";
-import { hexId, incompatibility, parseHexId } from "./identity.js";
+import { hexId, incompatibility, parseHexId, retriesHeader } from "./identity.js";
 import { malformed, misdirected } from "./message-gate.js";
 import { Peer, type PeerEnvironment, type StreamKind } from "./peer.js";
 import { PeerStatus } from "./peer-status.js";
@@ -115,6 +115,13 @@ export class RaftTransport {
   /** Monotonic milliseconds since when a stream with a peer has been open without a break; undefined while none is. */
   connectedSince(id: bigint): number | undefined {
     return this.#peers.get(id)?.status.connectedSince;
+  }
+
+  /** See `PeerTransport.supportsRetries`. */
+  supportsRetries(id?: bigint): boolean | undefined {
+    if (id !== undefined) return this.#peers.get(id)?.status.supportsRetries;
+    for (const { status } of this.#peers.values()) if (status.supportsRetries === false) return false;
+    return true;
   }
 
   /** Whether every URL of a peer refuses a new connection. */
@@ -249,7 +256,8 @@ export class RaftTransport {
       return this.#refuse(request, 412, "to field mismatch");
     }
     this.metricsOf(id).serverVersion = (request.headers["x-server-version"] ?? "").slice(0, versionLengthMax);
-    const headers = { ...this.#clusterHeader(), "x-server-version": serverVersion };
+    peer.status.introduced(request.headers);
+    const headers = { ...this.#clusterHeader(), "x-server-version": serverVersion, [retriesHeader]: "1" };
     peer.attach(kind, request.openBody(200, headers, this.#options.writeTimeoutMs));
   }
 }

@@ -103,6 +103,7 @@ export class StreamReader {
   #read(stream: PeerStream): void {
     this.#stream = stream;
     this.#refusedWith = undefined;
+    this.#ports.status.introduced(stream.headers);
     this.#ports.status.streamOpened();
     this.#ports.status.activate();
     this.#lastHeardAt = this.#ports.clock.now();

@@ -2,6 +2,7 @@
 
 import type { ServerCall } from "@etcd-ts/grpc";
 import { type Authentication, type Credentials, clientName } from "../auth/authentication.js";
+import type { Attempt } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";
 import type { Caller, RequestContext } from "../member/request-context.js";
 import type { ClientLimit } from "../observability/limit-log.js";
@@ -34,6 +35,8 @@ export interface ResponseBudget {
 export class Context implements RequestContext {
   readonly call: ServerCall;
   isProposed = false;
+  /** @internal */
+  attempt: Attempt | undefined = undefined;
   readonly #member: ContextMember;
   readonly #credentials: Credentials;
   /** Who asks, as `identify` found; it holds while the permissions are still these. */

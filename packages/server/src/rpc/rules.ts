@@ -4,7 +4,20 @@
  * Source: etcd server/etcdserver/api/v3rpc/util.go.
  */
 
-import { auth, backup, cluster, election, kv, lease, load, lock, maintenance, space, watch } from "@etcd-ts/api";
+import {
+  auth,
+  backup,
+  cluster,
+  election,
+  kv,
+  lease,
+  load,
+  lock,
+  maintenance,
+  retries,
+  space,
+  watch,
+} from "@etcd-ts/api";
 
 export interface Rule {
   /**
@@ -19,7 +32,7 @@ export interface Rule {
   readonly access: "anybody" | "user" | "root" | "judged";
 }
 
-const services = { auth, backup, cluster, election, kv, lease, load, lock, maintenance, space, watch };
+const services = { auth, backup, cluster, election, kv, lease, load, lock, maintenance, retries, space, watch };
 type Services = typeof services;
 
 const judged: Rule = { learner: "refuses", access: "judged" };
@@ -96,6 +109,9 @@ const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Se
     snapshot: { learner: "serves", access: "root" },
     moveLeader: root,
     downgrade: root,
+  },
+  retries: {
+    position: { learner: "serves", access: "anybody" },
   },
   space: {
     usage: { learner: "serves", access: "root" },

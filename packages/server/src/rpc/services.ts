@@ -21,6 +21,7 @@ import { lockServices } from "./lock.js";
 import { maintenanceServices } from "./maintenance.js";
 import { ownClient } from "./own-client.js";
 import { QuotaChecks } from "./quota-checks.js";
+import { retryServices, withWriteIds } from "./retries.js";
 import { spaceServices } from "./space.js";
 import { type WatchServiceOptions, watchServices } from "./watch.js";
 
@@ -48,7 +49,10 @@ export function memberServices(member: Member, health: HealthService, options: S
   const data = [kv, watchServices(member, { ...options, quotas }), leaseServices(member)];
   const client = ownClient(admission.admitOwn(data.map((handlers) => checks.guard(handlers, "own"))), member.clock);
   return admission.admit([
-    ...[...data, lockServices(client), electionServices(client)].map((handlers) => checks.guard(handlers, "client")),
+    ...[...data, lockServices(client), electionServices(client)].map((handlers) =>
+      withWriteIds(member, checks.guard(handlers, "client")),
+    ),
+    retryServices(member),
     loadServices(member, quotas, meter),
     clusterServices(member, options),
     maintenanceServices(member),

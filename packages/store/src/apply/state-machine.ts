@@ -70,6 +70,8 @@ export interface ApplyOptions {
   readonly shouldApply: boolean;
   /** Whether someone here waits for the result of the request with this id. */
   readonly wantsResult: (id: bigint) => boolean;
+  /** @internal If nobody waits: the result is kept for later, and the ranges of a transaction may cost this much. */
+  readonly keptRangeBudget?: Budget | undefined;
   /** Monotonic milliseconds; only local lease expiry sees it. */
   readonly nowMs: number;
 }
@@ -92,6 +94,9 @@ interface Running {
   readonly term: number;
   readonly task: Task<Outcome>;
 }
+
+/** Whether the ranges of a transaction are read, or what they may cost. */
+type RangeReading = boolean | Budget;
 
 /** What deleting one of a lease's keys costs: finding it in the index and in the lessor, and its tombstone. */
 const revokeUnits = 4;
@@ -269,7 +274,12 @@ export class StateMachine {
       case InternalField.deleteRange:
         return this.#deleteRange(data, start, end);
       case InternalField.txn:
-        return this.#transaction(data, start, end, options.wantsResult(this.#span.id));
+        return this.#transaction(
+          data,
+          start,
+          end,
+          options.wantsResult(this.#span.id) || (options.keptRangeBudget ?? false),
+        );
       case InternalField.compaction:
         return this.#compaction(data, start, end);
       case InternalField.leaseGrant:
@@ -331,21 +341,21 @@ export class StateMachine {
     return this.#begin().deleteTask(interval, request, this.#budget);
   }
 
-  #transaction(data: Uint8Array, start: number, end: number, wantsResult: boolean): Outcome | Task<Outcome> {
-    if (end - start > smallTxnBytesMax) return this.#largeTransaction(data.subarray(start, end), wantsResult);
+  #transaction(data: Uint8Array, start: number, end: number, ranges: RangeReading): Outcome | Task<Outcome> {
+    if (end - start > smallTxnBytesMax) return this.#largeTransaction(data.subarray(start, end), ranges);
     const request = decodeTxnRequest(data, start, end);
-    return this.#decodedTransaction(request, this.#refusal({ kind: "requestTxn", value: request }), wantsResult);
+    return this.#decodedTransaction(request, this.#refusal({ kind: "requestTxn", value: request }), ranges);
   }
 
-  *#largeTransaction(bytes: Uint8Array, wantsResult: boolean): Task<Outcome> {
+  *#largeTransaction(bytes: Uint8Array, ranges: RangeReading): Task<Outcome> {
     const request = yield* decodeTxnTask(bytes, this.#budget);
     const check = this.#auth.refuseTxnTask?.(this.#span, request, this.#leases, this.#budget);
     const denied = check === undefined ? this.#refusal({ kind: "requestTxn", value: request }) : yield* check;
-    const begun = this.#decodedTransaction(request, denied, wantsResult);
+    const begun = this.#decodedTransaction(request, denied, ranges);
     return "kind" in begun ? begun : yield* begun;
   }
 
-  #decodedTransaction(request: TxnRequest, denied: Reason | undefined, wantsResult: boolean): Outcome | Task<Outcome> {
+  #decodedTransaction(request: TxnRequest, denied: Reason | undefined, ranges: RangeReading): Outcome | Task<Outcome> {
     const cost = costOfTxn(request);
     if (cost > 0 && this.#alarms.has(AlarmType.NOSPACE)) return this.#refuse("noSpace");
     if (denied !== undefined) return this.#refuse(denied);
@@ -354,7 +364,8 @@ export class StateMachine {
       before: this.#mvcc.view(),
       leases: this.#leases,
       begin: this.#begin,
-      wantsResult,
+      wantsResult: ranges !== false,
+      rangeBudget: typeof ranges === "boolean" ? undefined : ranges,
       budget: this.#budget,
       counts: this.#mvcc.counts,
     };

@@ -37,6 +37,8 @@ export interface TxnPorts {
   readonly begin: (() => WriteTxn) | undefined;
   /** False when nobody waits for the answer: ranges are then checked but not read. */
   readonly wantsResult: boolean;
+  /** @internal With `wantsResult`: ranges are read only until this is spent. The result is whole if it is not spent then. */
+  readonly rangeBudget?: Budget | undefined;
   readonly budget: Budget;
   /** Without it, reads are not counted. */
   readonly counts?: OperationCounts;
@@ -280,11 +282,25 @@ function* executeRange(txn: WriteTxn | undefined, request: RangeRequest, ports: 
   const view = txn === undefined ? ports.before : txn.view();
   if (!ports.wantsResult || ports.bytesLeft < 0) return unread(view);
   txn?.countRange();
-  const result = yield* view.rangeTask(request, ports.budget);
+  const result =
+    ports.rangeBudget === undefined
+      ? yield* view.rangeTask(request, ports.budget)
+      : rangeWithin(view, request, ports.rangeBudget, ports.budget);
   assert(result.kind === "range", "the revisions of a transaction's ranges were checked before");
   const { kvs } = result;
   ports.bytesLeft -= sizePieces(kvs);
   return kvs instanceof Uint8Array && kvs.length >= ownPieceBytesMin ? { ...result, kvs: [kvs] } : result;
+}
+
+/** Reads a range in one step, or gives it up and leaves `limit` spent. */
+function rangeWithin(view: ReadView, request: RangeRequest, limit: Budget, budget: Budget): OpResult | Refused {
+  if (limit.spent) return unread(view);
+  const before = limit.left;
+  const step = view.rangeTask(request, limit).next();
+  budget.left -= before - limit.left;
+  if (step.done === true) return step.value;
+  limit.left = 0;
+  return unread(view);
 }
 
 /** What stands for the result of a range that nobody waits for. */

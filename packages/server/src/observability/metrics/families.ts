@@ -276,6 +276,24 @@ export const families: readonly Family[] = [
     (m) => m.loopDelaySeconds,
   ),
 
+  // Safe retries.
+  counter(
+    "etcd_ts_proposals_repeated_total",
+    "Proposals that were lost with a leader and sent to the next one.",
+    (m) => m.proposalsRepeated,
+  ),
+  counter(
+    "etcd_ts_writes_deduplicated_total",
+    "Writes with an idempotency key that were not applied, because they were or may have been a repeat.",
+    (m) => m.writesDeduplicated,
+  ),
+  gauge("etcd_ts_write_records_bytes", "Memory of the results that are kept for repeats.", (m) => m.writeRecordBytes),
+  counter(
+    "etcd_ts_write_records_evicted_total",
+    "Results that were dropped before their ten minutes were over, because their memory was full.",
+    (m) => m.writeRecordsEvicted,
+  ),
+
   // Pressure of clients.
   counters(
     "etcd_ts_client_limits_reached_total",

@@ -108,6 +108,14 @@ export class MemberMetrics {
   proposalsApplied = 0;
   proposalsPending = 0;
   proposalsFailed = 0;
+  /** @internal See docs/internals/retries.md for these four. */
+  proposalsRepeated = 0;
+  /** @internal */
+  writesDeduplicated = 0;
+  /** @internal */
+  writeRecordBytes = 0;
+  /** @internal */
+  writeRecordsEvicted = 0;
   slowReadIndexes = 0;
   readIndexesFailed = 0;
 

@@ -1,0 +1,157 @@
+/**
+ * Keeps a write with an id from entering the log twice. On every member it records the results of applied entries, and on
+ * the leader it checks proposals against those records and the entries that are not applied yet.
+ *
+ * See docs/internals/retries.md.
+ */
+
+import type { WriteId } from "@etcd-ts/api/internal";
+import type { Entry, RawNode } from "@etcd-ts/raft";
+import { Budget, type Outcome } from "@etcd-ts/store";
+import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { Repeat } from "./peer-messages.js";
+import { forgotten, otherRequest, refusedEarlier, responseNotKept, resultOf, type WriteResult } from "./results.js";
+import { writeIdOf } from "./write-id.js";
+import { WriteRecords } from "./write-records.js";
+
+/** A point in the log: an applied index, and the revision there. */
+export interface Position {
+  readonly index: number;
+  readonly revision: number;
+}
+
+export interface DeduplicatorPorts {
+  readonly log: Pick<RawNode, "committed" | "entriesAfter" | "lastIndex" | "term">;
+  readonly recordBytesMax: number;
+  readonly counts: Pick<MemberMetrics, "writeRecordBytes" | "writeRecordsEvicted">;
+  appliedIndex(): number;
+  /** Whether a member is known to ignore ids. */
+  hasPeerWithoutSupport(): boolean;
+}
+
+/** An entry with an id, as those who wait for the same id see it. */
+export interface AppliedWrite {
+  readonly id: WriteId;
+  /** Undefined when only `result` can be handed on. */
+  readonly outcome: Outcome | undefined;
+  readonly result: WriteResult;
+}
+
+/** What the ranges of a transaction may cost when they are read only for its record. */
+const recordedRangeUnits = 5000;
+const unknownOutcome: Repeat = { ...forgotten, index: 0 };
+
+export class Deduplicator {
+  readonly #ports: DeduplicatorPorts;
+  #records: WriteRecords;
+  /** Nothing is known of the entries up to this index, nor of a history below this revision. */
+  #since: Position;
+  /** The id of the entry that is being applied, and what is left for its ranges. */
+  #applying: WriteId | undefined;
+  readonly #rangeBudget = new Budget(0);
+  /** Ids in the leader's log after the applied index; valid for one term. */
+  readonly #unapplied = new Set<string>();
+  #scanned = { term: 0, index: 0 };
+
+  constructor(ports: DeduplicatorPorts, since: Position) {
+    this.#ports = ports;
+    this.#records = new WriteRecords(ports.recordBytesMax);
+    this.#since = since;
+  }
+
+  /** The name of the id in the entry that is being applied. */
+  get applyingName(): string | undefined {
+    return this.#applying?.name;
+  }
+
+  /** Before an entry is applied. Returns what its ranges may cost if only the record needs them; undefined without an id. */
+  begin(entry: Entry): Budget | undefined {
+    this.#applying = writeIdOf(entry);
+    if (this.#applying === undefined) return undefined;
+    this.#rangeBudget.left = recordedRangeUnits;
+    return this.#rangeBudget;
+  }
+
+  /** After it is applied, or skipped because the database has it. Undefined for an entry without an id. */
+  end(index: number, outcome: Outcome, nowMs: number): AppliedWrite | undefined {
+    const id = this.#applying;
+    if (id === undefined) return undefined;
+    this.#applying = undefined;
+    this.#unapplied.delete(id.name);
+    const isWhole = outcome.kind !== "skipped" && !this.#rangeBudget.spent;
+    const result = isWhole ? resultOf(outcome) : responseNotKept;
+    // Another attempt may still be on its way, so its client must not hear that nothing was done.
+    if (result === undefined) return { id, outcome: undefined, result: refusedEarlier };
+    this.#ports.counts.writeRecordsEvicted += this.#records.add(id, index, result, nowMs);
+    return { id, outcome: isWhole ? outcome : undefined, result };
+  }
+
+  /** What a repeat of a recorded write gets; undefined without a record. */
+  recorded(id: WriteId): Repeat | undefined {
+    const record = this.#records.get(id.name);
+    if (record === undefined) return undefined;
+    const conflict = conflictOf(id, record);
+    return conflict === undefined ? record : { ...conflict, index: 0 };
+  }
+
+  /** On the leader: whether a proposal is new, has an entry that is not applied yet, or gets a response without one. */
+  check(id: WriteId): "new" | "unapplied" | Repeat {
+    const recorded = this.recorded(id);
+    if (recorded !== undefined) return recorded;
+    const isScanned = this.#scan();
+    if (this.#unapplied.has(id.name)) return "unapplied";
+    return id.positionIndex === 0 || (isScanned && this.#remembersAllAfter(id)) ? "new" : unknownOutcome;
+  }
+
+  /** The entries up to `index` were not applied here. */
+  skippedTo(index: number): void {
+    if (index > this.#since.index) this.#since = { ...this.#since, index };
+    this.#scanned = { term: 0, index: 0 };
+  }
+
+  /** The database was wrong, and so may be the responses that were read from it. */
+  forgetAll(): void {
+    this.#records = new WriteRecords(this.#ports.recordBytesMax);
+    this.skippedTo(this.#ports.appliedIndex());
+  }
+
+  tick(nowMs: number): void {
+    const { log, counts, hasPeerWithoutSupport } = this.#ports;
+    this.#records.expire(nowMs);
+    counts.writeRecordBytes = this.#records.bytes;
+    if (this.#scanned.term !== log.term) this.#unapplied.clear();
+    if (hasPeerWithoutSupport()) this.#since = { ...this.#since, index: Math.max(this.#since.index, log.committed) };
+  }
+
+  #remembersAllAfter({ name, positionIndex, positionRevision }: WriteId): boolean {
+    const { log, hasPeerWithoutSupport } = this.#ports;
+    if (hasPeerWithoutSupport() || positionIndex > log.lastIndex) return false;
+    if (positionIndex < this.#since.index || positionRevision < this.#since.revision) return false;
+    return positionIndex >= this.#records.forgottenIndex(name);
+  }
+
+  /** Reads each entry once in a term, in which a leader's log only grows. False when a snapshot has replaced some. */
+  #scan(): boolean {
+    const { log, appliedIndex } = this.#ports;
+    if (this.#scanned.term !== log.term) {
+      this.#scanned = { term: log.term, index: 0 };
+      this.#unapplied.clear();
+    }
+    const after = Math.max(appliedIndex(), this.#scanned.index);
+    if (after >= log.lastIndex) return true;
+    const entries = log.entriesAfter(after);
+    if (entries === "compacted") return false;
+    for (const entry of entries) {
+      const id = writeIdOf(entry);
+      if (id !== undefined) this.#unapplied.add(id.name);
+    }
+    this.#scanned.index = log.lastIndex;
+    return true;
+  }
+}
+
+/** What a request gets whose name is that of another write; undefined when it is the same write. */
+export function conflictOf(id: WriteId, first: Pick<WriteId, "fingerprint" | "user">): WriteResult | undefined {
+  if (id.user !== first.user) return responseNotKept;
+  return id.fingerprint === first.fingerprint ? undefined : otherRequest;
+}

@@ -1,0 +1,112 @@
+/**
+ * The headers of safe retries, and retrypb.Retries. A write with an id gets the recorded response if this member has one, and
+ * otherwise takes its id into the log. See docs/internals/retries.md.
+ */
+
+import { encodeBase64, kv, lease, retries } from "@etcd-ts/api";
+import type { WriteId } from "@etcd-ts/api/internal";
+import { encodeHeaderResponse, sizeHeaderResponse } from "@etcd-ts/store";
+import type { Member } from "../member/member.js";
+import type { Refusal } from "../refusal.js";
+import type { Position } from "../retries/deduplicator.js";
+import { forgotten, responseNotKept, type WriteResult } from "../retries/results.js";
+import { hashText } from "../retries/write-id.js";
+import type { Context } from "./context.js";
+import { type Handler, type Handlers, unary } from "./method.js";
+
+const keyHeader = "idempotency-key";
+const positionHeader = "retry-position";
+
+type RetryMember = Pick<
+  Member,
+  "clusterId" | "digest" | "headerFields" | "headers" | "metrics" | "mvcc" | "random" | "requests" | "retries"
+>;
+
+/** The methods that take an id. Each has a number, which goes into the fingerprint of its requests. */
+const methodNumbers: ReadonlyMap<string, number> = new Map([
+  [kv.put.path, 1],
+  [kv.deleteRange.path, 2],
+  [kv.txn.path, 3],
+  [lease.leaseGrant.path, 4],
+  [lease.leaseRevoke.path, 5],
+]);
+
+const keyPrefixBytes = 12;
+const validKey = /^[\x20-\x7e]{1,255}$/;
+const validPosition = /^([0-9a-f]{1,16})\.([1-9]\d{0,14})\.(\d{1,19})$/;
+const badKey: Refusal = { code: 3, message: "etcdserver: an idempotency key has 1 to 255 printable ASCII characters" };
+const badPosition: Refusal = { code: 3, message: "etcdserver: the retry position is not one that a member has given" };
+const noPosition: Position = { index: 0, revision: 0 };
+
+export function retryServices(member: RetryMember): Handlers {
+  return new Map([
+    unary(retries.position, ({ call }, _request, respond) => {
+      const hasHeaders = call.header(keyHeader) !== undefined && call.header(positionHeader) !== undefined;
+      const index = hasHeaders ? member.retries.positionIndex() : 0;
+      const revision = member.mvcc.currentRevision();
+      const header = member.headerFields(revision);
+      if (index === 0) return respond({ header });
+      const position = `${member.clusterId.toString(16)}.${index}.${revision}`;
+      respond({ header, position, keyPrefix: encodeBase64(member.random.bytes(keyPrefixBytes)) });
+    }),
+  ]);
+}
+
+/** Goes in front of the quota checks: a repeat needs no room. */
+export function withWriteIds(member: RetryMember, handlers: Handlers): Handlers {
+  const guarded = (handler: Handler, method: number | undefined): Handler => {
+    if (handler.kind !== "request" || method === undefined) return handler;
+    return {
+      ...handler,
+      handle: (context, request) => {
+        const key = context.call.header(keyHeader);
+        if (key !== undefined) identify(member, context, key, member.digest.crc32c(method, request));
+        if (key === undefined || !context.ended) handler.handle(context, request);
+      },
+    };
+  };
+  return new Map([...handlers].map(([path, handler]) => [path, guarded(handler, methodNumbers.get(path))]));
+}
+
+/** Gives the context its id, or ends the call. */
+function identify(member: RetryMember, context: Context, key: string, fingerprint: number): void {
+  if (!validKey.test(key)) return context.refuse(badKey);
+  // A caller who is nobody must not get what was recorded while authentication was off. The write is refused later.
+  if (member.requests.refusalTo(context, "user") !== undefined) return;
+  const repeat = (result: WriteResult): void => respondAgain(member, context, result);
+  const position = positionIn(context.call.header(positionHeader), member.clusterId);
+  if (position === "malformed") return context.refuse(badPosition);
+  if (position === "foreign") return repeat(forgotten);
+  const user = context.clientName;
+  const id: WriteId = {
+    name: position === noPosition ? `${key}\n${user}` : key,
+    user: position === noPosition ? "" : user,
+    fingerprint,
+    flow: hashText(context.flow),
+    positionIndex: position.index,
+    positionRevision: position.revision,
+  };
+  const recorded = member.retries.recorded(id);
+  // The leader may have kept a response that this member has not.
+  if (recorded === undefined || recorded.refusal === responseNotKept.refusal) context.attempt = { id, repeat };
+  else {
+    member.metrics.writesDeduplicated++;
+    repeat(recorded);
+  }
+}
+
+function positionIn(text: string | undefined, clusterId: bigint): Position | "foreign" | "malformed" {
+  if (text === undefined) return noPosition;
+  const [, cluster, index, revision] = validPosition.exec(text) ?? [];
+  if (cluster === undefined) return "malformed";
+  if (cluster !== clusterId.toString(16)) return "foreign";
+  return { index: Number(index), revision: Math.min(Number(revision), Number.MAX_SAFE_INTEGER) };
+}
+
+function respondAgain({ headers }: RetryMember, context: Context, { revision, fields, refusal }: WriteResult): void {
+  if (refusal !== undefined) return context.refuse(refusal);
+  const { parts } = headers;
+  context.call.respond(sizeHeaderResponse(parts, revision) + fields.length, (target, offset) => {
+    target.set(fields, encodeHeaderResponse(parts, revision, target, offset));
+  });
+}
