@@ -15,6 +15,8 @@ export class ByteArena {
   #length = 0;
   /** Pieces that are full. */
   #before: Uint8Array[] = [];
+  /** After several pieces the next page of the list is as large, so it begins with a whole piece and copies nothing. */
+  #firstBytes = initialBytes;
 
   /** Makes room for `length` more bytes and returns the offset at which they begin in `target`. */
   reserve(length: number): number {
@@ -52,6 +54,7 @@ export class ByteArena {
   /** Forgets the content and keeps the buffer, unless it grew beyond `keepBytesMax`. */
   clear(keepBytesMax: number): void {
     this.#length = 0;
+    this.#firstBytes = this.#before.length === 0 ? initialBytes : pieceBytes;
     if (this.#bytes.length <= keepBytesMax && this.#before.length === 0) return;
     this.#bytes = new Uint8Array(0);
     this.#before = [];
@@ -66,7 +69,7 @@ export class ByteArena {
       this.#length = 0;
       return;
     }
-    const grown = new Uint8Array(Math.max(needed, Math.min(this.#bytes.length * 2, pieceBytes), initialBytes));
+    const grown = new Uint8Array(Math.max(needed, Math.min(this.#bytes.length * 2, pieceBytes), this.#firstBytes));
     grown.set(this.#bytes.subarray(0, lo));
     this.#bytes = grown;
   }

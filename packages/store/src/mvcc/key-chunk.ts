@@ -43,6 +43,11 @@ export class KeyChunk {
   live = 0;
   /** No key of the chunk has a newer revision than this main. */
   newestMain = 0;
+  /** No key of the chunk was created or deleted after this main, so `live` holds for all revisions since. */
+  liveSinceMain = 0;
+  /** The last count at a revision before that, which the next page of a list needs again; −1 without one. */
+  countedMain = -1;
+  counted = 0;
 
   /** `resized` is called with each change of `sizeBytes`. */
   constructor(id: number, rows: SlotRows, resized: (growthBytes: number) => void) {
@@ -155,6 +160,12 @@ export class KeyChunk {
     this.#place(at, slot, offset);
   }
 
+  /** One of its keys may have been created or deleted at `main`. */
+  createdOrDeleted(main: number): void {
+    if (this.liveSinceMain < main) this.liveSinceMain = main;
+    if (main <= this.countedMain) this.countedMain = -1;
+  }
+
   /** Removes a deleted key. */
   remove(at: number): void {
     this.#removedBytes += entrySize(suffixLength(this.#bytes, this.#offset(at)));
@@ -228,6 +239,7 @@ export class KeyChunk {
     if (page[row + columnVersion] !== 0) this.live++;
     const main = page[row + columnMain] as number;
     if (this.newestMain < main) this.newestMain = main;
+    this.createdOrDeleted(main);
   }
 
   /** How much of the prefix `key` begins with. */
@@ -303,6 +315,8 @@ export class KeyChunk {
     this.#length = 0;
     this.live = 0;
     this.newestMain = 0;
+    this.liveSinceMain = 0;
+    this.countedMain = -1;
     let end = prefixLength;
     // `extra` bytes move from the old prefix into each suffix; if it is negative, the other way.
     for (const { bytes, entries, extra, lo, hi } of sources) {

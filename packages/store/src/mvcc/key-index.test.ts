@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { Budget, runToEnd } from "../budget.js";
 import { KeyIndex } from "./key-index.js";
 import { notInRing } from "./record-ring.js";
@@ -45,6 +45,48 @@ test("deleted keys do not count as keys until they are put again", () => {
   index.put("b", 7, 0, notInRing);
   counts.push(index.liveCount);
   expect({ counts, size: index.size }).toEqual({ counts: [5, 3, 4], size: 5 });
+});
+
+test("the pages of a list do not count the keys behind them one by one, whatever is written meanwhile", () => {
+  const index = new KeyIndex(16);
+  const keyOf = (number: number) => String(number).padStart(5, "0");
+  for (let number = 0; number < 4000; number++) index.put(keyOf(number), 2, number, notInRing);
+  const locate = vi.spyOn(index, "locate");
+  const lookupsOfCount = () => {
+    locate.mockClear();
+    expect(count(index, keyOf(500), undefined, 2)).toBe(3500);
+    return locate.mock.calls.length;
+  };
+  for (let number = 0; number < 4000; number += 5) index.put(keyOf(number), 3, number, notInRing);
+  expect(lookupsOfCount()).toBe(0);
+  for (let number = 0; number < 4000; number += 5) index.tombstone(index.slotOf(keyOf(number)), 4, number);
+  expect(lookupsOfCount()).toBe(3500);
+  expect(lookupsOfCount()).toBeLessThanOrEqual(16);
+});
+
+test("counts at any revision stay right while keys come and go, also within that revision", () => {
+  const index = new KeyIndex(4);
+  const live = [new Set<string>()];
+  let state = 1;
+  const draw = (bound: number) => {
+    state = (Math.imul(state, 1103515245) + 12345) >>> 0;
+    return (state >>> 8) % bound;
+  };
+  for (let main = 1; main < 300; main++) {
+    const keys = new Set(live.at(-1));
+    live.push(keys);
+    for (let sub = 0; sub < 3; sub++) {
+      const key = `k${draw(20 + main)}`;
+      if (draw(3) === 0 && keys.delete(key)) index.tombstone(index.slotOf(key), main, sub);
+      else {
+        keys.add(key);
+        index.put(key, main, sub, notInRing);
+      }
+      for (const revision of [main, main - (main % 20)]) {
+        expect(count(index, "", undefined, revision)).toBe(live[revision]!.size);
+      }
+    }
+  }
 });
 
 describe("the worked example", () => {

@@ -187,8 +187,8 @@ export class KeyIndex {
   }
 
   /**
-   * Counts the keys in [lo, hi) that are live at `atRevision`. Whole chunks that have not changed since are skipped by
-   * their counters, so counting at the current revision costs a few microseconds for a million keys.
+   * Counts the keys in [lo, hi) that are live at `atRevision`. Each page of a list counts all keys behind it, so whole chunks
+   * are skipped by their counters. Only one in which a key was created or deleted since is counted, once for all pages.
    */
   *countTask(lo: string, hi: string | undefined, atRevision: number, budget: Budget): Task<number> {
     const keys = this.#keys;
@@ -201,11 +201,10 @@ export class KeyIndex {
       do {
         const chunk = keys.chunk(chunkAt);
         const whole = chunkAt > firstChunkAt && (chunkAt < lastChunkAt || hi === undefined);
-        if (whole && chunk.newestMain <= atRevision) {
-          count += chunk.live;
-          budget.left -= 0.05;
-        } else {
-          count += this.#countInChunk(chunk, from, hi, atRevision);
+        if (whole) count += this.#countWhole(chunk, atRevision, budget);
+        else {
+          const end = hi === undefined ? chunk.length : chunk.lowerBound(hi);
+          count += this.#countInChunk(chunk, chunk.lowerBound(from), end, atRevision);
           budget.left -= chunk.length / 8;
         }
         chunkAt++;
@@ -216,10 +215,19 @@ export class KeyIndex {
     return count;
   }
 
-  #countInChunk(chunk: KeyChunk, lo: string, hi: string | undefined, atRevision: number): number {
-    const start = chunk.lowerBound(lo);
-    const end = hi === undefined ? chunk.length : chunk.lowerBound(hi);
-    if (chunk.live === chunk.length && chunk.newestMain <= atRevision) return end - start;
+  #countWhole(chunk: KeyChunk, atRevision: number, budget: Budget): number {
+    budget.left -= 0.05;
+    if (chunk.liveSinceMain <= atRevision) return chunk.live;
+    if (chunk.countedMain !== atRevision) {
+      chunk.counted = this.#countInChunk(chunk, 0, chunk.length, atRevision);
+      chunk.countedMain = atRevision;
+      budget.left -= chunk.length / 8;
+    }
+    return chunk.counted;
+  }
+
+  #countInChunk(chunk: KeyChunk, start: number, end: number, atRevision: number): number {
+    if (chunk.live === chunk.length && chunk.liveSinceMain <= atRevision) return end - start;
     let count = 0;
     for (let at = start; at < end; at++) {
       if (this.locate(chunk.slot(at), atRevision)) count++;

@@ -58,6 +58,7 @@ export class KeySet implements KeySource {
     chunk.live += liveChange;
     this.#liveCount += liveChange;
     if (chunk.newestMain < main) chunk.newestMain = main;
+    if (liveChange !== 0) chunk.createdOrDeleted(main);
   }
 
   get chunkCount(): number {

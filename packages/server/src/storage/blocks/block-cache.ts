@@ -11,6 +11,13 @@ const blockBytesMin = 1024;
 /** For the smallest rows. With values of some kilobytes it is a thousand. */
 const dataBytesPerBranchByte = 128;
 
+/** A smaller leaf costs little more to keep than to read in place. */
+const inPlaceBytesMin = 8 << 10;
+/** How many leaves that were read in place are remembered. */
+const recentLeaves = 256;
+/** What reading a leaf in place costs, as a part of decoding one. */
+const inPlaceCost = 0.25;
+
 interface Segment {
   readonly bytes: Uint8Array;
   readonly ids: number[];
@@ -66,9 +73,26 @@ export class BlockCache {
 export class TreeCache {
   readonly branches: BlockCache = new BlockCache(0);
   readonly leaves: BlockCache = new BlockCache(0);
+  readonly #recentIds = new Float64Array(recentLeaves);
+  #inPlaceReads = 0;
 
+  /** See `Backend.blockReads`. */
   get misses(): number {
-    return this.branches.misses + this.leaves.misses;
+    return this.branches.misses + this.leaves.misses + this.#inPlaceReads * inPlaceCost;
+  }
+
+  /**
+   * A leaf that is not cached, ready for its values to be read. Rows lie in the order of their revisions, so a list needs
+   * one row of most leaves. An uncompressed leaf is therefore read in place, and copied only when it is soon needed again.
+   */
+  takeLeaf(id: number, stored: Block, codec: Codec): Block {
+    const slot = id % recentLeaves;
+    if (!stored.isPlain || stored.bytes.length < inPlaceBytesMin || this.#recentIds[slot] === id) {
+      return this.leaves.add(id, stored, codec);
+    }
+    this.#recentIds[slot] = id;
+    this.#inPlaceReads++;
+    return stored;
   }
 
   /** Blocks that were replaced stay until their turn, so a small database would fill a large cache. */

@@ -172,6 +172,24 @@ test("no damaged, missing or misdirected block yields a wrong row, before or aft
   expect(found).toBeGreaterThan(170);
 });
 
+test("a leaf that is read in place yields no wrong row when it is damaged or cut short", async () => {
+  const draw = drawFrom(3);
+  const noise = () => Array.from({ length: 150 }, () => String.fromCharCode(draw(256))).join("");
+  // Zeros, which a checksum that reads beyond the end would find there, too.
+  const rows = Array.from({ length: 100 }, (_, i) => [keyOf(i), `${noise()}\0\0\0`] as const);
+  const store = new Store();
+  await commit(await open(store, blockLimits), rows);
+  const [id, intact] = [...store.tables[0]!][0]!;
+  const lastRowOf = async (leaf: Uint8Array) => {
+    store.tables[0]!.set(id, leaf);
+    return lookUp(await open(store, blockLimits), keyOf(99));
+  };
+  expect(await lastRowOf(intact)).toBe(rows[99]![1]);
+  expect(await lastRowOf(intact.subarray(0, -2))).toBe(rows[99]![1]);
+  await expect(lastRowOf(intact.subarray(0, -20))).rejects.toThrow("does not match its checksum");
+  await expect(lastRowOf(intact.with(-20, intact.at(-20)! ^ 1))).rejects.toThrow("does not match its checksum");
+});
+
 test("a stale, damaged or missing root is found at opening", async () => {
   const store = new Store();
   const database = await open(store);

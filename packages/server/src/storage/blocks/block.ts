@@ -37,7 +37,7 @@ export interface Entry {
 const entriesAt = 2;
 const entryBytes = 12;
 
-/** A view of a block's bytes. The values of a stored leaf are read from the copy that `decodeInto` makes. */
+/** A view of a block's bytes. Unless `isPlain`, the values of a stored leaf are read from the copy that `decodeInto` makes. */
 export class Block {
   readonly bytes: Uint8Array;
   readonly count: number;
@@ -54,6 +54,11 @@ export class Block {
   /** Bytes with the values uncompressed. */
   get decodedSize(): number {
     return this.#valueAt(this.count);
+  }
+
+  /** Whether it is a leaf whose values can be read as they are stored. */
+  get isPlain(): boolean {
+    return this.bytes[0] === blockKind.leaf && this.bytes.length === this.decodedSize;
   }
 
   /** The checksum that a reference to this block must have. The bytes may be anything. */

@@ -10,7 +10,7 @@ import { describeRow } from "../checksums/damage.js";
 import { TableDigest } from "../checksums/table-digest.js";
 import { type Block, BlockDamage } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
-import type { BlockCache, TreeCache } from "./block-cache.js";
+import type { TreeCache } from "./block-cache.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { isDeleted, type Reference } from "./reference.js";
 import type { Root, Tree } from "./root.js";
@@ -35,12 +35,14 @@ export class TreeReader {
     this.#cache = cache;
   }
 
-  /** A view that is valid until the next call on any reader with the same cache. */
+  /** A view that is valid until the next read of any database. */
   get(table: number, key: Uint8Array): Uint8Array | undefined {
     const tree = this.#root.trees[table];
     if (tree === undefined) return undefined;
     const reference = this.findLeaf(table, tree, key);
-    const leaf = this.#cached(this.#cache.leaves, table, reference);
+    const leaf =
+      this.#cache.leaves.get(reference.id) ??
+      this.#cache.takeLeaf(reference.id, readBlock(this.#source, table, reference), this.#source.codec);
     const position = leaf.find(key);
     return position < 0 || isDeleted(reference, position) ? undefined : this.#checkedValue(table, leaf, position);
   }
@@ -87,7 +89,7 @@ export class TreeReader {
     if (cursor !== undefined) cursor.next = undefined;
     let reference = tree.top;
     for (let height = tree.height; height > 1; height--) {
-      const branch = this.#cached(this.#cache.branches, table, reference);
+      const branch = this.#branch(table, reference);
       const position = branch.childFor(key);
       if (cursor !== undefined && position + 1 < branch.count) cursor.next = branch.key(position + 1).slice();
       reference = branch.reference(position);
@@ -99,7 +101,7 @@ export class TreeReader {
     const digest = new TableDigest();
     let reference = tree.top;
     for (let height = tree.height; height > 1; height--) {
-      const branch = this.#cached(this.#cache.branches, table, reference);
+      const branch = this.#branch(table, reference);
       const child = branch.childFor(key);
       for (let position = 0; position < child; position++) digest.addAll(branch.reference(position));
       reference = branch.reference(child);
@@ -112,7 +114,8 @@ export class TreeReader {
     return digest;
   }
 
-  #cached(cache: BlockCache, table: number, reference: Reference): Block {
+  #branch(table: number, reference: Reference): Block {
+    const cache = this.#cache.branches;
     const { id } = reference;
     return cache.get(id) ?? cache.add(id, readBlock(this.#source, table, reference), this.#source.codec);
   }
