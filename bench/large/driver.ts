@@ -22,12 +22,20 @@ export interface Dataset {
 export interface Driven {
   readonly failed: number;
   readonly firstError: string;
+  readonly failedUpdates: number;
+  /** When each failed call began, by the wall clock. */
+  readonly failedBeganMs: readonly number[];
+  /** Of the updates. */
   readonly p99Ms: number;
+  readonly getP99Ms: number;
+  /** What each list took, until its end or its failure. */
+  readonly listsMs: readonly number[];
   readonly ms: number;
 }
 
 export const pods: Dataset = { name: "pods", prefix: podPrefix, meanBytes: 14_850, record: pod };
 export const randomValues: Dataset = randomDataset("random 2 kB values", "/random/", 2048);
+export const largeValues: Dataset = randomDataset("random 15 kB values", "/large/", 15_000);
 export const smallWrites: Dataset = randomDataset("small writes", "/writes/", 224);
 export const smallKeys: Dataset = randomDataset("small keys", "/small/", 16);
 
@@ -99,6 +107,40 @@ export function load(
     for (let at = 0; goesOn?.() ?? at < records.length; at++) yield records[at % records.length] as Pod;
   }
   return drive([endpoint, "load", data.prefix, String(2 * rate)], repeated());
+}
+
+export interface MixedLoad {
+  /** How many keys there are. */
+  readonly count: number;
+  /** The part of the full load: of its updates, its gets and the keys of its lists. */
+  readonly share: number;
+  /** Gets the seconds of load that have been sent. */
+  goesOn(seconds: number): boolean;
+}
+
+/** Continues from one load to the next, so that none reads just the keys that the one before has brought into memory. */
+let mixedUpdates = 0;
+
+/**
+ * 1,000 updates and 1,000 gets a second all over the keys, a watch with previous values, a list of 20,000 keys every 5 s
+ * and a compaction every 14 s.
+ */
+export function mixedLoad(endpoints: string, data: Dataset, { count, share, goesOn }: MixedLoad): Promise<Driven> {
+  const rate = Math.ceil(1000 * share);
+  function* records(): Generator<Pod> {
+    for (let sent = 0; goesOn(sent / rate); sent++) {
+      const i = mixedUpdates++;
+      yield data.record((i * 1_000_003) % count, 2);
+      yield { key: data.record((i * 7_368_787 + 1) % count, 1).key, value: Buffer.alloc(0) };
+    }
+  }
+  const listKeys = Math.min(count, Math.ceil(20_000 * share));
+  return drive([endpoints, "mixed", data.prefix, String(2 * rate), String(listKeys)], records());
+}
+
+/** Reads the first keys in pages of 500. */
+export function list(endpoint: string, data: Dataset, keys: number): Promise<Driven> {
+  return drive([endpoint, "list", data.prefix, String(keys)], []);
 }
 
 export async function compact(endpoint: string): Promise<number> {

@@ -3,7 +3,10 @@
 //	largeload ENDPOINT fill PUTS         writes the records in transactions of up to PUTS puts
 //	largeload ENDPOINT load PREFIX RATE  RATE records a second as updates or gets, paged lists and a watch of PREFIX
 //	largeload ENDPOINT compact           compacts physically at the current revision
+//	largeload ENDPOINT list PREFIX KEYS  reads the first KEYS keys of PREFIX in pages
+//	largeload ENDPOINT mixed PREFIX RATE KEYS  as load, with whole lists of KEYS keys and with compactions
 //
+// ENDPOINT may be several, with commas between them.
 // Records come from standard input until it ends: two big-endian uint32 sizes, the key, the value. No value means a get.
 package main
 
@@ -18,6 +21,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -40,6 +44,13 @@ type result struct {
 	FirstError string  `json:"firstError"`
 	P99Ms      float64 `json:"p99Ms"`
 	Ms         float64 `json:"ms"`
+	// Of the calls that count in the percentile.
+	FailedUpdates int `json:"failedUpdates"`
+	// When each failed call began, in milliseconds since the Unix epoch.
+	FailedBeganMs []int64   `json:"failedBeganMs"`
+	ListsMs       []float64 `json:"listsMs"`
+	GetP99Ms      float64   `json:"getP99Ms"`
+	getLatencies  []time.Duration
 }
 
 // A failed call counts in the percentile too, with the time that it took.
@@ -50,6 +61,10 @@ func (r *result) record(err error, since time.Time, timed bool) {
 		r.latencies = append(r.latencies, time.Since(since))
 	}
 	if err != nil {
+		if timed {
+			r.FailedUpdates++
+		}
+		r.FailedBeganMs = append(r.FailedBeganMs, since.UnixMilli())
 		if r.Failed++; r.Failed == 1 {
 			r.FirstError = err.Error()
 		}
@@ -126,19 +141,19 @@ func fill(client *clientv3.Client, puts int, r *result) {
 	workers.Wait()
 }
 
-// Calls are sent on schedule, however slow the server is, and an update's latency counts from when it was due.
+func watch(ctx context.Context, client *clientv3.Client, prefix string, r *result, options ...clientv3.OpOption) {
+	for response := range client.Watch(ctx, prefix, append(options, clientv3.WithPrefix())...) {
+		if ctx.Err() == nil {
+			r.record(response.Err(), time.Now(), false)
+		}
+	}
+}
+
 func load(client *clientv3.Client, prefix string, rate int, r *result) {
-	recordInterval := time.Second / time.Duration(rate)
-	pageInterval := recordsPerPage * recordInterval
+	pageInterval := recordsPerPage * time.Second / time.Duration(rate)
 	ctx, stop := context.WithCancel(context.Background())
 	var calls sync.WaitGroup
-	calls.Go(func() {
-		for response := range client.Watch(ctx, prefix, clientv3.WithPrefix()) {
-			if ctx.Err() == nil {
-				r.record(response.Err(), time.Now(), false)
-			}
-		}
-	})
+	calls.Go(func() { watch(ctx, client, prefix, r) })
 	calls.Go(func() {
 		for from := prefix; ctx.Err() == nil; time.Sleep(pageInterval) {
 			end := clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix))
@@ -150,6 +165,14 @@ func load(client *clientv3.Client, prefix string, rate int, r *result) {
 			}
 		}
 	})
+	send(client, rate, &calls, r)
+	stop()
+	calls.Wait()
+}
+
+// Calls are sent on schedule, however slow the server is, and a call's latency counts from when it was due.
+func send(client *clientv3.Client, rate int, calls *sync.WaitGroup, r *result) {
+	recordInterval := time.Second / time.Duration(rate)
 	var next time.Time
 	for key, value := range records {
 		if next.IsZero() {
@@ -169,38 +192,51 @@ func load(client *clientv3.Client, prefix string, rate int, r *result) {
 				err = errors.New("key not found: " + key)
 			}
 			r.record(err, due, false)
+			r.mutex.Lock()
+			defer r.mutex.Unlock()
+			r.getLatencies = append(r.getLatencies, time.Since(due))
 		})
 	}
-	stop()
-	calls.Wait()
+}
+
+func p99Ms(latencies []time.Duration) float64 {
+	if len(latencies) == 0 {
+		return 0
+	}
+	slices.Sort(latencies)
+	return latencies[len(latencies)*99/100].Seconds() * 1000
+}
+
+func number(text string) int {
+	value, err := strconv.Atoi(text)
+	must(err)
+	return value
 }
 
 func main() {
-	if len(os.Args) < 3 || len(os.Args) != map[string]int{"fill": 4, "load": 5, "compact": 3}[os.Args[2]] {
-		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX RATE | compact")
+	if len(os.Args) < 3 || len(os.Args) != map[string]int{"fill": 4, "load": 5, "compact": 3, "list": 5, "mixed": 6}[os.Args[2]] {
+		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX RATE | compact | list PREFIX KEYS | mixed PREFIX RATE KEYS")
 	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: os.Args[1:2], Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), Logger: zap.NewNop()})
 	must(err)
 	status, err := do(client, clientv3.OpGet("x"))
 	must(err)
-	r := &result{}
+	r := &result{FailedBeganMs: []int64{}, ListsMs: []float64{}}
 	began := time.Now()
 	switch os.Args[2] {
 	case "fill":
-		puts, err := strconv.Atoi(os.Args[3])
-		must(err)
-		fill(client, puts, r)
+		fill(client, number(os.Args[3]), r)
 	case "load":
-		rate, err := strconv.Atoi(os.Args[4])
-		must(err)
-		load(client, os.Args[3], rate, r)
+		load(client, os.Args[3], number(os.Args[4]), r)
+	case "list":
+		list(client, os.Args[3], number(os.Args[4]), r)
+	case "mixed":
+		mixed(client, os.Args[3], number(os.Args[4]), number(os.Args[5]), r)
 	case "compact":
 		_, err := client.Compact(context.Background(), status.Get().Header.Revision, clientv3.WithCompactPhysical())
 		r.record(err, began, true)
 	}
 	r.Ms = time.Since(began).Seconds() * 1000
-	if slices.Sort(r.latencies); len(r.latencies) > 0 {
-		r.P99Ms = r.latencies[len(r.latencies)*99/100].Seconds() * 1000
-	}
+	r.P99Ms, r.GetP99Ms = p99Ms(r.latencies), p99Ms(r.getLatencies)
 	must(json.NewEncoder(os.Stdout).Encode(r))
 }
