@@ -59,6 +59,23 @@ test("stalled snapshots are ended before the disk is full, however many follow e
   expect(member.logTail()).toContain("it keeps space from being reused");
 });
 
+test("with the WAL on the same volume, the member ends stalled snapshots and then raises NOSPACE", async () => {
+  const { member, client } = await start({ mebibytes: 60, holdsWal: true, flags: [quota] });
+  await write(client, 4, "kept0");
+  await write(client, 4, "kept1");
+  await write(client, 4, "kept2");
+  for (let round = 1; round <= 4; round++) {
+    const readRest = await stalledSnapshot(member);
+    for (let i = 0; i < 8; i++) await write(client, 4);
+    await expect(readRest()).rejects.toThrow("the member's disk was filling up");
+  }
+  const fill = async () => {
+    for (let i = 0; i < 20; i++) await write(client, 2, `more${i}`);
+  };
+  await expect(fill()).rejects.toThrow("database space exceeded");
+  expect((await client.kv.get("kept", { prefix: true, countOnly: true })).count).toBe(96);
+});
+
 test("a stalled snapshot delays no other reader and no defragmentation, and is completed while there is room", async () => {
   const { member, client } = await start({ mebibytes: 300, flags: [quota] });
   await write(client, 14, "kept");
@@ -114,7 +131,7 @@ async function whileWriting(client, work) {
 
 test.each([
   { mebibytes: 60, holdsWal: false },
-  { mebibytes: 115, holdsWal: true },
+  { mebibytes: 85, holdsWal: true },
 ])("a defragmentation without room fails and the member lives: %o", async (options) => {
   const { volume, client } = await start(options);
   for (let i = 0; i < 9; i++) await write(client, 4, `kept${i}`);

@@ -89,6 +89,8 @@ export interface Disk {
   mode(path: string): Promise<number>;
   /** Free bytes on the disk of a directory; undefined where that is unknown. */
   freeBytes?(path: string): number | undefined;
+  /** @internal The size of the disk of a directory; undefined where that is unknown. */
+  totalBytes?(path: string): number | undefined;
   /**
    * Creates the directory and its parents with mode 0700, durably: their names are synced, and those of the last two
    * even if they existed.
@@ -237,6 +239,8 @@ export interface ServedRequest {
   trailers(): Readonly<Record<string, string>>;
   /** Tells the sender that the answer is still to come: an interim answer (102), for senders that asked for such. */
   showLife?(): void;
+  /** @internal Counts and logs that this request is refused by a limit. */
+  reportLimit?(limit: "peer-request-size" | "repair-copies" | "request-timeout"): void;
   /** Answers with a whole body and ends. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
   /**

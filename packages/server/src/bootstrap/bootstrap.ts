@@ -39,6 +39,7 @@ import { openLogin } from "./open-login.js";
 import { type OpenedStorage, openStorage, type StorageOptions } from "./open-storage.js";
 import { openWithPlaceholder, type Placeholder } from "./placeholder.js";
 import { electionTicksOf } from "./restore-state.js";
+import { fitWalToDisk } from "./wal-size.js";
 
 export interface OpenedMember {
   readonly member: Member;
@@ -133,6 +134,7 @@ async function openUnderLock(
   const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop });
   const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
+  const fitted = { ...fitWalToDisk(env, config, walDirectory), ...options.limits };
   env.disk.onSynced = syncedWrites(options.metrics);
   const makeLive = (database: Database): ReturnType<typeof liveDatabase> => {
     const commitFailed = (error: Error): void => {
@@ -146,7 +148,11 @@ async function openUnderLock(
   };
   const login = await openLogin(env, config, options.metrics.queues);
   const directories = { memberDirectory, walDirectory };
-  const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(plan, options) };
+  const storage: StorageOptions = {
+    makeLive,
+    assigned: login.assigned,
+    ...storageSettings(plan, { ...options, limits: fitted }),
+  };
   const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(
     options.checkDatabase?.(memberDirectory),
   )
@@ -170,7 +176,7 @@ async function openUnderLock(
     live,
     data: new DataStateKeeper(env, memberDirectory, recorded),
     makeLive,
-    settings: { ...settingsOf(config, options.limits), logMemoryBytesMax: plan.raftLogBytes },
+    settings: { ...settingsOf(config, fitted), logMemoryBytesMax: plan.raftLogBytes },
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
     ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory),

@@ -71,6 +71,15 @@ export class NodeDisk implements Disk {
     return diskFreeBytes(path);
   }
 
+  totalBytes(path: string): number | undefined {
+    try {
+      const { blocks, bsize } = fs.statfsSync(path);
+      return blocks > 0 ? blocks * bsize : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
   async makeDirectory(path: string): Promise<void> {
     const first = await makeDirectories(path, this.calls).catch((error: NodeJS.ErrnoException) => {
       throw new DiskError("mkdir", error.path ?? path, codeOf(error), error);
