@@ -1,6 +1,6 @@
 /** A live database that is moved while transactions go on: both sides end alike, and a failure leaves the old one. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { MemoryDatabase } from "../memory/memory-database.js";
 import { BatchWriter } from "./batch.js";
 import { type Batch, type Database, type DatabaseSize, tableNames } from "./database.js";
@@ -42,6 +42,13 @@ function randomBatch(draw: (bound: number) => number): Batch {
   return writer.upTo(writer.place);
 }
 
+/** Rows for eight chunks, among those that `randomBatch` changes. */
+function largeRows(): Batch {
+  const writer = new BatchWriter();
+  for (let main = 0; main < 500; main += 15) writer.add(keyTable, revisionKey(main, false), new Uint8Array(250_000));
+  return writer.upTo(writer.place);
+}
+
 function contentOf(database: Database): string[] {
   const rows: string[] = [];
   for (const table of tableNames.keys()) {
@@ -58,6 +65,7 @@ test("whatever is committed meanwhile, the copy ends as the database that was le
     const draw = drawFrom(seed);
     const live = new LiveDatabase(new MemoryDatabase(turn));
     for (let i = 0; i < 20; i++) await live.commit(randomBatch(draw));
+    await live.commit(largeRows());
     let isMoved = false;
     const copy = new MemoryDatabase(turn);
     const moving = live.moveTo(copy, plainMove).finally(() => {
@@ -79,6 +87,30 @@ test("whatever is committed meanwhile, the copy ends as the database that was le
     expect(former.database.get(leaseTable, bytes("only here"))).toBeUndefined();
     expect(copy.get(leaseTable, bytes("only here"))).toEqual(bytes("1"));
   }
+});
+
+test("a small database is copied in one commit, and its move waits for few of a busy writer's", async () => {
+  const rowInEachTable = (): Batch => {
+    const writer = new BatchWriter();
+    for (const table of tableNames.keys()) writer.add(table, revisionKey(1, false), bytes("1"));
+    return writer.upTo(writer.place);
+  };
+  const live = new LiveDatabase(new MemoryDatabase(turn));
+  await live.commit(rowInEachTable());
+  const before = contentOf(live);
+  const copy = new MemoryDatabase(turn);
+  const commit = vi.spyOn(copy, "commit");
+  let isMoved = false;
+  const switchOver = async (): Promise<void> => {
+    isMoved = true;
+  };
+  const moving = live.moveTo(copy, { ...plainMove, switchOver });
+  let written = 0;
+  for (; !isMoved; written++) await live.commit(rowInEachTable());
+  await moving;
+  expect(written).toBeLessThanOrEqual(2);
+  expect(commit).toHaveBeenCalledTimes(written + 1);
+  expect(contentOf(copy)).toEqual(before);
 });
 
 test("at the moment of the switch both hold the same", async () => {
@@ -138,6 +170,7 @@ test("a copy that fails, with a chunk or with a transaction, leaves the database
     const first = new MemoryDatabase(turn);
     const live = new LiveDatabase(first);
     for (let i = 0; i < 20; i++) await live.commit(randomBatch(draw));
+    await live.commit(largeRows());
     const moving = live.moveTo(new FailingDatabase(failing), plainMove).then(
       () => "moved",
       (error: Error) => error.message,

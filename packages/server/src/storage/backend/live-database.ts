@@ -51,6 +51,12 @@ export interface FormerDatabase {
   readonly unpinned: Promise<void>;
 }
 
+/** The copy has all earlier tables, and the rows of this one up to and including the key `behind`. */
+interface CopyPosition {
+  readonly table: number;
+  readonly behind: Uint8Array;
+}
+
 /** Bytes of one chunk. */
 const chunkBytes = 1 << 20;
 /** Rows and bytes read between two looks at the clock. */
@@ -192,17 +198,16 @@ export class LiveDatabase implements Database {
   async moveTo(copy: Database, options: MoveOptions): Promise<FormerDatabase> {
     assert(this.#copy === undefined, "one move at a time");
     assert(copy.keySizeMax === this.keySizeMax, "both databases take the same keys");
-    await this.#enqueue(async () => {
+    // Not awaited, so that no transaction comes before the first chunk.
+    void this.#enqueue(async () => {
       this.#copy = copy;
       this.#copyFailure = undefined;
     });
     try {
-      for (const table of tableNames.keys()) {
-        for (let last: Uint8Array | undefined = emptyBytes; last !== undefined; ) {
-          const from: Uint8Array = last;
-          last = await this.#enqueue(() => this.#copyChunk(copy, table, from, options.pace));
-          options.checkpoint();
-        }
+      for (let next: CopyPosition | undefined = { table: 0, behind: emptyBytes }; next !== undefined; ) {
+        const from: CopyPosition = next;
+        next = await this.#enqueue(() => this.#copyChunk(copy, from, options.pace));
+        options.checkpoint();
       }
       await readBack(copy, options);
       for (;;) {
@@ -244,32 +249,22 @@ export class LiveDatabase implements Database {
     return size;
   }
 
-  /** Copies rows behind the key `from`; returns the key of the last one, undefined at the end of the table. */
-  async #copyChunk(copy: Database, table: number, from: Uint8Array, pace: Pace): Promise<Uint8Array | undefined> {
+  /**
+   * Returns where the next chunk begins, undefined after the last. A chunk spans tables, because each one costs the syncs
+   * of its own commit and waits for those of a transaction.
+   */
+  async #copyChunk(copy: Database, from: CopyPosition, pace: Pace): Promise<CopyPosition | undefined> {
     if (this.#copyFailure !== undefined) throw this.#copyFailure;
     const { database } = this.#place;
     database.refresh();
     const writer = new BatchWriter();
-    let last = from;
-    for (let isEnd = false; !isEnd && writer.size < chunkBytes; ) {
+    let position = from;
+    while (position.table < tableNames.length && writer.size < chunkBytes) {
       if (pace.isOver) await pace.next();
-      const enough = { rows: writer.operations + rowsPerLook, bytes: writer.size + bytesPerLook };
-      const behind = last;
-      isEnd = true;
-      database.scan(table, behind, undefined, (key, value) => {
-        if (isSame(key, behind)) return true;
-        if (writer.operations >= enough.rows || writer.size >= enough.bytes) {
-          isEnd = false;
-          return false;
-        }
-        writer.add(table, key, value);
-        last = key.slice();
-        return true;
-      });
+      position = addRows(database, position, writer);
     }
-    if (writer.operations === 0) return undefined;
-    await copy.commit(writer.upTo(writer.place));
-    return last;
+    if (writer.operations > 0) await copy.commit(writer.upTo(writer.place));
+    return position.table < tableNames.length ? position : undefined;
   }
 
   async #switch(copy: Database, { checkpoint, switchOver }: MoveOptions): Promise<FormerDatabase> {
@@ -305,6 +300,24 @@ export class LiveDatabase implements Database {
     );
     return result;
   }
+}
+
+/** Adds the rows that are read between two looks at the clock, and returns the position after them. */
+function addRows(database: Database, { table, behind }: CopyPosition, writer: BatchWriter): CopyPosition {
+  const enough = { rows: writer.operations + rowsPerLook, bytes: writer.size + bytesPerLook };
+  let last = behind;
+  let isEnd = true;
+  database.scan(table, behind, undefined, (key, value) => {
+    if (isSame(key, behind)) return true;
+    if (writer.operations >= enough.rows || writer.size >= enough.bytes) {
+      isEnd = false;
+      return false;
+    }
+    writer.add(table, key, value);
+    last = key.slice();
+    return true;
+  });
+  return isEnd ? { table: table + 1, behind: emptyBytes } : { table, behind: last };
 }
 
 /** Checks what the copy has stored. Transactions go on meanwhile. */
