@@ -7,7 +7,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { copyFile, link } from "node:fs/promises";
+import { link } from "node:fs/promises";
 import type { Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
 import { type BackupFile, isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
@@ -17,6 +17,7 @@ import type { RecordVisitor } from "./changes-file.js";
 import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
 import { withPart } from "./directory.js";
 import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
+import { copyIfRoom } from "./free-space.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
 import { placeAmong } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
@@ -181,7 +182,7 @@ export class BackupRun {
         : this.#withSnapshot(latest, (taken) => this.#place(taken, earlier));
     return withPart(directory, async (path) => {
       // A full backup takes the file, and its upload may fail.
-      await link(saved.path, path).catch(() => copyFile(saved.path, path));
+      await link(saved.path, path).catch(() => copyIfRoom(saved.path, path));
       return this.#useSnapshot(path, saved.takenAt, place);
     }).catch((error: unknown) => {
       if (isUnreadable(error) || (error as NodeJS.ErrnoException).code === "ENOENT") return undefined;

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { CancelSignal } from "@etcd-ts/client";
 import { throwIfAborted } from "./checksum.js";
 import { prepareDirectory, renameDurably, unlessMissing, withPart } from "./directory.js";
+import { whileRoom } from "./free-space.js";
 import { MissingObjectError, type ObjectStore, type StoredObject } from "./object-store.js";
 
 const readingsMax = 10;
@@ -57,7 +58,7 @@ export class DirectoryStore implements ObjectStore {
       let sizeBytes = 0;
       const file = await open(part, "wx", 0o600);
       try {
-        for await (const piece of content) {
+        for await (const piece of whileRoom(part, content)) {
           throwIfAborted(signal);
           await file.appendFile(piece);
           sizeBytes += piece.length;

@@ -9,6 +9,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { encodeUtf8, latin1FromBytes, sizeVarint32, writeVarint32 } from "@etcd-ts/api";
 import type { CheckedFile } from "./checksum.js";
 import { UnreadableFileError } from "./error.js";
+import { roomCheck } from "./free-space.js";
 
 const bufferBytes = 256 << 10;
 const firstLineBytesMax = 64;
@@ -23,16 +24,19 @@ const nothing: Encoder<undefined> = { size: () => 0, encode: (_message, _target,
 export class MessageWriter {
   readonly #file: FileHandle;
   readonly #sum = createHash("sha256");
+  readonly #checkRoom: (sizeBytes: number) => void;
+  #flushedBytes = 0;
   #buffer = new Uint8Array(bufferBytes);
   #size = 0;
 
-  private constructor(file: FileHandle) {
+  private constructor(file: FileHandle, path: string) {
     this.#file = file;
+    this.#checkRoom = roomCheck(path);
   }
 
   /** The file must not be there yet. */
   static async create(path: string, firstLine: string): Promise<MessageWriter> {
-    const writer = new MessageWriter(await open(path, "wx", 0o600));
+    const writer = new MessageWriter(await open(path, "wx", 0o600), path);
     const line = encodeUtf8(`${firstLine}\n`);
     writer.#buffer.set(line);
     writer.#size = line.length;
@@ -70,6 +74,8 @@ export class MessageWriter {
 
   async #flush(): Promise<void> {
     const bytes = this.#buffer.subarray(0, this.#size);
+    this.#flushedBytes += bytes.length;
+    this.#checkRoom(this.#flushedBytes);
     this.#sum.update(bytes);
     await this.#file.appendFile(bytes);
     this.#size = 0;

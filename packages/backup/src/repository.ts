@@ -23,6 +23,7 @@ import { openChecked } from "./checksum.js";
 import { DirectoryStore } from "./directory-store.js";
 import { Encoding, type EncodingOptions, extensionsOf, isEncrypted, noteIn } from "./encoding.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
+import { whileRoom } from "./free-space.js";
 import { MissingObjectError, type ObjectStore, parseStoreUrl } from "./object-store.js";
 
 export interface RepositoryOptions extends EncodingOptions {
@@ -311,7 +312,7 @@ export class Repository {
   async #download(name: string, content: AsyncIterable<Uint8Array>): Promise<string> {
     const path = join(await this.scratch(), `download-${randomBytes(8).toString("hex")}`);
     try {
-      await pipeline(content, createWriteStream(path, { flags: "wx", mode: 0o600 }));
+      await pipeline(whileRoom(path, content), createWriteStream(path, { flags: "wx", mode: 0o600 }));
       return path;
     } catch (error) {
       if (!isUnreadable(error)) this.#downloads.delete(name);

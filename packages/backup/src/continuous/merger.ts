@@ -10,6 +10,7 @@ import { fileNameOf, type NamedFile, totalBytesOf } from "../backup-file.js";
 import { notHashed, type RecordVisitor, readRecords, readState, writeChangesFile } from "../changes-file.js";
 import { openChecked, openUnchecked } from "../checksum.js";
 import { BackupError } from "../error.js";
+import { roomBytes } from "../free-space.js";
 import type { Pacer } from "../pacer.js";
 import type { Repository } from "../repository.js";
 import type { Remover } from "./remover.js";
@@ -41,6 +42,8 @@ export class Merger {
   async add(file: ShippedFile): Promise<void> {
     const [first = []] = this.#levels;
     first.push(file);
+    // The member needs its disk more than the store needs fewer files.
+    if (roomBytes(file.local.path) <= 0) return this.clear();
     // While merging fails, local copies must not pile up. The oldest files then stay as they are.
     if (first.length > 10 * this.#runLength || sizeOf(first) > 4 * runBytesMax) await removeLocal(first.splice(0, 1));
   }

@@ -169,6 +169,9 @@ export class RecordBuffer {
     try {
       for (const record of segment.records) await writer.add(recordEncoder, record);
       await writer.finish({ isDurable: false });
+    } catch (error) {
+      await rm(path, { force: true });
+      throw error;
     } finally {
       await writer.close();
     }
