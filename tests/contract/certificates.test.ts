@@ -3,6 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer as createHttpsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,6 +19,8 @@ import {
   refusedLayouts,
 } from "../../harness/certificate-layouts.js";
 import { alertFor, goClientVerdict, presentingServer, VerifyingMember } from "../../harness/certificate-matrix.js";
+import { getText } from "../../packages/ctl/src/member-http.js";
+import { createNetwork } from "../../packages/server/src/platform/peer-http.js";
 
 const root = new URL("../..", import.meta.url).pathname;
 const isGo = process.env["CONTRACT_SUBJECT"] === "go";
@@ -158,6 +161,28 @@ test.each(["TLSv1.2", "TLSv1.3"] as const)(
     onTestFinished(() => void server.close());
     const attempt = () => answers((server.address() as AddressInfo).port, clientTlsSource({ ca, cert, key })());
     expect([await attempt(), await attempt(), await attempt()]).toEqual([false, true, true]);
+  },
+);
+
+const singleRequests = {
+  etcdctl: (url, tls) => getText(new URL(url), { tls: { ...tls, insecureSkipVerify: true }, timeoutMs: 60_000 }),
+  "a member": async (url, tls) => {
+    const client = clientTlsSource({ ...tls, insecureSkipVerify: true });
+    const request = { url, method: "GET", headers: {}, timeoutMs: 60_000, responseBytesMax: 100 } as const;
+    return Buffer.from((await createNetwork({ client } as never).post(request)).body).toString();
+  },
+};
+
+test.each(Object.entries(singleRequests))(
+  "the first HTTP request of %s reaches a server that lacks the intermediate",
+  async (_, get) => {
+    const { ca, cert, key } = numbered.second;
+    const server = createHttpsServer({ ca: rootsOf(ca), cert, key, requestCert: true }, (_, response) => {
+      response.setHeader("connection", "close").end("hello");
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close());
+    expect(await get(`https://127.0.0.1:${(server.address() as AddressInfo).port}/`, { ca, cert, key })).toBe("hello");
   },
 );
 

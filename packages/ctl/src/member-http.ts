@@ -3,7 +3,7 @@
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
 import type { TlsOptions } from "@etcd-ts/client";
-import { clientTlsSource, httpDialer, inForeground } from "@etcd-ts/grpc/internal";
+import { clientTlsSource, httpDialer, inForeground, wasChainRefused } from "@etcd-ts/grpc/internal";
 
 export interface HttpOptions {
   readonly tls: TlsOptions | undefined;
@@ -32,11 +32,16 @@ export function getResponse(url: URL, options: HttpOptions): Promise<HttpRespons
 async function request(url: URL, { tls, timeoutMs }: HttpOptions): Promise<HttpResponse> {
   const signal = AbortSignal.timeout(timeoutMs);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const sent =
-      url.protocol === "http:"
-        ? getHttp(url, { signal, createConnection: httpDialer() }, resolve)
-        : getHttps(url, { signal, defaultPort: 443, createConnection: httpDialer(clientTlsSource(tls)) }, resolve);
-    sent.on("error", reject);
+    const send = ({ mayRepeat }: { readonly mayRepeat: boolean }): void => {
+      const sent =
+        url.protocol === "http:"
+          ? getHttp(url, { signal, createConnection: httpDialer() }, resolve)
+          : getHttps(url, { signal, defaultPort: 443, createConnection: httpDialer(clientTlsSource(tls)) }, resolve);
+      sent.on("error", (error) =>
+        mayRepeat && wasChainRefused(sent.socket) ? send({ mayRepeat: false }) : reject(error),
+      );
+    };
+    send({ mayRepeat: true });
   });
   let text = "";
   for await (const part of response.setEncoding("utf8")) {

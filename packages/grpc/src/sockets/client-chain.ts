@@ -31,6 +31,12 @@ function countIn(pem: string): number {
 
 const serversThatRefused = new Set<string>();
 const serversMax = 1000;
+const refusedSockets = new WeakSet<object>();
+
+/** Whether the server has ended this connection as if it refused the chain, so that another attempt is worth making. */
+export function wasChainRefused(socket: object | null | undefined): boolean {
+  return socket !== null && socket !== undefined && refusedSockets.has(socket);
+}
 
 /** Calls `connect` with the context for this server. If the server refuses it, the next connection gets the other one. */
 export function connectWithChain(
@@ -44,6 +50,7 @@ export function connectWithChain(
   // Not every server sends an alert: some only close the connection before their first byte of application data.
   const onEndedByServer = (): void => {
     if (socket.bytesRead > 0) return;
+    refusedSockets.add(socket);
     if (serversThatRefused.size >= serversMax) serversThatRefused.clear();
     if (sendsOther) serversThatRefused.delete(server);
     else serversThatRefused.add(server);
