@@ -81,6 +81,19 @@ test("too many pipelined requests on a peer port", async () => {
   await expectReached("pipelined-requests");
 });
 
+test("a body that is too large for a peer port", async () => {
+  open(member.peerPort, post("/leases", "x".repeat(70_000)));
+  await expectReached("peer-request-size");
+  open(member.peerPort, post("/members/hashkv", "x".repeat(5000)).replace("POST", "GET"));
+  await expectReached("peer-request-size", 2);
+});
+
+test("a body that stops on a peer port", async () => {
+  const before = await metric('etcd_ts_client_limits_reached_total{limit="request-timeout"}');
+  open(member.peerPort, post("/leases", "xx").slice(0, -1));
+  await expectReached("request-timeout", before + 1);
+});
+
 test("too many TLS handshakes", async () => {
   await Promise.all(Array.from({ length: 513 }, () => once(open(tlsPort), "connect")));
   await expectReached("tls-handshakes");

@@ -18,7 +18,9 @@ export type ClientLimit =
   | "learners"
   | "lease-ttl"
   | "peer-connections"
+  | "peer-request-size"
   | "pipelined-requests"
+  | "repair-copies"
   | "request-queue"
   | "response-budget"
   | "response-memory"
@@ -43,8 +45,10 @@ export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "lease-ttl": "refused a lease: its TTL is too large",
   "partial-messages": "refused a request: its connection has too many bytes of incomplete messages",
   "peer-connections": "refused a connection to a peer port: it has too many",
+  "peer-request-size": "refused a request to a peer port: its body is too large",
   pings: "closed a connection: its client pings more often than --grpc-keepalive-min-time allows, or without a call",
   "pipelined-requests": "closed a connection to a peer port: too many of its requests are waiting",
+  "repair-copies": "refused a copy for a repair: one for the same member is under way",
   "request-queue": "refused a request: too many of its kind are waiting",
   "request-size": "refused a request: it is larger than --max-request-bytes allows",
   "request-timeout": "ended a request: the client did not finish sending it in time",

@@ -1,6 +1,6 @@
 import { concatBytes } from "@etcd-ts/api";
 import type { Clock, ServedRequest } from "../env.js";
-import { unlessSilent } from "./silence.js";
+import { SilenceError, unlessSilent } from "./silence.js";
 
 export interface BodyLimits {
   readonly clock: Clock;
@@ -10,7 +10,7 @@ export interface BodyLimits {
 
 /**
  * The whole body of a request. Rejects with RangeError when it is longer than `bytesMax`, and with `SilenceError`; the
- * rest is not read then, so that the answer should close the connection.
+ * rest is not read then, so that the answer should close the connection. Both are counted and logged.
  */
 export async function readBody(
   request: ServedRequest,
@@ -18,10 +18,16 @@ export async function readBody(
 ): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let size = 0;
-  for await (const chunk of unlessSilent(clock, silenceMsMax, request.body())) {
-    size += chunk.length;
-    if (size > bytesMax) throw new RangeError(`body exceeds ${bytesMax} bytes`);
-    chunks.push(chunk);
+  try {
+    for await (const chunk of unlessSilent(clock, silenceMsMax, request.body())) {
+      size += chunk.length;
+      if (size > bytesMax) throw new RangeError(`body exceeds ${bytesMax} bytes`);
+      chunks.push(chunk);
+    }
+  } catch (error) {
+    if (size > bytesMax) request.reportLimit?.("peer-request-size");
+    else if (error instanceof SilenceError) request.reportLimit?.("request-timeout");
+    throw error;
   }
   return concatBytes(chunks);
 }

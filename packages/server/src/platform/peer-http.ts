@@ -25,9 +25,11 @@ import {
   setLongTimeout,
   setTimeout,
   timerDelayMaxMs,
+  wasChainRefused,
 } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
+import type { ClientLimit } from "../observability/limit-log.js";
 import { handshakeFault } from "../tls/handshake-faults.js";
 import { connectTo, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";
@@ -65,7 +67,7 @@ const defaultLimits: ConnectionLimits = {
 };
 
 /** Called with the IP address of a connection that has reached a limit of a peer port. */
-export type PeerLimitListener = (limit: LimitName | "peer-connections" | "pipelined-requests", address: string) => void;
+export type PeerLimitListener = (limit: ClientLimit, address: string) => void;
 
 /** A network exists before its member's metrics do. */
 const limitListeners = new WeakMap<Network, PeerLimitListener>();
@@ -215,15 +217,22 @@ function writeChunk(socket: Socket, bytes: Uint8Array): boolean {
   return socket.write(chunk);
 }
 
-function served(incoming: http.IncomingMessage, response: http.ServerResponse): ServedRequest {
+function served(
+  incoming: http.IncomingMessage,
+  response: http.ServerResponse,
+  onLimit: PeerLimitListener,
+): ServedRequest {
+  // A socket that is destroyed has no address any more.
+  const address = incoming.socket.remoteAddress ?? "";
   return {
     method: incoming.method ?? "",
     target: incoming.url ?? "/",
     headers: flatten(incoming.headers),
-    remoteAddress: canonicalAddress(incoming.socket.remoteAddress ?? ""),
+    remoteAddress: canonicalAddress(address),
     body: () => incoming,
     trailers: () => flatten(incoming.trailers),
     showLife: () => response.writeProcessing(),
+    reportLimit: (limit) => onLimit(limit, address),
     respond(status, headers, body) {
       response.writeHead(status, headers);
       response.end(body);
@@ -300,8 +309,17 @@ function throwInGoWords(error: unknown): never {
     : new Error(handshakeFault(Object.assign(new Error(), { reason })), { cause: error });
 }
 
-async function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
+/** A member that joins asks each peer only once, so a GET is repeated with the other certificate chain. */
+function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
   const outgoing = request(options, agents);
+  return exchange(outgoing, options).catch((error: unknown) => {
+    const isRepeatable = options.method === "GET" && (options.body === undefined || options.body instanceof Uint8Array);
+    if (!isRepeatable || !wasChainRefused(outgoing.socket)) throw error;
+    return exchange(request(options, agents), options);
+  });
+}
+
+async function exchange(outgoing: http.ClientRequest, options: PostRequest): Promise<PostResponse> {
   const letGo = limited(outgoing, options);
   if (options.connectTimeoutMs !== undefined) limitConnecting(outgoing, options.connectTimeoutMs);
   // Behind an early answer the connection may break while the body is still being sent.
@@ -340,7 +358,7 @@ function servePort(
   const serve: Handler = serializePipelined(
     (incoming, response) => {
       response.socket?.setNoDelay(true);
-      handler(served(incoming, response));
+      handler(served(incoming, response, onLimit));
     },
     (socket) => onLimit("pipelined-requests", socket.remoteAddress ?? ""),
   );

@@ -59,7 +59,10 @@ export class CopySender {
     if (request.headers[needsHeader] === "confirmed" && !quarantine.may("replaceOutvoted")) {
       return refuse(request, Status.unconfirmed, "this member's data are not confirmed");
     }
-    if (this.#serving.has(to.id)) return refuse(request, 429, "a copy for this member is under way");
+    if (this.#serving.has(to.id)) {
+      request.reportLimit?.("repair-copies");
+      return refuse(request, 429, "a copy for this member is under way");
+    }
     this.#serving.add(to.id);
     void showingLife(this.#ports, request, this.#serve(to, token, indexMin, request.headers[acceptHeader]))
       .then(
