@@ -1,6 +1,7 @@
 /**
  * Holds this build to the promise of every release: its exports, commands, flags, routes and metrics are still there.
- * What each release offered is committed in `tests/releases/testdata/NAME/`.
+ * What each release offered is committed in `tests/releases/testdata/NAME/`. It also fails on what the API has gained
+ * by accident (api/surface.ts).
  *
  *   node build/scripts/api.js                             check this build against all releases
  *   node build/scripts/api.js --record NAME [CHECKOUT]    record a release from its built checkout (default: this one)
@@ -15,13 +16,14 @@ import { compareReports } from "./api/compare.js";
 import { readPackages } from "./api/read-packages.js";
 import { readPrograms } from "./api/read-programs.js";
 import { formatReport, type Report } from "./api/report.js";
+import { accidentalAdditions } from "./api/surface.js";
 
 const releases = join(repository, "tests/releases/testdata");
 
 async function record(name: string, checkout: string): Promise<void> {
   const directory = join(releases, name);
   mkdirSync(directory, { recursive: true });
-  for (const [each, report] of readPackages(checkout)) {
+  for (const [each, report] of readPackages(checkout).promised) {
     writeFileSync(join(directory, `${each}.json`), formatReport(report));
   }
   writeFileSync(join(directory, "programs.txt"), `${(await readPrograms(checkout)).join("\n")}\n`);
@@ -42,21 +44,38 @@ function breaksOf(release: string, reports: ReadonlyMap<string, Report>, program
   return new Set(breaks);
 }
 
+function releasedReports(): readonly Report[] {
+  return readdirSync(releases, { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".json"))
+    .map((file) => JSON.parse(readFileSync(join(releases, file), "utf8")) as Report);
+}
+
+/** The pages that describe the libraries to their users. */
+function manual(): readonly string[] {
+  const guides = readdirSync(join(repository, "docs/guides")).map((file) => `docs/guides/${file}`);
+  const pages = [...guides, "docs/reference/api.md", "packages/client/README.md", "packages/raft/README.md"];
+  return pages.filter((page) => page.endsWith(".md")).map((page) => readFileSync(join(repository, page), "utf8"));
+}
+
 async function check(): Promise<void> {
-  const reports = readPackages(repository);
+  const { exported, promised } = readPackages(repository);
   const programs = new Set(await readPrograms(repository));
   const unused = new Set(acceptedBreaks);
   const names = readdirSync(releases);
   let failed = 0;
   for (const release of names) {
-    const all = [...breaksOf(release, reports, programs)];
+    const all = [...breaksOf(release, exported, programs)];
     for (const line of all) unused.delete(line);
     const breaks = all.filter((line) => !acceptedBreaks.includes(line));
     for (const line of breaks) console.log(`${release}: ${line}`);
     if (breaks.length > 0) failed++;
   }
   for (const line of unused) console.log(`note: this accepted break no longer occurs: ${line}`);
-  console.log(`${names.length - failed} passed, ${failed} failed`);
+  const surfaces = { released: releasedReports(), exported: [...exported.values()], promised: [...promised.values()] };
+  const additions = accidentalAdditions(surfaces, manual());
+  for (const line of additions) console.log(line);
+  if (additions.length > 0) failed++;
+  console.log(`${names.length + 1 - failed} passed, ${failed} failed`);
   process.exitCode = failed === 0 ? 0 : 1;
 }
 

@@ -15,17 +15,22 @@ import {
   TypeFlags,
 } from "typescript/sync";
 import type { Report, Shape, Signature, Structure } from "./report.js";
+import { supportedEntryPoints, unpromisedSubpath } from "./surface.js";
 
 interface Manifest {
   readonly private?: boolean;
   readonly exports?: Readonly<Record<string, { readonly types?: string }>>;
 }
 
-/** These entry points promise nothing. `./testing` is not in the tarballs. */
-const unpromised = /^\.\/(internal|testing)\b/;
-
 /** The reports of the published packages, by the name of their directory. */
-export function readPackages(checkout: string): ReadonlyMap<string, Report> {
+export interface Reports {
+  /** Everything, to be compared with what releases promised. */
+  readonly exported: ReadonlyMap<string, Report>;
+  /** What a new release promises: the supported entry points, without what is `@deprecated` or `@internal`. */
+  readonly promised: ReadonlyMap<string, Report>;
+}
+
+export function readPackages(checkout: string): Reports {
   const packages = new Map(readdirSync(join(checkout, "packages")).map((name) => [name, entryPoints(checkout, name)]));
   const api = new API({ cwd: checkout });
   try {
@@ -41,18 +46,24 @@ export function readPackages(checkout: string): ReadonlyMap<string, Report> {
       },
     );
     const { checker } = program.getProject();
-    const reports = new Map<string, Report>();
-    for (const [name, entries] of packages) {
-      if (entries.size === 0) continue;
-      const reader = new ReportReader(checker);
-      for (const [entry, file] of entries) {
-        const module = checker.getSymbolOfSourceFile(file);
-        if (module === undefined) throw new Error(`${file} is missing: run npm run build in ${checkout}`);
-        reader.addModule(entry, module);
+    const read = (isWanted: (entry: string) => boolean, isKept: SymbolFilter): ReadonlyMap<string, Report> => {
+      const reports = new Map<string, Report>();
+      for (const [name, entries] of packages) {
+        const reader = new ReportReader(checker, isKept);
+        for (const [entry, file] of entries) {
+          if (!isWanted(entry)) continue;
+          const module = checker.getSymbolOfSourceFile(file);
+          if (module === undefined) throw new Error(`${file} is missing: run npm run build in ${checkout}`);
+          reader.addModule(entry, module);
+          reports.set(name, { exports: reader.exports, types: reader.types });
+        }
       }
-      reports.set(name, { exports: reader.exports, types: reader.types });
-    }
-    return reports;
+      return reports;
+    };
+    const all = (): boolean => true;
+    const isPromised: SymbolFilter = (symbol) =>
+      !symbol.getJsDocTags(checker).some(({ name }) => name === "deprecated" || name === "internal");
+    return { exported: read(all, all), promised: read((entry) => supportedEntryPoints.includes(entry), isPromised) };
   } finally {
     api.close();
   }
@@ -65,27 +76,32 @@ function entryPoints(checkout: string, name: string): ReadonlyMap<string, string
   const manifest = (existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : {}) as Manifest;
   const entries = new Map<string, string>();
   for (const [subpath, { types }] of Object.entries(manifest.private ? {} : (manifest.exports ?? {}))) {
-    if (types !== undefined && !unpromised.test(subpath)) entries.set(name + subpath.slice(1), join(directory, types));
+    if (types !== undefined && !unpromisedSubpath.test(subpath))
+      entries.set(name + subpath.slice(1), join(directory, types));
   }
   return entries;
 }
+
+type SymbolFilter = (symbol: CompilerSymbol) => boolean;
 
 class ReportReader {
   readonly exports: Record<string, Shape> = {};
   readonly types: Record<string, Shape> = {};
   readonly #checker: Checker;
+  readonly #isKept: SymbolFilter;
   /** By the compiler's type id. */
   readonly #shapes = new Map<number, Shape>();
   /** Anonymous types that are being read. One that contains itself gets a name. */
   readonly #open = new Map<number, string | undefined>();
 
-  constructor(checker: Checker) {
+  constructor(checker: Checker, isKept: SymbolFilter) {
+    this.#isKept = isKept;
     this.#checker = checker;
   }
 
   addModule(entry: string, module: CompilerSymbol): void {
     const checker = this.#checker;
-    for (const exported of checker.getExportsOfModule(module)) {
+    for (const exported of checker.getExportsOfModule(module).filter(this.#isKept)) {
       const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
       if (symbol.flags & SymbolFlags.Type) {
         this.exports[`${entry} type ${exported.name}`] = this.#shape(checker.getDeclaredTypeOfSymbol(symbol));
@@ -157,7 +173,7 @@ class ReportReader {
     for (const property of type.getProperties()) {
       if (/^((__)?#|prototype$)/.test(property.name)) continue;
       // Members that are inherited from a library's type, such as Error, are that library's promise.
-      if (property.declarations.length === 0 || isOurs(property)) {
+      if ((property.declarations.length === 0 || isOurs(property)) && this.#isKept(property)) {
         const name = property.name.replace(/^__@(\w+)@\d+$/, "[Symbol.$1]");
         const mark = property.flags & SymbolFlags.Optional ? "?" : "";
         members[name + mark] = this.#shape(this.#checker.getTypeOfSymbol(property));

@@ -40,6 +40,7 @@ import { serveWaitingProbes } from "./waiting-probes.js";
 export interface Etcd {
   /** Where clients reach the member: the URLs it advertises, a port of 0 replaced by the one bound for it. */
   readonly clientUrls: readonly string[];
+  /** @deprecated It is an inner part of the server. Use a client. @hidden */
   readonly member: Member;
   /** Drains calls, flushes, closes and releases the data directory. */
   close(): Promise<void>;
@@ -47,11 +48,11 @@ export interface Etcd {
 
 /** What a member is started with besides its configuration. */
 export interface StartOptions {
-  /** Without its network, that is made from the member's certificates. */
+  /** @deprecated It is an inner part of the server. Without a network, one is made from the member's certificates. @hidden */
   readonly env?: GivenEnv;
   /** The member could not go on; it answers nothing any more. By default the process exits. */
   readonly onFailure?: (error: Error) => void;
-  /** Its data are open; next it joins the others, who will wait for its loop. */
+  /** @internal Called when the member's data are open, before it joins its peers. */
   readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
 }
 
