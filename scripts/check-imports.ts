@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { librariesOf, type Manifest } from "../harness/manifests.js";
 import { checkRepository, type Violation } from "./check-imports/rules.js";
+import { isIncluded } from "./library/included.js";
 
 const fileBytesMax = 4 * 1024 * 1024;
 
@@ -37,7 +38,7 @@ function readTracked(path: string): Buffer | undefined {
 function missingLibraries(): readonly Violation[] {
   const { dependencies = {} } = JSON.parse(readFileSync("package.json", "utf8")) as Manifest;
   return Object.entries(librariesOf("server"))
-    .filter(([name, range]) => dependencies[name] !== range)
+    .filter(([name, range]) => dependencies[name] !== range && !isIncluded(name))
     .map(([name, range]) => {
       const message = `the server needs "${name}": "${range}"; add it to these dependencies too`;
       return { path: "package.json", line: 1, rule: "dependency", message };

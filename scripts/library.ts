@@ -1,16 +1,20 @@
 /**
  * Writes the library of the package `etcd-ts` to `packages/NAME/lib`: the compiled modules and their declarations, with
  * imports of `@etcd-ts/*` made relative, so that one package holds them all. `lib` lies beside `dist`, which keeps
- * paths that a module builds from its own location valid.
+ * paths that a module builds from its own location valid. Some libraries are bundled into it (library/included.ts).
  *
  *   node build/scripts/library.js
  */
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, relative, sep } from "node:path";
+import { basename, dirname, join, relative, sep } from "node:path";
+import { build } from "rolldown";
 import { manifestOf, partsOf } from "../harness/manifests.js";
 import { repository } from "../harness/repository.js";
+import { isIncluded } from "./library/included.js";
+import { bundledLicenses, licensesFile } from "./release/licenses.js";
 
+const anyImport = /\b(?:from |import ?\(?)"([^"]+)"/g;
 const ownImport = /\b(from |import ?\(?)"@etcd-ts\/(\w+)([^"]*)"/g;
 
 /** The path of the file that `@etcd-ts/NAME` + `subpath` stands for, as `importer` has to write it. */
@@ -19,6 +23,24 @@ function relativeImport(importer: string, name: string, subpath: string): string
   if (target === undefined) throw new Error(`${importer} imports @etcd-ts/${name}${subpath}, which is not exported`);
   const path = join(repository, "packages", name, target.replace(/^\.\/dist\//, "lib/"));
   return `./${relative(dirname(importer), path).replaceAll(sep, "/")}`.replace(/^\.\/\.\./, "..");
+}
+
+/** Replaces a module by a bundle of it and the included libraries. Its other imports stay as they are. */
+async function includeLibraries(module: string): Promise<void> {
+  await build({
+    input: module,
+    platform: "node",
+    logLevel: "warn",
+    external: (specifier, importer) =>
+      importer === module && !specifier.includes("node_modules") && !isIncluded(specifier),
+    output: {
+      format: "esm",
+      dir: dirname(module),
+      comments: false,
+      // A library that the module imports on demand gets a file of its own.
+      chunkFileNames: `${basename(module, ".js")}.[name].js`,
+    },
+  });
 }
 
 for (const name of ["server", ...partsOf("server")]) {
@@ -32,5 +54,8 @@ for (const name of ["server", ...partsOf("server")]) {
       .replace(ownImport, (_, keyword, part, subpath) => `${keyword}"${relativeImport(target, part, subpath)}"`);
     mkdirSync(dirname(target), { recursive: true });
     writeFileSync(target, text);
+    const imports = Array.from(text.matchAll(anyImport), ([, specifier = ""]) => specifier);
+    if (file.endsWith(".js") && imports.some(isIncluded)) await includeLibraries(target);
   }
 }
+writeFileSync(join(repository, licensesFile), bundledLicenses().join("\n\n"));

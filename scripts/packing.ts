@@ -1,15 +1,21 @@
 /**
  * Makes a package whole for `npm pack`, so that its tarball installs alone: puts the licence into it, and those of our packages
- * that it is made of. npm runs this in the package's directory before (`add`) and after (`remove`).
+ * that it is made of, and marks the exports of its deprecated entry points.
+ * npm runs this in the package's directory before (`add`) and after (`remove`).
  *
  *   npm pack --workspace=@etcd-ts/client
  */
 
-import { copyFileSync, cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { repository } from "../harness/repository.js";
+import { withDeprecations, withoutDeprecations } from "./api/deprecation.js";
+import { supportedEntryPoints, unpromisedSubpath } from "./api/surface.js";
+import { bundledLicenses, licensesFile } from "./release/licenses.js";
 
 interface Manifest {
+  readonly files?: readonly string[];
+  readonly exports?: Readonly<Record<string, { readonly types?: string }>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly bundleDependencies?: readonly string[];
 }
@@ -42,9 +48,23 @@ function isShipped(path: string): boolean {
   return !/\.test\.ts$|\/(testing|testdata)(\/|$)/.test(path);
 }
 
+function editDeprecatedEntryPoints(path: string, edit: (declarations: string) => string): void {
+  for (const [subpath, { types }] of Object.entries(manifestOf(path).exports ?? {})) {
+    const isSupported = supportedEntryPoints.includes(basename(path) + subpath.slice(1));
+    if (types === undefined || isSupported || unpromisedSubpath.test(subpath)) continue;
+    writeFileSync(join(path, types), edit(readFileSync(join(path, types), "utf8")));
+  }
+}
+
+const isAdding = process.argv[2] === "add";
+editDeprecatedEntryPoints(directory, isAdding ? withDeprecations : withoutDeprecations);
+rmSync(join(directory, licensesFile), { force: true });
 rmSync(parts, { recursive: true, force: true });
 rmSync(license, { force: true });
-if (process.argv[2] === "add") {
+if (isAdding) {
+  if (manifestOf(directory).files?.includes(licensesFile)) {
+    writeFileSync(join(directory, licensesFile), bundledLicenses().join("\n\n"));
+  }
   copyFileSync(join(repository, "LICENSE"), license);
   for (const part of partsOf(directory)) {
     const target = join(parts, basename(part));
@@ -52,5 +72,7 @@ if (process.argv[2] === "add") {
     copyFileSync(join(part, "package.json"), join(target, "package.json"));
     for (const name of ["dist", "src"])
       cpSync(join(part, name), join(target, name), { recursive: true, filter: isShipped });
+    // The client re-exports some of their names, which must not inherit a mark that an interrupted run has left.
+    editDeprecatedEntryPoints(target, withoutDeprecations);
   }
 }

@@ -1,147 +1,137 @@
 /**
- * Makes the archive that an operator unpacks: the programs as bundled, the native parts they load, Node 24 and every
- * licence. Nothing has to be installed before it. Writes build/release/etcd-ts-VERSION-linux-ARCH.tar.gz and its SHA-256.
+ * Prepares a release. It publishes and pushes nothing. CONTRIBUTING.md describes the steps.
  *
- *   npm run release [-- --arch x64|arm64] [-- --node UNPACKED_ARCHIVE_OF_NODEJS_ORG]
+ *   npm run release -- --version X.Y.Z                  commit the release, and write its files to build/release
+ *   npm run release                                     only write the files, for the checkout as it is
+ *   npm run release -- --version X.Y.Z --version-only   only set the version
+ *
+ * The archives: [--arch x64|arm64]... [--node UNPACKED_ARCHIVE_OF_NODEJS_ORG]
  */
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { manifestOf } from "../harness/manifests.js";
 import { repository } from "../harness/repository.js";
-import { packageDirectory } from "./release/binaries.js";
-import { condaNode, officialNode } from "./release/node.js";
+import { writeArchive } from "./release/archive.js";
+import { licensesFile } from "./release/licenses.js";
+import { condaNode, type NodeRuntime, officialNode } from "./release/node.js";
+import { changelogForRelease, changesForVersion, isVersion } from "./release/version.js";
 
-const { values } = parseArgs({
-  options: { arch: { type: "string", default: process.arch }, node: { type: "string" } },
-});
-const { arch } = values;
-if (arch !== "x64" && arch !== "arm64") throw new Error(`--arch is x64 or arm64, not ${arch}`);
-const system = `linux-${arch}`;
-const node = values.node === undefined ? condaNode(arch) : officialNode(values.node);
-const programs = ["etcd", "etcdctl", "etcdutl"];
-const bundles = ["packages/server/bundle", "packages/ctl/bundle"];
-
-/** Packages that the bundles load at run time (see native-parts.ts), and what of them is taken. 137 is Node 24's ABI. */
-const nativePackages: Readonly<Record<string, RegExp>> = {
-  bcryptjs: /\/umd\/(index\.js|package\.json)$/,
-  [`@lmdb/lmdb-${system}`]: /node\.(abi137|napi)\.glibc\.node$/,
-  "fs-native-extensions": new RegExp(`/prebuilds/${system}/.*\\.node$`),
-  "lz4-napi": /\/index\.js$/,
-  [`@antoniomuso/lz4-napi-${system}-gnu`]: /\.node$/,
-  "@node-rs/crc32": /\/index\.js$/,
-  [`@node-rs/crc32-${system}-gnu`]: /\.node$/,
-  "@node-rs/bcrypt": /\.c?js$/,
-  [`@node-rs/bcrypt-${system}-gnu`]: /\.node$/,
-  "node-unix-socket": /\/js\/\w+\.js$/,
-  [`node-unix-socket-${system}-gnu`]: /\.node$/,
-};
-
-/** A member has portable code in place of these. */
-const dispensable = [`@node-rs/bcrypt-${system}-gnu`, `node-unix-socket-${system}-gnu`];
-
-function isAvailable(name: string): boolean {
-  try {
-    packageDirectory(name);
-    return true;
-  } catch (error) {
-    if (!dispensable.includes(name)) throw error;
-    console.log(`without ${name}: ${error instanceof Error ? error.message : error}`);
-    return false;
-  }
-}
-
-/** Finds its own place through links, so that one in /usr/local/bin will do. */
-const launcher = (program: string): string => `#!/bin/sh
-file=$0
-[ ! -L "$file" ] || file=$(readlink -f "$file")
-library=\${file%/*}/../lib
-# Where /proc is not mounted, the dynamic loader needs this to find the libraries beside Node.
-export LD_ORIGIN_PATH="$library"
-exec "$library/node" "$library/bin/${program}" "$@"
-`;
-
-const licenseName = /^(licen[cs]e|copying|notice)/i;
-
-/** The licences of a package in the words of its authors; of one that ships none, what its manifest says. */
-function licensesOf(name: string): string {
-  const directory = packageDirectory(name);
-  const manifest = JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Record<string, unknown>;
-  const texts = readdirSync(directory)
-    .filter((file) => licenseName.test(file))
-    .map((file) => readFileSync(join(directory, file), "utf8").trim());
-  const { license, author } = manifest;
-  const said = `${license}, ${typeof author === "string" ? author : JSON.stringify(author ?? "its authors")}`;
-  return `== ${name} ${manifest["version"]}\n\n${texts.length === 0 ? said : texts.join("\n\n")}\n`;
-}
-
-/** Packages whose code is in the bundles. */
-function bundledPackages(): ReadonlySet<string> {
-  const maps = bundles.flatMap((directory) =>
-    readdirSync(join(repository, directory))
-      .filter((file) => file.endsWith(".map"))
-      .map((file) => join(repository, directory, file)),
-  );
-  const names = new Set<string>();
-  for (const path of maps) {
-    const { sources } = JSON.parse(readFileSync(path, "utf8")) as { readonly sources: readonly string[] };
-    for (const source of sources) {
-      const name = /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1];
-      if (name !== undefined) names.add(name);
-    }
-  }
-  return names;
-}
-
-/** Without source maps, which name files that are not there, and code caches, which are for the Node that built. */
-function copy(path: string, target: string): void {
-  cpSync(join(repository, path), target, { recursive: true, filter: (source) => !/\.(map|cache)$/.test(source) });
-}
-
-function fill(directory: string): void {
-  const library = join(directory, "lib");
-  mkdirSync(join(directory, "bin"), { recursive: true });
-  for (const program of programs) writeFileSync(join(directory, "bin", program), launcher(program), { mode: 0o755 });
-  copy("bin", join(library, "bin"));
-  for (const bundle of bundles) copy(bundle, join(library, bundle));
-  const available = Object.entries(nativePackages).filter(([name]) => isAvailable(name));
-  for (const [name, taken] of available) {
-    const source = packageDirectory(name);
-    for (const file of readdirSync(source, { recursive: true, encoding: "utf8" })) {
-      if (file !== "package.json" && !taken.test(`/${file}`)) continue;
-      const target = join(library, "node_modules", name, file);
-      mkdirSync(dirname(target), { recursive: true });
-      cpSync(join(source, file), target);
-    }
-  }
-  for (const file of node.files) cpSync(file, join(library, basename(file)), { dereference: true });
-  chmodSync(join(library, "node"), 0o755);
-  copy("deploy", join(directory, "deploy"));
-  copy("LICENSE", join(directory, "LICENSE"));
-  const packages = [...new Set([...bundledPackages(), ...available.map(([name]) => name)])].sort();
-  writeFileSync(join(directory, "THIRD-PARTY-LICENSES"), [...packages.map(licensesOf), ...node.licenses].join("\n\n"));
-}
-
-const { version } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { readonly version: string };
-const name = `etcd-ts-${version}-${system}`;
 const output = join(repository, "build/release");
-rmSync(output, { recursive: true, force: true });
-fill(join(output, name));
-const archive = join(output, `${name}.tar.gz`);
-// Who unpacks it as root gets files of root.
-execFileSync("tar", [
-  "--create",
-  "--gzip",
-  "--owner=0",
-  "--group=0",
-  `--file=${archive}`,
-  `--directory=${output}`,
-  name,
-]);
-rmSync(join(output, name), { recursive: true });
-const bytes = readFileSync(archive);
-const digest = createHash("sha256").update(bytes).digest("hex");
-writeFileSync(`${archive}.sha256`, `${digest}  ${basename(archive)}\n`);
-console.log(`${archive}: ${(bytes.length / 1e6).toFixed(1)} MB`);
+
+function run(program: string, ...words: string[]): void {
+  const command = [program, ...words].join(" ");
+  console.log(`> ${command}`);
+  const { status } = spawnSync(program, words, { cwd: repository, stdio: "inherit" });
+  if (status !== 0) throw new Error(`${command} failed`);
+}
+
+function setVersion(version: string): void {
+  for (const [path, text] of changesForVersion(repository, version)) writeFileSync(join(repository, path), text);
+}
+
+function checkReleasable(version: string): void {
+  if (existsSync(join(repository, "tests/releases/testdata", version))) {
+    throw new Error(`${version} has been released; to write its files again, run this without --version`);
+  }
+  const changed = execFileSync("git", ["status", "--porcelain"], { cwd: repository, encoding: "utf8" });
+  if (changed !== "") throw new Error(`commit or remove these changes first:\n${changed.trimEnd()}`);
+}
+
+/** The files are made after this commit, so that the programs in them name it. */
+function commitRelease(version: string): void {
+  const path = join(repository, "CHANGELOG.md");
+  const changelog = changelogForRelease(readFileSync(path, "utf8"), version, new Date());
+  try {
+    setVersion(version);
+    writeFileSync(path, changelog);
+    run("npm", "run", "build");
+    run("node", "build/scripts/api.js");
+    run("node", "build/scripts/api.js", "--record", version);
+    run("node", "build/scripts/keep-data.js", version);
+    run("git", "add", "--all");
+    run("git", "commit", "--quiet", `--message=Release ${version}`);
+  } catch (error) {
+    console.error("Nothing was committed. To start again, run: git stash --include-untracked");
+    throw error;
+  }
+  run("npm", "run", "build");
+}
+
+/** By the name of the system. */
+function nodeRuntimes(
+  architectures: readonly string[],
+  directory: string | undefined,
+): ReadonlyMap<string, NodeRuntime> {
+  if (directory !== undefined && architectures.length > 1) throw new Error("--node serves only one --arch");
+  return new Map(
+    architectures.map((arch) => {
+      if (arch !== "x64" && arch !== "arm64") throw new Error(`--arch is x64 or arm64, not ${arch}`);
+      return [`linux-${arch}`, directory === undefined ? condaNode(arch) : officialNode(directory)];
+    }),
+  );
+}
+
+function writePackages(): void {
+  const pack = ["pack", "--silent", `--pack-destination=${output}`];
+  const workspaces = readdirSync(join(repository, "packages"))
+    .filter((name) => existsSync(join(repository, "packages", name, "package.json")) && !manifestOf(name).private)
+    .map((name) => `--workspace=@etcd-ts/${name}`);
+  run("node", "build/scripts/library.js");
+  run("npm", ...pack, "--ignore-scripts");
+  run("npm", ...pack, ...workspaces);
+  run("node", "build/scripts/etcd3-package.js", output);
+  copyFileSync(join(repository, licensesFile), join(output, licensesFile));
+}
+
+function checksumLine(file: string): string {
+  return `${createHash("sha256")
+    .update(readFileSync(join(output, file)))
+    .digest("hex")}  ${file}\n`;
+}
+
+function writeFiles(runtimes: ReadonlyMap<string, NodeRuntime>): void {
+  rmSync(output, { recursive: true, force: true });
+  mkdirSync(output, { recursive: true });
+  writePackages();
+  const archives = [...runtimes].map(([system, node]) => writeArchive(output, system, node));
+  const checksums = readdirSync(output).sort().map(checksumLine).join("");
+  writeFileSync(join(output, "SHA256SUMS"), checksums);
+  for (const archive of archives) writeFileSync(join(output, `${archive}.sha256`), checksumLine(archive));
+  console.log(`\n${output}:\n${checksums}`);
+}
+
+function main(): void {
+  const { values } = parseArgs({
+    options: {
+      version: { type: "string" },
+      "version-only": { type: "boolean" },
+      arch: { type: "string", multiple: true, default: [process.arch] },
+      node: { type: "string" },
+    },
+  });
+  const { version } = values;
+  if (version !== undefined && !isVersion(version)) {
+    throw new Error(`--version is a version such as 1.2.3 or 1.2.3-rc.1, not ${JSON.stringify(version)}`);
+  }
+  if (values["version-only"]) {
+    if (version === undefined) throw new Error("--version-only needs --version");
+    return setVersion(version);
+  }
+  if (version !== undefined) checkReleasable(version);
+  // Fetched before anything is changed, because it may fail.
+  const runtimes = nodeRuntimes(values.arch, values.node);
+  if (version !== undefined) commitRelease(version);
+  writeFiles(runtimes);
+  if (version !== undefined) console.log(`Run .ci/run and .ci/full on this commit. If they pass: git tag v${version}`);
+}
+
+try {
+  main();
+} catch (error) {
+  console.error(`release: ${error instanceof Error ? error.message : error}`);
+  process.exitCode = 1;
+}

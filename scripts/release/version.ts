@@ -59,6 +59,13 @@ export function changesForVersion(checkout: string, version: string): ReadonlyMa
   return changes;
 }
 
+/** Moves the unreleased changes under the version's own heading. */
+export function changelogForRelease(changelog: string, version: string, date: Date): string {
+  const heading = /^## Unreleased\n(?=\n*[^\n#]|\n*###)/m;
+  if (!heading.test(changelog)) throw new Error('CHANGELOG.md lists no changes under "## Unreleased"');
+  return changelog.replace(heading, `$&\n## ${version} (${date.toISOString().slice(0, 10)})\n`);
+}
+
 function withVersion(manifest: Manifest, version: string): Manifest {
   const { dependencies = {}, packages = {} } = manifest;
   manifest.version = version;

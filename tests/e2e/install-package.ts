@@ -3,7 +3,7 @@
  * globally and by `npx`, and from its tarball. Each runs a member, a put and a get.
  */
 
-import { match, strictEqual } from "node:assert";
+import { match, ok, strictEqual } from "node:assert";
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,10 @@ import type { Checks } from "../../harness/checks.js";
 import { Member } from "../../harness/member.js";
 import { install, run } from "../../harness/packed.js";
 import { repository } from "../../harness/repository.js";
+import { versionOf } from "../../scripts/release/version.js";
+import { checkIncludedLibraries } from "./install-libraries.js";
 
+const installedMegabytesMax = 65;
 const installTimeoutMs = 900_000;
 
 async function runLong(directory: string, program: string, ...args: string[]): Promise<string> {
@@ -69,17 +72,30 @@ function checkLibrary(project: string): void {
   run(project, process.execPath, compiler, ...options, "readme.mts");
 }
 
+/** The programs name the commit that npm has built them from. */
+function checkBuild(bin: string, parent: string): void {
+  const commit = run(join(parent, "repository"), "git", "rev-parse", "HEAD").slice(0, 12);
+  const line = run(parent, join(bin, "etcdctl"), "version").split("\n")[2];
+  strictEqual(line, `etcd-ts version: ${versionOf(repository)} (${commit})`);
+}
+
 async function intoProject(parent: string, url: string): Promise<void> {
   const project = emptyProject(parent, "from-git");
   await runLong(project, "npm", "install", url);
   await checkPrograms(join(project, "node_modules/.bin"), project);
+  checkBuild(join(project, "node_modules/.bin"), parent);
   checkLibrary(project);
+  await checkIncludedLibraries(project);
+  const megabytes = Number.parseInt(run(project, "du", "-sm", "node_modules"), 10);
+  console.log(`the install from git takes ${megabytes} MB`);
+  ok(megabytes <= installedMegabytesMax, `${megabytes} MB are more than ${installedMegabytesMax}`);
 }
 
 async function globally(parent: string, url: string): Promise<void> {
   const prefix = join(parent, "global");
   await runLong(parent, "npm", "install", "--global", `--prefix=${prefix}`, url);
   await checkPrograms(join(prefix, "bin"), parent);
+  checkBuild(join(prefix, "bin"), parent);
 }
 
 async function byNpx(parent: string, url: string): Promise<void> {

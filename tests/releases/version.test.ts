@@ -6,7 +6,7 @@ import { build } from "@etcd-ts/api/internal/build";
 import { expect, onTestFinished, test } from "vitest";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import { changesForVersion, isVersion, versionOf } from "../../scripts/release/version.js";
+import { changelogForRelease, changesForVersion, isVersion, versionOf } from "../../scripts/release/version.js";
 
 const version = versionOf(repository);
 
@@ -30,6 +30,13 @@ test("another version replaces this one in all of those files", () => {
 test("only versions that npm, Helm and an image tag all accept are versions", () => {
   expect(["1.0.0", "10.20.30-rc.1", "1.0.1-dev"].filter((each) => !isVersion(each))).toEqual([]);
   expect(["", "1.0", "v1.0.0", "01.0.0", "1.0.0-", "1.0.0-rc.01", "1.0.0+a", "1.0.0\n"].filter(isVersion)).toEqual([]);
+});
+
+test("a release takes the unreleased changes of the changelog, and needs some", () => {
+  const date = new Date("2030-01-02");
+  const released = changelogForRelease("## Unreleased\n\n### SDK\n\n- New.\n\n## 1.0.0\n", "1.1.0", date);
+  expect(released).toBe("## Unreleased\n\n## 1.1.0 (2030-01-02)\n\n### SDK\n\n- New.\n\n## 1.0.0\n");
+  expect(() => changelogForRelease(released, "1.2.0", date)).toThrow("lists no changes");
 });
 
 test("the programs, the metrics and doctor show the build", async () => {

@@ -73,21 +73,24 @@ async function main(): Promise<void> {
         break;
       }
       logStrays(env);
-      env.logger.log("info", "starting an etcd server", {
-        "etcd-version": serverVersion,
-        "etcd-ts-version": build.version,
-        "git-sha": build.commit,
-        "node-version": process.version,
-        nice: getPriority(),
-        "go-os": process.platform,
-        "go-arch": process.arch === "x64" ? "amd64" : process.arch,
-        ...loaded.settings,
-      });
+      env.logger.log("info", "starting an etcd server", { ...programFields(), ...loaded.settings });
       for (const note of loaded.notes) env.logger.log(note.level, note.message, note.fields);
       await run(loaded.config, env);
       break;
     }
   }
+}
+
+function programFields(): Readonly<Record<string, unknown>> {
+  return {
+    "etcd-version": serverVersion,
+    "etcd-ts-version": build.version,
+    "git-sha": build.commit,
+    "node-version": process.version,
+    nice: getPriority(),
+    "go-os": process.platform,
+    "go-arch": process.arch === "x64" ? "amd64" : process.arch,
+  };
 }
 
 /** Nothing but log lines is to be on the log's stream: Node writes warnings and what nobody catches to standard error. */

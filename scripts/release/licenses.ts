@@ -1,0 +1,56 @@
+/** The licences of the packages whose code we ship. */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { type Manifest, manifestOf } from "../../harness/manifests.js";
+import { repository } from "../../harness/repository.js";
+
+export const licensesFile = "THIRD-PARTY-LICENSES";
+export const bundleDirectories: readonly string[] = ["packages/server/bundle", "packages/ctl/bundle"];
+
+const licenseName = /^(licen[cs]e|copying|notice)/i;
+
+/** The licence files of the package in a directory. If it has none, what its manifest says. */
+export function licensesOf(directory: string): string {
+  const { name, version, license, author } = readJson<Record<string, unknown>>(join(directory, "package.json"));
+  const texts = readdirSync(directory)
+    .filter((file) => licenseName.test(file))
+    .map((file) => readFileSync(join(directory, file), "utf8").trim());
+  const declared = `${license}, ${typeof author === "string" ? author : JSON.stringify(author ?? "its authors")}`;
+  return `== ${name} ${version}\n\n${texts.length === 0 ? declared : texts.join("\n\n")}\n`;
+}
+
+/** One text for each package that is in the programs' bundles or in the console. */
+export function bundledLicenses(): readonly string[] {
+  return [...new Set([...programPackages(), ...consolePackages()].map(licensesOf))].sort();
+}
+
+function programPackages(): ReadonlySet<string> {
+  const directories = new Set<string>();
+  for (const bundle of bundleDirectories) {
+    for (const file of readdirSync(join(repository, bundle)).filter((each) => each.endsWith(".map"))) {
+      for (const source of readJson<{ readonly sources: readonly string[] }>(join(repository, bundle, file)).sources) {
+        const path = /(packages\/\w+\/)?node_modules\/(.*\/node_modules\/)?(@[^/]+\/)?[^/]+/.exec(source)?.[0];
+        if (path !== undefined) directories.add(resolve(repository, path));
+      }
+    }
+  }
+  return directories;
+}
+
+/** The console has no source maps, so these are its dependencies, direct or not. */
+function consolePackages(): readonly string[] {
+  const directoryOf = (name: string): string => join(repository, "node_modules", name);
+  const names = new Set(
+    Object.keys(manifestOf("console").dependencies ?? {}).filter((name) => !name.startsWith("@etcd-ts/")),
+  );
+  for (const name of names) {
+    const { dependencies = {} } = readJson<Manifest>(join(directoryOf(name), "package.json"));
+    for (const each of Object.keys(dependencies)) names.add(each);
+  }
+  return [...names].map(directoryOf);
+}
+
+function readJson<Content>(path: string): Content {
+  return JSON.parse(readFileSync(path, "utf8")) as Content;
+}
