@@ -10,7 +10,7 @@
  *   npm run build && node build/tests/e2e/fresh-install.js [--all | --sample]
  */
 
-import { strictEqual } from "node:assert";
+import { match, strictEqual } from "node:assert";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -117,6 +117,10 @@ async function checkPackages(checks: Checks, parent: string, { isAll }: { readon
   console.log(`with ${releases(server).join(", ")}`);
   await checks.run("an embedded member", () => strictEqual(runScript(server, embedding), "green\n"));
   await checks.run("the programs", () => checkPrograms(projects));
+  await checks.run("the SDK's check for other systems", () => {
+    const script = readFileSync(join(repository, "tests/e2e/packed-sdk.mjs"), "utf8");
+    match(runScript(projects.get("client") ?? "", script, join(repository, "bin/etcd")), /^the SDK works/);
+  });
   await checks.run("the client's types", () => checkTypes(projects.get("client") ?? ""));
   await checks.run("the tarball of etcd-ts, publint and attw", async () => {
     const tarball = await checkTarball(parent);
