@@ -133,7 +133,11 @@ class Run {
       // Go etcd has no journal, so an empty store that is followed by another cannot always be told from it.
       if (this.#subject.kind === "ours") assert.ok(!this.#recorded.has(history), "a new life is a new history");
     } else if (history !== life.history) {
-      assert.match(reason ?? "", /no key of the last backup is left/, `one life is one history, but: ${reason}`);
+      assert.match(
+        reason ?? "",
+        /no key of the last backup is left|only older keys/,
+        `one life is one history, but: ${reason}`,
+      );
       life.backedUpTo = 1;
     }
     life.history = history;

@@ -94,7 +94,7 @@ async function openShipping() {
 test("after a change of the recipients, the new key alone restores the latest state", async () => {
   const { store, reasons, newKey, open, expectRestored } = await openShipping();
   const [first, second] = [await newKey("first"), await newKey("second")];
-  for (const key of [first, first, second, undefined, undefined]) {
+  for (const key of [undefined, undefined, first, first, second]) {
     const { backup, ship } = await open(key);
     await ship();
     await ship();

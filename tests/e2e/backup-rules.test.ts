@@ -74,6 +74,8 @@ async function shipperOf({ client }, options = {}, recipients = key.recipients) 
     seen,
     objects: repository.store,
     close: () => backup.close(),
+    finish: () => backup.finish(60_000),
+    step: () => backup.ship(),
     ship: () => backup.ship().then(() => backup.settled()),
   };
 }
@@ -153,6 +155,44 @@ describe("a history is continued only when data proves it", () => {
       expect.stringMatching(/differ$/),
       [first.seen.history, second.seen.history],
     ]);
+  });
+
+  test.each([
+    ["encrypted", true],
+    ["clear", false],
+  ])("an earlier state that was overwritten and compacted does not continue the %s history", async (_, hasKey) => {
+    const recipients = hasKey ? key.recipients : [];
+    await put("still").then(() => put("a"));
+    const twin = await startTwin();
+    const { history } = await put("a", "real").then(() => backUp({}, recipients));
+    const state = await stateOf(subject.client);
+    for (const value of "123") await put("a", value, twin);
+    await twin.client.kv.compact(6, { physical: true });
+    await twin.stop().then(() => twin.start());
+    const { ship, seen } = await shipperOf(twin, { keptMs: 1 }, recipients);
+    await ship();
+    expect([seen.newHistoryReason, await historyIds()]).toEqual([
+      expect.stringContaining("only older keys are left"),
+      [history, seen.history],
+    ]);
+    expect([await restored(history), await restored()]).toEqual([state, await stateOf(twin.client)]);
+  });
+
+  test("orderly restarts continue it although all keys are rewritten and compacted", async () => {
+    const { history } = await put("a").then(() => backUp());
+    await subject.client.kv.compact((await put("a")).header.revision, { physical: true });
+    for (let i = 0; i < 2; i++) await subject.stop().then(() => subject.start());
+    expect(await backUp()).toMatchObject({ history, revision: 3 });
+  });
+
+  test("a new history that is asked for continues nothing, and is begun once", async () => {
+    const ids = [(await put("a").then(() => backUp())).history];
+    ids.push((await backUp({ newHistory: "always" })).history);
+    const { ship, seen } = await shipperOf(subject, { newHistory: "always", listIntervalMs: 0 });
+    await ship();
+    ids.push(seen.history);
+    await subject.client.kv.put("b", "1").then(ship);
+    expect([await historyIds(), (await backUp()).history]).toEqual([ids, ids[2]]);
   });
 
   test("twins with the same data part with their next write", async () => {
@@ -254,7 +294,13 @@ describe("a history is continued only when data proves it", () => {
 
 describe("all keys are rewritten and compacted while a new leader's store is absent", () => {
   const compact = (revision) => subject.client.kv.compact(revision, { physical: true });
-  const restart = () => subject.stop().then(() => subject.start());
+  /** The member then stands for another one of the cluster: its journal reaches back, but it has not written the last file. */
+  async function restart() {
+    await subject.stop().then(() => subject.start());
+    const { maintenance } = subject.client;
+    const journal = maintenance.journal.bind(maintenance);
+    maintenance.journal = async (options) => ({ ...(await journal(options)), earlierJournalIds: [] });
+  }
   const gapsOf = async (inspect) => (await read(inspect)).map(({ gaps, problems }) => [gaps, problems]);
 
   /** The history ends with revision 3, and the member has compacted its last revision. */
@@ -333,7 +379,8 @@ describe("all keys are rewritten and compacted while a new leader's store is abs
     "without proof a new history has the revisions, although %s has failed",
     async (method) => {
       const afterHistory = await endHistory(["a", "a"]);
-      const { history, newHistoryReason } = await rewriteWithout(method, 6);
+      const { history, newHistoryReason, warnings } = await rewriteWithout(method, 6);
+      expect(warnings).toEqual([expect.stringMatching(/^revisions 4 to 4 were compacted/)]);
       expect(newHistoryReason).toContain("no key of the last backup is left");
       await expectRevisions(history, 6);
       const gaps = [{ firstRevision: 4, lastRevision: 4, afterHistory }];
@@ -343,6 +390,9 @@ describe("all keys are rewritten and compacted while a new leader's store is abs
           [gaps, []],
         ]);
       }
+      const withoutKey = await Repository.use(store, {}, listBackups);
+      expect(withoutKey.map((report) => report.gaps)).toEqual([undefined, gaps]);
+      expect(withoutKey[1].ranges).toMatchObject([{ firstRevision: 5, uncertainties: [] }]);
     },
   );
 
@@ -409,14 +459,60 @@ describe("the store's record", () => {
     ]);
   });
 
-  test("a manual backup does not write in clear into an encrypted store", async () => {
+  describe("of an earlier release's encrypted history", () => {
+    const fullCounts = () => read(async (backups) => (await backups.histories()).map(({ chains }) => chains.length));
+    async function writeDays(count, keptMs) {
+      vi.useFakeTimers({ toFake: ["Date"] });
+      for (let i = 0; i < count; i++) {
+        await put("a").then(() => backUp({ keptMs }));
+        vi.setSystemTime(Date.now() + day);
+      }
+      await removeProofs();
+    }
+
+    test("a timer goes on expiring it from its second run, down to the last backup", async () => {
+      await writeDays(10, 7 * day);
+      expect([await removedAfterDays(0, 1, 1), await fullCounts()]).toEqual([
+        [0, 2, 1],
+        [6, 3],
+      ]);
+      await removedAfterDays(30);
+      expect(await fullCounts()).toEqual([1, 2]);
+    });
+
+    test("a timer waits where the files show a longer retention", async () => {
+      await writeDays(10, 30 * day);
+      expect(await removedAfterDays(0, 1, 1)).toEqual([0, 0, 0]);
+    });
+
+    test("nothing is removed after a wipe", async () => {
+      await writeDays(3, 7 * day);
+      await subject.wipe().then(() => subject.start());
+      await backUp({ newHistory: "same-cluster", keptMs: 1 });
+      await removedAfterDays(30, 30);
+      expect((await fullCounts())[0]).toBe(3);
+    });
+  });
+
+  test("no backup writes in clear into an encrypted store", async () => {
     await backUp();
     const names = readdirSync(store);
     const message = "has encrypted backups, and this one would not be encrypted";
     await expect(backUp({}, [])).rejects.toThrow(message);
     await expect(takeBackup(subject.client, store, { ...manual, fullIntervalMs: 0 })).rejects.toThrow(message);
-    await expect((await shipperOf(subject, { refusesClearText: true }, [])).ship()).rejects.toThrow(message);
-    expect(readdirSync(store)).toEqual(names);
+    const { ship, seen } = await shipperOf(subject, {}, []);
+    await expect(ship()).rejects.toThrow(message);
+    expect([readdirSync(store), seen.caughtUp, seen.doubt]).toEqual([names, 0, expect.stringContaining(message)]);
+  });
+
+  test("a continuous backup in clear stops when its store becomes encrypted", async () => {
+    const { ship, seen } = await shipperOf(subject, { listIntervalMs: 0 }, []);
+    await put("a").then(ship);
+    await put("b").then(() => backUp());
+    const names = readdirSync(store).filter((name) => name.includes("-full-"));
+    await expect(ship().then(ship)).rejects.toThrow("would not be encrypted");
+    expect(readdirSync(store).filter((name) => name.includes("-full-"))).toEqual(names);
+    expect(seen.doubt).toContain("would not be encrypted");
   });
 });
 
@@ -444,6 +540,44 @@ describe("claims of health and exactness", () => {
     await ship().then(ship);
     expect(seen).toMatchObject({ caughtUp: caughtUp + 1, doubt: undefined });
     expect(await restored()).toEqual(await stateOf(subject.client));
+  });
+
+  test("a lost full backup is noticed after ten seconds, also while another one is being uploaded", async () => {
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, "now");
+    closers.push(async () => clock.mockRestore());
+    const { ship, step, seen, objects } = await shipperOf(subject, { fullIntervalMs: 0 });
+    await ship();
+    await put("a").then(ship);
+    const upload = objects.put.bind(objects);
+    let release: (() => void) | undefined;
+    objects.put = async (name, ...rest) => {
+      if (name.includes("-full-") && release === undefined) {
+        await new Promise((resolve) => {
+          release = resolve;
+        });
+      }
+      return upload(name, ...rest);
+    };
+    closers.push(async () => release?.());
+    clock.mockImplementation(() => now() + 60_000);
+    await step();
+    await until("an upload", 20_000, async () => release);
+    for (const name of readdirSync(store)) if (name.includes("-full-")) rmSync(join(store, name));
+    clock.mockImplementation(() => now() + 70_000);
+    await step();
+    expect(await until("a doubt", 20_000, async () => seen.doubt)).toMatch(/the full backup .* is missing/);
+    release();
+    await ship().then(ship);
+    expect([seen.doubt, await restored()]).toEqual([undefined, await stateOf(subject.client)]);
+  });
+
+  test("a backup that ends during an outage says where the store ends", async () => {
+    const { ship, finish, seen, objects } = await shipperOf(subject);
+    await put("a").then(ship);
+    deny(objects, "put");
+    await put("b").then(finish);
+    expect(seen.warnings).toEqual([expect.stringContaining("the changes after revision 2")]);
   });
 
   test("a time that the clock has shown twice names the revisions that it may mean", async () => {

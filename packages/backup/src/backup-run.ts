@@ -31,9 +31,9 @@ import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
 
 /**
  * What happens when the member continues none of a directory's histories: the backup is refused, begins a new history
- * if the directory has backups of the same cluster id, or begins one in any case.
+ * if the directory has backups of the same cluster id, or begins one in any case. With `always`, no history is continued.
  */
-export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow";
+export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow" | "always";
 
 /** A snapshot that the member's running process gave earlier. The file stays the caller's. */
 export interface SavedSnapshot {
@@ -73,6 +73,8 @@ export interface RunResult {
   readonly revision: number;
   /** Whether the backup began a history beside others. */
   readonly isNewHistory: boolean;
+  /** @internal Whether the member of a new history has older keys in common with the history that was backed up last. */
+  readonly isRelated?: boolean | undefined;
   /** Whether the member confirmed the hash of the backup's keys. If not, only the snapshot's checksum was verified. */
   readonly isCompared: boolean;
   /** Revisions of the new backup at which parts of the state are approximate. */
@@ -108,7 +110,7 @@ export class BackupRun {
   readonly #targets = new Map<History, Target>();
 
   constructor(options: RunOptions) {
-    this.#options = options;
+    this.#options = options.newHistory === "always" ? { ...options, candidates: [] } : options;
   }
 
   async run(): Promise<ProvenResult> {
@@ -256,8 +258,11 @@ export class BackupRun {
       throw new BackupError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
     }
     const isNewHistory = histories.length > 0;
-    const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
-    return { ...(await this.#saveFull(randomBytes(4).toString("hex"), earlier, undefined)), reason, isNewHistory };
+    const isRequested = isNewHistory ? newHistory === "always" : isFull;
+    const reason =
+      first?.reason ?? (isRequested ? "requested" : isNewHistory ? "the first of this cluster" : "the first");
+    const saved = await this.#saveFull(randomBytes(4).toString("hex"), earlier, undefined);
+    return { ...saved, reason, isNewHistory, ...(first?.kind === "related" && { isRelated: true }) };
   }
 
   async #continue(target: Target, taken: Taken): Promise<ProvenResult> {
@@ -331,7 +336,7 @@ export class BackupRun {
 
   #refuseOtherCluster(ownId: bigint): void {
     const { location, histories, newHistory } = this.#options;
-    if (newHistory === "allow") return;
+    if (newHistory === "allow" || newHistory === "always") return;
     const others = [...new Set(histories.map(({ clusterId }) => clusterId?.toString(16)))].join(", ");
     const own = ownId.toString(16);
     throw new BackupError(`${location} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`);

@@ -5,7 +5,7 @@ import { isLater } from "./backup-file.js";
 import type { Candidate } from "./candidates.js";
 import { lastFileOf } from "./catalogue.js";
 import { hashOf } from "./key-hash.js";
-import { checkPositions, isEmpty, type Lineage, lineageFrom } from "./lineage.js";
+import { checkPositions, isEmpty, type Lineage, lineageFrom, mayHaveRestarted } from "./lineage.js";
 import type { OpenChain } from "./open-chain.js";
 import { digestOfRow, extendedState, isUserOrRole, ProofBuilder, sum } from "./proof.js";
 import {
@@ -17,6 +17,7 @@ import {
   LiveKeysDigest,
   ProofCheck,
   silent,
+  suggests,
 } from "./proof-check.js";
 import type { ReadableChain } from "./readable-chain.js";
 import type { BackupSource, MemberJournal } from "./source-member.js";
@@ -36,6 +37,16 @@ const noProof = "the last backup cannot be read, and has no digests to recognize
 
 /** `end` is undefined when nothing of the history can be read. `known` is what the caller has found out already. */
 export async function lineageOf(
+  capture: Capture,
+  candidate: Candidate,
+  end: ReadableChain | undefined,
+  known: Finding,
+): Promise<Lineage> {
+  const lineage = await compareWith(capture, candidate, end, known);
+  return lineage.kind === "related" && !mayHaveRestarted(capture, candidate) ? { kind: "continues" } : lineage;
+}
+
+async function compareWith(
   capture: Capture,
   candidate: Candidate,
   end: ReadableChain | undefined,
@@ -62,7 +73,9 @@ export async function lineageOf(
     const byFull = await compareProof(capture, fullHeader.proof);
     // Deletions may have emptied the sample that the changes files carry on.
     const isDepleted = header.proof.sample.length < fullHeader.proof.sample.length / 2;
-    if (byFull.kind === "contradicts" || isDepleted) findings.push(byFull);
+    const isOfEnd = fullHeader.proof.revision === position.revision;
+    if (byFull.kind === "contradicts") findings.push(byFull);
+    else if (isDepleted && byFull.kind !== "silent") findings.push(isOfEnd ? byFull : suggests);
   }
   return lineageFrom(findings, nothingLeft);
 }

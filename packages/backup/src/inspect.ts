@@ -92,7 +92,7 @@ async function inspect(
   const reports: HistoryReport[] = [];
   for (const history of id === undefined ? all : [chooseHistory(locationOf(backups), all, id)]) {
     if (checkChain !== undefined) await prefetch(history.files, signal);
-    reports.push(await new Inspection(history, historyBefore(history, all)).run(checkFile, checkChain));
+    reports.push(await new Inspection(backups, history, historyBefore(history, all)).run(checkFile, checkChain));
   }
   return reports;
 }
@@ -114,6 +114,7 @@ function historyBefore(history: History, all: readonly History[]): History | und
 }
 
 class Inspection {
+  readonly #backups: Backups;
   readonly #history: History;
   readonly #before: History | undefined;
   readonly #problems: string[];
@@ -122,7 +123,8 @@ class Inspection {
   readonly #encrypted = new Set<BackupFile>();
   readonly #undecrypted: string[] = [];
 
-  constructor(history: History, before: History | undefined) {
+  constructor(backups: Backups, history: History, before: History | undefined) {
+    this.#backups = backups;
     this.#history = history;
     this.#before = before;
     this.#problems = history.gaps.map(({ message }) => message);
@@ -187,6 +189,9 @@ class Inspection {
   /** A remote full backup is not downloaded for this: its state file has the revision too. */
   async #oldestRevisionOf({ full, state }: Chain): Promise<number | undefined> {
     if (full.content === undefined) return oldestRevisionOf(full);
+    if (state !== undefined && this.#encrypted.has(state) && typeof this.#backups !== "string") {
+      return (await this.#backups.headerOf({ ...state, kind: "state" }))?.proof?.records?.after;
+    }
     const header = state && this.#headers.get(state);
     return header && Math.max(1, header.hashCompactRevision);
   }
@@ -229,8 +234,9 @@ class Inspection {
     const unknown = (firstRevision: number, endRevision: number): Uncertainty[] => [
       { firstRevision, endRevision, parts: stateParts },
     ];
+    const isEncrypted = state !== undefined && this.#encrypted.has(state);
     const recorded = [
-      ...((state === undefined ? undefined : this.#headers.get(state))?.uncertainties ?? unknown(1, full.last)),
+      ...((state && this.#headers.get(state))?.uncertainties ?? (isEncrypted ? [] : unknown(1, full.last))),
       ...chain.changes
         .filter((file) => !this.#encrypted.has(file))
         .flatMap((file) => this.#headers.get(file)?.uncertainties ?? unknown(file.first - 1, file.last + 1)),

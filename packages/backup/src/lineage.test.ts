@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { lineageOf, proofOfSnapshot } from "./compare.js";
-import { checkPositions, placeAmong } from "./lineage.js";
+import { checkPositions, mayHaveRestarted, placeAmong } from "./lineage.js";
 import { ProofBuilder } from "./proof.js";
 import { silent } from "./proof-check.js";
 import { ModelCluster } from "./testing/model.js";
@@ -10,7 +10,7 @@ import { ModelCluster } from "./testing/model.js";
 const operations = fc.array(
   fc.record({
     kind: fc.constantFrom(
-      ...["put", "put", "put", "put", "delete", "compact", "full", "changes", "changes"],
+      ...["put", "put", "put", "put", "delete", "compact", "churn", "churn", "full", "changes", "changes"],
       "wipe",
       "twin",
       "restore",
@@ -51,7 +51,8 @@ function checkLineage(cluster, { truth }, { kind }) {
   const { revision } = truth;
   const survivors = idsAt(cluster, cluster.compactRevision).filter((id) => idsAt(truth, revision).includes(id));
   const isCompacted = cluster.compactRevision > revision;
-  const hasEvidence = !isCompacted || revision === 1 || survivors.length > 0;
+  // The model has no terms, so every backup may follow a restart.
+  const hasEvidence = !isCompacted || revision === 1 || survivors.includes(truth.records.at(-1).id);
   if (kind === "continues") {
     expect(hasEvidence).toBe(true);
     if (!isCompacted) expect(idsAt(cluster, revision)).toEqual(idsAt(truth, revision));
@@ -60,7 +61,7 @@ function checkLineage(cluster, { truth }, { kind }) {
     truth.records.every((record, i) => cluster.records[i] === record) &&
     cluster.index - truth.index >= cluster.revision - revision &&
     cluster.compactRevision >= truth.compactRevision;
-  if (isDescendant) expect(kind).toBe(hasEvidence ? "continues" : "unknown");
+  if (isDescendant) expect(kind).toBe(hasEvidence ? "continues" : survivors.length > 0 ? "related" : "unknown");
 }
 
 test("a history is continued by the cluster that has its data, and by no other, whatever can be decrypted", async () => {
@@ -73,7 +74,10 @@ test("a history is continued by the cluster that has its data, and by no other, 
       const { kind, at, name, value, pick, isReadable } = step;
       const cluster = clusters[at];
       if (kind === "put" || kind === "delete") cluster.write(name, kind === "put" ? value : undefined);
-      else if (kind === "compact")
+      else if (kind === "churn") {
+        cluster.write(name, value);
+        cluster.compactRevision = cluster.revision;
+      } else if (kind === "compact")
         cluster.compactRevision = Math.max(cluster.compactRevision, cluster.revision - (pick % 3));
       else if (kind === "twin") clusters[at] = clusters[1 - at].clone();
       else if (kind === "wipe" || kind === "restore") {
@@ -100,7 +104,7 @@ test("a history is continued by the cluster that has its data, and by no other, 
   });
   await fc.assert(property, { seed: 1, numRuns: 300 });
   expect([...seen.keys()].sort()).toEqual(
-    ["continues", "differs", "unknown"].flatMap((kind) => [`${kind} false`, `${kind} true`]),
+    ["continues", "differs", "related", "unknown"].flatMap((kind) => [`${kind} false`, `${kind} true`]),
   );
 });
 
@@ -114,6 +118,7 @@ test("an encrypted history without a proof is not continued, however well the po
 
 test.each([
   ["the same process", { id: 7n, memberId: 1n, openedIndex: 0 }, "confirms"],
+  ["an orderly restart", { id: 9n, earlierIds: [8n, 7n], memberId: 1n, openedIndex: 10 }, "confirms"],
   ["a restart", { id: 8n, memberId: 1n, openedIndex: 10 }, "silent"],
   ["another member", { id: 8n, memberId: 2n, openedIndex: 0 }, "silent"],
   ["a member that began again", { id: 8n, memberId: 1n, openedIndex: 0 }, "contradicts"],
@@ -121,4 +126,28 @@ test.each([
 ])("at the same position, %s is judged without data", (_, journal, kind) => {
   const position = { index: 10, term: 2, revision: 5 };
   expect(checkPositions({ position, journal }, { position, header: { memberId: 1n, journalId: 7n } }).kind).toBe(kind);
+});
+
+test.each([
+  ["Go etcd in the same term", 2, undefined, false],
+  ["Go etcd after an election", 3, undefined, true],
+  ["another member in the same term", 2, { id: 8n, memberId: 2n }, false],
+  ["another process of the member", 2, { id: 8n, memberId: 1n }, true],
+])("%s: whether it may have restarted", (_, term, journal, expected) => {
+  const end = { position: { index: 10, term: 2, revision: 5 }, header: { memberId: 1n, journalId: 7n } };
+  expect(mayHaveRestarted({ position: { index: 20, term, revision: 9 }, journal }, end)).toBe(expected);
+});
+
+test("a timer continues its history after a compaction that leaves only older keys, until there is an election", async () => {
+  const cluster = new ModelCluster();
+  for (const name of "ab") cluster.write(name, "1");
+  const history = await backedUp(cluster, undefined, { timeMs: 0 });
+  history.position.term = 2;
+  cluster.write("b", "2");
+  cluster.compactRevision = cluster.revision;
+  const kindIn = async (term) => {
+    const capture = cluster.capture();
+    return (await lineageOf({ ...capture, position: { ...capture.position, term } }, history, undefined, silent)).kind;
+  };
+  expect([await kindIn(2), await kindIn(3)]).toEqual(["continues", "related"]);
 });

@@ -3,25 +3,27 @@
  *
  * A cluster keeps its id when it starts again empty or from an older snapshot, two clusters can have the same one, and nothing of
  * ours may be added to the replicated state. So ids and positions can only refute a history, and times are not used at all. What
- * confirms a history is data, or that the member's running process wrote its last file.
+ * confirms a history is data, or that its last file came from the member's running process or one that this has taken over from.
+ * Data that only suggests the history is enough while nothing shows a restart, which every restore needs.
  */
 
 import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
 import { combined, confirms, contradicts, type Finding, silent } from "./proof-check.js";
+import type { MemberJournal } from "./source-member.js";
 
 export type Lineage =
   | { readonly kind: "continues" }
   /** The member has an earlier state of the history: the last backup was taken from another one. */
   | { readonly kind: "behind" }
   | { readonly kind: "differs"; readonly reason: string }
-  /** Nothing contradicts the history, and nothing confirms it. */
-  | { readonly kind: "unknown"; readonly reason: string };
+  /** Nothing contradicts the history, and nothing confirms it. A `related` member has older keys in common with it. */
+  | { readonly kind: "unknown" | "related"; readonly reason: string };
 
 export interface MemberFacts {
   /** An index of 0 is not known. */
   readonly position: Position;
   /** Undefined for Go etcd. */
-  readonly journal: { readonly id: bigint; readonly memberId: bigint; readonly openedIndex: number } | undefined;
+  readonly journal: Pick<MemberJournal, "id" | "earlierIds" | "memberId" | "openedIndex"> | undefined;
 }
 
 /** The last file of a history. */
@@ -41,16 +43,35 @@ export function checkPositions({ position, journal }: MemberFacts, { position: e
   }
   if (position.term !== 0 && position.term < end.term) return contradicts("the Raft term has gone back");
   if (journal === undefined || header?.journalId === 0n) return silent;
-  // The id is drawn at random at each start, and a process never goes back in its log.
-  if (journal.id === header?.journalId) return confirms;
+  // The id is drawn at random at each start, a process never goes back in its log, and an orderly stop hands on all of it.
+  if ([journal.id, ...(journal.earlierIds ?? [])].some((id) => id === header?.journalId)) return confirms;
   const hasLostData = journal.memberId === header?.memberId && journal.openedIndex < end.index;
   return hasLostData ? contradicts("the member has started with less data than its last backup has") : silent;
 }
+
+/**
+ * Whether the cluster may have been restarted, and so restored, since the history's last file. Most backups from a timer follow a
+ * compaction, so they could not continue any history if that were always assumed.
+ */
+export function mayHaveRestarted({ position, journal }: MemberFacts, { position: end, header }: EndFacts): boolean {
+  if (end.term === 0 || position.term !== end.term) return true;
+  return journal !== undefined && journal.memberId === header?.memberId && journal.id !== header.journalId;
+}
+
+/** Whether one cluster can have gone from one position to the other. Each revision takes an entry. */
+export function canFollow(earlier: Position, later: Position): boolean {
+  const revisions = later.revision - earlier.revision;
+  return revisions >= 0 && later.index - earlier.index >= revisions;
+}
+
+const onlyOlderKeys =
+  "the end of the last backup is compacted and only older keys are left, as they would be after a restore";
 
 /** `silentReason` says why there may be nothing to compare. */
 export function lineageFrom(findings: readonly Finding[], silentReason: string): Lineage {
   const finding = combined(findings);
   if (finding.kind === "contradicts") return { kind: "differs", reason: finding.reason };
+  if (finding.kind === "suggests") return { kind: "related", reason: onlyOlderKeys };
   return finding.kind === "confirms" ? { kind: "continues" } : { kind: "unknown", reason: silentReason };
 }
 
@@ -67,7 +88,7 @@ export async function placeAmong<Candidate extends EndFacts>(
   const refusals: Extract<Lineage, { readonly reason: string }>[] = [];
   for (const candidate of candidates) {
     // A history without keys fits every cluster, and must not take the place of a later one that may be the member's.
-    if (isEmpty(candidate) && refusals.some(({ kind }) => kind === "unknown")) continue;
+    if (isEmpty(candidate) && refusals.some(({ kind }) => kind !== "differs")) continue;
     const lineage = await lineageOf(candidate);
     if (lineage.kind === "continues" || lineage.kind === "behind") return { kind: lineage.kind, candidate };
     refusals.push(lineage);

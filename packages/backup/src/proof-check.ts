@@ -5,12 +5,16 @@ import type { KeyDigest, KeyRecord, Proof, Spans, StateChange } from "@etcd-ts/a
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { digestOfChange, digestOfRecord, keyDigestMax, Sample, sum } from "./proof.js";
 
-/** What one comparison has shown. It is `silent` when there was nothing to compare. */
+/**
+ * What one comparison has shown. It is `silent` when there was nothing to compare. It `suggests` the history when the data has a
+ * beginning in common with it, but nothing of its end is left: a cluster that was restored to an earlier state looks the same.
+ */
 export type Finding =
-  | { readonly kind: "confirms" | "silent" }
+  | { readonly kind: "confirms" | "suggests" | "silent" }
   | { readonly kind: "contradicts"; readonly reason: string };
 
 export const confirms: Finding = { kind: "confirms" };
+export const suggests: Finding = { kind: "suggests" };
 export const silent: Finding = { kind: "silent" };
 
 export function contradicts(reason: string): Finding {
@@ -20,7 +24,7 @@ export function contradicts(reason: string): Finding {
 /** One contradiction outweighs all confirmations. */
 export function combined(findings: readonly Finding[]): Finding {
   const first = (wanted: Finding["kind"]): Finding | undefined => findings.find(({ kind }) => kind === wanted);
-  return first("contradicts") ?? first("confirms") ?? silent;
+  return first("contradicts") ?? first("confirms") ?? first("suggests") ?? silent;
 }
 
 export function keysDiffer(revision: number): Finding {
@@ -88,6 +92,8 @@ export class ProofCheck {
   readonly #spans: SpanCheck;
   readonly #sample: Sample;
   readonly #keys: LiveKeysDigest | undefined;
+  /** Of the records of the proof's own revision. */
+  #endDigest: number | undefined;
 
   constructor(proof: Proof, compactRevision: number) {
     this.lastRevision = Math.max(proof.revision, compactRevision);
@@ -100,6 +106,7 @@ export class ProofCheck {
   add(record: KeyRecord): void {
     if (record.main > this.lastRevision) return;
     const digest = digestOfRecord(record);
+    if (record.main === this.#proof.revision) this.#endDigest = sum(this.#endDigest ?? 0, digest);
     this.#spans.add(record.main, digest);
     this.#sample.add(record, digest);
     this.#keys?.add(record);
@@ -115,11 +122,21 @@ export class ProofCheck {
       return now.modRevision > revision ? then?.createRevision === now.createRevision : then?.record === now.record;
     };
     if (!this.#spans.isMatching || !old.every(fits)) return keysDiffer(revision);
-    // A key that was overwritten shows only that both stores created it at one revision, as a program does after every wipe.
-    if (this.lastRevision > revision) return old.some(({ modRevision }) => modRevision <= revision) ? confirms : silent;
+    if (this.lastRevision > revision) return this.#bySurvivors(old);
     if (old.length !== backedUp.size) return keysDiffer(revision);
     if (this.#keys !== undefined) return this.#keys.finish() === snapshot?.keys ? confirms : keysDiffer(revision);
     const hasEveryKey = this.#proof.sampledDigestMax === keyDigestMax;
     return hasEveryKey || old.length > 0 || this.#spans.after < this.#spans.last ? confirms : silent;
+  }
+
+  /** The store has compacted the proof's revision. A key that is unchanged shows a common past up to its own revision. */
+  #bySurvivors(sample: readonly KeyDigest[]): Finding {
+    const { revision, records } = this.#proof;
+    // The last span is one revision, so it also covers keys outside the sample.
+    const lastSpan = records?.spans.at(-1);
+    if (lastSpan?.last === revision && lastSpan.digest === this.#endDigest) return confirms;
+    if (sample.some(({ modRevision }) => modRevision === revision)) return confirms;
+    // A key that was overwritten shows only that both stores created it at one revision, as a program does after every wipe.
+    return sample.some(({ modRevision }) => modRevision < revision) ? suggests : silent;
   }
 }

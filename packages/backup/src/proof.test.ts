@@ -60,6 +60,9 @@ test("after a compaction of all that was shipped, the sample still recognizes th
   for (let i = 0; i < count / 2; i++) later.write(`secret-name-${i}`, i % 2 === 0 ? "new" : undefined);
   later.compactRevision = later.revision;
   expect(await check(later, shipped)).toBe("confirms");
+  later.write(original.records.at(-1).name, "new");
+  later.compactRevision = later.revision;
+  expect(await check(later, shipped)).toBe("suggests");
 });
 
 test("other users contradict a proof, and another time to live of a lease does not", () => {

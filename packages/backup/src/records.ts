@@ -58,11 +58,13 @@ export async function readText(store: ObjectStore, name: string, signal: Signal)
 function parseRetention(text: string): RetentionRecord {
   const isAmount = (value: unknown): value is number => typeof value === "number" && value >= 0;
   try {
-    const { keptMs, soleWriter } = JSON.parse(text);
-    if (isAmount(keptMs)) return { keptMs };
+    const { keptMs, soleWriter, follows: ids } = JSON.parse(text);
+    const follows = Array.isArray(ids) ? ids.filter((id) => typeof id === "string") : undefined;
+    if (isAmount(keptMs)) return { keptMs, follows };
     const { mark, sinceMs, sinceRevision } = soleWriter;
+    const fitsDefault = soleWriter.fitsDefault === true;
     const isValid = typeof mark === "string" && isAmount(sinceMs) && isAmount(sinceRevision);
-    return isValid ? { soleWriter: { mark, sinceMs, sinceRevision } } : {};
+    return isValid ? { soleWriter: { mark, sinceMs, sinceRevision, fitsDefault }, follows } : {};
   } catch {
     return {};
   }

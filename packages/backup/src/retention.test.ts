@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { fileNameOf } from "./backup-file.js";
 import { filesOf, historiesOf, lastFileOf } from "./catalogue.js";
-import { decideRetention, expiriesOf } from "./retention.js";
+import { decideRetention, expiriesOf, hasOverdueFiles, retentionUnder } from "./retention.js";
 
 const day = 86_400_000;
 const [defaultMs, memberMs] = [7 * day, 30 * day];
@@ -21,6 +21,7 @@ class Store {
   /** An earlier release records nothing. Returns the files that the backup has removed. */
   backUp({ writer, isFull }) {
     const markBefore = this.index === 0 ? undefined : `${this.index}`;
+    const fitsDefault = this.index > 0 && !hasOverdueFiles(this.history, defaultMs);
     const index = ++this.index;
     for (const kind of isFull || index === 1 ? ["full", "state"] : ["changes"]) {
       const origin = {
@@ -35,8 +36,9 @@ class Store {
     if (writer === "earlier release") return [];
     const chosen = writer === "member" ? { keptMs: memberMs } : { keptMs: defaultMs, isKeptMsDefault: true };
     const facts = { record: this.record, othersKeptMs: [], markBefore, markAfter: `${index}`, nowMs: this.nowMs };
-    this.record = decideRetention({ ...chosen, ...facts, revision: index });
-    const [{ files = [] } = {}] = expiriesOf(this.history, this.record.keptMs ?? 0, this.nowMs);
+    this.record = decideRetention({ ...chosen, ...facts, fitsDefault, revision: index });
+    const keptMs = retentionUnder(this.record, { ...chosen, ...facts, revision: index });
+    const [{ files = [] } = {}] = expiriesOf(this.history, keptMs ?? 0, this.nowMs);
     this.files = this.files.filter((file) => !files.includes(file));
     return files;
   }

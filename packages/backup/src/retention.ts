@@ -8,8 +8,21 @@ export interface RetentionRecord {
   /** 0 = nothing is removed. */
   readonly keptMs?: number | undefined;
   /** In place of `keptMs`: since when a command without a retention has been the history's only writer. */
-  readonly soleWriter?: { readonly mark: string; readonly sinceMs: number; readonly sinceRevision: number } | undefined;
+  readonly soleWriter?: SoleWriter | undefined;
+  /** Ids of histories that a timer wrote before this one and could not continue. It goes on expiring them. */
+  readonly follows?: readonly string[] | undefined;
 }
+
+export interface SoleWriter {
+  readonly mark: string;
+  readonly sinceMs: number;
+  readonly sinceRevision: number;
+  /** The earlier writer has left nothing that the default retention would have removed. */
+  readonly fitsDefault?: boolean | undefined;
+}
+
+/** A member's schedule writes once an hour by default. */
+const aloneMsMin = 2 * 3_600_000;
 
 /** One writer's view of a history that it has just written to. */
 export interface RetentionFacts {
@@ -21,6 +34,8 @@ export interface RetentionFacts {
   readonly othersKeptMs: readonly number[];
   /** Another history of this cluster id has no retention, so a member of an earlier release may be writing it. */
   readonly hasUnrecordedSibling?: boolean | undefined;
+  /** Whether the cluster's histories, as the writer found them, had nothing overdue under `keptMs`. See `hasOverdueFiles`. */
+  readonly fitsDefault?: boolean | undefined;
   /** The cluster's histories as the writer found them and as it leaves them. `markBefore` is undefined if the writer has begun the history. */
   readonly markBefore: string | undefined;
   readonly markAfter: string;
@@ -29,10 +44,10 @@ export interface RetentionFacts {
 }
 
 /**
- * The record from now on. Files are removed only if it has `keptMs`.
+ * The record from now on, without `follows`.
  *
  * Earlier releases recorded nothing, so a history without a record may belong to a member that keeps more than the default. The
- * default applies to it once the cluster has changed for a whole retention period in which nobody else has backed it up.
+ * default is recorded once the cluster has changed for a whole retention period in which nobody else has backed it up.
  */
 export function decideRetention(facts: RetentionFacts): RetentionRecord {
   const { keptMs, record, othersKeptMs, markBefore, markAfter: mark, nowMs, revision } = facts;
@@ -44,10 +59,28 @@ export function decideRetention(facts: RetentionFacts): RetentionRecord {
   }
   const { soleWriter } = record;
   if (soleWriter?.mark !== (markBefore ?? mark)) {
-    return { soleWriter: { mark, sinceMs: nowMs, sinceRevision: revision } };
+    return { soleWriter: { mark, sinceMs: nowMs, sinceRevision: revision, fitsDefault: facts.fitsDefault } };
   }
   const isEstablished = nowMs - soleWriter.sinceMs >= keptMs && revision > soleWriter.sinceRevision;
   return isEstablished ? { keptMs } : { soleWriter: { ...soleWriter, mark } };
+}
+
+/**
+ * The retention that applies under a decided record; undefined when nothing may be removed. Where the files show no longer
+ * retention than the default, a command need not wait a whole period to know that it is the timer that wrote them.
+ */
+export function retentionUnder(
+  record: RetentionRecord,
+  { keptMs, nowMs, revision }: Pick<RetentionFacts, "keptMs" | "nowMs" | "revision">,
+): number | undefined {
+  const { soleWriter } = record;
+  if (soleWriter?.fitsDefault !== true) return record.keptMs;
+  return nowMs - soleWriter.sinceMs >= aloneMsMin && revision > soleWriter.sinceRevision ? keptMs : undefined;
+}
+
+/** Whether the last writer of a history has kept files that a retention would have removed. */
+export function hasOverdueFiles(history: History, keptMs: number): boolean {
+  return expiriesOf(history, keptMs, history.newest.takenAt.getTime()).next().done !== true;
 }
 
 /** Files that may be removed, provided that the full backup of `successor` is intact. */

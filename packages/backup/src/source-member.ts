@@ -26,6 +26,8 @@ export interface BackupSource {
 
 export interface MemberJournal extends Journal {
   readonly id: bigint;
+  /** Of the runs before orderly restarts. */
+  readonly earlierIds?: readonly bigint[] | undefined;
   readonly memberId: bigint;
   /** The applied index that the member found in its database when it started. */
   readonly openedIndex: number;
@@ -88,7 +90,7 @@ export class SourceMember {
       // The member may have dropped pages since the last one was read.
       const isContinued = journal !== undefined && start.index <= afterIndex;
       const kept = journal !== undefined && isContinued ? journal : { start, changes: [], timestamps: [] };
-      journal = { ...kept, id, memberId: header.memberId, openedIndex, end };
+      journal = { ...kept, id, earlierIds: page.earlierJournalIds, memberId: header.memberId, openedIndex, end };
       for (const change of page.changes) journal.changes.push(change);
       journal.timestamps.push(...page.timestamps);
       if (!page.more) return journal;

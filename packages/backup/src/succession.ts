@@ -1,9 +1,14 @@
-/** Carries on a store whose encrypted files an earlier release wrote. They have no proof, so a new history has to follow them. */
+/**
+ * A new history beside one that is probably the member's, but cannot be proved: only older keys are left of it, or an earlier
+ * release has encrypted it without a proof.
+ */
 
 import type { CancelSignal } from "@etcd-ts/client";
-import type { Survey } from "./candidates.js";
+import type { RunResult } from "./backup-run.js";
+import { type Candidate, positionOf, type Survey } from "./candidates.js";
 import type { History } from "./catalogue.js";
 import { isEncrypted } from "./encoding.js";
+import { canFollow } from "./lineage.js";
 import type { Repository } from "./repository.js";
 import type { MemberJournal } from "./source-member.js";
 
@@ -13,14 +18,26 @@ const skewMsMax = 5000;
 /** To be called before a new history gets its first file. */
 export async function succeedUnproven(
   repository: Repository,
-  history: string,
+  { history, isRelated }: RunResult,
   { candidates: [latest], member }: Survey,
   signal: CancelSignal | undefined,
 ): Promise<void> {
-  if (latest === undefined || latest.header !== undefined || !isEncrypted(latest.history.newest)) return;
-  const journal = await member.journalAfter(0);
-  if (journal === undefined || !isProbablePredecessor(latest.history, journal)) return;
-  await repository.recordSuccession(history, latest.history.id, signal);
+  if (latest === undefined) return;
+  const journal = hasNoProof(latest) ? await member.journalAfter(0) : undefined;
+  if (isRelated === true || (journal !== undefined && isProbablePredecessor(latest.history, journal))) {
+    await repository.recordSuccession(history, latest.history.id, signal);
+  }
+}
+
+/** The history that a backup would have continued, had there been a proof. Undefined unless the backup has begun one. */
+export function interruptedBy(result: RunResult, { candidates: [latest] }: Survey): History | undefined {
+  if (!result.isNewHistory || latest === undefined) return undefined;
+  const isPossible = hasNoProof(latest) && canFollow(latest.position, positionOf(result.file));
+  return result.isRelated === true || isPossible ? latest.history : undefined;
+}
+
+function hasNoProof({ header, history }: Candidate): boolean {
+  return header === undefined && isEncrypted(history.newest);
 }
 
 /**

@@ -6,21 +6,22 @@ import { dirname } from "node:path";
 import type { CancelSignal, EtcdClient } from "@etcd-ts/client";
 import { type BackupFile, totalBytesOf } from "./backup-file.js";
 import { BackupRun, type NewHistoryPolicy, type RunResult } from "./backup-run.js";
-import { survey } from "./candidates.js";
+import { type Survey, survey } from "./candidates.js";
 import { type History, historiesIn, mayBeOfCluster } from "./catalogue.js";
 import { copyNewFiles } from "./copy.js";
 import { filesIn, prepareDirectory } from "./directory.js";
 import { DirectoryStore } from "./directory-store.js";
 import { isEncrypted } from "./encoding.js";
 import { BackupError } from "./error.js";
-import { removeExpired, settleRetention } from "./expire.js";
+import { removeExpired, removeExpiredBefore, settleRetention } from "./expire.js";
 import { Pacer } from "./pacer.js";
 import type { ReceiveOptions } from "./receive-snapshot.js";
 import { claimHistory, writerOf } from "./records.js";
 import { type Backups, Repository } from "./repository.js";
 import { defaultHistory } from "./restoring.js";
+import { hasOverdueFiles } from "./retention.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
-import { succeedUnproven } from "./succession.js";
+import { interruptedBy, succeedUnproven } from "./succession.js";
 
 export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
@@ -107,20 +108,16 @@ async function take(
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
   const { proof: _, ...written } = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
   const prepare = async (): Promise<void> => {
-    if (written.isNewHistory) await succeedUnproven(repository, written.history, found, signal);
+    if (written.isNewHistory) await succeedUnproven(repository, written, found, signal);
   };
+  if (plainDirectory !== undefined) await prepare();
   const result =
     plainDirectory === undefined ? await uploadResult(repository, written, histories, signal, prepare) : written;
   // A continuous backup of the history then compares the new file with its member before it goes on.
   if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
     await claimHistory(store, result.history, signal);
   }
-  const before = histories.find(({ id }) => id === result.history);
-  const after = await repository.histories(signal);
-  const history = after.find(({ id }) => id === result.history);
-  const marks = { markBefore: before && markOf(histories, member.source), markAfter: markOf(after, member.source) };
-  const keptMs = history && (await settleRetention(store, history, after, { ...options, ...marks }, signal));
-  const removed = history === undefined ? 0 : await removeExpired(repository, history, keptMs ?? 0, signal);
+  const { keptMs, removed } = await applyRetention(repository, result, found, options);
   const kept = await repository.histories(signal);
   const totalBytes = totalBytesOf(kept.flatMap(({ files }) => files));
   const backup = {
@@ -136,12 +133,36 @@ async function take(
   return backup;
 }
 
+/** `keptMs` is undefined when no retention is known. */
+async function applyRetention(
+  repository: Repository,
+  result: RunResult,
+  found: Survey,
+  options: BackupOptions,
+): Promise<{ readonly keptMs: number | undefined; readonly removed: number }> {
+  const { signal } = options;
+  const { histories: before, member } = found;
+  const after = await repository.histories(signal);
+  const history = after.find(({ id }) => id === result.history);
+  if (history === undefined) return { keptMs: undefined, removed: 0 };
+  const interrupted = options.newHistory === "always" ? undefined : interruptedBy(result, found);
+  const own = before.find(({ id }) => id === result.history);
+  const earlier = own ?? interrupted;
+  const writer = {
+    ...{ ...options, interrupted, fitsDefault: earlier !== undefined && !hasOverdueFiles(earlier, options.keptMs) },
+    ...{ markBefore: own && markOf(before, member.source), markAfter: markOf(after, member.source) },
+  };
+  const keptMs = await settleRetention(repository.store, history, after, writer, signal);
+  const removed = await removeExpired(repository, history, keptMs ?? 0, signal);
+  return { keptMs, removed: removed + (await removeExpiredBefore(repository, history, after, keptMs ?? 0, signal)) };
+}
+
 /** Recipients are never taken from the store, because whoever can write to it could add one. */
 export function refuseClearText(repository: Repository, histories: readonly History[]): void {
   if (!writesClearText(repository, histories)) return;
   throw new BackupError(
     `${repository.store.location} has encrypted backups, and this one would not be encrypted; ` +
-      "give the --recipient of the others, or use another location",
+      "give the --recipient of the others (--backup-recipient of a member), or use another location to back up in clear",
   );
 }
 

@@ -125,6 +125,8 @@ export interface JournalResponse {
   readonly openedIndex: number;
   /** When the member had reached which of the page's entries, by its own clock: about one for each second with changes. */
   readonly timestamps: readonly Timestamp[];
+  /** The journal ids of the member's last runs, newest first, as far as each was stopped in order and the next began with its data. */
+  readonly earlierJournalIds: readonly bigint[];
 }
 
 export interface JournalResponseInit {
@@ -136,6 +138,7 @@ export interface JournalResponseInit {
   readonly more?: boolean | undefined;
   readonly openedIndex?: number | undefined;
   readonly timestamps?: readonly TimestampInit[] | undefined;
+  readonly earlierJournalIds?: readonly bigint[] | undefined;
 }
 
 export function createJournalResponse(fields: JournalResponseInit = {}): JournalResponse {
@@ -148,6 +151,7 @@ export function createJournalResponse(fields: JournalResponseInit = {}): Journal
     more: fields.more ?? false,
     openedIndex: fields.openedIndex ?? 0,
     timestamps: fields.timestamps?.map((item) => createTimestamp(item)) ?? [],
+    earlierJournalIds: fields.earlierJournalIds ?? [],
   };
 }
 
@@ -170,6 +174,7 @@ export function readJournalResponse(bytes: Uint8Array, start: number, end: numbe
   let more: boolean = false;
   let openedIndex: number = 0;
   let timestamps: Timestamp[] | undefined;
+  const earlierJournalIds: bigint[] = [];
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -235,6 +240,20 @@ export function readJournalResponse(bytes: Uint8Array, start: number, end: numbe
         pos += length;
         break;
       }
+      case 72: // earlier_journal_ids = 9
+        earlierJournalIds.push(readUint64(bytes, pos, end));
+        pos = cursor;
+        break;
+      case 74: {
+        const length = readLength(bytes, pos, end);
+        pos = cursor;
+        const packedEnd = pos + length;
+        while (pos < packedEnd) {
+          earlierJournalIds.push(readUint64(bytes, pos, packedEnd));
+          pos = cursor;
+        }
+        break;
+      }
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -250,6 +269,7 @@ export function readJournalResponse(bytes: Uint8Array, start: number, end: numbe
     more,
     openedIndex,
     timestamps: timestamps ?? [],
+    earlierJournalIds,
   };
 }
 
@@ -281,6 +301,12 @@ export function sizeJournalResponse(message: JournalResponseInit): number {
   const timestamps = message.timestamps;
   if (timestamps !== undefined) {
     for (const item of timestamps) size += 1 + sizeLengthPrefixed(sizeTimestamp(item));
+  }
+  const earlierJournalIds = message.earlierJournalIds;
+  if (earlierJournalIds !== undefined && earlierJournalIds.length !== 0) {
+    let length = 0;
+    for (const item of earlierJournalIds) length += sizeBigInt(item);
+    size += 1 + sizeLengthPrefixed(length);
   }
   return size;
 }
@@ -340,6 +366,14 @@ export function encodeJournalResponse(message: JournalResponseInit, target: Uint
       target[at] = end - at - 1;
       at = end;
     }
+  }
+  const earlierJournalIds = message.earlierJournalIds;
+  if (earlierJournalIds !== undefined && earlierJournalIds.length !== 0) {
+    let length = 0;
+    for (const item of earlierJournalIds) length += sizeBigInt(item);
+    target[at++] = 74;
+    at = writeVarint32(target, at, length);
+    for (const item of earlierJournalIds) at = writeBigInt(target, at, item);
   }
   checkFits(target, at);
   return at;

@@ -53,6 +53,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "more", jsonName: "more", property: "more", number: 6, kind: "bool" },
     { name: "opened_index", jsonName: "openedIndex", property: "openedIndex", number: 7, kind: "uint64" },
     { name: "timestamps", jsonName: "timestamps", property: "timestamps", number: 8, kind: "message", repeated: true, type: "backuppb.Timestamp" },
+    { name: "earlier_journal_ids", jsonName: "earlierJournalIds", property: "earlierJournalIds", number: 9, kind: "uint64", repeated: true, exact: true },
   ],
   "backuppb.Position": [
     { name: "index", jsonName: "index", property: "index", number: 1, kind: "uint64" },

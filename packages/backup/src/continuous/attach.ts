@@ -2,16 +2,17 @@
 
 import type { Position, Proof } from "@etcd-ts/api/backuppb";
 import type { EtcdClient } from "@etcd-ts/client";
-import { BackupRun, type ProvenResult, type RunOptions } from "../backup-run.js";
+import { BackupRun, type NewHistoryPolicy, type ProvenResult, type RunOptions } from "../backup-run.js";
 import { type Candidate, positionOf, type Survey, survey } from "../candidates.js";
 import type { History } from "../catalogue.js";
 import { BackupError } from "../error.js";
+import { canFollow } from "../lineage.js";
 import type { Pacer } from "../pacer.js";
 import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
 import { succeedUnproven } from "../succession.js";
-import { refuseClearText, uploadResult, writesClearText } from "../take-backup.js";
+import { refuseClearText, uploadResult } from "../take-backup.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
 import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
 import { OtherWriters } from "./other-writers.js";
@@ -50,12 +51,14 @@ export class Attacher {
   readonly #snapshot: StandbySnapshot;
   /** Histories that have files of another cluster, by their ids. */
   readonly #abandoned = new Map<string, Finding>();
+  #newHistory: NewHistoryPolicy;
 
   constructor(client: EtcdClient, repository: Repository, options: ContinuousOptions, pacer: Pacer) {
     this.#client = client;
     this.#repository = repository;
     this.#options = options;
     this.#pacer = pacer;
+    this.#newHistory = options.newHistory ?? "same-cluster";
     this.#snapshot = new StandbySnapshot(client, options.timeoutMs ?? defaults.timeoutMs);
   }
 
@@ -78,9 +81,9 @@ export class Attacher {
 
   async #attach(found: Survey, earlier: Attachment | undefined, fullReason: string | undefined): Promise<Start> {
     const { signal } = this.#pacer;
-    const { listener, refusesClearText, timeoutMs = defaults.timeoutMs } = this.#options;
+    const { listener, timeoutMs = defaults.timeoutMs } = this.#options;
     const { histories, member } = found;
-    if (refusesClearText === true) refuseClearText(this.#repository, histories);
+    refuseClearText(this.#repository, histories);
     const journal = await member.journalAfter(0);
     const { clusterId } = member.source;
     const polled = journal === undefined ? new PolledSource(this.#client, clusterId, { signal, timeoutMs }) : undefined;
@@ -103,7 +106,7 @@ export class Attacher {
     const own = this.#standby.holding(position.revision) ? undefined : await this.startBuffer(position.revision);
     try {
       await this.#upload(result, histories, () =>
-        before ? writers.announce(this.#pacer) : this.#recordSuccession(history, found),
+        before ? writers.announce(this.#pacer) : this.#recordSuccession(result, found),
       );
     } catch (error) {
       await own?.close();
@@ -111,14 +114,13 @@ export class Attacher {
     }
     const buffer = own ?? (await this.#standby.take(position.revision)) ?? (await this.startBuffer(position.revision));
     await this.close();
+    if (this.#newHistory === "always") this.#newHistory = "allow";
     if (earlier?.history !== history || source.journalId !== earlier.source.journalId) {
       listener?.started?.(history, position.revision, result.isNewHistory ? result.reason : undefined);
-      if (writesClearText(this.#repository, histories)) {
-        listener?.warned?.("the store has encrypted backups, but the new ones are not encrypted: no recipient is set");
-      }
     }
-    const [first, last] = [(before?.newest.last ?? position.revision) + 1, (proof.records?.after ?? 0) - 1];
-    if (result.file?.kind === "full" && first <= last) {
+    const end = before === undefined ? found.candidates[0]?.position : positionOf(before.newest);
+    const [first, last] = [(end?.revision ?? 0) + 1, (proof.records?.after ?? 0) - 1];
+    if (result.file?.kind === "full" && end !== undefined && first <= last && (before || canFollow(end, position))) {
       listener?.warned?.(
         `revisions ${first} to ${last} were compacted before they were backed up, and cannot be restored`,
       );
@@ -177,7 +179,7 @@ export class Attacher {
       journal.start.index <= position.index &&
       isRestorable(history);
     if (journal === undefined) await this.#standby.close();
-    for (const candidate of found.candidates) {
+    for (const candidate of this.#newHistory === "always" ? [] : found.candidates) {
       const { history, header, position } = candidate;
       if (journal === undefined || findings.has(history.id)) continue;
       const witness = {
@@ -205,23 +207,23 @@ export class Attacher {
   }
 
   async #runOptions(found: Survey): Promise<RunOptions> {
-    const { fullIntervalMs, predecessor, newHistory = "same-cluster" } = this.#options;
+    const { fullIntervalMs, predecessor } = this.#options;
     return {
       ...{ ...found, directory: await this.#repository.scratch(), location: this.#repository.store.location },
       ...{ fullIntervalMs, pacer: this.#pacer, isFull: false, recordsIndex: true },
-      newHistory: found.histories.some(({ id }) => id === predecessor) ? "allow" : newHistory,
+      newHistory: found.histories.some(({ id }) => id === predecessor) ? "allow" : this.#newHistory,
       hasRecipientsOf: (history) => this.#repository.hasRecipientsOf(history),
     };
   }
 
   /** Of a history that is about to get its first file. */
-  #recordSuccession(history: string, found: Survey): Promise<void> {
+  #recordSuccession(result: ProvenResult, found: Survey): Promise<void> {
     const { signal } = this.#pacer;
     const { predecessor, predecessorRevision } = this.#options;
     const isFirstOfCluster = found.candidates.length === 0 && found.histories.length > 0;
     return isFirstOfCluster && predecessor !== undefined
-      ? this.#repository.recordSuccession(history, predecessor, signal, predecessorRevision)
-      : succeedUnproven(this.#repository, history, found, signal);
+      ? this.#repository.recordSuccession(result.history, predecessor, signal, predecessorRevision)
+      : succeedUnproven(this.#repository, result, found, signal);
   }
 
   async #upload(result: ProvenResult, histories: readonly History[], prepare: () => Promise<void>): Promise<void> {

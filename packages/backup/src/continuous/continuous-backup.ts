@@ -14,6 +14,7 @@ import { BackupError } from "../error.js";
 import { removeExpired, settleRetention } from "../expire.js";
 import { Pacer } from "../pacer.js";
 import type { Repository } from "../repository.js";
+import { writesClearText } from "../take-backup.js";
 import { withTimeLimit } from "../time-limit.js";
 import { Attacher, type Attachment, type Start } from "./attach.js";
 import { FullBackupNeeded } from "./change-source.js";
@@ -29,6 +30,10 @@ import { isRestorable } from "./takeover.js";
 const beginDelayIntervalsMax = 30;
 /** Time until a listing that has failed is repeated. */
 const relistMs = 5000;
+/** Time between the listings that only look for missing files. */
+const checkIntervalMs = 10_000;
+/** A store that cannot delete grows until its listing is slow. Those listings take at most this share of the time. */
+const checkShareMax = 0.1;
 
 export class ContinuousBackup {
   readonly #repository: Repository;
@@ -51,6 +56,8 @@ export class ContinuousBackup {
   #listingFailure: string | undefined;
   #isFinishing = false;
   #listAt = Number.NEGATIVE_INFINITY;
+  #checkAt = Number.NEGATIVE_INFINITY;
+  #checking: Promise<void> | undefined;
   #stepping: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | undefined;
   #maintaining: Promise<void> | undefined;
@@ -80,7 +87,7 @@ export class ContinuousBackup {
 
   /** Resolves when the merging, full backup and retention that the last shipment began have ended. */
   async settled(): Promise<void> {
-    await Promise.all([this.#merging, this.#maintaining]);
+    await Promise.all([this.#merging, this.#maintaining, this.#checking]);
   }
 
   /** Ships once more, for at most `timeoutMs`, and closes. A failure goes to the listener. */
@@ -92,9 +99,11 @@ export class ContinuousBackup {
         signal.addEventListener("abort", reject);
         this.ship().then(resolve, reject);
       });
-    await withTimeLimit({ limitMs: timeoutMs, message, signal: undefined }, shipUntil).catch((error: unknown) =>
-      this.#report(error),
-    );
+    await withTimeLimit({ limitMs: timeoutMs, message, signal: undefined }, shipUntil).catch((error: unknown) => {
+      this.#report(error);
+      const changes = this.#shipment ? `the changes after revision ${this.#shipment.position.revision}` : "changes";
+      this.#listener.warned?.(`${changes} may not be stored; the next backup has those that are not compacted by then`);
+    });
     await this.close();
   }
 
@@ -209,8 +218,13 @@ export class ContinuousBackup {
       .finally(() => {
         this.#merging = undefined;
       });
-    if (this.#maintaining !== undefined || this.#attachment === undefined || performance.now() < this.#listAt) return;
+    if (this.#attachment === undefined) return;
+    if (this.#maintaining !== undefined || performance.now() < this.#listAt) {
+      this.#startCheck(shipment);
+      return;
+    }
     this.#listAt = performance.now() + listIntervalMs;
+    this.#checkAt = performance.now() + checkIntervalMs;
     this.#maintaining = this.#maintain(this.#attachment, shipment.position)
       .catch((error: unknown) => this.#noteForeignFile(error))
       .catch((error: unknown) => this.#report(error))
@@ -219,10 +233,36 @@ export class ContinuousBackup {
       });
   }
 
+  /** It runs beside the maintenance, whose full backup may take long. */
+  #startCheck({ history, position }: Shipment): void {
+    const startedAt = performance.now();
+    if (this.#checking !== undefined || this.#doubt !== undefined || startedAt < this.#checkAt) return;
+    this.#checking = this.#check(history, position)
+      .catch((error: unknown) => this.#report(error))
+      .finally(() => {
+        this.#checkAt = startedAt + Math.max(checkIntervalMs, (performance.now() - startedAt) / checkShareMax);
+        this.#checking = undefined;
+      });
+  }
+
+  async #check(id: string, shipped: Position): Promise<void> {
+    await this.#merging;
+    const history = (await this.#list()).find((each) => each.id === id);
+    // The state file of a new full backup may still be on its way.
+    if (reaches(history, shipped)) return;
+    this.#setDoubts(missingOf(history, shipped), undefined);
+    this.#listAt = Number.NEGATIVE_INFINITY;
+  }
+
   async #maintain(attachment: Attachment, shipped: Position): Promise<void> {
     const { signal } = this.#closing;
     await this.#merging;
     const histories = await this.#list();
+    if (writesClearText(this.#repository, histories)) {
+      // The next step begins again, and is refused for as long as this holds.
+      this.#fullReason = "the recipients have changed";
+      return;
+    }
     const history = histories.find(({ id }) => id === attachment.history);
     const missing = missingOf(history, shipped);
     if (missing !== undefined) this.#setDoubts(missing, undefined);
@@ -307,8 +347,12 @@ function messageOf(error: unknown): string {
 
 /** Undefined when a chain leads to all that has been shipped. */
 function missingOf(history: History | undefined, shipped: Position): string | undefined {
+  if (history !== undefined && isRestorable(history) && reaches(history, shipped)) return undefined;
+  return history?.gaps.at(-1)?.message ?? "files of the last backup are missing";
+}
+
+function reaches(history: History | undefined, shipped: Position): boolean {
   const chain = history?.chains.at(-1);
   const { index, revision } = positionOf(chain && lastFileOf(chain));
-  const isWhole = history && isRestorable(history) && index >= shipped.index && revision >= shipped.revision;
-  return isWhole === true ? undefined : (history?.gaps.at(-1)?.message ?? "files of the last backup are missing");
+  return index >= shipped.index && revision >= shipped.revision;
 }

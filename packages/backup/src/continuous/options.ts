@@ -27,9 +27,7 @@ export interface ContinuousOptions {
   readonly keptMs: number;
   /** Nobody has chosen `keptMs`. The store's recorded retention applies then, and `keptMs` only if this is its only writer. */
   readonly isKeptMsDefault?: boolean | undefined;
-  /** Whether it fails, and does not just warn, when it would write in clear into an encrypted store. */
-  readonly refusesClearText?: boolean | undefined;
-  /** Default: `same-cluster`. */
+  /** Default: `same-cluster`. `always` applies until a history has been begun. */
   readonly newHistory?: NewHistoryPolicy | undefined;
   /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
   readonly predecessor?: string | undefined;
@@ -37,7 +35,7 @@ export interface ContinuousOptions {
   readonly predecessorRevision?: number | undefined;
   /** Milliseconds between two shipments. Default: one second. */
   readonly intervalMs?: number | undefined;
-  /** Milliseconds between two listings, which find missing and damaged files, a due full backup and expired files. Default: a minute. */
+  /** Milliseconds between two listings, which find damaged files, a due full backup and expired files. Default: a minute. */
   readonly listIntervalMs?: number | undefined;
   /** Milliseconds that the member may take to respond. Default: one minute. */
   readonly timeoutMs?: number | undefined;

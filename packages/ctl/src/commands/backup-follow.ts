@@ -23,8 +23,11 @@ export async function follow(
   const { signal } = options;
   const sources = sourcesOf(connected);
   const first = await chooseSource(connected, sources);
+  let { newHistory } = options;
   const listener: ContinuousListener = {
     started: (history, revision, reason) => {
+      // Another member continues the history that has been begun.
+      if (newHistory === "always") newHistory = "allow";
       io.out(`Following history ${history} from revision ${revision}\n`);
       if (reason !== undefined)
         io.error(`Warning: history ${history} is new, and the earlier ones are kept: ${reason}\n`);
@@ -36,9 +39,8 @@ export async function follow(
     failed: (error) => io.error(`Error: ${messageOf(error)}; trying again\n`),
   };
   await withRepository(location, keys, async (repository) => {
-    const settings = { ...options, listener, refusesClearText: true };
     let source = first;
-    let backup = new ContinuousBackup(source.client, repository, settings);
+    let backup = new ContinuousBackup(source.client, repository, { ...options, listener });
     const interrupted = new Promise((resolve) => signal.addEventListener("abort", resolve));
     try {
       if (signal.aborted) return;
@@ -50,7 +52,7 @@ export async function follow(
         io.error(`${source.endpoint} does not respond or has no leader; continuing with ${next.endpoint}\n`);
         await backup.close();
         source = next;
-        backup = new ContinuousBackup(source.client, repository, settings);
+        backup = new ContinuousBackup(source.client, repository, { ...options, newHistory, listener });
       }
       await backup.finish(finalShipmentMs);
     } finally {

@@ -8,9 +8,17 @@ export function backupServices(member: Pick<Member, "commitBackend" | "headerFie
   return new Map([
     unary(backup.journal, (context, { afterIndex }, respond) => {
       const { journal } = member;
-      const { id: journalId, openedIndex, start, end } = journal;
+      const { id: journalId, earlierIds: earlierJournalIds, openedIndex, start, end } = journal;
       const header = member.headerFields(end.revision);
-      const response = { header, journalId, openedIndex, start, end, ...journal.pageAfter(afterIndex) };
+      const response = {
+        header,
+        journalId,
+        earlierJournalIds,
+        openedIndex,
+        start,
+        end,
+        ...journal.pageAfter(afterIndex),
+      };
       // A backup is never ahead of the member's database, so a member that starts behind its backup has lost data.
       member.commitBackend().then(
         () => respond(response),

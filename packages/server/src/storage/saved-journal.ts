@@ -23,10 +23,10 @@ const codec = { size: sizeJournalResponse, encode: encodeJournalResponse };
 /** After the member has stopped. */
 export async function saveJournal(env: JournalEnv, dataDir: string, owner: JournalOwner): Promise<void> {
   const { clusterId, memberId, journal } = owner;
-  const { start, end, timestamps } = journal;
+  const { start, end, timestamps, idsForNextRun: earlierJournalIds } = journal;
   // Encoded messages, one after the other, decode as one.
   const pieces = [
-    messageBytes(codec, { header: { clusterId, memberId }, start, end, timestamps }),
+    messageBytes(codec, { header: { clusterId, memberId }, start, end, timestamps, earlierJournalIds }),
     ...journal.encodedChanges,
   ];
   const sum = env.digest.startSha256();

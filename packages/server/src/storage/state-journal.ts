@@ -52,6 +52,8 @@ const timestampIntervalMs = 1000;
 /** A little more than a day of seconds with changes. Beyond it every second one of the older half is dropped. */
 const timestampsMax = 100_000;
 const timestampsPerPage = 2000;
+/** Restarts between two backups. */
+const earlierIdsMax = 16;
 /** Field 5, length-delimited. */
 const changesTag = 0x2a;
 
@@ -63,6 +65,7 @@ export class StateJournal implements BackendObserver {
   readonly #bytesMax: number;
   readonly #pageBytes: number;
   #id: bigint | undefined;
+  #earlierIds: readonly bigint[] = [];
   #pages: Page[] = [];
   #bytes = 0;
   #timestamps: (Timestamp & { readonly position: Position })[] = [];
@@ -89,6 +92,16 @@ export class StateJournal implements BackendObserver {
   get id(): bigint {
     this.#id ??= this.#random.bytes(8).reduce((id, byte) => (id << 8n) | BigInt(byte), 0n) | 1n;
     return this.#id;
+  }
+
+  /** @internal Of the runs that this one continues, newest first. The member has all that they have applied. */
+  get earlierIds(): readonly bigint[] {
+    return this.#earlierIds;
+  }
+
+  /** @internal What the next run takes as `earlierIds`. A backup cannot have an id that nobody has asked for. */
+  get idsForNextRun(): readonly bigint[] {
+    return this.#id === undefined ? this.#earlierIds : [this.#id, ...this.#earlierIds].slice(0, earlierIdsMax);
   }
 
   /** The journal has every change after this position. */
@@ -130,11 +143,14 @@ export class StateJournal implements BackendObserver {
     end,
     changes,
     timestamps,
-  }: Pick<JournalResponse, "start" | "end" | "changes" | "timestamps">): void {
+    earlierJournalIds = [],
+  }: Pick<JournalResponse, "start" | "end" | "changes" | "timestamps"> &
+    Partial<Pick<JournalResponse, "earlierJournalIds">>): void {
     const isSame =
       end?.index === this.#start.index && end.term === this.#start.term && end.revision === this.#start.revision;
     if (!isSame || start === undefined || this.#index !== end.index) return;
     this.#start = start;
+    this.#earlierIds = earlierJournalIds;
     this.#timestamps = timestamps.flatMap(({ timeMs, position }) =>
       position === undefined ? [] : [{ timeMs, position }],
     );
