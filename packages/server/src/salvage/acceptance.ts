@@ -3,16 +3,18 @@
  * they expire, who may use them, or who is a member.
  */
 
-import { compareBytes } from "@etcd-ts/api";
-import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
+import { compareBytes, latin1FromBytes, messageBytes } from "@etcd-ts/api";
+import { decodeKeyValue, encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
+import { leaseRowKey } from "@etcd-ts/store";
 import { tableNames } from "../storage/backend/database.js";
 import { isTombstoneKey } from "../storage/backend/revision-key.js";
 import { describeRow } from "../storage/checksums/damage.js";
+import { keyTable } from "../storage/checksums/verify-tables.js";
 import { KeySurvey } from "./key-survey.js";
 import { MendedRows } from "./mended-rows.js";
 import { type SalvageEnv, storedRowsOf } from "./source.js";
 import { StateRows } from "./state-rows.js";
-import { correctedValue, type StoredRow, type StoredRows } from "./stored-rows.js";
+import { type StoredRow, type StoredRows, withFlipUndone } from "./stored-rows.js";
 
 /** Why the damage of the database in `directory` cannot be accepted; undefined when nothing speaks against it. */
 export function objectionToDamage(env: SalvageEnv, directory: string): string | undefined {
@@ -27,8 +29,9 @@ export function objectionToDamage(env: SalvageEnv, directory: string): string | 
 
 function objectionTo({ codec: { crc32c } }: SalvageEnv, rows: StoredRows): string | undefined {
   const ignore = (): void => {};
-  const { compaction } = new StateRows(new MendedRows({ name: "", rows }, [], crc32c, ignore), ignore);
-  const keys = new KeySurvey(compaction, crc32c, ignore);
+  const state = new StateRows(new MendedRows({ name: "", rows }, [], crc32c, ignore), ignore);
+  const keys = new KeySurvey(state.compaction, crc32c, ignore);
+  const withUnknownLease: StoredRow[] = [];
   for (const [table, name] of tableNames.entries()) {
     for (const piece of rows.pieces(table)) {
       for (const row of piece.kind === "row" ? [piece] : piece.remains()) {
@@ -38,16 +41,35 @@ function objectionTo({ codec: { crc32c } }: SalvageEnv, rows: StoredRows): strin
           continue;
         }
         const wasExact = keys.isExact;
-        keys.addRow({ ...row, isDamaged: false });
+        const accepted = { ...row, isDamaged: false };
+        keys.addRow(accepted);
+        if (!isSuspect) continue;
+        const lease = leaseIn(row);
         const changesKey =
-          row.isDamaged && (isTombstoneKey(row.key) || differsBeyondValue(row, correctedValue(crc32c, row)));
-        if (changesKey || (isSuspect && wasExact && !keys.isExact)) {
-          return `${describeRow(table, row.key)} is damaged in more than its value`;
-        }
+          row.isDamaged && (isTombstoneKey(row.key) || differsBeyondValue(row, withFlipUndone(crc32c, row)?.bytes));
+        if (lease === undefined || changesKey || (wasExact && !keys.isExact)) return beyondValue(row);
+        if (lease !== 0n && !state.has("lease", latin1FromBytes(leaseRowKey(lease)))) withUnknownLease.push(accepted);
       }
     }
   }
-  return undefined;
+  // An earlier value may have outlived its lease.
+  const current = withUnknownLease.find((row) => keys.currentRecord(row) !== undefined);
+  return current && beyondValue(current);
+}
+
+function beyondValue({ key }: StoredRow): string {
+  return `${describeRow(keyTable, key)} is damaged in more than its value`;
+}
+
+/** Undefined when no member writes a record in this form, as with an unknown field in place of the lease. */
+function leaseIn({ value }: StoredRow): bigint | undefined {
+  try {
+    const record = decodeKeyValue(value);
+    const encoded = messageBytes({ size: sizeKeyValue, encode: encodeKeyValue }, record);
+    return compareBytes(encoded, value) === 0 ? record.lease : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Whether key, revisions, version or lease differ from those that were written. */

@@ -83,7 +83,7 @@ export async function rebuild(
       const record = keys.currentRecord(row);
       if (record === undefined) continue;
       const { lease } = record;
-      if (lease !== 0n && tables.isLost("lease", latin1FromBytes(leaseRowKey(lease)))) standInLeases.add(lease);
+      if (lease !== 0n && !tables.has("lease", latin1FromBytes(leaseRowKey(lease)))) standInLeases.add(lease);
       yield ["key", row.key, row.value];
     }
     for (const [key, { main, sub, created, version }] of keys.lost) {

@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { bytesFromLatin1 as bytes } from "@etcd-ts/api";
 import { afterAll, describe, expect, test } from "vitest";
+import { verifyLmdb } from "../platform/checked-lmdb.js";
 import { Block } from "../storage/blocks/block.js";
 import { blockKey, decodeRoot, rootKey } from "../storage/blocks/root.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
@@ -208,6 +209,48 @@ describe.each([1, 2] as const)("format %i", (format) => {
     });
     flipAt(dataDir, "holder\x30\x05", 7, 0x02);
     expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain("2.0 is damaged in more than its value");
+  });
+
+  const leased = [{ leaseGrant: { id: 5n, ttl: 100 } }, put("lock", noise("holder"), { lease: 5n })];
+  const leaseField = `${noise("holder").slice(-8)}\x30\x05`;
+
+  test("a flipped bit in the lease after a long value cannot be accepted, and is corrected", async () => {
+    const dataDir = await directory([{ leaseGrant: { id: 7n, ttl: 100 } }, ...leased], { format });
+    flipAt(dataDir, leaseField, 9, 0x02);
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain("2.0 is damaged in more than its value");
+    expect((await salvaged([dataDir])).lines).toEqual([expect.stringMatching(/^recovered: .* one bit had flipped$/)]);
+  });
+
+  test.each([
+    ["is another", 9, 0x5a],
+    ["is 0", 9, 0x05],
+    ["has become an unknown field", 8, 0x48],
+  ])("a key whose lease %s through several bits cannot be accepted", async (_, offset, mask) => {
+    const dataDir = await directory(leased, { format });
+    flipAt(dataDir, leaseField, offset, mask);
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain("2.0 is damaged in more than its value");
+  });
+
+  test("several bits in the value of a leased key can be accepted, also after its lease has ended", async () => {
+    for (const requests of [leased, [...leased, { leaseRevoke: { id: 5n } }]]) {
+      const dataDir = await directory(requests, { format });
+      flipAt(dataDir, leaseField, 0, 0x5a);
+      expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toBeUndefined();
+    }
+  });
+
+  test("a flipped bit at the end of a long name cannot be accepted", async () => {
+    const dataDir = await directory([put(noise("name"), noise("value"))], { format });
+    flipValue(dataDir, noise("name"));
+    expect(objectionToDamage(env, `${dataDir}/member/lmdb-1`)).toContain("2.0 is damaged in more than its value");
+  });
+
+  test("a key whose wrong lease an earlier release has accepted is reported, and still expires", async () => {
+    const dataDir = await directory(leased, { format });
+    flipAt(dataDir, leaseField, 9, 0x02);
+    await verifyLmdb(`${dataDir}/member/lmdb-1`, { accepts: true });
+    const { lines } = await salvaged([dataDir]);
+    expect(lines).toEqual([expect.stringMatching(/^lost: the TTL of lease 0*7; it gets 3600 seconds/)]);
   });
 
   test("a lost root needs a new password", async () => {

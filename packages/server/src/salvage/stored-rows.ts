@@ -74,11 +74,41 @@ export function withBitCorrected(
   return undefined;
 }
 
-/** How far into a row a flipped bit is looked for. That covers the key and the revisions of nearly every record. */
-const correctedBytesMax = 512;
+/** CRC-32C's polynomial, with the bits reversed. */
+const polynomial = 0x82f63b78 | 0;
 
-/** The value as it was written, if one flipped bit near its beginning accounts for the damage. */
-export function correctedValue(crc32c: Codec["crc32c"], { key, value, checksum }: StoredRow): Uint8Array | undefined {
-  const seed = crc32c(0, key);
-  return withBitCorrected(value, correctedBytesMax, (bytes) => (crc32c(seed, bytes) | 0) === checksum);
+/**
+ * The value with the one bit flipped back that would account for the damage, and that bit's byte. A CRC is linear: a bit
+ * that is `n` bits from the end changes it by x^n, whatever the other bits are. So one pass tries them all.
+ */
+export function withFlipUndone(
+  crc32c: Codec["crc32c"],
+  { key, value, checksum }: StoredRow,
+): { readonly bytes: Uint8Array; readonly at: number } | undefined {
+  if (checksum === undefined) return undefined;
+  const difference = rowChecksum(crc32c, key, value) ^ checksum;
+  let effect = 1;
+  for (let at = value.length - 1; at >= 0; at--) {
+    for (let bit = 0x80; bit > 0; bit >>= 1) {
+      effect = (effect >>> 1) ^ (effect & 1 ? polynomial : 0);
+      if (effect !== difference) continue;
+      const bytes = new Uint8Array(value);
+      bytes[at] = (bytes[at] as number) ^ bit;
+      return { bytes, at };
+    }
+  }
+  return undefined;
+}
+
+/** How far into a row a flipped bit is corrected. That covers the key and the revisions of nearly every record. */
+const correctedHeadBytes = 512;
+/** A record ends with its lease: a tag and a varint. */
+const correctedTailBytes = 11;
+
+/** The value as it was written, if one flipped bit near its beginning or end accounts for the damage. */
+export function correctedValue(crc32c: Codec["crc32c"], row: StoredRow): Uint8Array | undefined {
+  const undone = withFlipUndone(crc32c, row);
+  if (undone === undefined) return undefined;
+  const { bytes, at } = undone;
+  return at < correctedHeadBytes || at >= bytes.length - correctedTailBytes ? bytes : undefined;
 }
