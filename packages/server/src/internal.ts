@@ -8,7 +8,12 @@ export { liveDirectory } from "./bootstrap/find-database.js";
 export { convertToGo } from "./bootstrap/go-directory.js";
 export { publishAttributes } from "./bootstrap/publisher.js";
 export { tryLockForReading } from "./bootstrap/reading-lock.js";
-export { checkStoppedMember, type OfflineEnv, withStoppedMember } from "./bootstrap/stopped-member.js";
+export {
+  checkStoppedMember,
+  EmptyDatabaseError,
+  type OfflineEnv,
+  withStoppedMember,
+} from "./bootstrap/stopped-member.js";
 export { BootstrapError } from "./config/bootstrap-error.js";
 export { readConfigFile } from "./config/config-file.js";
 export { flagNames, flagTable } from "./config/flags.js";

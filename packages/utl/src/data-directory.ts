@@ -12,8 +12,10 @@ import {
   currentDatabase,
   DatabaseImage,
   Defragmentation,
+  EmptyDatabaseError,
   importImage,
   LiveDatabase,
+  listSegments,
   liveDirectory,
   type OfflineEnv,
   saveImage,
@@ -64,7 +66,7 @@ export class DataDirectory {
   /** Changes the database and gives its free pages back. Rejects when there is none, or while a member runs. */
   async rebuild(change: Change = async () => {}): Promise<void> {
     if (!(await this.isOurs())) return this.#rebuildGo(change);
-    await this.checkStart();
+    await this.checkStart().catch((error: unknown) => this.#fillFromLog(error));
     await this.write(async (directory) => {
       const live = new LiveDatabase(await this.#env.openDatabase(directory, { mustExist: true }));
       try {
@@ -108,6 +110,14 @@ export class DataDirectory {
   /** Rejects when there are databases of ours, but CURRENT names none of them. */
   async isOurs(): Promise<boolean> {
     return (await liveDirectory(this.#env.disk, this.#member)) !== undefined;
+  }
+
+  /** A member that was stopped before its first commit has everything in its log. Throws any other `error` again. */
+  async #fillFromLog(error: unknown): Promise<void> {
+    if (!(error instanceof EmptyDatabaseError)) throw error;
+    if ((await listSegments(this.#env.disk, this.walDirectory)).length === 0) throw error;
+    await withStoppedMember(this.#env, { config: directoriesOf(this.#path), scratchDirectory: "" }, async () => {});
+    await this.checkStart();
   }
 
   async #locked<Result>(use: (directory: string) => Promise<Result>, access: Access): Promise<Result> {

@@ -40,6 +40,9 @@ export interface StoppedMember {
   readonly isReadOnly?: boolean;
 }
 
+/** The log is ignored, and the database has applied nothing. */
+export class EmptyDatabaseError extends BootstrapError {}
+
 /** What is done with the data: an image of the database, and the members as of its last entry. */
 export type UseOfData<Result> = (image: DatabaseImage, membership: Membership) => Promise<Result>;
 
@@ -168,8 +171,8 @@ async function withDatabase<Result>(
     const facts = databaseFacts(found, backend, state.membership);
     if (walDirectory !== undefined) await applyLog(env, walDirectory, backend, state, facts);
     else if (facts.applied.index === 0) {
-      const advice = "if the member was killed just after its first start, start it and stop it again";
-      throw new BootstrapError(`${facts.description} has applied no entry: it is empty; ${advice}`);
+      const advice = "if the member was stopped during its first start, start it, and stop it once it is ready";
+      throw new EmptyDatabaseError(`${facts.description} has applied no entry: it is empty; ${advice}`);
     }
     followClusterVersion(backend, state);
     await backend.flush();
