@@ -3,7 +3,8 @@
 import type { ClusterReport, ReportedMember, Rival } from "./cluster-state.js";
 import { leaderOf } from "./topology.js";
 
-export type RivalSign = Exclude<Rival["kind"], "held">;
+/** `held` is a sign only for a copy of the only voter, which needs nobody's vote and so may have served by itself. */
+export type RivalSign = Rival["kind"];
 
 export type IdentityFinding =
   /** `member` reports the process `rival`. */
@@ -18,14 +19,14 @@ export function twoClustersFindings({ members }: ClusterReport): readonly Identi
     for (const rival of rivalsReportedBy(member)) {
       const sign = rival.kind;
       const key = `${sign} ${sign === "other-cluster" ? rival.clusterId : rival.memberId}`;
-      if (sign !== "held" && !findings.has(key)) findings.set(key, { kind: "twoClusters", member, sign, rival });
+      if (isSign(rival, members) && !findings.has(key)) findings.set(key, { kind: "twoClusters", member, sign, rival });
     }
   }
   return [...findings.values()];
 }
 
 export function heldCopyFindings({ members }: ClusterReport): readonly IdentityFinding[] {
-  const held = members.flatMap(rivalsReportedBy).filter(({ kind }) => kind === "held");
+  const held = members.flatMap(rivalsReportedBy).filter((rival) => !isSign(rival, members));
   return members
     .filter(({ id }) => held.some(({ memberId }) => memberId === id))
     .map((member) => ({ kind: "copyHeld", member }));
@@ -48,6 +49,10 @@ export function leaderCandidate({ members }: ClusterReport): ReportedMember | un
     ({ isLearner, probe: { view } }) =>
       !isLearner && view?.autoMembership !== undefined && !view.isQuarantined && view.leader !== "0",
   );
+}
+
+function isSign({ kind, memberId }: Rival, members: readonly ReportedMember[]): boolean {
+  return kind !== "held" || members.every(({ id, isLearner }) => isLearner || id === memberId);
 }
 
 function rivalsReportedBy({ probe }: ReportedMember): readonly Rival[] {

@@ -49,11 +49,8 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
   const run = (command: string): string => etcdctl(context, command);
   switch (finding.kind) {
     case "twoClusters":
-      return [{ text: steps.chooseCluster, commands: [] }];
+      return [{ text: finding.sign === "held" ? steps.compareCopy : steps.chooseCluster, commands: [] }];
     case "copyHeld": {
-      if (!state.members.some((member) => member !== finding.member && !member.isLearner)) {
-        return [{ text: steps.compareCopy, commands: [] }];
-      }
       const update = `member update ${formatId(finding.member.id)} --peer-urls=${variable("PEER_URLS")}`;
       return [
         { text: steps.emptyCopy, commands: [] },

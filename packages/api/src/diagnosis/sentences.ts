@@ -14,6 +14,7 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
     case "twoClusters": {
       const { sign, rival } = finding;
       if (sign === "other-cluster") return words.foundOtherCluster(name, formatId(rival.clusterId));
+      if (sign === "held") return words.foundCopyHeld(nameOfId(state, rival.memberId));
       return sign === "duplicate"
         ? words.foundDuplicate(name)
         : words.foundSplit(name, nameOfId(state, rival.memberId));

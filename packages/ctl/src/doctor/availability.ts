@@ -43,10 +43,12 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
   const allDamaged = checkAllDamaged(survey, shared);
   const words = {
     ...diagnosisWords,
+    ...(allDamaged === undefined ? {} : { foundNoLeader: "No member leads, so writes fail." }),
     forceNewCluster: (name: string) => forceNewCluster(name, survey, shared),
   };
   const context = { ...shared, words };
-  const findings = findingsIn(state, undefined);
+  // Members without their databases do not know each other's URLs.
+  const findings = findingsIn(state, undefined).filter(({ kind }) => !(allDamaged && kind === "disconnected"));
   const results = findings.map((finding, index) => {
     const member = "member" in finding ? finding.member : undefined;
     const error = finding.kind === "copyHeld" ? undefined : member?.probe.error;

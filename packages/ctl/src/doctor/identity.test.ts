@@ -80,10 +80,10 @@ test("the error of an unreachable member is not given as that of its copy", () =
   ]);
 });
 
-test("a copy of the only member is kept, and the commands name their endpoints", () => {
+test("a copy of the only member is critical, since it may have served, and is kept", () => {
   const reports = joined({ clusterSize: 1, rivals: [{ kind: "held", memberId: "1", clusterId: "9" }] });
   const [line] = problems([up("1", reports)]);
-  expect(line).toContain("may hold writes");
+  expect(line).toMatch(/^critical identity: .*may hold writes/);
   expect(line).not.toContain("ENDPOINTS");
 });
 

@@ -17,14 +17,18 @@ const running = (id, isQuarantined) => ({
   },
 });
 
-function stepsFor(probes, { given = [{ members: [] }], dataDirOf = () => undefined } = {}) {
+function resultsFor(probes, { given = [{ members: [] }], dataDirOf = () => undefined } = {}) {
   const members = probes.map((probe, at) => ({
     ...{ id: `${at + 1}`, name: `m${at + 1}`, peerUrls: [], clientUrls: [], isLearner: false, probe },
   }));
   const state = { members, servedBy: "1", alarms: [] };
   const commandLineOf = (member) => dataDirOf(member) && { flags: [], dataDir: dataDirOf(member) };
   const context = { state, words: diagnosisWords, revision: 1, isAuthEnabled: false, commandLineOf };
-  const results = checkAvailability({ state, given, probes: new Map() }, context);
+  return checkAvailability({ state, given, probes: new Map() }, context);
+}
+
+function stepsFor(probes, options = {}) {
+  const results = resultsFor(probes, options);
   return results.flatMap(({ steps }) => steps.flatMap(({ text, commands }) => [text, ...commands])).join("\n");
 }
 
@@ -36,6 +40,13 @@ test("when all members are damaged, doctor prints a salvage over all their direc
     "etcdutl salvage salvaged.db --data-dir='/my data/m1' --data-dir='/my data/m2' --data-dir='/my data/m3'",
   );
   expect(stepsFor(damaged, { dataDirOf: () => "/var/lib/etcd" })).toMatch(withVariables);
+});
+
+test("members that all started damaged are not said to wait for an election or a connection", () => {
+  const apart = damaged.map(({ kind, view }) => ({ kind, view: { ...view, connected: [] } }));
+  const messages = resultsFor(apart).map(({ message }) => message);
+  expect(messages.join("\n")).not.toMatch(/election|no connection/);
+  expect(messages).toContainEqual(expect.stringContaining("No member leads"));
 });
 
 test("a member that is down may be healthy, and no new cluster is forced from damaged data", () => {
