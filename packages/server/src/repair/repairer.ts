@@ -47,6 +47,7 @@ const backlogCheckMs = 1000;
 
 const guide = "see docs/operations/corruption.md";
 const restore = `restore a backup ("etcdutl snapshot restore") or save what is intact ("etcdutl salvage"); ${guide}`;
+const replace = 'leave it running, since it still votes, and replace it by the steps that "etcdctl doctor" prints';
 const accept = 'keep the data as they are ("etcdutl verify --accept-damage")';
 
 export class Repairer {
@@ -84,8 +85,8 @@ export class Repairer {
   }
 
   /**
-   * Resolves when the member knows of no damage, or has no healthy peer and serves its intact rows. Rejects when only an
-   * operator can help, or when it stops.
+   * Resolves when the member knows of no damage, or has no healthy peer and serves its intact rows. Rejects when it stops,
+   * or cannot serve and is the only voter. Any other member waits, because the quorum may need its vote.
    */
   whenWhole(): Promise<void> {
     if (this.#member.quarantine.finding === undefined) return Promise.resolve();
@@ -214,10 +215,9 @@ export class Repairer {
 
   /** No peer gave a copy. */
   #report(outcomes: ReadonlyMap<bigint, Exclude<Fetched, CopyPosition>>): void {
-    const { memberId, quarantine } = this.#member;
+    const { clock, quarantine } = this.#member;
     const kinds = [...outcomes.values()].map(({ kind }) => kind);
     const fields = { peers: [...outcomes].map(([id, { error }]) => `${hexId(id)}: ${error}`) };
-    const replace = `replace it with "etcdctl member replace ${hexId(memberId)}"`;
     if (kinds.every((kind) => kind === "damaged")) {
       this.#setState("no-healthy-peer");
       this.#log("error", `this member cannot be repaired, since no other member has intact data; ${restore}`, fields);
@@ -225,12 +225,14 @@ export class Repairer {
       else if (quarantine.isOnlyVoter) this.#settleWaiting(`${quarantine.finding}; ${accept}, or ${restore}`);
     } else if (kinds.every((kind) => kind === "damaged" || kind === "unsupported")) {
       this.#setState("unsupported");
-      const text = `this member cannot be repaired, since its healthy peers are Go etcd or an earlier release; ${replace}`;
-      this.#log("error", `${text}; ${guide}`, fields);
-      this.#settleWaiting(`${quarantine.finding}; ${text}; ${guide}`);
+      const text = "this member cannot be repaired, since its healthy peers are Go etcd or an earlier release";
+      this.#log("error", `${text}; ${replace}; ${guide}`, fields);
     } else {
-      this.#setState("waiting");
-      if (this.#member.clock.now() - this.#beganMs < quietMs && !kinds.includes("failed")) return;
+      const hasFailed = kinds.includes("failed");
+      const isOverdue = clock.now() - this.#beganMs >= quietMs;
+      // Members that have all started without their databases cannot ask each other, and so only ever wait.
+      this.#setState("waiting", { isBlocked: isOverdue && !hasFailed });
+      if (!isOverdue && !hasFailed) return;
       const advice = `if none will, ${replace} or, without a quorum, ${restore}`;
       this.#log("warn", `no member has sent a copy of the database yet; ${advice}`, fields);
     }
@@ -246,9 +248,9 @@ export class Repairer {
     });
   }
 
-  #setState(state: RepairState | undefined): void {
+  #setState(state: RepairState | undefined, { isBlocked = false } = {}): void {
     this.#member.quarantine.repairState = state;
-    this.#member.metrics.repair.blocked = state === "unsupported" || state === "no-healthy-peer" ? 1 : 0;
+    this.#member.metrics.repair.blocked = isBlocked || state === "unsupported" || state === "no-healthy-peer" ? 1 : 0;
   }
 
   #settleWaiting(error: string | undefined): void {
