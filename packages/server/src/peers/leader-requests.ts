@@ -15,6 +15,8 @@ export interface LeaderLookup {
   readonly requestTimeoutMs: number;
   /** Peer URLs of the leader; empty while none is known. */
   leaderUrls(): readonly string[];
+  /** Calls the listener when the known leader changes; returns a function that ends that. */
+  onLeaderChange?(listener: () => void): (() => void) | undefined;
 }
 
 export interface LeaderRequest {
@@ -40,7 +42,7 @@ export async function askLeader<Result>(
     const urls = lookup.leaderUrls();
     for (const url of urls) {
       const timeoutMs = Math.max(1, deadline - clock.now());
-      const response = await network
+      const posted = network
         .post({
           url: `${url}${request.path}`,
           method: "POST",
@@ -50,6 +52,7 @@ export async function askLeader<Result>(
           responseBytesMax,
         })
         .catch(() => undefined);
+      const response = await unlessReplaced(lookup, url, posted);
       const result = response === undefined ? undefined : judged(response, judge);
       if (result !== undefined) return result;
     }
@@ -57,6 +60,21 @@ export async function askLeader<Result>(
     if (clock.now() + pauseMs >= deadline) throw (urls.length === 0 ? "noLeader" : "timeout") satisfies Refusal;
     await new Promise<void>((resolve) => void clock.setTimer(pauseMs, resolve));
   }
+}
+
+/** A frozen leader never responds, so the wait ends with undefined when another member leads. */
+function unlessReplaced(
+  lookup: LeaderLookup,
+  url: string,
+  posted: Promise<PostResponse | undefined>,
+): Promise<PostResponse | undefined> {
+  return new Promise((resolve) => {
+    const stopListening = lookup.onLeaderChange?.(() => {
+      const urls = lookup.leaderUrls();
+      if (urls.length > 0 && !urls.includes(url)) resolve(undefined);
+    });
+    void posted.then(resolve).finally(stopListening);
+  });
 }
 
 /** A response that cannot be decoded counts as no response. */

@@ -109,6 +109,7 @@ export class PeerNetwork implements PeerTransport {
       clock,
       network,
       requestTimeoutMs: options.requestTimeoutMs,
+      onLeaderChange: (listener) => this.#member?.onLeaderChange(listener),
       leaderUrls: () => {
         const member = this.#member;
         return member?.membership.member(member.leader)?.peerUrls ?? [];

@@ -96,12 +96,15 @@ export class SimTransport implements Transport {
     const process = this.#process;
     const toServer = this.#pipe(node, (delayMs, run) => process.world.schedule(delayMs, run));
     const toClient = this.#pipe(node, (delayMs, run) => process.schedule(delayMs, run));
+    /** The client has seen the connection end. */
+    let isClosed = false;
     const open: Connection["open"] = (path, { metadata = [], timeoutMs, signal }, receiver) => {
       let remote: ConnectionCall | undefined;
       let ended = false;
       const end: CallReceiver["onEnd"] = (status) => {
         if (ended) return;
         ended = true;
+        isClosed ||= status === lost;
         timer?.cancel();
         signal?.removeEventListener("abort", cancel);
         toServer(() => remote?.cancel());
@@ -110,6 +113,7 @@ export class SimTransport implements Transport {
       const cancel = (): void => end(canceled);
       const timer = timeoutMs === undefined ? undefined : process.setTimer(timeoutMs, () => end(timedOut));
       signal?.addEventListener("abort", cancel);
+      if (isClosed) process.defer(() => end({ ...lost, unprocessed: true }));
       toServer(() => {
         // A member that is killed does not end its calls; its operating system resets the connection.
         if (node.running?.connection !== server) return toClient(() => end(lost));

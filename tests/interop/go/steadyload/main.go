@@ -1,11 +1,14 @@
 // Command steadyload writes, reads, renews a lease and watches with Go's client in its default configuration until its
 // standard input ends. It prints a line for each failed call, then the number of calls, and exits with 1 if one failed.
 //
-//	steadyload ENDPOINT...
+//	steadyload [-timeout 20s] [-require-leader=false] ENDPOINT...
+//
+// It prints "ready" when every worker has written once.
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -19,7 +22,10 @@ import (
 
 const workers = 8
 
-var calls, failures atomic.Int64
+var calls, failures, started atomic.Int64
+
+var timeout = flag.Duration("timeout", 20*time.Second, "deadline for a put, a read and a renewal together")
+var requireLeader = flag.Bool("require-leader", true, "half of the workers want an error while there is no leader")
 
 func count(what string, err error) {
 	calls.Add(1)
@@ -30,7 +36,8 @@ func count(what string, err error) {
 }
 
 func main() {
-	client, err := clientv3.New(clientv3.Config{Endpoints: os.Args[1:], Logger: zap.NewNop()})
+	flag.Parse()
+	client, err := clientv3.New(clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()})
 	if err != nil {
 		fmt.Println(err)
 		os.Exit(2)
@@ -52,9 +59,9 @@ func main() {
 
 // The key's version shows whether a put was applied twice or not at all.
 func work(running context.Context, client *clientv3.Client, worker int) {
-	key := fmt.Sprintf("steady/%d", worker)
+	key := fmt.Sprintf("steady/%d/%d", os.Getpid(), worker)
 	base := context.Background()
-	if worker%2 == 1 {
+	if *requireLeader && worker%2 == 1 {
 		base = clientv3.WithRequireLeader(base)
 	}
 	lease, err := client.Grant(context.Background(), 60)
@@ -62,7 +69,7 @@ func work(running context.Context, client *clientv3.Client, worker int) {
 		return
 	}
 	for version := int64(0); running.Err() == nil; time.Sleep(10 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(base, 20*time.Second)
+		ctx, cancel := context.WithTimeout(base, *timeout)
 		_, putErr := client.Put(ctx, key, "value", clientv3.WithLease(lease.ID))
 		count("put", putErr)
 		read, err := client.Txn(ctx).Then(clientv3.OpGet(key)).Commit()
@@ -81,6 +88,9 @@ func work(running context.Context, client *clientv3.Client, worker int) {
 		_, err = client.KeepAliveOnce(ctx, lease.ID)
 		count("renewal", err)
 		cancel()
+		if version == 1 && started.Add(1) == workers {
+			fmt.Println("ready")
+		}
 	}
 }
 

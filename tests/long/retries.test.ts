@@ -1,0 +1,216 @@
+/** Writes with an idempotency key, against real members. The simulator covers the faults. */
+
+import { execFile } from "node:child_process";
+import { connect, createServer } from "node:net";
+import { promisify } from "node:util";
+import { compare, Etcd, EtcdClient, json, op, toText } from "@etcd-ts/client";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { Cluster } from "../../harness/cluster/cluster.js";
+import { LostResponses, versionOf } from "../../harness/lost-responses.js";
+import { freePort } from "../../harness/ports.js";
+import { ProgramBeside } from "../../harness/program-beside.js";
+import { ourTool } from "../../harness/tools.js";
+
+let cluster: Cluster;
+let direct: EtcdClient;
+
+beforeAll(async () => {
+  cluster = await Cluster.start({ kinds: ["ours", "ours", "ours"], flags: ["--bcrypt-cost=4"] });
+  direct = cluster.connect();
+});
+
+afterAll(async () => {
+  direct.close();
+  await cluster.close();
+});
+
+const keyed = (key: string) => ({ metadata: [["idempotency-key", key]] as const });
+const withoutMember = <T extends { header: object }>(response: T) => ({
+  ...response,
+  header: { ...response.header, memberId: 0n },
+});
+
+function clientOf(endpoint: string, options = {}): EtcdClient {
+  const client = new EtcdClient({ endpoints: [endpoint], timeoutMs: 60_000, ...options });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+async function lossyPathTo(endpoint: string): Promise<LostResponses> {
+  const path = await LostResponses.start(endpoint);
+  onTestFinished(() => path.close());
+  return path;
+}
+
+test("each kind of write gets its first response again, at every member", async () => {
+  await direct.kv.put("kinds/a", "before");
+  const { id } = await direct.lease.grant(600);
+  const txn = {
+    compare: [compare.modRevision("kinds/t", "=", 0)],
+    success: [op.put("kinds/t", "x"), op.get("kinds/", { prefix: true })],
+  };
+  const writes: Record<string, (client: EtcdClient, options: object) => Promise<{ header: object }>> = {
+    put: (client, options) => client.kv.put("kinds/a", "after", { prevKv: true, ...options }),
+    txn: (client, options) => client.kv.txn(txn, options),
+    delete: (client, options) => client.kv.delete("kinds/", { prefix: true, prevKv: true, ...options }),
+    grant: (client, options) => client.lease.grant(600, options),
+    revoke: (client, options) => client.lease.revoke(id, options),
+  };
+  for (const [name, write] of Object.entries(writes)) {
+    const first = withoutMember(await write(cluster.members[0]!.client, keyed(name)));
+    await direct.kv.put("between", name);
+    for (const { client } of cluster.members) expect(withoutMember(await write(client, keyed(name)))).toEqual(first);
+  }
+  expect((await direct.lease.list()).leases).toHaveLength(1);
+});
+
+test("attempts that arrive at all members at once are applied once", async () => {
+  for (let round = 1; round <= 20; round++) {
+    const attempts = [...cluster.members, ...cluster.members].map(({ client }) =>
+      client.kv.put("race", "x", keyed(`race ${round}`)),
+    );
+    expect(new Set((await Promise.all(attempts)).map(({ header }) => header.revision)).size).toBe(1);
+  }
+  expect(await versionOf(direct, "race")).toBe(20);
+});
+
+test("a refusal is repeated, and another request with the same key is refused", async () => {
+  const put = (value: string) => direct.kv.put("refused", value, { lease: 77n, ...keyed("refused") });
+  await expect(put("x")).rejects.toMatchObject({ reason: "leaseNotFound" });
+  await direct.lease.grant(600, { id: 77n });
+  await expect(put("x")).rejects.toMatchObject({ reason: "leaseNotFound" });
+  await expect(put("y")).rejects.toThrow("used for another request");
+  await expect(direct.kv.put("refused", "x", keyed("k".repeat(256)))).rejects.toThrow("1 to 255 printable");
+  expect(await versionOf(direct, "refused")).toBe(0);
+});
+
+test("a response that is too large to keep leaves the outcome unknown, and the write is not applied again", async () => {
+  await direct.kv.put("large", "x".repeat(300_000));
+  const put = () => direct.kv.put("large", "small", { prevKv: true, ...keyed("large") });
+  expect((await put()).prevKv?.value).toHaveLength(300_000);
+  await expect(put()).rejects.toMatchObject({ code: 6, outcome: "unknown" });
+  expect(await versionOf(direct, "large")).toBe(2);
+});
+
+test("the largest request that fits without a key fits with one", async () => {
+  const plain = clientOf(cluster.endpoints[0]!, { retryWrites: false });
+  let size = 1.5 * 2 ** 20;
+  while (
+    await plain.kv.put("fits", new Uint8Array(size)).then(
+      () => false,
+      () => true,
+    )
+  )
+    size -= 4;
+  await expect(direct.kv.put("fits", new Uint8Array(size))).resolves.toBeDefined();
+});
+
+test("the HTTP header is the same key", async () => {
+  const { header } = await direct.kv.put("http", "x", keyed("http"));
+  const body = JSON.stringify({ key: btoa("http"), value: btoa("x") });
+  const response = await fetch(`http://${cluster.endpoints[1]}/v3/kv/put`, {
+    method: "POST",
+    headers: { "Idempotency-Key": "http" },
+    body,
+  });
+  expect(await response.json()).toMatchObject({ header: { revision: String(header.revision) } });
+});
+
+test("a restarted member gets the response from the leader", async () => {
+  const follower = await cluster.follower();
+  const first = await follower.client.kv.put("restart", "x", keyed("restart"));
+  await follower.process.stop();
+  await follower.process.boot();
+  const again = await clientOf(follower.process.endpoint).kv.put("restart", "x", keyed("restart"));
+  expect(again.header.revision).toBe(first.header.revision);
+});
+
+test.each(["directly", "through the gRPC proxy"])("update counts once when its response is lost, %s", async (way) => {
+  let endpoint = cluster.endpoints[0]!;
+  if (way !== "directly") {
+    endpoint = `127.0.0.1:${await freePort()}`;
+    const flags = [`--listen-addr=${endpoint}`, `--endpoints=${cluster.endpoints}`];
+    const proxy = await ProgramBeside.start(["grpc-proxy", "start", ...flags], "started gRPC proxy");
+    onTestFinished(() => proxy.close());
+  }
+  const path = await lossyPathTo(endpoint);
+  const counters = new Etcd(clientOf(path.endpoint)).keyspace("counters/", json<number>());
+  await counters.put(way, 0);
+  let lost: Promise<unknown> | undefined;
+  const updated = counters.update(way, (count = 0) => {
+    // The read has had its response by now.
+    lost ??= path.lose(
+      async () => {},
+      async () => (await versionOf(direct, `counters/${way}`)) === 2,
+    );
+    return count + 1;
+  });
+  expect((await updated).value).toBe(1);
+  await lost;
+  expect(await versionOf(direct, `counters/${way}`)).toBe(2);
+});
+
+test("with retryWrites off, the outcome of such a write is unknown", async () => {
+  const path = await lossyPathTo(cluster.endpoints[0]!);
+  const client = clientOf(path.endpoint, { retryWrites: false });
+  await client.kv.put("off", "1");
+  const isApplied = async () => (await versionOf(direct, "off")) === 2;
+  expect(await path.lose(() => client.kv.put("off", "2"), isApplied)).toMatchObject({ outcome: "unknown" });
+});
+
+test("etcdctl repeats a write whose response is lost", async () => {
+  await direct.kv.put("ctl", "the value before");
+  let losses = 0;
+  const [host = "", port] = cluster.endpoints[0]!.split(":");
+  const relay = createServer((client) => {
+    const member = connect({ host, port: Number(port) }).on("error", () => client.destroy());
+    client
+      .on("error", () => {})
+      .on("close", () => member.destroy())
+      .pipe(member);
+    member.on("data", (bytes: Buffer) => {
+      if (bytes.includes("the value before") && losses++ === 0) client.destroy();
+      else client.write(bytes);
+    });
+  });
+  const endpoint = `127.0.0.1:${await freePort()}`;
+  relay.listen(Number(endpoint.split(":")[1]), "127.0.0.1");
+  onTestFinished(() => void relay.close());
+  const [node = "", ...tool] = ourTool("etcdctl");
+  const flags = [`--endpoints=${endpoint}`, "--command-timeout=60s", "--dial-timeout=60s"];
+  const { stdout } = await promisify(execFile)(node, [...tool, ...flags, "put", "--prev-kv", "ctl", "after"]);
+  expect([stdout, losses]).toEqual(["OK\nctl\nthe value before\n", 2]);
+  expect(await versionOf(direct, "ctl")).toBe(2);
+});
+
+test("a write that a frozen member holds is completed by another, and not applied again when the first wakes", async () => {
+  const frozen = await cluster.follower();
+  const client = cluster.connect();
+  onTestFinished(() => client.close());
+  for (let count = 0; count < 30; count++) await client.kv.put("warm", "x");
+  process.kill(frozen.process.pid, "SIGSTOP");
+  try {
+    await Promise.all([0, 1, 2].map((n) => client.kv.put("frozen", `${n}`, { timeoutMs: 60_000 })));
+  } finally {
+    process.kill(frozen.process.pid, "SIGCONT");
+  }
+  await frozen.client.kv.put("after", "x");
+  expect(await versionOf(direct, "frozen")).toBe(3);
+});
+
+test("keys belong to their user", async () => {
+  await direct.kv.put("mine", "secret");
+  const put = (client: EtcdClient) => client.kv.put("mine", "x", { prevKv: true, ...keyed("mine") });
+  await put(direct);
+  for (const name of ["root", "other"]) {
+    await direct.auth.userAdd(name, name);
+    await direct.auth.userGrantRole(name, "root");
+  }
+  await direct.auth.enable();
+  await expect(put(direct)).rejects.toMatchObject({ reason: "userEmpty" });
+  const [root, other] = ["root", "other"].map((name) =>
+    clientOf(cluster.endpoints[0]!, { credentials: { username: name, password: name } }),
+  );
+  for (const client of [root!, other!, root!, other!]) expect(toText((await put(client)).prevKv!.value)).toBe("x");
+  expect(await versionOf(root!, "mine")).toBe(4);
+});
