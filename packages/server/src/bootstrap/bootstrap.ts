@@ -74,6 +74,8 @@ export interface MemberLimits {
   readonly recordRing?: Pick<MvccOptions, "ringSizeBytes" | "ringBufferBytes">;
   /** See `MemoryPlan`. */
   readonly commitBytes?: number;
+  /** @internal See `MemoryPlan`. */
+  readonly writeRecordBytes?: number;
   /** When the index checkpoint is written. */
   readonly checkpoint?: CheckpointLimits;
 }
@@ -176,7 +178,11 @@ async function openUnderLock(
     live,
     data: new DataStateKeeper(env, memberDirectory, recorded),
     makeLive,
-    settings: { ...settingsOf(config, fitted), logMemoryBytesMax: plan.raftLogBytes },
+    settings: {
+      ...settingsOf(config, fitted),
+      logMemoryBytesMax: plan.raftLogBytes,
+      writeRecordBytesMax: options.limits?.writeRecordBytes ?? plan.writeRecordBytes,
+    },
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
     ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory),
