@@ -18,10 +18,10 @@ import {
   maintenance,
   messageBytes,
   reasonOfMessage,
-  retries,
   space,
   watch,
 } from "@etcd-ts/api";
+import { retries } from "@etcd-ts/api/internal/services";
 import { EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -82,7 +82,6 @@ export {
   maintenance,
   methodsByHttpPath,
   methodsByPath,
-  retries,
   space,
   watch,
 } from "./services.js";

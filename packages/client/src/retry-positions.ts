@@ -4,7 +4,7 @@
  * that very connection. See docs/internals/retries.md.
  */
 
-import { retries } from "@etcd-ts/api";
+import { retries } from "@etcd-ts/api/internal/services";
 import { GrpcError, type MetadataEntries, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
 import { Code } from "./errors.js";
 import type { ClientClock, Connection } from "./transport.js";

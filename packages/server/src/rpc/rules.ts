@@ -4,20 +4,8 @@
  * Source: etcd server/etcdserver/api/v3rpc/util.go.
  */
 
-import {
-  auth,
-  backup,
-  cluster,
-  election,
-  kv,
-  lease,
-  load,
-  lock,
-  maintenance,
-  retries,
-  space,
-  watch,
-} from "@etcd-ts/api";
+import { auth, backup, cluster, election, kv, lease, load, lock, maintenance, space, watch } from "@etcd-ts/api";
+import { retries } from "@etcd-ts/api/internal/services";
 
 export interface Rule {
   /**
