@@ -136,7 +136,7 @@ async function openUnderLock(
   const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop });
   const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
-  const fitted = { ...fitWalToDisk(env, config, walDirectory), ...options.limits };
+  const fitted = { ...options, limits: { ...fitWalToDisk(env, config, walDirectory), ...options.limits } };
   env.disk.onSynced = syncedWrites(options.metrics);
   const makeLive = (database: Database): ReturnType<typeof liveDatabase> => {
     const commitFailed = (error: Error): void => {
@@ -150,11 +150,7 @@ async function openUnderLock(
   };
   const login = await openLogin(env, config, options.metrics.queues);
   const directories = { memberDirectory, walDirectory };
-  const storage: StorageOptions = {
-    makeLive,
-    assigned: login.assigned,
-    ...storageSettings(plan, { ...options, limits: fitted }),
-  };
+  const storage: StorageOptions = { makeLive, assigned: login.assigned, ...storageSettings(plan, fitted) };
   const opened: OpenedStorage & { readonly placeholder?: Placeholder } = await Promise.resolve(
     options.checkDatabase?.(memberDirectory),
   )
@@ -179,7 +175,7 @@ async function openUnderLock(
     data: new DataStateKeeper(env, memberDirectory, recorded),
     makeLive,
     settings: {
-      ...settingsOf(config, fitted),
+      ...settingsOf(config, fitted.limits),
       logMemoryBytesMax: plan.raftLogBytes,
       writeRecordBytesMax: options.limits?.writeRecordBytes ?? plan.writeRecordBytes,
     },
