@@ -8,7 +8,7 @@ export const supportedEntryPoints: readonly string[] = ["client", "client/compat
 /** These entry points promise nothing. `./testing` is not in the tarballs. */
 export const unpromisedSubpath = /^\.\/(internal|testing)\b/;
 
-/** Generated from `proto/`, so they grow with it. No release records what they gain. */
+/** Generated from `proto/`, so they grow with it, and so do the messages that the client returns. */
 const generatedEntryPoint = /^api\/\w+pb$/;
 
 export interface Surfaces {
@@ -29,6 +29,7 @@ export function accidentalAdditions(
   const mentioned = new Set(code.flatMap((text) => text.match(/[\w$]+/g) ?? []));
   const oldExports = new Set(released.flatMap((report) => Object.keys(report.exports)));
   const oldMembers = new Set(released.flatMap(membersIn).map(([, name]) => name));
+  const protocolFields = new Set(exported.flatMap(generatedMembersIn));
   const lines = new Set<string>();
   for (const key of exported.flatMap((report) => Object.keys(report.exports))) {
     const [entry = "", , name = ""] = key.split(" ");
@@ -43,10 +44,17 @@ export function accidentalAdditions(
   }
   // Members are compared by name alone, because the names of the types in a report are not stable.
   for (const [owner, name] of promised.flatMap(membersIn)) {
-    if (oldMembers.has(name) || mentioned.has(name)) continue;
+    if (oldMembers.has(name) || protocolFields.has(name) || mentioned.has(name)) continue;
     lines.add(`${owner}.${name}: is new, and the manual does not mention it; document it, or mark it @internal`);
   }
   return [...lines].sort();
+}
+
+function generatedMembersIn({ exports, types }: Report): readonly string[] {
+  return Object.keys(exports).flatMap((key) => {
+    const [entry = "", , name = ""] = key.split(" ");
+    return generatedEntryPoint.test(entry) ? memberNames(types[name] ?? "*") : [];
+  });
 }
 
 function membersIn({ exports, types }: Report): readonly (readonly [owner: string, name: string])[] {

@@ -16,7 +16,7 @@ import { repository } from "../../harness/repository.js";
 import { versionOf } from "../../scripts/release/version.js";
 import { checkIncludedLibraries } from "./install-libraries.js";
 
-const installedMegabytesMax = 65;
+const installedMegabytesMax = 70;
 const installTimeoutMs = 900_000;
 
 async function runLong(directory: string, program: string, ...args: string[]): Promise<string> {

@@ -8,7 +8,7 @@ const old = { "client value connect": "*", "store value Mvcc": "*" };
 const released = [{ exports: old, types: { Etcd: { members: { close: "*" } } } }];
 
 function additions({ exports = {}, types = {} }, page = "") {
-  const exported = [{ exports: { ...old, ...exports }, types: {} }];
+  const exported = [{ exports: { ...old, ...exports }, types }];
   const lines = accidentalAdditions({ released, exported, promised: [{ exports: {}, types }] }, [page]);
   return lines.map((line) => line.split(":")[0]);
 }
@@ -32,6 +32,11 @@ test("a new member of a promised type must be in the manual, also inside an argu
   const types = { "Etcd~2": { members: { close: { calls: [{ takes: { options }, returns: "void" }] }, queue: "*" } } };
   expect(additions({ types })).toEqual(["Etcd.force", "Etcd.queue"]);
   expect(additions({ types }, "`close({ force })`")).toEqual(["Etcd.queue"]);
+});
+
+test("a new field of a generated message needs no mention", () => {
+  const types = { Status: { members: { added: "*" } }, WithHeader: { members: { added: "*", other: "*" } } };
+  expect(additions({ exports: { "api/backuppb type Status": "#Status" }, types })).toEqual(["WithHeader.other"]);
 });
 
 test("each exported name gets one mark, which can be removed again", () => {
