@@ -1,11 +1,20 @@
-/** `node packages/sim/dist/regressions-main.js [--seeds N] [--first SEED] [--overrides JSON] [--recorded] [NAME…]`: hunts the past bugs,
- * those that are named in that order, and says how long each took; with `--recorded` from their recorded runs on. */
+/**
+ * `npm run regressions -- [--seeds N] [--first SEED] [--overrides JSON] [--recorded | --record] [NAME…]` looks for the past
+ * bugs, or for those that are named, and says how many seeds each took. `--recorded` starts from their recorded runs.
+ * `--record` does so too, and writes the seeds that it finds into the sources.
+ */
 
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { Overrides } from "./options.js";
-import type { Bug } from "./regression/bug.js";
+import { type Bug, withSeed } from "./regression/bug.js";
 import { bugs } from "./regression/bugs.js";
-import { type Hunt, hunt } from "./regression/hunt.js";
+import { packagesDirectory } from "./regression/copy.js";
+import { type Hunt, type HuntOptions, hunt } from "./regression/hunt.js";
+import { regressionOverrides } from "./regression/recorded-runs.js";
+
+type Search = Pick<HuntOptions, "firstSeed" | "having" | "overrides">;
 
 export async function findRegressions(
   args: readonly string[],
@@ -19,6 +28,7 @@ export async function findRegressions(
       first: { type: "string", default: "1" },
       overrides: { type: "string", default: "{}" },
       recorded: { type: "boolean", default: false },
+      record: { type: "boolean", default: false },
     },
   });
   const chosen = positionals.length === 0 ? bugs : positionals.map(bugNamed);
@@ -26,10 +36,10 @@ export async function findRegressions(
   const seedsMax = Number(values.seeds);
   const hunts: Hunt[] = [];
   for (const bug of chosen) {
-    const replay = values.recorded ? bug.replay : { seed: Number(values.first), overrides: {} };
-    if (replay === undefined) continue;
-    const { seed, overrides: own } = replay;
-    const result = await hunt(bug, { firstSeed: seed, seedsMax, overrides: { ...own, ...overrides } });
+    const search = values.recorded || values.record ? recordedSearch(bug) : plainSearch(bug, Number(values.first));
+    if (search === undefined) continue;
+    const result = await hunt(bug, { ...search, seedsMax, overrides: { ...search.overrides, ...overrides } });
+    if (values.record && result.found?.isClean === true) record(bug, result.found.seed);
     hunts.push(result);
     print(`${bug.name.padEnd(28)} ${String(result.seeds).padStart(5)} seeds  ${outcomeOf(result).slice(0, 160)}`);
   }
@@ -37,6 +47,25 @@ export async function findRegressions(
   found.sort((a, b) => a - b);
   print(`median ${found[Math.floor(found.length / 2)] ?? "none"} seeds, ${found.length} of ${hunts.length} bugs found`);
   return { passed: found.length, failed: hunts.length - found.length };
+}
+
+function recordedSearch({ replay }: Bug): Search | undefined {
+  return replay && { firstSeed: replay.seed, overrides: { ...regressionOverrides, ...replay.overrides } };
+}
+
+/** A run with everything on is taken just as its seed draws it. Seeds without the bug's incidents or features are skipped. */
+function plainSearch({ replay }: Bug, firstSeed: number): Search {
+  const { everything, incidents = [], features = [] } = replay?.overrides ?? {};
+  if (everything !== true) return { firstSeed, overrides: regressionOverrides };
+  return { firstSeed, overrides: { everything }, having: { incidents, features } };
+}
+
+function record({ name }: Bug, seed: number): void {
+  const directory = join(packagesDirectory, "sim", "src", "regression", "bugs");
+  for (const file of readdirSync(directory)) {
+    const source = withSeed(readFileSync(join(directory, file), "utf8"), name, seed);
+    if (source !== undefined) writeFileSync(join(directory, file), source);
+  }
 }
 
 function outcomeOf({ found }: Hunt): string {

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { defaultSeconds, describeOptions, drawOptions, type Overrides } from "./options.js";
+import { defaultSeconds, describeOptions, drawOptions, hasDrawn, type Overrides } from "./options.js";
 import { runOnWorkers, type SeedReport, serveSeeds } from "./runner.js";
 import { describeSteps, replayCommand, shrink } from "./shrink.js";
 import { type RunResult, simulate } from "./simulation.js";
@@ -17,6 +17,7 @@ const usage = `usage: npm run sim -- [options]
   --workers N       how many runs at a time (default with --seeds and --minutes: one for each core)
   --until-failure   stop at the first run that fails
   --overrides JSON  options that are not drawn from the seed
+  --having JSON     leave out the seeds that do not draw these options; a list may have more: {"faults": ["kill"]}
   --shrink SEED     look for the smallest run that fails as this seed does (with --overrides: as it does with them)
   --save FILE       write what --shrink found, for --replay
   --replay FILE     run the seed and the overrides in a file: {"seed": 1, "overrides": {}}
@@ -38,6 +39,7 @@ const { values } = parseArgs({
     worker: { type: "boolean", default: false },
     "until-failure": { type: "boolean", default: false },
     overrides: { type: "string", default: "{}" },
+    having: { type: "string", default: "{}" },
     replay: { type: "string" },
     shrink: { type: "string" },
     save: { type: "string" },
@@ -88,6 +90,7 @@ async function runSeedsOn(workers: number, overrides: Overrides): Promise<number
     count: Number(values.seeds ?? Number.POSITIVE_INFINITY),
     endsAt: startedAt + Number(values.minutes ?? Number.POSITIVE_INFINITY) * 60_000,
     untilFailure: values["until-failure"],
+    isWanted: (seed: number) => hasDrawn(drawOptions(seed, overrides), JSON.parse(values.having)),
     again: (seed: number) => replayCommand(seed, overrides),
   };
   let firstFailed: number | undefined;
@@ -105,7 +108,7 @@ async function runSeedsOn(workers: number, overrides: Overrides): Promise<number
     await shrinkAndPrint(firstFailed, overrides, shrinkRunsMax.first);
   }
   console.log(`${sums.passed} passed, ${sums.failed} failed`);
-  return sums.failed === 0 ? 0 : 1;
+  return sums.failed === 0 && sums.passed > 0 ? 0 : 1;
 }
 
 function describeSpeed(

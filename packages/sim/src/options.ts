@@ -1,6 +1,6 @@
 /** What a run does, all drawn from its seed. */
 
-import { type IncidentKind, incidentKinds } from "./everything/guarantees.js";
+import { type IncidentKind, possibleIncidents } from "./everything/guarantees.js";
 import { SimRandom } from "./random.js";
 
 /** Kinds of faults; a run has a random subset of them. */
@@ -142,15 +142,9 @@ export const defaultSeconds = 20;
 
 /** The options of a seed; `overrides` shrink or fix some of them, without shifting the others. */
 export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions {
-  const { draw, pick } = drawsOf(seed);
+  const { draw, pick, choose } = drawsOf(seed);
   const some = <T extends string>(values: readonly T[], chance: number): readonly T[] =>
     values.filter((value) => draw(value).chance(chance));
-  /** That many of them, each as likely as the others. */
-  const choose = <T extends string>(values: readonly T[], count: number): readonly T[] => {
-    const ranked = values.map((value) => ({ value, rank: draw(value).fraction() })).sort((a, b) => a.rank - b.rank);
-    const chosen = new Set(ranked.slice(0, count).map(({ value }) => value));
-    return values.filter((value) => chosen.has(value));
-  };
   const heartbeatMs = pick("heartbeat", [20, 100, 100, 200]);
   const onlySure = draw("onlySure").chance(0.15);
   // Few kinds, so that each comes often: many at once hide what one alone would show.
@@ -209,13 +203,15 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
 
 /** What differs in a run with everything on. */
 function drawEverything(drawn: SimOptions): Overrides {
-  const { draw, pick } = drawsOf(drawn.seed);
+  const { draw, pick, choose } = drawsOf(drawn.seed);
+  const join = draw("static").chance(0.2) ? undefined : pick("join", ["domain", "domain", "urls", "one-url"] as const);
+  const features = featureKinds.filter((kind) => draw(`feature ${kind}`).chance(0.6));
+  const members = draw("everything five").chance(0.1) ? 5 : pick("everything members", [1, 3, 3, 3, 3] as const);
   return {
     seconds: 2 * defaultSeconds,
-    join: draw("static").chance(0.2) ? undefined : pick("join", ["domain", "domain", "urls", "one-url"] as const),
-    features: featureKinds.filter((kind) => draw(`feature ${kind}`).chance(0.6)),
-    incidents: incidentKinds.filter((kind) => draw(`incident ${kind}`).chance(pick("incidentShare", [0.2, 0.4, 0.7]))),
-    members: draw("everything five").chance(0.1) ? 5 : pick("everything members", [1, 3, 3, 3, 3] as const),
+    ...{ join, features, members },
+    // A run has time for about ten incidents. With few kinds, one follows another of its kind.
+    incidents: choose(possibleIncidents({ join, features, members }), pick("incidentCount", [2, 3, 5, 8, 14])),
     users: draw("everything users").chance(0.4),
     // Damage is an incident here. Fewer faults and requests leave time for the incidents.
     faults: drawn.faults.filter((kind) => kind !== "damage"),
@@ -234,7 +230,21 @@ function drawEverything(drawn: SimOptions): Overrides {
 /** Each option has a stream of its own, so that one that is added leaves the others of a seed as they were. */
 function drawsOf(seed: number) {
   const draw = (name: string): SimRandom => new SimRandom(seed, `option ${name}`);
-  return { draw, pick: <T>(name: string, values: readonly T[]): T => draw(name).pick(values) };
+  /** That many of them, each as likely as the others. */
+  const choose = <T extends string>(values: readonly T[], count: number): readonly T[] => {
+    const ranked = values.map((value) => ({ value, rank: draw(value).fraction() })).sort((a, b) => a.rank - b.rank);
+    const chosen = new Set(ranked.slice(0, count).map(({ value }) => value));
+    return values.filter((value) => chosen.has(value));
+  };
+  return { draw, choose, pick: <T>(name: string, values: readonly T[]): T => draw(name).pick(values) };
+}
+
+/** Whether the options have these values. Their lists may have more items. */
+export function hasDrawn(options: SimOptions, wanted: Overrides): boolean {
+  return Object.entries(wanted).every(([name, value]) => {
+    const drawn = options[name as keyof Overrides];
+    return Array.isArray(value) && Array.isArray(drawn) ? value.every((item) => drawn.includes(item)) : drawn === value;
+  });
 }
 
 export function describeOptions(options: SimOptions): string {

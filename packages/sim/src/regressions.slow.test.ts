@@ -66,6 +66,11 @@ test("a past bug is found again", async () => {
   const bug = bugs.find(({ name }) => name === "commit-without-quorum")!;
   const { seed, overrides } = bug.replay!;
   // A seed belongs to one commit, so the seeds after it are tried too.
-  const { found } = await hunt(bug, { firstSeed: seed, seedsMax: 40, overrides, skipsCleanRun: true });
+  const { found } = await hunt(bug, {
+    firstSeed: seed,
+    seedsMax: 40,
+    overrides: { ...regressionOverrides, ...overrides },
+    skipsCleanRun: true,
+  });
   expect(found).toBeDefined();
 });

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
  * a worker for every core, V8's helper threads only get in each other's way. Much of the code runs only now and then,
  * and V8 would discard it and compile it again.
  */
-export const workerFlags: readonly string[] = ["--single-threaded", "--max-semi-space-size=64", "--no-flush-bytecode"];
+const workerFlags: readonly string[] = ["--single-threaded", "--max-semi-space-size=64", "--no-flush-bytecode"];
 
 /** What a worker says of a seed's run. */
 export interface SeedReport {
@@ -32,6 +32,8 @@ export interface Seeds {
   /** On `performance.now()`: no run begins later. */
   readonly endsAt: number;
   readonly untilFailure: boolean;
+  /** The other seeds are left out. */
+  isWanted(seed: number): boolean;
   /** The command that runs one of them again. */
   again(seed: number): string;
 }
@@ -46,8 +48,13 @@ export async function runOnWorkers(
   const end = seeds.first + seeds.count;
   let next = seeds.first;
   let stopped = false;
-  const takeSeed = (): number | undefined =>
-    stopped || next >= end || performance.now() > seeds.endsAt ? undefined : next++;
+  const takeSeed = (): number | undefined => {
+    while (!stopped && next < end && performance.now() <= seeds.endsAt) {
+      const seed = next++;
+      if (seeds.isWanted(seed)) return seed;
+    }
+    return undefined;
+  };
   const finished = (report: SeedReport): void => {
     if (report.failed && seeds.untilFailure) stopped = true;
     done(report);

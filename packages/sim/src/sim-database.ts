@@ -18,6 +18,7 @@ import {
 import type { Incarnation } from "./incarnation.js";
 import type { SimRandom } from "./random.js";
 import type { FileFault } from "./sim-disk.js";
+import { bytesOf } from "./text.js";
 
 const keySizeMax = 1978;
 
@@ -107,6 +108,13 @@ export class DatabaseContent {
   static lost(): DatabaseContent {
     const content = new DatabaseContent();
     content.isDamaged = true;
+    return content;
+  }
+
+  /** One that cannot be opened. Unlike an empty one, it is not filled again from the log. */
+  static unreadable(): DatabaseContent {
+    const content = DatabaseContent.lost();
+    for (const table of content.tables) table.put(bytesOf("root"), new Uint8Array(1));
     return content;
   }
 

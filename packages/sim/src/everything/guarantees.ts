@@ -8,6 +8,8 @@
  * - `detected later`: for a while something wrong may be served or reported. The condition says until when.
  */
 
+import type { SimOptions } from "../options.js";
+
 export type Outcome = "survived" | "refused" | "detected later";
 
 /** What the conditions look at. */
@@ -222,6 +224,24 @@ export const guarantees: readonly Guarantee[] = [
 
 export function isCovered(kind: IncidentKind, situation: Situation): boolean {
   return guarantees.some(({ incidents, when }) => incidents.includes(kind) && when(situation));
+}
+
+/** Those that are covered, and do something, in a healthy cluster of this kind. */
+export function possibleIncidents({
+  join,
+  features = [],
+  members,
+}: Pick<SimOptions, "features" | "join" | "members">): readonly IncidentKind[] {
+  const backsUp = features.includes("backup");
+  const healthy = { isComplete: true, damaged: 0, losses: 0, backsUp, hasBackup: backsUp };
+  const needs: Partial<Record<IncidentKind, boolean>> = {
+    "fail-one": features.includes("sdk") && members >= 3,
+    "disturb-clients": features.includes("sdk"),
+    "wipe-founder": join === "one-url",
+  };
+  // A single member with `--join` may grow.
+  const situation = { ...healthy, joins: join !== undefined, voters: join === undefined ? members : 3 };
+  return incidentKinds.filter((kind) => needs[kind] !== false && isCovered(kind, situation));
 }
 
 /** Whether the cluster may need an operator afterwards. */

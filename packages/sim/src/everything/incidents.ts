@@ -2,41 +2,15 @@
 
 import { kv } from "@etcd-ts/api";
 import type { TxnRequestInit } from "@etcd-ts/api/etcdserverpb";
-import { type EtcdClient, isEtcdError } from "@etcd-ts/client";
-import type { Caller } from "../client.js";
 import type { Node } from "../cluster.js";
 import { damageMember, isDamaged } from "../damage.js";
-import type { SimRandom } from "../random.js";
 import { bytesOf } from "../text.js";
 import { bucketUrl, isFullBackup } from "./bucket.js";
 import { deadlines, type IncidentKind } from "./guarantees.js";
 import { ageKey } from "./node-host.js";
-import { endpointsFlag, type Operator } from "./operator.js";
-import type { Recipes } from "./recipes.js";
-import type { Site } from "./site.js";
-import { type VolumeCopy, volumeIncidents } from "./volume-incidents.js";
-
-export interface Scene {
-  readonly site: Site;
-  readonly random: SimRandom;
-  readonly operator: Operator;
-  readonly recipes: Recipes;
-  /** Both call as root. */
-  readonly caller: Caller;
-  readonly client: EtcdClient;
-  readonly copies: readonly VolumeCopy[];
-  /**
-   * Ends all other faults until the incident is over, and waits until the cluster is whole. False if the incident is not
-   * covered any more. An incident that has called this ends when the cluster is whole again.
-   */
-  calm(): Promise<boolean>;
-  /** Ends all other faults until the incident is over, and does not wait. */
-  suspend(): void;
-  /** Lets other faults begin again, although the incident goes on. */
-  resume(): void;
-}
-
-export type Incident = (scene: Scene) => Promise<unknown>;
+import { endpointsFlag } from "./operator.js";
+import { type Incident, type Scene, unlessEtcdError } from "./scene.js";
+import { volumeIncidents } from "./volume-incidents.js";
 
 const dayMs = 86_400_000;
 const files = [/\/wal\//, /\/lmdb-|\/repair/, /\/index/, /backup-scratch/, /\/(CURRENT|STATE|JOIN|RECEIVED)/, /./];
@@ -210,8 +184,4 @@ async function disturbFiles({ site, random }: Scene, fault: { delayMs: number; i
   site.world.schedule(random.exponential(3000), () => {
     node.diskFaults = { ...node.diskFaults, files: undefined };
   });
-}
-
-export function unlessEtcdError(error: unknown): void {
-  if (!isEtcdError(error)) throw error;
 }

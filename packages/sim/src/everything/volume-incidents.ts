@@ -1,12 +1,13 @@
 /** What operators do to volumes, releases and flags, by plan or by mistake. */
 
+import type { EtcdClient } from "@etcd-ts/client";
 import type { Node } from "../cluster.js";
 import { databasesOf, isDamaged } from "../damage.js";
 import { DatabaseContent } from "../sim-database.js";
 import { DiskContent } from "../sim-disk.js";
 import type { Machine } from "../sim-env.js";
 import { type Contact, deadlines, knowsAtOnce } from "./guarantees.js";
-import type { Incident, Scene } from "./incidents.js";
+import { type Incident, type Scene, unlessEtcdError } from "./scene.js";
 import type { Site } from "./site.js";
 import type { Timeline } from "./timeline.js";
 
@@ -138,7 +139,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     const isRolling = random.chance(0.5);
     const flipped = nodes.length >= 3 && random.chance(0.7) ? nodes[0] : undefined;
     const lost =
-      flipped !== undefined && !isRolling && site.autoOperator !== undefined && random.chance(0.5)
+      flipped !== undefined && !isRolling && site.autoOperator !== undefined && random.chance(0.7)
         ? nodes[1]
         : undefined;
     site.note(
@@ -151,7 +152,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
       site.switchOff(node);
       await site.canary.makeEarlier(node, { flips: node === flipped });
       for (const [path] of node === lost ? databasesOf(node) : [])
-        node.machine.databases.set(path, DatabaseContent.lost());
+        node.machine.databases.set(path, random.chance(0.7) ? DatabaseContent.unreadable() : DatabaseContent.lost());
       node.wasDamaged ||= site.canary.isFlipped;
       site.earlierReleases.delete(node);
       site.switchOn(node);
@@ -182,7 +183,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
   },
 
   /** With the same flags, so that the new cluster has the id of the old one. */
-  async "start-empty"({ site, random, suspend }) {
+  async "start-empty"({ site, random, client, suspend }) {
     suspend();
     for (const name of Object.keys(site.flags)) if (name.startsWith("restore-")) delete site.flags[name];
     const former = site.timeline;
@@ -191,10 +192,8 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     if (!site.has("backup") || random.chance(0.3)) return;
     // It reaches the store only after a restart at which no position shows that it is another cluster.
     site.bucket.fault = "is down";
-    const { revision, index } = former.model;
-    const isAhead = ({ model }: Timeline): boolean =>
-      model.revision > revision && model.index - index >= model.revision - revision;
-    await site.until(20_000, () => site.timeline !== undefined && isAhead(site.timeline));
+    await site.until(deadlines.wholeMs, () => site.expected === undefined);
+    await overtake(site, former, client);
     await site.sleep(2000);
     for (const node of site.present) site.cluster.crash(node, { losesPower: false, downMs: 100 });
     site.bucket.fault = undefined;
@@ -223,6 +222,18 @@ async function startApart({ site, random }: Scene, former: Node, prepare?: (node
   await site.sleep(apartMs);
   cluster.fabric.heal();
   return node;
+}
+
+/** Writes until the cluster has a higher revision than an earlier one, and at least an entry for each revision more. */
+async function overtake(site: Site, { model: former }: Timeline, { kv }: EtcdClient): Promise<void> {
+  const { model } = site.timeline as Timeline;
+  const deadline = site.world.now + 20_000;
+  while (site.world.now < deadline) {
+    const lacksEntries = model.index - model.revision < former.index - former.revision;
+    if (!lacksEntries && model.revision > former.revision) return;
+    const write = () => (lacksEntries ? kv.delete("absent") : kv.put("twin", "")).catch(unlessEtcdError);
+    await Promise.all([site.sleep(100), ...Array.from({ length: 8 }, write)]);
+  }
 }
 
 function fill(target: Volume, source: Volume, rename: (path: string) => string): void {

@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { applyBug } from "./bug.js";
+import { applyBug, withSeed } from "./bug.js";
 import { bugs } from "./bugs.js";
 
 describe("each bug", () => {
@@ -25,4 +25,15 @@ describe("applyBug", () => {
     expect(() => applyBug("xyz", bug)).toThrow("occurs 0 times");
     expect(() => applyBug("a bxa b", bug)).toThrow("occurs 2 times");
   });
+});
+
+test("a new seed takes the place of a bug's own seed, and changes nothing else", () => {
+  const directory = new URL("bugs/", import.meta.url);
+  const source = readdirSync(directory)
+    .map((name) => readFileSync(new URL(name, directory), "utf8"))
+    .join("");
+  for (const { name, replay } of bugs) {
+    const changed = withSeed(source, name, 987654321);
+    expect(changed?.replace("987654321", String(replay?.seed)) === source, name).toBe(replay !== undefined);
+  }
 });

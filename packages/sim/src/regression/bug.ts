@@ -23,7 +23,7 @@ export interface Bug {
   readonly replay: Replay | undefined;
 }
 
-/** A recorded run; draws change, so that seeds behind it may be needed once the code has moved on. */
+/** A recorded run. A seed belongs to one commit; `npm run regressions -- --record` finds the next one that serves. */
 export interface Replay {
   readonly seed: number;
   readonly overrides: Overrides;
@@ -40,4 +40,10 @@ export function applyBug(source: string, bug: Pick<Bug, "name" | "file" | "find"
     throw new Error(`bug ${bug.name}: its text occurs ${parts.length - 1} times in ${bug.file}`);
   }
   return parts.join(bug.replace);
+}
+
+/** The source of a list of bugs, with another seed for one of them. Undefined if that bug has no seed there. */
+export function withSeed(source: string, name: string, seed: number): string | undefined {
+  const place = new RegExp(`(name: "${name}",(?:(?!\\breplay:).)*replay: (?:run\\(|\\{\\s+seed: ))\\d+`, "s");
+  return place.test(source) ? source.replace(place, (_, before) => before + seed) : undefined;
 }

@@ -3,10 +3,8 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import type { Overrides } from "../options.js";
-import { workerFlags } from "../runner.js";
 import type { Bug } from "./bug.js";
 import { copyWithBug, packagesDirectory } from "./copy.js";
-import { regressionOverrides } from "./recorded-runs.js";
 
 const cleanMain = join(packagesDirectory, "sim", "dist", "main.js");
 
@@ -22,30 +20,35 @@ export interface HuntOptions {
   readonly firstSeed: number;
   readonly seedsMax: number;
   readonly overrides?: Overrides;
+  /** Seeds that do not draw these options are left out. */
+  readonly having?: Overrides;
   /** Does without the run without the bug, which takes longest: it does not end at a failure. */
   readonly skipsCleanRun?: boolean;
 }
 
 /** Runs seeds from `firstSeed` on until one fails or `seedsMax` have passed. */
 export async function hunt(bug: Bug, options: HuntOptions): Promise<Hunt> {
-  const { firstSeed, seedsMax, overrides = {}, skipsCleanRun = false } = options;
+  const { firstSeed, seedsMax, overrides = {}, having = {}, skipsCleanRun = false } = options;
   const copy = copyWithBug(bug);
-  const flags = ["--overrides", JSON.stringify({ ...regressionOverrides, ...overrides }), "--no-shrink"];
+  const flags = ["--overrides", JSON.stringify(overrides), "--no-shrink", "--workers", "1"];
   try {
-    const range = ["--seed", String(firstSeed), "--seeds", String(seedsMax)];
-    const output = await run(copy.main, [...range, ...flags, "--until-failure", "--workers", "1"]);
-    if (!/^\d+ passed, \d+ failed$/m.test(output)) {
+    const range = ["--seed", String(firstSeed), "--seeds", String(seedsMax), "--having", JSON.stringify(having)];
+    const output = await run(copy.main, [...range, ...flags, "--until-failure"]);
+    const sums = /^(\d+) passed, (\d+) failed$/m.exec(output);
+    if (sums === null) {
       throw new Error(`bug ${bug.name}: the runs ended early, after ${output.trimEnd().split("\n").at(-1)}`);
     }
+    const seeds = Number(sums[1]) + Number(sums[2]);
     const found = /^seed (\d+) FAILED.*\n {2}(.*)$/m.exec(output);
-    if (found === null) return { bug, found: undefined, seeds: seedsMax };
-    if (/\b(Type|Reference|Syntax)Error\b/.test(found[2] ?? ""))
+    if (found === null) return { bug, found: undefined, seeds };
+    if (/\b(Type|Reference|Syntax)Error\b|^the worker ended/.test(found[2] ?? ""))
       throw new Error(`bug ${bug.name} does not run: ${found[2]}`);
     const seed = Number(found[1]);
     // A seed that fails anyway has found another bug.
     const isClean =
-      skipsCleanRun || /^1 passed, 0 failed$/m.test(await run(cleanMain, ["--seed", String(seed), ...flags]));
-    return { bug, found: { seed, reason: found[2] ?? "", isClean }, seeds: seed - firstSeed + 1 };
+      skipsCleanRun ||
+      /^1 passed, 0 failed$/m.test(await run(cleanMain, ["--seed", String(seed), "--seeds", "1", ...flags]));
+    return { bug, found: { seed, reason: found[2] ?? "", isClean }, seeds };
   } finally {
     copy.remove();
   }
@@ -53,7 +56,7 @@ export async function hunt(bug: Bug, options: HuntOptions): Promise<Hunt> {
 
 function run(main: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [...workerFlags, main, ...args], { stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(process.execPath, [main, ...args], { stdio: ["ignore", "pipe", "inherit"] });
     let output = "";
     child.stdout.on("data", (chunk: Buffer) => {
       output += chunk.toString();

@@ -24,6 +24,14 @@ export const everythingBugs: readonly Bug[] = [
     replay: run(1, ["upgrade"], three),
   },
   {
+    name: "copy-outvotes-good-data",
+    history: "our own: a member with wrong data and a copy of it outvote the only member with the right data",
+    file: "server/src/maintenance/hash-vote.ts",
+    find: "[hexId(id), ...(standing?.sharesVoteWith ?? [])]",
+    replace: "[hexId(id)]",
+    replay: run(1, ["upgrade"], three),
+  },
+  {
     name: "old-copy-leads",
     history: "our own: a member on a copy from the time of one voter elects itself, although it reaches the others",
     file: "server/src/auto-membership/identity.ts",
@@ -96,6 +104,15 @@ export const everythingBugs: readonly Bug[] = [
     find: "bumpAbove(revision, [history, ...others]);",
     replace: "bumpStep;",
     replay: run(11, ["restore"], backedUp),
+  },
+  {
+    name: "twins-share-history",
+    history: "our own: a second cluster with the same id continues the history of the first, and a restore mixes both",
+    file: "backup/src/lineage.ts",
+    find: 'than its last backup has") : silent;',
+    replace: 'than its last backup has") : confirms;',
+    // JSON has no `undefined`, so `--overrides` cannot ask for a static cluster, which alone has this incident.
+    replay: run(1, ["start-empty"], { members: 1, features: ["backup"] }),
   },
   {
     name: "time-runs-backwards",
