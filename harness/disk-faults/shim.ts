@@ -82,9 +82,30 @@ export class FaultyDisk {
   }
 }
 
+/** The wall clock of a process under shim/clock-step.c. */
+export class SteppedClock {
+  readonly #control: string;
+
+  constructor(control: string) {
+    this.#control = control;
+    writeFileSync(control, new Int32Array(1));
+  }
+
+  /** Takes effect at once. */
+  set offsetSeconds(seconds: number) {
+    writeFileSync(this.#control, Int32Array.of(seconds), { flag: "r+" });
+  }
+
+  /** Adds to the variables of another shim. Needs gcc, the first time. */
+  environment(other: Readonly<Record<string, string>>): Record<string, string> {
+    const libraries = `${other["LD_PRELOAD"] ?? ""} ${shimLibrary("clock-step")}`;
+    return { ...other, LD_PRELOAD: libraries, SHIM_CLOCK: this.#control };
+  }
+}
+
 const built = new Map<string, string>();
 
-function shimLibrary(name: "power-loss" | "disk-faults"): string {
+function shimLibrary(name: "power-loss" | "disk-faults" | "clock-step"): string {
   const known = built.get(name);
   if (known !== undefined) return known;
   const source = join(repository, `harness/disk-faults/shim/${name}.c`);

@@ -5,6 +5,9 @@
 
 import { cpSync, existsSync, rmSync } from "node:fs";
 import { databaseFile, flipBitIn } from "../damage.js";
+import type { DiskFault } from "../disk-faults/shim.js";
+import { repository } from "../repository.js";
+import { becomesReady } from "./promises.js";
 import type { Machine, Site } from "./site.js";
 
 export interface Scene {
@@ -58,6 +61,26 @@ function dropPackets({ site, victim, others }: Scene, share: number): Heal {
   return () => site.network.heal();
 }
 
+function disturbDisk({ disk }: Machine, fault: DiskFault): Heal {
+  disk.fault = fault;
+  return () => {
+    disk.fault = undefined;
+  };
+}
+
+/** A rolling upgrade to this build, as the manual describes it, except that a member may be killed instead of stopped. */
+export const upgrade: Fault = {
+  inject: async ({ site, victim, others, draw }) => {
+    for (const machine of site.machines) machine.release = repository;
+    for (const machine of [victim, ...others]) {
+      await machine.service.stop(draw(2) === 0 ? "SIGTERM" : "SIGKILL");
+      machine.service.start();
+      await becomesReady(machine);
+    }
+    return undefined;
+  },
+};
+
 /** Each costs the victim's vote for a while, or more. A round has one of them. */
 export const memberFaults: Readonly<Record<string, Fault>> = {
   kill: { isOutage: true, inject: ({ victim }) => stopped([victim], "SIGKILL") },
@@ -72,6 +95,20 @@ export const memberFaults: Readonly<Record<string, Fault>> = {
   },
   partition: { inject: (scene) => dropPackets(scene, 1) },
   "packet loss": { inject: (scene) => dropPackets(scene, 0.3) },
+  "slow disk": { inject: ({ victim, draw }) => disturbDisk(victim, `slow ${200 + draw(4000)}`) },
+  "stalled disk": { inject: ({ victim }) => disturbDisk(victim, "hold") },
+  "full disk": { inject: ({ victim }) => disturbDisk(victim, "full") },
+  // A clock that is behind finds the certificates not yet valid. The correction is a second step.
+  "clock step": {
+    inject: ({ site, victim, draw }) => {
+      const machines = draw(2) === 0 ? [victim] : site.members;
+      const step = (seconds: number): void => {
+        for (const { clock } of machines) clock.offsetSeconds = seconds;
+      };
+      step([-600, -5, 5, 7200][draw(4)] ?? 0);
+      return () => step(0);
+    },
+  },
   wipe: { inject: ({ victim }) => offline(victim, () => rmSync(victim.dataDirectory, { recursive: true })) },
   "lost database": { inject: ({ victim }) => offline(victim, () => rmSync(databaseFile(victim.dataDirectory))) },
   "lost log": {

@@ -47,6 +47,10 @@ async function untilNone(what: string, find: () => Promise<readonly string[]>): 
   }).catch((error: Error) => assert.fail(`${error.message}: ${found.join("; ")}`));
 }
 
+export function becomesReady(machine: Machine): Promise<void> {
+  return untilNone("readiness", async () => ((await isReady(machine)) ? [] : [`${machine.name} is not ready`]));
+}
+
 /** The cluster becomes whole by itself. */
 export function becomesWhole(site: Site): Promise<void> {
   return untilNone("whole cluster", async () => {

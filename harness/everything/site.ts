@@ -11,6 +11,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { Authority } from "../authority.js";
 import { MockS3 } from "../backups/mock-s3.js";
 import { type Host, Network } from "../cluster/network.js";
+import { FaultyDisk, SteppedClock } from "../disk-faults/shim.js";
 import { type CertificateFiles, memberEnvironment } from "../member.js";
 import { MockDns } from "../mock-dns.js";
 import { foreignPrograms, repository } from "../repository.js";
@@ -29,6 +30,10 @@ export interface Machine {
   /** Plain HTTP, for `/readyz` and `/metrics`. */
   readonly metricsUrl: string;
   readonly service: Service;
+  readonly disk: FaultyDisk;
+  readonly clock: SteppedClock;
+  /** The directory of the build that it runs. */
+  release: string;
   /** Besides those that all members have. */
   flags: readonly string[];
 }
@@ -148,15 +153,18 @@ export class Site {
     const hostName = `${name}.${domain}`;
     this.dns.names.set(hostName, { addresses: [host.address] });
     mkdirSync(this.file(name));
+    const disk = new FaultyDisk(this.file(name), this.file(`${name}.disk`));
+    const clock = new SteppedClock(this.file(`${name}.clock`));
+    const shims = Object.entries(clock.environment(disk.environment())).map(([key, value]) => `${key}=${value}`);
     const command = (): string[] => [
-      ...[...host.command, process.execPath, join(repository, "bin/etcd"), `--name=${name}`],
+      ...[...host.command, "env", ...shims, process.execPath, join(machine.release, "bin/etcd"), `--name=${name}`],
       ...[`--data-dir=${machine.dataDirectory}`, `--advertise-client-urls=${machine.clientUrl}`],
       `--initial-advertise-peer-urls=https://${hostName}:2380`,
       ...this.#commonFlags(),
       ...machine.flags,
     ];
     const machine: Machine = {
-      ...{ name, host, dataDirectory: this.file(`${name}/data`), flags: [] },
+      ...{ name, host, disk, clock, release: repository, dataDirectory: this.file(`${name}/data`), flags: [] },
       ...{ clientUrl: `https://${hostName}:2379`, metricsUrl: `http://${host.address}:2381` },
       service: new Service(command, this.file(`${name}.log`)),
     };

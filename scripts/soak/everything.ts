@@ -3,30 +3,36 @@
  * After each round the promises of docs/guarantees.md are checked. At the end of a seed all members are destroyed and
  * founded again from the backups. The seed fixes the faults, but not the timing.
  *
- *   node build/scripts/soak.js everything [--minutes 60 | --seeds N] [--seed 1] [--rounds 10] [--fault NAME]
+ *   node build/scripts/soak.js everything [--minutes 60 | --seeds N] [--seed 1] [--rounds 10] [--fault NAME,...]
+ *                                         [--earlier DIRECTORY]
  *
- * Needs Go's etcdctl, `ip`, `tc`, and user namespaces.
+ * `--fault` names the member faults, which then come in that order. With `--earlier`, a built release, the members begin on
+ * that release, and the first round upgrades them. Needs Go's etcdctl, gcc, `ip`, `tc`, and user namespaces.
  */
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { Etcd } from "@etcd-ts/client";
 import { s3Environment } from "../../harness/backups/mock-s3.js";
 import { delay } from "../../harness/cluster/cluster.js";
-import { type Fault, memberFaults, otherFaults } from "../../harness/everything/faults.js";
+import { type Fault, memberFaults, otherFaults, upgrade } from "../../harness/everything/faults.js";
 import { Programs } from "../../harness/everything/programs.js";
 import * as promises from "../../harness/everything/promises.js";
 import { type Machine, Site } from "../../harness/everything/site.js";
 import { memberEnvironment } from "../../harness/member.js";
+import { isInNamespaces, runInNamespaces } from "../../harness/namespaces.js";
 import { seededDraw } from "../../harness/random.js";
 import type { SoakResult } from "../soak.js";
 
-/** Names the network namespace of the machine, which a seed's process must have left. */
-const outsideVariable = "ETCD_SOAK_OUTSIDE";
+interface Plan {
+  readonly rounds: number;
+  /** Empty when the seed draws them. */
+  readonly faults: readonly string[];
+  readonly earlier: string | undefined;
+}
 
 interface Run {
   readonly site: Site;
@@ -40,38 +46,22 @@ export async function run(args: string[]): Promise<SoakResult> {
   const text = { type: "string" } as const;
   const { values } = parseArgs({
     args,
-    options: { minutes: text, seeds: text, seed: text, rounds: text, fault: text },
+    options: { minutes: text, seeds: text, seed: text, rounds: text, fault: text, earlier: text },
   });
-  const { seed = "1", rounds = "10", fault } = values;
-  if (fault !== undefined && !(fault in memberFaults))
-    throw new Error(`faults: ${Object.keys(memberFaults).join(", ")}`);
-  if (process.env[outsideVariable] !== undefined) return runSeed(Number(seed), Number(rounds), fault);
+  const { seed = "1", rounds = "10", fault, earlier } = values;
+  const faults = fault?.split(",") ?? [];
+  if (!faults.every((name) => name in memberFaults)) throw new Error(`faults: ${Object.keys(memberFaults).join(", ")}`);
+  if (isInNamespaces()) return runSeed(Number(seed), { rounds: Number(rounds), faults, earlier });
   const endMs = performance.now() + Number(values.minutes ?? (values.seeds ? Number.POSITIVE_INFINITY : 60)) * 60_000;
   const totals = { passed: 0, failed: 0 };
   for (let count = 0; count < Number(values.seeds ?? Number.POSITIVE_INFINITY) && performance.now() < endMs; count++) {
-    const words = [`--seed=${Number(seed) + count}`, `--rounds=${rounds}`, ...(fault ? [`--fault=${fault}`] : [])];
-    totals[runInNamespaces(words) ? "passed" : "failed"]++;
+    const words = ["everything", ...args, `--seed=${Number(seed) + count}`];
+    totals[runInNamespaces(words, { "resolv.conf": "" }) ? "passed" : "failed"]++;
   }
   return totals;
 }
 
-/** With its own network, resolver and process ids, so that nothing reaches the machine's or outlives the seed. */
-function runInNamespaces(words: readonly string[]): boolean {
-  const directory = mkdtempSync(join(tmpdir(), "etcd-resolver-"));
-  writeFileSync(join(directory, "resolv.conf"), "");
-  const script = `ip link set lo up && mount -t tmpfs tmpfs /run && mount --bind "$0" /etc/resolv.conf && exec "$@"`;
-  const namespaces = ["--map-root-user", "--mount", "--net", "--pid", "--mount-proc", "--kill-child"];
-  const soak = [join(directory, "resolv.conf"), ...process.argv.slice(0, 2), "everything", ...words];
-  const { status } = spawnSync("unshare", [...namespaces, "sh", "-c", script, ...soak], {
-    stdio: "inherit",
-    env: { ...process.env, [outsideVariable]: readlinkSync("/proc/self/ns/net") },
-  });
-  rmSync(directory, { recursive: true });
-  return status === 0;
-}
-
-async function runSeed(seed: number, rounds: number, only: string | undefined): Promise<SoakResult> {
-  assert.notEqual(readlinkSync("/proc/self/ns/net"), process.env[outsideVariable]);
+async function runSeed(seed: number, { rounds, faults, earlier }: Plan): Promise<SoakResult> {
   for (const environment of [process.env, memberEnvironment]) Object.assign(environment, s3Environment);
   const random = seededDraw(seed);
   const draw = (count: number): number => Math.floor(random() * count);
@@ -81,12 +71,14 @@ async function runSeed(seed: number, rounds: number, only: string | undefined): 
   const run = { site, clients, draw, root: site.connect(site.endpoints), programs: new Programs(site) };
   let passed = 0;
   try {
+    if (earlier !== undefined) for (const machine of site.machines) machine.release = resolve(earlier);
     for (const { service } of [...site.members, ...site.proxies]) service.start();
     await promises.becomesWhole(site);
     await run.programs.start(run.root);
+    const first = earlier === undefined ? [] : ["upgrade"];
     for (let safeRevision = await checkPromises(run); passed < rounds; passed++) {
       process.stdout.write(`seed ${seed}, round ${passed + 1}: `);
-      await suffer(run, safeRevision, only);
+      await suffer(run, safeRevision, first[passed] ?? faults[(passed - first.length) % faults.length]);
       safeRevision = await checkPromises(run);
     }
     console.log(`seed ${seed}: all members are destroyed, after ${run.programs.load.acknowledged.size} puts`);
@@ -109,7 +101,7 @@ async function suffer({ site, programs, draw }: Run, safeRevision: number, only:
   const scene = { site, victim, others, draw, safeRevision, constants: [...programs.constants.values()] };
   const besides = new Set(Array.from({ length: draw(3) }, () => pick(otherFaults)));
   const names = [...besides, only ?? pick(memberFaults)];
-  const faults = names.map((name) => (memberFaults[name] ?? otherFaults[name]) as Fault);
+  const faults = names.map((name) => ({ ...memberFaults, ...otherFaults, upgrade })[name] as Fault);
   console.log(`${names.join(", ")} at ${victim.name} of ${site.size}`);
   const heals = [];
   for (const fault of faults) heals.push(await fault.inject(scene));

@@ -4,19 +4,21 @@
  */
 
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 import { parseArgs, promisify } from "node:util";
 import { ourServer } from "../../harness/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { MockDns, type MockName } from "../../harness/mock-dns.js";
 import { programChecks } from "../../harness/named-programs.js";
+import { isInNamespaces, runInNamespaces } from "../../harness/namespaces.js";
 import { repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
-const insideVariable = "ETCD_TS_SOAK_NAMES_INSIDE";
+const etcFiles = {
+  "resolv.conf": "nameserver 127.0.0.1\nsearch svc.test\noptions ndots:5 timeout:30\n",
+  hosts: "127.0.0.1 localhost\n127.0.0.11 listed\n",
+};
 const names = ["a", "b", "c"] as const;
 const [clientPort, peerPort] = [12379, 12380];
 /** A query that is dropped takes 30 s to fail: whatever waits for one exceeds this. */
@@ -30,9 +32,8 @@ interface World {
 
 export async function run(args: string[]): Promise<SoakResult> {
   const { values } = parseArgs({ args, options: { etcd: { type: "string" }, programs: { type: "boolean" } } });
-  if (process.env[insideVariable] === undefined) return runInNamespaces();
-  // What follows changes the network's settings, which must not be the machine's.
-  assert.notEqual(readlinkSync("/proc/self/ns/net"), process.env[insideVariable]);
+  if (!isInNamespaces())
+    return runInNamespaces(["names", ...args], etcFiles) ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
   assert.match(readFileSync("/etc/resolv.conf", "utf8"), /svc\.test/);
   const world: World = { dns: await MockDns.start(53), command: splitCommand(values.etcd ?? ourServer), members: [] };
   let failed = 0;
@@ -46,23 +47,6 @@ export async function run(args: string[]): Promise<SoakResult> {
   }
   await Promise.all(world.members.map((member) => member.close()));
   return { passed: chosen.length - failed, failed };
-}
-
-function runInNamespaces(): SoakResult {
-  const directory = mkdtempSync(join(tmpdir(), "etcd-names-"));
-  writeFileSync(join(directory, "resolv.conf"), "nameserver 127.0.0.1\nsearch svc.test\noptions ndots:5 timeout:30\n");
-  writeFileSync(join(directory, "hosts"), "127.0.0.1 localhost\n127.0.0.11 listed\n");
-  const script = `ip link set lo up && for f in resolv.conf hosts; do mount --bind "$0/$f" /etc/$f || exit; done && exec "$@"`;
-  const { status } = spawnSync(
-    "unshare",
-    ["--map-root-user", "--mount", "--net", "sh", "-c", script, directory, ...process.argv],
-    {
-      stdio: "inherit",
-      env: { ...process.env, [insideVariable]: readlinkSync("/proc/self/ns/net") },
-    },
-  );
-  rmSync(directory, { recursive: true });
-  return status === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
 }
 
 const node = (...args: string[]) =>
