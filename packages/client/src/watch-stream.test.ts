@@ -1,6 +1,7 @@
-import { watch } from "@etcd-ts/api";
+import { auth, errorSpecs, watch } from "@etcd-ts/api";
 import type { WatchRequest, WatchResponseInit } from "@etcd-ts/api/etcdserverpb";
 import { describe, expect, it } from "vitest";
+import { EtcdClient } from "./client.js";
 import { settle } from "./testing/fake-clock.js";
 import { ScriptedServer, type ServerStream } from "./testing/scripted-server.js";
 import { waitingBytesMax } from "./watcher.js";
@@ -69,6 +70,30 @@ describe("watches", () => {
     streams[0]!.send({ header: { revision: 9 }, watchId: 3n, events: events(5) });
     expect(await revisionsOf(replaying)).toEqual([5]);
     expect(fresh.nextRevision).toBe(10);
+  });
+
+  it.each([
+    ["times out", "never"],
+    ["meets an overloaded member", { status: errorSpecs.requestTooManyRequests }],
+  ] as const)("outlive a login that %s, but not a wrong password", async (_, failure) => {
+    const server = new ScriptedServer();
+    const { transport, clock } = server;
+    const client = new EtcdClient({ transport, clock, timeoutMs: 5000, credentials: { username: "u", password: "p" } });
+    const wrongPassword = { status: errorSpecs.authFailed };
+    server.unary(auth.authenticate, failure, { token: "1" }, failure, { token: "2" }, wrongPassword);
+    const streams = server.stream(watch.watch);
+    const watcher = client.watch("k");
+    await clock.advance(6000);
+    streams[0]?.end(errorSpecs.invalidAuthToken);
+    await clock.advance(6000);
+    expect(streams.length).toBe(2);
+    accept(streams[1]!, 2n, 9);
+    streams[1]!.send({ header: { revision: 10 }, watchId: 2n, events: events(10) });
+    expect(await revisionsOf(watcher)).toEqual([10]);
+
+    streams[1]!.end(errorSpecs.invalidAuthToken);
+    await clock.advance(6000);
+    await expect(watcher.next()).rejects.toMatchObject({ reason: "authFailed" });
   });
 
   it("go on where they stopped when the stream breaks, without a gap or a repetition", async () => {

@@ -155,7 +155,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
           }
           void this.#resumeVerified(call);
         },
-        (error: unknown) => this.#failed(error),
+        (error: unknown) => this.#failed(error, { isOfLogin: true }),
       );
   }
 
@@ -295,15 +295,19 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     for (const watcher of this.#watchers.keys()) this.#watchers.set(watcher, undefined);
   }
 
-  /** The stream is not open: opens it again, or gives up. */
-  #failed(thrown: unknown): void {
+  /**
+   * The stream is not open: opens it again, or gives up. A login has the deadline of an ordinary call, which an outage may
+   * outlast.
+   */
+  #failed(thrown: unknown, { isOfLogin = false } = {}): void {
     this.#opening = false;
     if (this.#watchers.size === 0) return;
     const error = thrown instanceof EtcdError ? thrown : new EtcdError({ code: 13, message: String(thrown) }, thrown);
     if (this.#caller.closing.aborted) return this.endAll(closedError());
     const cured = this.#caller.curedByToken(error);
     const isFinal = isHalt(error, this.#caller.transport.endpoints.length) || error instanceof UnreachableError;
-    if (!cured && isFinal) return this.endAll(error);
+    const mayPass = isOfLogin && isTransient(error);
+    if (!cured && !mayPass && isFinal) return this.endAll(error);
     this.#opening = true;
     for (const watcher of [...this.#watchers.keys()]) watcher.interrupted(error);
     const delayMs = Math.min(backoffMaxMs, backoffMs * 2 ** this.#failures++) * (0.5 + this.#caller.clock.random() / 2);
@@ -316,7 +320,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
           if (this.#caller.closing.aborted) this.endAll(closedError());
           else if (this.#watchers.size > 0) this.#open();
         },
-        (cause: unknown) => this.#failed(cause),
+        (cause: unknown) => this.#failed(cause, { isOfLogin: true }),
       );
   }
 }

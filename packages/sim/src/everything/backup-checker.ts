@@ -1,6 +1,6 @@
 /**
  * What must hold of the backup store. Whatever it offers, by revision or by time, restores to a state that a cluster
- * had then. It holds nothing in clear beside encrypted files, loses no backup within the retention, and has all that
+ * had then, and all states of one history are of one cluster. It holds nothing in clear beside encrypted files, loses no backup within the retention, and has all that
  * the leader's lag says.
  */
 
@@ -41,6 +41,8 @@ export class BackupChecker {
   restores = 0;
   readonly #site: Site;
   readonly #samples: Sample[] = [];
+  /** By history: the clusters that never had one of its states. */
+  readonly #strangers = new Map<string, Set<Timeline>>();
   #isEncrypted = false;
 
   constructor(site: Site) {
@@ -82,7 +84,7 @@ export class BackupChecker {
     for (const bucket of ["key", "lease", "alarm", "auth"] as const) {
       member.backend.scan(bucket, emptyBytes, undefined, (key, value) => state.add(bucket, key, value) ?? true);
     }
-    const moment = this.#find(state, revision, true, "a founder has restored");
+    const moment = this.#find(state, revision, true, undefined);
     const shipped = site.timeline?.shippedRevision ?? 0;
     if (revision !== (this.chosenRevision ?? revision))
       site.report(`a founder has restored revision ${revision} instead of ${this.chosenRevision}`);
@@ -110,7 +112,9 @@ export class BackupChecker {
       for (const { id: history, ranges, problems } of await backup.listBackups(repository)) {
         if (ranges.length === 0) continue;
         const { firstRevision, lastRevision } = random.pick(ranges);
-        for (const revision of new Set([lastRevision, random.between(firstRevision, lastRevision)])) {
+        // Another cluster may have written another range.
+        const others = this.#site.timelines.slice(1).map(() => random.pick(ranges).lastRevision);
+        for (const revision of new Set([lastRevision, random.between(firstRevision, lastRevision), ...others])) {
           const point = await this.#restore(backup, repository, revision, { history });
           if (typeof point === "string" && problems.length === 0)
             this.#site.report(`history ${history} offers revision ${revision}, but: ${point}`);
@@ -197,7 +201,7 @@ export class BackupChecker {
     try {
       const point = await backup.findRestorePoint(repository, revision, choice);
       await backup.eachRow(point, state.add);
-      this.#find(state, point.revision, point.approximate.length === 0, `history ${point.history.id} restores`);
+      this.#find(state, point.revision, point.approximate.length === 0, point.history.id);
       return point;
     } catch (error) {
       if (error instanceof backup.BackupError) return error.message;
@@ -205,13 +209,21 @@ export class BackupChecker {
     }
   }
 
-  #find(state: StoredState, revision: number, isExact: boolean, subject: string): Moment | undefined {
+  /** Without a `history`, the state is what a founder has restored. */
+  #find(state: StoredState, revision: number, isExact: boolean, history: string | undefined): Moment | undefined {
     const { timelines, canary } = this.#site;
     const options = { isExact, except: canary.wasFlipped ? canaryKey : "" };
     const results = timelines.map((timeline) => timeline.find(state, revision, options));
     const moment = results.findLast((result) => typeof result !== "string");
+    const subject = history === undefined ? "a founder has restored" : `history ${history} restores`;
     if (moment === undefined)
       this.#site.report(`${subject} a state that revision ${revision} never had: ${results.join("; ")}`);
+    if (history !== undefined) {
+      const others = timelines.filter((_, at) => typeof results[at] === "string");
+      const strangers = new Set([...(this.#strangers.get(history) ?? []), ...others]);
+      this.#strangers.set(history, strangers);
+      if (strangers.size === timelines.length) this.#site.report(`history ${history} has states of two clusters`);
+    }
     this.restores++;
     return moment;
   }

@@ -74,6 +74,15 @@ export const everythingBugs: readonly Bug[] = [
     replay: undefined,
   },
   {
+    name: "watch-ends-at-login",
+    history: "our own: the SDK's watch ends for good when the login that it needs after a restart times out",
+    file: "client/src/watch-stream.ts",
+    find: "const mayPass = isOfLogin && isTransient(error);",
+    replace: "const mayPass = false;",
+    unitTest: "client/src/watch-stream.test.ts",
+    replay: undefined,
+  },
+  {
     name: "manual-backup-expires",
     history: "our own: a manual backup applies its default retention to the store of a cluster that keeps more",
     file: "backup/src/retention.ts",
