@@ -73,10 +73,10 @@ export class AutoOperator {
     this.#barred.set(id, this.#tableIndex + 1);
   }
 
-  /** `--force-new-cluster` has made the table what this member will have. */
-  forced(): void {
+  /** `--force-new-cluster` has removed members by entries up to this one. Those are no steps of the cluster's own. */
+  forced(lastIndex: number): void {
     this.#table = [];
-    this.#tableIndex = 0;
+    this.#tableIndex = lastIndex - 1;
   }
 
   /** After every event-loop iteration of a member. */

@@ -106,6 +106,13 @@ export class BackupChecker {
     return reports.filter(({ ranges }) => ranges.length > 0).sort((a, b) => begun(a) - begun(b));
   }
 
+  isExact(history: string, revision: number): Promise<boolean> {
+    return this.#withCopy(async (backup, repository) => {
+      const point = await this.#restore(backup, repository, revision, { history });
+      return typeof point !== "string" && point.approximate.length === 0;
+    });
+  }
+
   /** Restores some revisions and times that the store offers now. */
   checkOffers(random: SimRandom): Promise<void> {
     return this.#withCopy(async (backup, repository) => {

@@ -87,6 +87,9 @@ export const incidents: Readonly<Record<IncidentKind, Incident>> = {
     site.toleratesRefusal = true;
     for (const node of site.members) site.note(damageMember(site.cluster, node, random.exponential(1000), random));
     await operator.makeWhole({ mayHelp: true, patienceMs: 10_000 });
+    // A cached block hides its damage until the next start, when no refusal would be expected any more.
+    for (const node of site.members.filter(isDamaged)) site.cluster.crash(node, { losesPower: false, downMs: 100 });
+    await operator.makeWhole({ mayHelp: true, patienceMs: 10_000 });
   },
 
   async "store-outage"({ site, random }) {

@@ -119,8 +119,11 @@ export class Operator {
     backups.chosenRevision = undefined;
     const earlier = random.pick(histories);
     const range = earlier.ranges.at(-1);
-    if (range !== undefined && random.chance(0.3))
-      choose(earlier.id, random.between(range.firstRevision, range.lastRevision));
+    const revision = range && random.between(range.firstRevision, range.lastRevision);
+    const goesBack = random.chance(histories.length > 1 ? 0.6 : 0.3);
+    // The model has no state in which the keys are of one moment and the leases of another.
+    if (goesBack && revision !== undefined && (await backups.isExact(earlier.id, revision)))
+      choose(earlier.id, revision);
     else if (!flags["restore-history"] && random.chance(0.5)) choose(latest);
     site.toleratesRefusal = true;
     site.loseCluster(random);

@@ -296,7 +296,7 @@ export class Site {
     const timeline = this.timeline as Timeline;
     const entries = log.entries(log.firstIndex(), log.lastIndex() + 1, noLimit);
     const last = typeof entries === "string" ? undefined : entries.findLast(({ type }) => type === EntryType.normal);
-    this.autoOperator?.forced();
+    this.autoOperator?.forced(log.lastIndex());
     const index = (last?.index ?? log.firstIndex() - 1) + timeline.indexOffset;
     return { firstEntries: log.lastIndex(), from: { timeline, index } };
   }
