@@ -58,6 +58,11 @@ export class FairQueue<Item> {
     return this.#depth;
   }
 
+  /** What the waiting items keep in memory. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get isFull(): boolean {
     return this.#load(this.#depth, this.#bytes) >= 1;
   }

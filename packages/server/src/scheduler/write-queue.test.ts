@@ -159,3 +159,21 @@ test("a full queue refuses the flow that filled it, and no other", () => {
   log.write("other", 1_400_000);
   expect(log.refusals).toEqual([]);
 });
+
+test.each([
+  { what: "small writes that pass quickly", callers: 10, bytes: 1300, roundTripMs: 2, hasBacklog: false },
+  { what: "the same on a slow disk", callers: 10, bytes: 1300, roundTripMs: 200, hasBacklog: true },
+])("a full window is a backlog only if writes wait long: $what", ({ callers, bytes, roundTripMs, hasBacklog }) => {
+  const log = new Log(roundTripMs);
+  for (let flow = 0; flow < 100; flow++) log.callers(`flow ${flow}`, callers, bytes);
+  log.advance(1000);
+  expect([log.queue.isLoaded, log.queue.hasBacklog]).toEqual([true, hasBacklog]);
+});
+
+test("a burst of large writes is a backlog before any of them is applied", () => {
+  const log = new Log();
+  for (let i = 0; i < 5; i++) log.write("a", 1_000_000);
+  expect(log.queue.hasBacklog).toBe(true);
+  log.advance(1000);
+  expect(log.queue.hasBacklog).toBe(false);
+});

@@ -18,6 +18,7 @@ export interface WriteTicket {
   readonly bytes: number;
   readonly isExpress: boolean;
   readonly inFlightBytes: number;
+  readonly arrivedMs: number;
   readonly proposedMs: number;
   /** When its timeout begins. Waiting behind writes that make progress does not count. */
   readonly timeoutFromMs: number;
@@ -33,6 +34,9 @@ export interface WaitingWrite {
   refuse(refusal: Refusal): void;
 }
 
+/** Writes count as a backlog when one has taken this long, or when they are so many or so large that one soon may. */
+const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
+
 export class WriteQueue {
   readonly #clock: Pick<Clock, "now">;
   readonly #waiting: FairQueue<WaitingWrite>;
@@ -44,6 +48,8 @@ export class WriteQueue {
   #lastFlow: Flow | undefined;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
   #appliedAtMs = Number.NEGATIVE_INFINITY;
+  /** Of the write that was applied last, from its arrival. */
+  #latencyMs = 0;
   #isDraining = false;
 
   constructor(
@@ -62,19 +68,25 @@ export class WriteQueue {
     return this.#inFlightBytes >= writes.windowBytesMin;
   }
 
+  /** Whether a write that arrives now may wait for long. A full window alone is normal at a high rate. */
+  get hasBacklog(): boolean {
+    if (!this.isLoaded) return false;
+    const waitingBytes = this.#waiting.bytes + this.#waiting.depth * writes.entryBytes;
+    return this.#latencyMs >= backlog.latencyMs || this.#inFlightBytes + waitingBytes >= backlog.bytes;
+  }
+
   /** A ticket if the write may be proposed at once; otherwise it has to `wait`. */
   admit(flow: Flow, bytes: number, arrivedMs: number): WriteTicket | undefined {
     this.#saw(flow, arrivedMs);
     if (this.#isApplyBehind()) return undefined;
     if (this.#waiting.depth === 0 && this.#hasRoom(arrivedMs)) {
       this.#inFlightBytes += bytes;
-      const inFlightBytes = this.#inFlightBytes;
-      return { flow, bytes, isExpress: false, inFlightBytes, proposedMs: arrivedMs, timeoutFromMs: arrivedMs };
+      return immediateTicket(flow, bytes, this.#inFlightBytes, arrivedMs);
     }
     // A small write of a flow without a backlog would otherwise wait for one round trip more.
     if (this.#expressBytes + bytes > writes.expressBytesMax || this.#waiting.depthOf(flow) > 0) return undefined;
     this.#expressBytes += bytes;
-    return { flow, bytes, isExpress: true, inFlightBytes: 0, proposedMs: arrivedMs, timeoutFromMs: arrivedMs };
+    return immediateTicket(flow, bytes, 0, arrivedMs);
   }
 
   /** False when the queue is full. `keptBytes`: what the write keeps in memory. */
@@ -90,6 +102,7 @@ export class WriteQueue {
     else this.#inFlightBytes -= ticket.bytes;
     if (appliedAtMs !== undefined) {
       this.#appliedAtMs = appliedAtMs;
+      this.#latencyMs = appliedAtMs - ticket.arrivedMs;
       if (!ticket.isExpress) this.#window.applied(ticket, appliedAtMs, this.#inFlightBytes);
     }
     if (this.#waiting.depth === 0) return;
@@ -140,13 +153,20 @@ export class WriteQueue {
       if (next === undefined) break;
       const { flow, item } = next;
       if (item.isAbandoned()) continue;
-      const { bytes } = item;
+      const { bytes, arrivedMs } = item;
       this.#saw(flow, proposedMs);
       this.#waiting.charge(flow, bytes / writes.bytesPerMs);
       this.#inFlightBytes += bytes;
       const timeoutFromMs = this.#timeoutFrom(item);
-      item.propose({ flow, bytes, isExpress: false, inFlightBytes: this.#inFlightBytes, proposedMs, timeoutFromMs });
+      const inFlightBytes = this.#inFlightBytes;
+      item.propose({ flow, bytes, isExpress: false, inFlightBytes, arrivedMs, proposedMs, timeoutFromMs });
     }
     this.#isDraining = false;
   }
+}
+
+/** For a write that has not waited. `inFlightBytes` is 0 for one that passes beside the window. */
+function immediateTicket(flow: Flow, bytes: number, inFlightBytes: number, arrivedMs: number): WriteTicket {
+  const isExpress = inFlightBytes === 0;
+  return { flow, bytes, isExpress, inFlightBytes, arrivedMs, proposedMs: arrivedMs, timeoutFromMs: arrivedMs };
 }
