@@ -48,3 +48,14 @@ test("what the thread cannot write is a disk's error", async () => {
   closeSync(readOnly);
   worker.removeFile();
 });
+
+test("no write is reported before its bytes are in the file, also after one has failed", async () => {
+  const worker = await startWorker();
+  const closed = worker.writeAndSync({ fd: 2 ** 30, path, needsSync: false }, 0, [Uint8Array.of(1)]);
+  await expect(closed).rejects.toMatchObject({ code: "EBADF" });
+  for (let i = 0; i < 200; i++) {
+    await worker.writeAndSync({ fd, path, needsSync: false }, i, [Uint8Array.of(i)]);
+    expect(readFileSync(path).at(-1)).toBe(i);
+  }
+  worker.removeFile();
+});

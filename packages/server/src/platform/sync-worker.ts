@@ -1,8 +1,10 @@
 /**
- * Writes and syncs files on a thread of its own, which waits on an atomic: a job is put into shared memory and takes no
- * message there, and needs one turn of the thread where Node's pool needs two. That saves a tenth under full load, but
- * the thread takes 60 ms of CPU time to begin, so it begins when syncs have become frequent.
+ * Writes and syncs files on a thread of its own, where they wait behind nothing else and are timed without the event loop's
+ * delays. Jobs and results pass through shared memory, and both sides wait on an atomic, which costs less than a message.
+ * Starting the thread takes as much CPU time as a hundred puts, so Node's pool does the work until syncs are frequent.
  */
+
+/// <reference lib="es2024.sharedmemory" />
 
 import { Worker } from "node:worker_threads";
 import { DiskError } from "../env.js";
@@ -16,6 +18,8 @@ const frequentSyncsDefault = 300;
 /** Indexes of the control words. */
 const word = {
   ...{ job: 0, fd: 1, length: 2, offsetLow: 3, offsetHigh: 4, sync: 5, errorLength: 6 },
+  // `job` counts the jobs that were given, and this one those that have ended.
+  ended: 9,
   // Microseconds that the last job took.
   ...{ writeMicros: 7, syncMicros: 8 },
 } as const;
@@ -26,7 +30,7 @@ const word = {
  */
 function runSyncWorker(): void {
   const require = process.getBuiltinModule;
-  const { parentPort, workerData } = require("node:worker_threads");
+  const { workerData } = require("node:worker_threads");
   const fs = require("node:fs");
   const memory: SharedArrayBuffer = workerData.memory;
   const control = new Int32Array(memory, 0, workerData.dataOffset / Int32Array.BYTES_PER_ELEMENT);
@@ -55,7 +59,8 @@ function runSyncWorker(): void {
       errorLength = text.length;
     }
     Atomics.store(control, at.errorLength, errorLength);
-    parentPort?.postMessage(0);
+    Atomics.store(control, at.ended, seen);
+    Atomics.notify(control, at.ended);
   }
 }
 
@@ -73,11 +78,14 @@ export interface SyncedFile {
 }
 
 interface Job {
-  readonly fd: number;
-  readonly path: string;
+  readonly file: SyncedFile;
   readonly offset: number;
   readonly parts: readonly Uint8Array[];
-  readonly sync: boolean;
+  readonly size: number;
+  /** A job that is larger than the shared memory goes to the thread in pieces. These are the sums of those so far. */
+  givenBytes: number;
+  writeMs: number;
+  syncMs: number;
   readonly resolve: (times: SyncTimes) => void;
   readonly reject: (error: Error) => void;
 }
@@ -127,32 +135,10 @@ export class SyncWorker {
   }
 
   /** Writes all parts at `offset`, durably. Rejects with `DiskError`. */
-  async writeAndSync(
-    { fd, path, needsSync }: SyncedFile,
-    offset: number,
-    parts: readonly Uint8Array[],
-  ): Promise<SyncTimes> {
-    const batches = batchesOf(parts);
-    const took = { writeMs: 0, syncMs: 0 };
-    let at = offset;
-    for (const [i, batch] of batches.entries()) {
-      const { writeMs, syncMs } = await this.#run({
-        fd,
-        path,
-        offset: at,
-        parts: batch,
-        sync: needsSync && i === batches.length - 1,
-      });
-      took.writeMs += writeMs;
-      took.syncMs += syncMs;
-      at += totalSize(batch);
-    }
-    return needsSync ? took : { writeMs: 0, syncMs: took.writeMs + took.syncMs };
-  }
-
-  #run(job: Omit<Job, "resolve" | "reject">): Promise<SyncTimes> {
+  writeAndSync(file: SyncedFile, offset: number, parts: readonly Uint8Array[]): Promise<SyncTimes> {
     return new Promise((resolve, reject) => {
-      this.#queue.push({ ...job, resolve, reject });
+      const size = totalSize(parts);
+      this.#queue.push({ file, offset, parts, size, givenBytes: 0, writeMs: 0, syncMs: 0, resolve, reject });
       this.#next();
     });
   }
@@ -163,34 +149,48 @@ export class SyncWorker {
     if (job === undefined) return this.#stopIfIdle();
     this.#current = job;
     if (this.#thread === undefined) throw new Error("assertion failed: the thread lives while files are written");
-    const { control, data } = this.#thread;
-    let length = 0;
-    for (const part of job.parts) {
-      data.set(part, length);
-      length += part.length;
-    }
-    control[word.fd] = job.fd;
-    control[word.length] = length;
-    control[word.offsetLow] = job.offset % 2 ** 31;
-    control[word.offsetHigh] = Math.floor(job.offset / 2 ** 31);
-    control[word.sync] = job.sync ? 1 : 0;
-    ring(control);
+    this.#givePiece(this.#thread, job);
   }
 
-  #finished(thread: SyncThread): void {
-    const job = this.#current;
-    this.#current = undefined;
-    const errorLength = Atomics.load(thread.control, word.errorLength);
+  #givePiece(thread: SyncThread, job: Job): void {
+    const { control, data } = thread;
+    const offset = job.offset + job.givenBytes;
+    const length = copyFrom(job.parts, job.givenBytes, data);
+    job.givenBytes += length;
+    control[word.fd] = job.file.fd;
+    control[word.length] = length;
+    control[word.offsetLow] = offset % 2 ** 31;
+    control[word.offsetHigh] = Math.floor(offset / 2 ** 31);
+    control[word.sync] = job.file.needsSync && job.givenBytes === job.size ? 1 : 0;
+    ring(control);
+    this.#awaitPiece(thread, job);
+  }
+
+  /** A wake-up proves nothing: it may be the late one of the piece before. */
+  #awaitPiece(thread: SyncThread, job: Job): void {
+    const { control } = thread;
+    const given = control[word.job] as number;
+    const { value } = Atomics.waitAsync(control, word.ended, (given - 1) | 0);
+    void Promise.resolve(value).then(() => {
+      if (Atomics.load(control, word.ended) === given) this.#pieceEnded(thread, job);
+      else this.#awaitPiece(thread, job);
+    });
+  }
+
+  #pieceEnded(thread: SyncThread, job: Job): void {
+    const { control, data } = thread;
+    const errorLength = Atomics.load(control, word.errorLength);
     if (errorLength === 0) {
-      const { control } = thread;
-      job?.resolve({
-        writeMs: Atomics.load(control, word.writeMicros) / 1000,
-        syncMs: Atomics.load(control, word.syncMicros) / 1000,
-      });
+      job.writeMs += Atomics.load(control, word.writeMicros) / 1000;
+      job.syncMs += Atomics.load(control, word.syncMicros) / 1000;
+      if (job.givenBytes < job.size) return this.#givePiece(thread, job);
+      const { writeMs, syncMs } = job;
+      job.resolve(job.file.needsSync ? { writeMs, syncMs } : { writeMs: 0, syncMs: writeMs + syncMs });
     } else {
-      const [syscall = "write", code = "EIO"] = String.fromCharCode(...thread.data.subarray(0, errorLength)).split(" ");
-      job?.reject(new DiskError(syscall, job.path, code));
+      const [syscall = "write", code = "EIO"] = String.fromCharCode(...data.subarray(0, errorLength)).split(" ");
+      job.reject(new DiskError(syscall, job.file.path, code));
     }
+    this.#current = undefined;
     this.#next();
   }
 
@@ -208,8 +208,7 @@ export class SyncWorker {
     worker.on("online", () => {
       this.#isOnline = true;
     });
-    worker.on("message", () => this.#finished(thread));
-    worker.on("error", (cause) => this.#current?.reject(new DiskError("write", this.#current.path, "EIO", cause)));
+    worker.on("error", (cause) => this.#current?.reject(new DiskError("write", this.#current.file.path, "EIO", cause)));
     return thread;
   }
 
@@ -228,14 +227,18 @@ function ring(control: Int32Array): void {
   Atomics.notify(control, word.job);
 }
 
-/** Splits the parts into runs that fit the shared memory; at least one, so that there is a sync. */
-function batchesOf(parts: readonly Uint8Array[]): readonly (readonly Uint8Array[])[] {
-  if (totalSize(parts) <= dataBytesMax) return [parts];
-  return parts.flatMap((part) => {
-    const pieces: Uint8Array[][] = [];
-    for (let at = 0; at < part.length; at += dataBytesMax) pieces.push([part.subarray(at, at + dataBytesMax)]);
-    return pieces;
-  });
+/** Copies the bytes of `parts` behind the first `skippedBytes`, as many as fit into `target`; returns how many. */
+function copyFrom(parts: readonly Uint8Array[], skippedBytes: number, target: Uint8Array): number {
+  let skip = skippedBytes;
+  let length = 0;
+  for (const part of parts) {
+    const isWhole = skip === 0 && length + part.length <= target.length;
+    const piece = isWhole ? part : part.subarray(skip, skip + target.length - length);
+    target.set(piece, length);
+    length += piece.length;
+    skip = Math.max(skip - part.length, 0);
+  }
+  return length;
 }
 
 export function totalSize(parts: readonly Uint8Array[]): number {
