@@ -2,6 +2,8 @@ import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { PeerInfo } from "../call.js";
 import { canonicalAddress, joinHostPort } from "./ip-address.js";
+import { commonNameIn, commonNameOf } from "./x509/names.js";
+import { knownLeaf } from "./x509/trust.js";
 
 /** Who is at the other end of a socket. */
 export function peerOf(socket: Socket): PeerInfo {
@@ -10,10 +12,12 @@ export function peerOf(socket: Socket): PeerInfo {
   const host = canonicalAddress(remoteAddress ?? "@");
   const address = remotePort === undefined ? host : joinHostPort(host, remotePort);
   if (!isOverTls(socket)) return { address, tls: false, commonName: undefined };
-  const certificate = socket.authorized ? socket.getPeerCertificate() : undefined;
-  const commonName = certificate?.subject?.CN;
-  // The last of several names counts, as in Go.
-  return { address, tls: true, commonName: Array.isArray(commonName) ? commonName.at(-1) : commonName };
+  return { address, tls: true, commonName: socket.authorized ? presentedName(socket) : undefined };
+}
+
+function presentedName(socket: TLSSocket): string | undefined {
+  const leaf = knownLeaf(socket);
+  return leaf === undefined ? commonNameIn(socket.getPeerCertificate()) : commonNameOf(leaf);
 }
 
 /** Not by its class, for which a server without TLS would have to load that. */

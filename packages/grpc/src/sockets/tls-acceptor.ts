@@ -83,10 +83,13 @@ export class TlsAcceptor {
       ...this.#current,
     });
     this.#server.on("secureConnection", (socket: TLSSocket) => void this.#letIn(socket));
-    this.#server.on("keylog", (line, socket) => {
-      const secret = alertSecret(line, "server");
-      if (secret !== undefined) this.#secrets.set(socket, secret);
-    });
+    // A listener is called five times in each handshake.
+    if (this.#guard?.refuses !== undefined) {
+      this.#server.on("keylog", (line, socket) => {
+        const secret = alertSecret(line, "server");
+        if (secret !== undefined) this.#secrets.set(socket, secret);
+      });
+    }
     this.#server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
       const isLate = (error as NodeJS.ErrnoException).code === "ERR_TLS_HANDSHAKE_TIMEOUT";
       if (isLate) this.#onLimit?.("tls-handshake-timeout", socket.remoteAddress ?? "");

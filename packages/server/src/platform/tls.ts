@@ -129,9 +129,13 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
       error,
     });
   };
+  const handshakeFailed: TlsGuard["handshakeFailed"] = (error, socket) => {
+    const isClosed = (error as NodeJS.ErrnoException).code === "ECONNRESET";
+    logRefusal(socket, handshakeFault(error), isClosed ? "debug" : "warn");
+  };
+  if (!verifiesClients(files)) return { admits: async () => true, handshakeFailed };
   return {
     refuses(socket) {
-      if (!verifiesClients(files)) return undefined;
       const refusal = handshakeRefusal(socket, files, trust());
       // Also for a chain that OpenSSL refused and Go's rules accept: the common name of the client is its user.
       socket.authorized = refusal === undefined;
@@ -139,15 +143,11 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
       return refusal?.alert;
     },
     async admits(socket) {
-      if (!verifiesClients(files)) return true;
       const error = await laterRefusal(socket, files, trust(), env, options).catch(String);
       if (error !== undefined) logRefusal(socket, error, "warn");
       return error === undefined;
     },
-    handshakeFailed(error, socket) {
-      const isClosed = (error as NodeJS.ErrnoException).code === "ECONNRESET";
-      logRefusal(socket, handshakeFault(error), isClosed ? "debug" : "warn");
-    },
+    handshakeFailed,
   };
 }
 
@@ -194,15 +194,11 @@ async function laterRefusal(
   return revoked(readFileSync(files.crlFile), (serials) => revokedSerial(socket, trust, serials));
 }
 
-/** Each connection's certificate is parsed once. */
-const shown = new WeakMap<TLSSocket, ShownCertificate>();
-
 /** Undefined when the client presented no certificate that can be parsed. */
 function shownBy(socket: TLSSocket): ShownCertificate | undefined {
   try {
-    const [leaf] = shown.has(socket) ? [] : presentedChain(socket);
-    if (leaf !== undefined) shown.set(socket, describe(leaf));
-    return shown.get(socket);
+    const [leaf] = presentedChain(socket);
+    return leaf && describe(leaf);
   } catch {
     return undefined;
   }

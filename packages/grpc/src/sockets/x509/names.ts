@@ -30,7 +30,15 @@ export function hostnameError(
 
 /** The last common name of the subject, as in Go. */
 export function commonNameOf({ x509 }: Pick<Certificate, "x509">): string | undefined {
-  const name = (x509.toLegacyObject().subject as { readonly CN?: string | string[] } | undefined)?.CN;
+  if (!commonNames.has(x509)) commonNames.set(x509, commonNameIn(x509.toLegacyObject()));
+  return commonNames.get(x509);
+}
+
+const commonNames = new WeakMap<Certificate["x509"], string | undefined>();
+
+/** The same of a certificate as `getPeerCertificate` returns it, which is null once the socket is destroyed. */
+export function commonNameIn(certificate: { readonly subject?: object } | null): string | undefined {
+  const name = (certificate?.subject as { readonly CN?: string | string[] } | undefined)?.CN;
   return Array.isArray(name) ? name.at(-1) : name;
 }
 

@@ -9,23 +9,33 @@ import { CertificateError } from "./errors.js";
 /** Far more than a real chain has. */
 const chainLengthMax = 16;
 
-/** Chains for which verification needed more than Node lists. A revocation check must see those issuers too. */
-const completedChains = new WeakMap<TLSSocket, readonly Certificate[]>();
+/**
+ * Node converts every field of a certificate each time that it is asked for one, so it is asked once. Where verification
+ * needed more issuers than Node lists, they are kept here too: a revocation check must see them.
+ */
+const chains = new WeakMap<TLSSocket, readonly Certificate[]>();
 
 /**
  * The leaf, then its issuers as far as they are known, whether they were sent or come from the CA file; empty without a
  * certificate. Throws when one is malformed.
  */
 export function presentedChain(socket: TLSSocket): readonly Certificate[] {
-  const completed = completedChains.get(socket);
-  if (completed !== undefined) return completed;
+  const known = chains.get(socket);
+  if (known !== undefined) return known;
   const chain = new Set<DetailedPeerCertificate>();
   // Without a certificate the object is empty, or null once the socket is destroyed.
   let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
   for (; next?.raw !== undefined && !chain.has(next) && chain.size < chainLengthMax; next = next.issuerCertificate) {
     chain.add(next);
   }
-  return Array.from(chain, ({ raw }) => parseCached(raw));
+  const certificates = Array.from(chain, ({ raw }) => parseCached(raw));
+  if (certificates.length > 0) chains.set(socket, certificates);
+  return certificates;
+}
+
+/** The leaf, if `presentedChain` has been asked for it before. */
+export function knownLeaf(socket: TLSSocket): Certificate | undefined {
+  return chains.get(socket)?.[0];
 }
 
 /** Most connections present a certificate that an earlier one has, and parsing it costs as much as the handshake. */
@@ -78,7 +88,7 @@ export class TrustStore {
       const isEnough = chainError(leaf, { ...options, intermediates: earlier }) === undefined;
       const all = isEnough ? earlier : sentIntermediates(socket);
       allIntermediates.set(leaf, all);
-      completedChains.set(socket, [leaf, ...all]);
+      chains.set(socket, [leaf, ...all]);
       return chainError(leaf, { ...options, intermediates: all });
     } catch (error) {
       return new CertificateError("CERT_REJECTED", `malformed certificate: ${(error as Error).message}`);
