@@ -22,11 +22,11 @@ interface Bundle {
   /** Program to its first module. */
   readonly programs: Readonly<Record<string, string>>;
   /**
-   * Libraries with a file of their own, which programs and worker threads load by `require`. lmdb calls `eval`, which
-   * would keep V8 from optimising access to every variable in its file.
+   * Libraries with a file of their own, which programs and worker threads load by `require`. ordered-binary, which lmdb imports,
+   * calls `eval`, which would keep V8 from optimising access to every variable in its file.
    */
   readonly libraries: Readonly<Record<string, string>>;
-  /** Worker threads, by their first module. */
+  /** What worker threads and child processes load, by its first module. */
   readonly threads?: Readonly<Record<string, string>>;
 }
 
@@ -41,8 +41,8 @@ const bundles: readonly Bundle[] = [
       etcdutl: "packages/utl/dist/main.js",
       proxies: "packages/proxy/dist/main.js",
     },
-    libraries: { ...backupLibraries, lmdb: "lmdb" },
-    threads: { "commit-worker": "packages/server/dist/platform/commit.worker.js" },
+    libraries: { ...backupLibraries, "ordered-binary": "ordered-binary" },
+    threads: { "commit-worker": "packages/server/dist/platform/commit.worker.js", lmdb: "lmdb" },
   },
   { directory: "packages/ctl/bundle", programs: { etcdctl: "packages/ctl/dist/main.js" }, libraries: backupLibraries },
 ];
@@ -52,7 +52,7 @@ const bundles: readonly Bundle[] = [
  * they import would have to be run on demand too, its constants would be variables, and a put would cost a sixth more.
  */
 const neededLater =
-  /node_modules.(?:jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry|@grpc|@js-sdsl|@?protobufjs|long\b|lodash.camelcase)|span-exporter|packages.backup|config-file|issue-certificate/;
+  /node_modules.(?:jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry|@grpc|@js-sdsl|@?protobufjs|long\b|lodash.camelcase)|span-exporter|packages.backup|restore-from|restore-snapshot|config-file|issue-certificate/;
 
 stampCommit(process.cwd());
 for (const { directory, programs, libraries, threads } of bundles) {
@@ -65,8 +65,7 @@ for (const { directory, programs, libraries, threads } of bundles) {
       input: { [name]: input },
       platform: "node",
       plugins: [nativeParts],
-      // msgpackr, which lmdb imports, works with or without its native module.
-      external: name in libraries ? ["msgpackr-extract"] : Object.values(libraries),
+      external: name in libraries ? [] : Object.values(libraries),
       logLevel: "warn",
       // One file for the program: a member that only prints its version loads it whole, most of it unread.
       checks: { ineffectiveDynamicImport: false, eval: name in programs },

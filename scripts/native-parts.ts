@@ -37,6 +37,8 @@ const replaced: Readonly<Record<string, string>> = {
       const lmdb = load.resolve("lmdb");
       return require("node:module").createRequire(lmdb)("node-gyp-build-optional-packages")(dirname(dirname(lmdb)));
     });`,
+  // msgpackr, which lmdb imports, works without it, and no table uses that encoding.
+  "msgpackr-extract": "module.exports = undefined;",
   // Used by fs-native-extensions.
   "require-addon": `
     ${load}

@@ -59,7 +59,11 @@ export function createNodeLogger({ level, format, outputs, rotation }: LoggerOpt
 /** `directory/file:line` of the code that has called `callee`. */
 function callerOf(callee: Logger["log"]): string {
   const trace: { stack?: unknown } = {};
+  // V8 parses each function on a stack again to find its positions, the first time that it appears in one.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 1;
   Error.captureStackTrace(trace, callee);
+  Error.stackTraceLimit = stackTraceLimit;
   const [, place = "unknown:0"] = /([^/\\\s(]+[/\\][^/\\\s]+:\d+):\d+\)?$/m.exec(String(trace.stack)) ?? [];
   return place;
 }
