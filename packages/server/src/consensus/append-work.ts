@@ -1,13 +1,13 @@
 /**
- * What raft wants persisted, joined into writes: as many of the waiting appends as fit into one, so that one sync
- * serves all of them, and no more, so that no write keeps the disk, and who waits for the first of them, for long.
+ * Batches Raft's pending appends into WAL writes. A write takes as many appends as fit, so that one sync serves them
+ * all. Its size is limited, so that it does not occupy the disk or delay the first append for long.
  */
 
 import { type Entry, type HardState, type Message, none, type Snapshot } from "@etcd-ts/raft";
 
 /**
- * Encoded bytes of entries that are written and synced at once. It is above a message's limit, so that only appends of
- * one loop turn that are large together are cut; a single entry may be larger.
+ * The most encoded bytes of entries in one write and sync. This is above the limit of a message, so a write is split
+ * only when the appends of one event-loop iteration are large together. A single entry may be larger.
  */
 export const writeBytesMax: number = 4 << 20;
 
@@ -15,23 +15,23 @@ export const writeBytesMax: number = 4 << 20;
 const framingBytesMax = 64;
 
 export interface AppendWork {
-  /** Whose responses are due when all is durable. */
+  /** The messages whose responses are delivered once all of this is durable. */
   readonly messages: readonly Message[];
   /** Its commit index never lowers what was written before. */
   readonly hardState: HardState | undefined;
-  /** None is outdated by a later one. */
+  /** No entry here is overwritten by a later one. */
   readonly entries: readonly Entry[];
   readonly snapshot: Snapshot | undefined;
 }
 
-/** Bytes that an entry takes in the log, at most. */
+/** An upper bound on the bytes that an entry takes in the log. */
 export function writtenBytes(entry: Entry): number {
   return (entry.data?.length ?? 0) + framingBytesMax;
 }
 
 /**
- * Takes from the front of `waiting` what is to be written next: at least one message, and no more when the entries have
- * reached `writeBytesMax`. A snapshot is written alone, with what came with it.
+ * Removes the next write's messages from the front of `waiting`: at least one, and more while their entries fit into
+ * `writeBytesMax`. A message with a snapshot is written alone.
  */
 export function takeAppendWork(waiting: Message[]): AppendWork {
   let count = 0;
@@ -69,9 +69,9 @@ function replaceFrom(entries: Entry[], later: readonly Entry[]): void {
 }
 
 /**
- * The writes that make `work` durable, in order: each of at most `writeBytesMax` or of one larger entry. A crash
- * between them must leave what one write that a crash tore may leave: the term is there with the first of its entries,
- * and no commit index before the entries it covers.
+ * The writes that make `work` durable, in order. Each has at most `writeBytesMax`, or one larger entry. A crash between
+ * them must leave a state that a single torn write could also leave. The term is therefore written with the first
+ * entries, and the commit index is never written before the entries that it covers.
  */
 export function writesOf({ hardState, entries }: AppendWork): readonly Pick<AppendWork, "hardState" | "entries">[] {
   const cuts: number[] = [];

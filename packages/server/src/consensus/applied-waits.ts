@@ -1,4 +1,6 @@
-/** Waits until this member has applied an index, each with its own deadline. Few at a time, so a list is enough. */
+/**
+ * Callers that wait for this member to apply an index, each with its own deadline. They are few, so a list is enough.
+ */
 
 interface Wait {
   readonly index: number;

@@ -39,7 +39,7 @@ export class Campaigns {
       hasLeader: () => leadership.leader !== 0n,
       isActive: (id) => ports.activeSince(id) !== undefined,
       campaign: () => {
-        // Votes that are on their way would count for nothing.
+        // A new campaign would discard the votes that are in flight.
         if (role() !== RaftState.candidate) loop.campaign();
         return role() !== RaftState.follower;
       },
@@ -64,7 +64,7 @@ export class Campaigns {
     if (this.#parts.settings.hastensFirstElection) this.headStart.start();
   }
 
-  /** The only voter need not wait for anybody's heartbeats. */
+  /** The only voter campaigns at once, because there is no other leader to wait for. */
   campaignIfAlone(): void {
     const { loop, applier, leadership } = this.#node;
     const { voters } = applier.confState;
@@ -88,7 +88,9 @@ export class Campaigns {
     if (this.#parts.settings.preVote) this.failover.peerDisconnected(id);
   }
 
-  /** Positive when the last entry here is newer than that of a member that asks for votes, 0 when it is the same. */
+  /**
+   * Positive if this member's last entry is newer than that of the member that requests votes, and 0 if it is the same.
+   */
   #compareLog({ logTerm, index }: Message): number {
     const { log } = this.#parts;
     const lastIndex = log.lastIndex();

@@ -1,24 +1,26 @@
 /**
- * What a member does while its disk hangs: ticks and heartbeats do not need the disk, so that a leader that cannot
- * write any more would be followed for ever, while none of its own clients gets an answer.
+ * Handles a hung disk. Ticks and heartbeats do not need the disk, so a leader that can no longer write would otherwise
+ * stay leader forever while its own clients get no response.
  *
- * A leader whose append has not been synced for an election timeout hands over to the active voter whose log is
- * longest; raft gives that one an election timeout to take over, and proposals wait for it. If it has not by then, the
- * leader falls silent: it sends nothing, so that the others elect one of them and, by its quorum check, it ceases to
- * lead. A member in this state does not tick when it does not lead, and so does not stand for election. All of that
- * ends with the write.
+ * A leader whose append has not been synced for an election timeout transfers leadership to the active voter with the
+ * longest log. Raft gives the transferee an election timeout, and proposals wait meanwhile. If the transfer has not
+ * succeeded by then, the leader is suspended: it sends nothing, so the others elect a new leader and its own quorum
+ * check makes it step down. A stalled member that is not the leader does not tick, and therefore does not campaign. All
+ * of this ends when the write completes.
  *
- * An only voter waits for its disk: there is nobody to take over.
+ * The only voter of a cluster just waits for its disk, because no other member can take over.
  *
- * On a busy machine it may be this process that does not run, and not the disk that hangs: the write has long ended when
- * a late tick comes, and the loop will only learn it after that tick. Another member on the machine would fare no
- * better. So of a late tick no more time counts than one in time may bring.
+ * On a busy machine the disk may be fine while this process gets no CPU time. The write has then completed long before
+ * a late tick, but the loop learns that only after the tick, and another member on the same machine would do no better.
+ * A late tick therefore counts for no more time than the longest valid tick interval.
  */
 
 import { none, RaftState, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Logger } from "../env.js";
 
-/** An election timeout is at least as many ticks, or the configuration is refused. Source: etcd config.go Validate. */
+/**
+ * An election timeout has at least this many ticks, or the configuration is refused. Source: etcd config.go Validate.
+ */
 const ticksPerElectionMin = 5;
 
 export interface DiskStallOptions {
@@ -33,7 +35,9 @@ export class DiskStall {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #electionTimeoutMs: number;
-  /** How long the write under way has kept a running loop waiting; undefined while nothing is being written. */
+  /**
+   * How long the current write has lasted while the event loop was running; undefined while nothing is being written.
+   */
   #unsyncedMs: number | undefined;
   #countedUntil = 0;
   #isSuspended = false;
@@ -46,12 +50,12 @@ export class DiskStall {
     this.#electionTimeoutMs = options.electionTimeoutMs;
   }
 
-  /** Whether this member neither leads nor knows who does, for its disk's sake. */
+  /** Whether a disk stall has left this member neither acting as leader nor knowing another leader. */
   get isSuspended(): boolean {
     return this.#isSuspended && this.#isLeaderless;
   }
 
-  /** Whether another one was asked to take over and has not yet: raft takes no proposals meanwhile. */
+  /** Whether a leadership transfer caused by a stall is in progress. Raft accepts no proposals meanwhile. */
   get isHandingOver(): boolean {
     this.#isHandingOver &&= this.#raft.basicStatus().leadTransferee !== none;
     return this.#isHandingOver;
@@ -87,7 +91,7 @@ export class DiskStall {
     return isLeader;
   }
 
-  /** Leading without being heard counts as well. */
+  /** A suspended leader sends nothing, so it counts as leaderless too. */
   get #isLeaderless(): boolean {
     const { id, softState } = this.#raft.basicStatus();
     return softState.lead === none || softState.lead === id;

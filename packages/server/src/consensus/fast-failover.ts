@@ -1,19 +1,17 @@
 /**
  * Starts an election when the leader's process has died, without waiting for the election timeout.
- *
- * A follower whose last connection with the leader closes holds its proposals and probes the leader's peer port. When the
- * port has refused several probes in a row, and the follower has stayed connected to a quorum meanwhile, it forgets the
- * leader and starts a pre-vote. That succeeds only if a quorum has given the leader up, because Raft ignores the request
- * on every member that has not. Silence proves nothing and is left to the election timeout.
- *
- * The old leader may be alive behind a firewall that rejects connections. It then renews leases until its quorum check
- * fails, for up to two election timeouts. An ordinary successor covers one of them by waiting and the other by extending
- * all leases; one that is elected early must extend them by both. Its vote requests carry `earlyContext` as a promise to
- * do so, and a member that has forgotten its leader early votes for nobody else, such as a Go member, until Raft itself
- * would have.
- *
- * Everything here only drops messages or starts pre-votes, so Raft's safety does not depend on it.
- * See docs/internals/consensus.md.
+ *  A follower whose last connection with the leader closes holds its proposals and probes the leader's peer port. When
+ *  the port has refused several probes in a row, and the follower has stayed connected to a quorum meanwhile, it
+ *  forgets the leader and starts a pre-vote. That succeeds only if a quorum has given up on the leader, because Raft
+ *  ignores the request on every member that has not. A leader that merely does not respond may be alive, and is left to
+ *  the election timeout.
+ *  The old leader may be alive behind a firewall that rejects connections. It then renews leases until its quorum check
+ *  fails, for up to two election timeouts. An ordinary successor covers one of them by waiting and the other by
+ *  extending all leases; one that is elected early must extend them by both. Its vote requests carry `earlyContext` as
+ *  a promise to do so, and a member that has forgotten its leader early refuses its vote to a candidate without that
+ *  context, such as a Go member, until Raft itself would have granted it.
+ *  Everything here only drops messages or starts pre-votes, so Raft's safety does not depend on it. See
+ *  docs/internals/consensus.md.
  */
 
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
@@ -66,7 +64,7 @@ interface Outage {
   isPreferred: boolean;
   campaigns: number;
   campaignedAtMs: number;
-  /** Until then another member's pre-vote goes first. */
+  /** Until this time, another member's pre-vote has priority. */
   yieldsUntilMs: number;
 }
 
@@ -119,7 +117,7 @@ export class FastFailover {
     this.#outage = undefined;
   }
 
-  /** Looks at a message from another member; false when Raft must not see it. */
+  /** Inspects a message from another member. Returns false if Raft must not see it. */
   admits(message: Message): boolean {
     switch (message.type) {
       case MessageType.app:
@@ -198,7 +196,8 @@ export class FastFailover {
       });
       this.#ports.forgetLeader();
     }
-    // Members do not know each other's logs until one asks for votes, so they begin one probe apart in the order of ids.
+    // Members do not know each other's logs until one requests votes, so they start one probe apart, in the order of
+    // their ids.
     const position = outage.isPreferred ? 0 : 1 + this.#survivors(outage).filter((id) => id < memberId).length;
     if (outage.refusals < refusalsMin + position) return;
     if (outage.campaigns < quickCampaignsMax || clock.now() - outage.campaignedAtMs >= heartbeatMs) {
@@ -208,7 +207,7 @@ export class FastFailover {
 
   #campaign(outage: Outage): void {
     const now = this.#ports.clock.now();
-    // A candidate would discard the votes that are on their way.
+    // A candidate would discard the votes that are in flight.
     if (now < outage.yieldsUntilMs || this.#ports.role() === RaftState.candidate) return;
     outage.campaigns++;
     outage.campaignedAtMs = now;
@@ -224,8 +223,8 @@ export class FastFailover {
     if (order > 0) outage.isPreferred = true;
     if (!outage.hasForgottenLeader) return true;
     if (!this.#isLeaderGone(outage)) return !this.#guardsVotes();
-    // Two members that both won their pre-votes would split the votes and wait for an election timeout. The longer log
-    // goes first, and among equal ones that ask at the same time the lower id.
+    // Two members that both won their pre-votes would split the votes and wait for an election timeout. The member with
+    // the longer log has priority. If the logs are equal and both campaign at once, the lower id has.
     const winsTie = order === 0 && memberId < request.from && this.#ports.role() === RaftState.preCandidate;
     if (order > 0 || winsTie) this.#campaign(outage);
     else outage.yieldsUntilMs = clock.now() + heartbeatMs;
@@ -242,7 +241,10 @@ export class FastFailover {
     return this.#ports.clock.now() < this.#guardsVotesUntilMs;
   }
 
-  /** Every member that takes part remembers it, because any of them may lead before the old leader has stepped down. */
+  /**
+   * Every participant records an early election, because any of them may become leader before the old leader steps
+   * down.
+   */
   #noteEarlyElection(): void {
     const { clock, heartbeatMs, electionTimeoutMs } = this.#ports;
     this.#oldRenewalsUntilMs = clock.now() + 2 * electionTimeoutMs + unnoticedHeartbeats * heartbeatMs;

@@ -1,7 +1,8 @@
 /**
  * Proposals of other members that arrive while this one cannot give them to a leader, as during a leadership transfer.
- * Raft would drop them without a word, and their clients would wait for a timeout. No log has them yet, so passing each
- * on once cannot apply it twice; one that is bound to a term is kept only in case that term goes on. Beyond the limits they are dropped as Raft would have.
+ * Raft would drop them silently, and their clients would wait for a timeout. No log has them yet, so passing each on
+ * once cannot apply it twice; one that is bound to a term is kept only in case that term continues. Beyond the limits
+ * they are dropped as Raft would have.
  */
 
 import type { Message } from "@etcd-ts/raft";

@@ -1,19 +1,20 @@
 /**
- * A member that starts has heard no leader for as long as it was down: it need not wait a whole election timeout more.
- * Once a quorum can be reached, the member of it with the lowest id asks at once whether it would be elected, which
- * disturbs no leader: who hears one does not answer. Who refuses, as its own log is longer, asks next. When that leads to
- * nothing, each stands for election after a few ticks without a leader, a number by chance, as ever.
+ * Shortens the first election after a start. A starting member has heard from no leader while it was down, so it need
+ * not wait another full election timeout. Once a quorum is reachable, its member with the lowest id starts a pre-vote
+ * at once. That cannot disturb a leader, because members that hear from one ignore the request. A member that rejects
+ * the request because its own log is longer starts the next pre-vote. If no leader results, each member campaigns after
+ * a small random number of ticks.
  *
  * Source: etcd server/etcdserver/server.go adjustTicks, which waits for two other members, skips most of the first
- * timeout, and leaves the rest to raft: a second in the worst case.
+ * timeout, and leaves the rest to Raft. That takes a second in the worst case.
  */
 
 import { formatDuration } from "@etcd-ts/cli/go-values";
 import type { Logger, Random } from "../env.js";
 
-/** In which a leader that is there is heard. Source: etcd adjustTicks. */
+/** Enough ticks to hear from an existing leader. Source: etcd adjustTicks. */
 const ticksMin = 2;
-/** Of the election timeout: over so much of it members that start together are spread. */
+/** The campaigns of members that start together are spread over this fraction of the election timeout. */
 const spread = 0.3;
 
 export interface HeadStartPorts {
@@ -22,21 +23,21 @@ export interface HeadStartPorts {
   readonly memberId: bigint;
   readonly electionTicks: number;
   readonly heartbeatMs: number;
-  /** Whether an election begins with a question that changes nothing: `--pre-vote`. */
+  /** Whether an election begins with a pre-vote, which changes no state (`--pre-vote`). */
   readonly preVote: boolean;
   hasLeader(): boolean;
   voters(): readonly bigint[];
   isActive(id: bigint): boolean;
-  /** Stands for election; false when raft does not let it yet. */
+  /** Starts a campaign. Returns false if Raft does not allow one yet. */
   campaign(): boolean;
 }
 
 export class HeadStart {
   readonly #ports: HeadStartPorts;
-  /** Ticks until it stands in any case; undefined before a quorum was reached. */
+  /** Ticks until this member campaigns in any case; undefined until a quorum is reachable. */
   #ticksLeft: number | undefined;
   #hasAsked = false;
-  /** Before the member runs, and once there is a leader or this member stands. */
+  /** True before `start`, and once there is a leader or this member has campaigned. */
   #isOver = true;
 
   constructor(ports: HeadStartPorts) {
@@ -66,7 +67,7 @@ export class HeadStart {
     if (reached.every((id) => memberId <= id)) this.#ask();
   }
 
-  /** Another member asked for votes, and this one's log is the longer one. */
+  /** Called when a member with a shorter log than this one's has requested votes. */
   preferred(): void {
     if (this.#ticksLeft !== undefined && !this.#isOver && !this.#ports.hasLeader()) this.#ask();
   }

@@ -1,6 +1,6 @@
 /**
- * Who leads, as far as this member knows. It tells others when that changes, hands leadership over, proves that this
- * member still leads, and says why a proposal had no result in time.
+ * Tracks the leader that this member knows. It notifies listeners of changes, transfers leadership, confirms that this
+ * member is still the leader, and explains why a proposal timed out.
  *
  * Source: etcd server/etcdserver/server.go MoveLeader, TransferLeadership; v3_server.go.
  */
@@ -29,7 +29,7 @@ export interface LeadershipPorts {
   /** Milliseconds since this member's last tick. */
   tickIdleMs(): number;
   linearizableRead(done: ReadDone): void;
-  /** The same without waiting for apply. */
+  /** Like `linearizableRead`, but does not wait for apply. */
   askQuorum(done: ReadDone): void;
   /** Called when this member leads others and has sent them no heartbeat for two intervals. */
   heartbeatsLate(): void;
@@ -37,16 +37,16 @@ export interface LeadershipPorts {
   leaderFound(): void;
 }
 
-/** A member that was asked to take over before this one stops. */
+/** The member to which leadership is being transferred before this one stops. */
 interface Successor {
   readonly id: bigint;
-  /** Ends the wait for it. */
+  /** Stops waiting for the transfer. */
   giveUp(why: Refusal): void;
 }
 
 const successorGone: Refusal = { code: 14, message: "the transferee went away before it led" };
 
-/** Source: etcd ErrTimeoutLeaderTransfer, which is not mapped. */
+/** Source: etcd ErrTimeoutLeaderTransfer, which etcd maps to no gRPC code. */
 const transferTimeout: Refusal = { code: 2, message: "etcdserver: request timed out, leader transfer took too long" };
 
 export class Leadership {
@@ -62,11 +62,13 @@ export class Leadership {
   #lostLeaderAt = Number.NEGATIVE_INFINITY;
   /** Ticks that came late, which may mean that another member was elected meanwhile. */
   #lateTicks = 0;
-  /** What `#lateTicks` was when this member last asked a quorum whether it leads, and the quorum said yes. */
+  /**
+   * The value of `#lateTicks` at the start of the last request by which a quorum confirmed this member's leadership.
+   */
   #confirmedLateTicks = 0;
   /** When each follower last responded to a heartbeat of this term. */
   readonly #respondedAt = new Map<bigint, number>();
-  /** Until then the responses counted last show that a quorum follows this member. */
+  /** Until this time, the heartbeat responses that were last counted show that a quorum follows this member. */
   #quorumHeardUntil = Number.NEGATIVE_INFINITY;
   #successor: Successor | undefined;
 
@@ -85,7 +87,10 @@ export class Leadership {
     return loop.isLeader && !loop.isSuspended;
   }
 
-  /** Whether the leader has just given way to a candidate, as in a transfer, so that a request can wait for the next. */
+  /**
+   * Whether the leader has just given way to a candidate, as in a transfer, so that a request can wait for the next
+   * leader.
+   */
   get isChangingLeader(): boolean {
     const { clock, loop, electionTimeoutMs } = this.#ports;
     if (loop.isSuspended || loop.softState.lead !== 0n || loop.term <= this.#leaderTerm) return false;
@@ -101,13 +106,13 @@ export class Leadership {
     return Math.max(this.#ports.electionTimeoutMs, this.#ports.oldRenewalsMs());
   }
 
-  /** Called whenever the leader that this member knows changes; returns a function that ends it. */
+  /** Calls `listener` whenever the known leader changes. Returns a function that removes the listener. */
   onLeaderChange(listener: () => void): () => void {
     this.#leaderListeners.add(listener);
     return () => this.#leaderListeners.delete(listener);
   }
 
-  /** Called when the first entry of a leader's term has been applied; returns a function that ends it. */
+  /** Calls `listener` when the first entry of a leader's term has been applied. Returns a function that removes it. */
   onTermBegan(listener: () => void): () => void {
     this.#termListeners.add(listener);
     return () => this.#termListeners.delete(listener);
@@ -127,7 +132,7 @@ export class Leadership {
     this.#handOver(to, requestTimeoutMs, done);
   }
 
-  /** Asks `to` to lead and waits for that; returns what ends the wait before. */
+  /** Transfers leadership to `to` and waits for the result. Returns a function that ends the wait early. */
   #handOver(
     to: bigint,
     timeoutMs: number,
@@ -159,8 +164,9 @@ export class Leadership {
   }
 
   /**
-   * A leader that stops hands over to the voter connected longest, so that the others need not wait for an election; to
-   * the next one when that goes away meanwhile, as where a whole cluster is stopped. Raft gives each an election timeout.
+   * A leader that is stopping transfers leadership to the voter that has been connected longest, so that the others
+   * need not wait for an election. If that voter disconnects meanwhile, as when a whole cluster is stopped, the next
+   * one is tried. Raft gives each an election timeout.
    */
   async transferBeforeStop(): Promise<void> {
     const { logger, electionTimeoutMs } = this.#ports;
@@ -271,9 +277,10 @@ export class Leadership {
   }
 
   /**
-   * Tells whether this member still leads. It responds at once when it has heard a quorum recently and every tick since
-   * a quorum last confirmed it came in time; otherwise it asks a quorum. It is not enough that the last tick was in time:
-   * after a pause, one tick may come before the caller does, and hide the pause from it (etcd issue 15247).
+   * Reports whether this member is still the leader. It responds at once if it has heard from a quorum recently and no
+   * tick has been late since a quorum last confirmed it. Otherwise it requests a confirmation from a quorum. Checking
+   * only the last tick is not enough: after a pause, one tick may run before the caller and hide the pause (etcd issue
+   * 15247).
    */
   confirm(done: (leads: boolean) => void): void {
     if (!this.isLeader) return done(false);
@@ -294,7 +301,7 @@ export class Leadership {
     return now < this.#quorumHeardUntil;
   }
 
-  /** Asks a quorum in any case, and waits until what is committed is applied. */
+  /** Always requests a confirmation from a quorum, and waits until the committed entries are applied. */
   confirmByQuorum(done: (leads: boolean) => void): void {
     this.#confirmBy(this.#ports.linearizableRead, done);
   }

@@ -34,26 +34,30 @@ export interface LogKeeperOptions {
   readonly counts: Pick<MemberMetrics, "snapFsyncSeconds" | "snapMarshallingSeconds" | "snapSaveSeconds">;
   /** 0 = keep all segments. */
   readonly maxWals: number;
-  /** Bytes of the WAL at most; may be Infinity. */
+  /** The maximum size of the WAL in bytes; may be Infinity. */
   readonly walBytesMax: number;
-  /** Bytes of applied entries kept in memory, about. */
+  /** The approximate limit on the bytes of applied entries kept in memory. */
   readonly memoryBytesMax: number;
   /** Default: true. A member that is alone keeps few entries, since a new member needs a snapshot anyway. */
   hasPeers?(): boolean;
   /** Whether followers can get entries from the WAL. If not, a hold keeps any number of them in memory. */
   readonly readsWal: boolean;
-  /** Of a leader: the last entry that each follower is known or assumed to have. */
+  /** On a leader, the index of the last entry that each follower is known or assumed to have. */
   followerIndexes(): readonly number[];
   /** How many bytes of entries are cheaper for a follower than a snapshot. */
   catchUpBytesMax(): number;
   /** Resolves when the database durably holds what is applied now. */
   commitBackend(): Promise<void>;
-  /** Entries are about to be forgotten: a follower that they were held back from would need a snapshot. */
+  /**
+   * Called before entries are dropped from memory. A paced follower that has not been sent them would need a snapshot.
+   */
   beforeCut(): void;
   failed(error: Error): void;
 }
 
-/** The log in memory is cut when it has grown by this part of what it may hold: each cut copies what is kept. */
+/**
+ * The in-memory log is compacted only after growing by this fraction of its limit, because compaction copies the rest.
+ */
 const cutFraction = 1 / 8;
 const aloneMemoryBytesMax = 4 << 20;
 const defaultWalBytesMax = 1_000_000_000;
@@ -61,12 +65,14 @@ const inPlaceIntervalMs = 1000;
 const purgeIntervalMs = 30_000;
 /** Half a segment, so that a restart reads two segments at most. */
 const snapshotBytesMax = 32_000_000;
-/** After the WAL has begun a segment, these are enough, so that a restart mostly reads only that one. */
+/**
+ * The lower threshold that applies after the WAL has begun a segment, so that a restart usually reads only that one.
+ */
 const newSegmentSnapshotBytes = 2_000_000;
 /** About what the WAL adds to an entry's data. */
 const entryOverheadBytes = 48;
 
-/** The entries that one cut found new. */
+/** The entries that were applied between two compactions of the in-memory log. */
 interface Stretch {
   /** Index of the last one. */
   readonly end: number;
@@ -83,23 +89,24 @@ export function walBytesLimit({
 }): number {
   if (maxWalBytes) return maxWalBytes;
   if (maxWals === 0) return Number.POSITIVE_INFINITY;
-  // The last write to a segment may take it beyond the segment size, and two more segments may be on their way.
+  // The last write to a segment may take it beyond the segment size, and two more segments may be being written or
+  // preallocated.
   return Math.max(defaultWalBytesMax, (maxWals + 2) * (defaultSegmentSizeBytes + writeBytesMax));
 }
 
 export class LogKeeper {
   readonly #options: LogKeeperOptions;
-  /** As of the last cut. */
+  /** The limit as of the last compaction of the in-memory log. */
   #memoryBytesMax: number;
   #markedIndex: number;
   #appliedIndex: number;
   #bytesSinceMark = 0;
   #cutIndex = 0;
   #bytesSinceCut = 0;
-  /** Oldest first; they say what the entries kept weigh without a look at each of them. */
+  /** Oldest first. They give the size of the retained entries without visiting each entry. */
   readonly #stretches: Stretch[] = [];
   #marking = false;
-  /** While a snapshot travels to a follower, the entries behind it must stay. */
+  /** While a snapshot is being sent to a follower, the entries after it must be kept. */
   #holds = 0;
   #forced = false;
   #purgeTimer: Timer | undefined;
@@ -108,7 +115,7 @@ export class LogKeeper {
   #purgeAgain = false;
   #stopped = false;
 
-  /** `markedIndex`: the last mark in the WAL. */
+  /** `markedIndex` is the index of the last snapshot record in the WAL. */
   constructor(options: LogKeeperOptions, markedIndex: number) {
     this.#options = options;
     this.#memoryBytesMax = options.memoryBytesMax;
@@ -141,7 +148,7 @@ export class LogKeeper {
     }
   }
 
-  /** Marks at the next opportunity, however few entries have been applied. */
+  /** Writes a snapshot record at the next opportunity, however few entries have been applied. */
   force(): void {
     this.#forced = true;
   }
@@ -161,7 +168,9 @@ export class LogKeeper {
     };
   }
 
-  /** A received snapshot replaced the log up to `index`; its mark is in the WAL and its database is durable. */
+  /**
+   * A received snapshot replaced the log up to `index`; its snapshot record is in the WAL and its database is durable.
+   */
   installed(index: number): void {
     this.#markedIndex = index;
     this.#appliedIndex = index;
@@ -173,7 +182,10 @@ export class LogKeeper {
     });
   }
 
-  /** To be called after entries up to `index`, together of `bytes`, have been applied, with the configuration there. */
+  /**
+   * To be called after the entries up to `index` have been applied. `bytes` is their total size, and `confState` the
+   * configuration at `index`.
+   */
   applied(index: number, term: number, confState: ConfState, bytes: number): void {
     this.#bytesSinceMark += bytes + (index - this.#appliedIndex) * entryOverheadBytes;
     this.#appliedIndex = index;
@@ -236,7 +248,9 @@ export class LogKeeper {
     log.compact(to);
   }
 
-  /** The newest index up to which entries must be forgotten for the rest to fit the limit in bytes: whole stretches. */
+  /**
+   * The index up to which entries must be dropped for the rest to fit the byte limit. Only whole stretches are dropped.
+   */
   #indexAboveMemoryLimit(): number {
     const { log } = this.#options;
     const stretches = this.#stretches;

@@ -16,7 +16,10 @@ import type { Clock, Timer } from "../env.js";
 export interface PacingLimits {
   /** The length of a period, in milliseconds; 0 = nothing is ever held. */
   readonly heldMsMax: number;
-  /** A member without watchers is quiet this long after the last message of a client, in milliseconds; 0 = always, Infinity = never. */
+  /**
+   * A member without watchers counts as having no clients this many milliseconds after the last client message. 0 means
+   * always, and Infinity never.
+   */
   readonly quietAfterMs: number;
 }
 
@@ -25,10 +28,12 @@ export const pacingLimits: PacingLimits = { heldMsMax: 10, quietAfterMs: 1000 };
 /** As leader the member paces nobody, and as follower it never reports that it has no clients. */
 export const noPacing: PacingLimits = { heldMsMax: 0, quietAfterMs: Number.POSITIVE_INFINITY };
 
-/** `index` of a response to a heartbeat, which raft neither sets nor reads: nobody waits for what this member applies. */
+/**
+ * The `index` of a heartbeat response that means "this member has no clients". Raft neither sets nor reads that field.
+ */
 const quietSign = 1;
 
-/** The response to a heartbeat, of a member for which nobody waits. */
+/** Marks a heartbeat response as coming from a member without clients. */
 export function quietResponse(response: Message): Message {
   return { ...response, index: quietSign };
 }
@@ -43,7 +48,7 @@ export class ClientActivity {
     this.#quietAfterMs = quietAfterMs;
   }
 
-  /** To be called at each tick. `receivedBytes`: of clients' messages since the start. */
+  /** To be called at each tick. `receivedBytes` is the total size of client messages since the start. */
   hasClients(watchers: number, receivedBytes: number, nowMs: number): boolean {
     if (this.#quietAfterMs === Number.POSITIVE_INFINITY) return true;
     if (receivedBytes !== this.#receivedBytes) this.#heardAtMs = nowMs;
@@ -52,11 +57,17 @@ export class ClientActivity {
   }
 }
 
-/** Commits are close while a period has so many. With a slower disk or network it is better to let all followers race. */
+/**
+ * Commits count as frequent if a period has this many. With a slower disk or network it is better to send to all
+ * followers at once and commit with the fastest.
+ */
 const commitsMin = 2;
-/** Close commits before anything is held: a short burst is over before a timer would pay. */
+/** The number of frequent commits before pacing begins. A shorter burst is over before a timer would pay off. */
 const streakMin = 8;
-/** The paced followers change when one of them was needed so often in a row: among equals, V8 is to optimise one and not all by halves. */
+/**
+ * The set of paced followers changes only after one of them was needed this many times in a row. Among equally fast
+ * followers, it is better that V8 fully optimises one than that it partly optimises all.
+ */
 const upsetsMin = 8;
 
 export interface PacingPorts {
@@ -70,14 +81,14 @@ export class Pacing {
   readonly #ports: PacingPorts;
   readonly #heldMsMax: number;
   readonly #quiet = new Set<NodeId>();
-  /** Followers of whom something is held back, and those of them that the quorum does without. */
+  /** The followers from which anything is held back, and those among them that the quorum does not need. */
   #held: NodeId[] = [];
   #paced: NodeId[] = [];
   /** Commits in a row for which one of the last paced followers was needed. */
   #upsets = 0;
-  /** Since the period began. */
+  /** Commits since the period began. */
   #commits = 0;
-  /** While nothing is held: close commits of late, and the time of the last. */
+  /** While nothing is held: the number of recent frequent commits, and the time of the last commit. */
   #streak = 0;
   #committedAtMs = Number.NEGATIVE_INFINITY;
   /** Ends the period; runs while anything is held. */
@@ -88,13 +99,13 @@ export class Pacing {
     this.#heldMsMax = heldMsMax;
   }
 
-  /** A message of a follower: its response to a heartbeat, or something that it asks for. */
+  /** Called with a follower's heartbeat response, or with a request that it has forwarded. */
   heard({ type, from, index }: Message): void {
     if (type !== MessageType.heartbeatResp || index !== quietSign) {
       if (this.#quiet.delete(from)) this.release();
     } else if (!this.#quiet.has(from)) {
       this.#quiet.add(from);
-      // So that it is among those chosen next.
+      // End the current holds, so that this follower is considered when the paced followers are next chosen.
       this.release();
     }
   }
@@ -108,7 +119,7 @@ export class Pacing {
       const nowMs = this.#ports.clock.now();
       const isClose = nowMs - this.#committedAtMs < this.#heldMsMax / commitsMin;
       this.#committedAtMs = nowMs;
-      // One pause, as for a garbage collection, does not undo all.
+      // A single pause, such as a garbage collection, only halves the streak.
       this.#streak = isClose ? Math.min(this.#streak + 1, streakMin) : this.#streak >> 1;
       if (this.#streak === streakMin) this.#hold();
     }
@@ -130,14 +141,14 @@ export class Pacing {
     this.#timer = undefined;
   }
 
-  /** This member leads no more, which has ended all holds in raft, or stops. */
+  /** Called when this member stops, or loses leadership, which has already ended all holds in Raft. */
   end(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#quiet.clear();
   }
 
-  /** The quorum of the commit just made is to make the next ones. */
+  /** Starts pacing. The quorum that made the last commit is expected to make the next ones. */
   #hold(): void {
     const { raft } = this.#ports;
     const { progress, hardState } = raft.status();

@@ -1,6 +1,7 @@
 /**
- * The leases whose revocation is committed but not applied here. Another member may have acknowledged it already, so only
- * their renewals have to wait for apply. The log is read when a renewal asks, and each entry once, so writes pay nothing.
+ * The leases whose revocation is committed but not applied here. Another member may have acknowledged it already, so
+ * only their renewals have to wait for apply. The log is read only when a renewal arrives, and each entry only once, so
+ * writes pay nothing.
  */
 
 import { InternalField, InternalRequestSpan, scanInternalRequest } from "@etcd-ts/api";

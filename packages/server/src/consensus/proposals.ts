@@ -1,14 +1,14 @@
 /**
- * What clients ask to be written, on its way to the log and back: an id, the entry's bytes, and who waits for the
- * result.
+ * Tracks each write from its proposal to its result: its id, its entry's bytes and its caller.
  *
- * There is a limit on how many wait, and on how far apply may be behind what is committed; beyond either a proposal is
- * refused at once. One that has no result in time fails: with the client's deadline if raft has not seen it, else with
- * the likely reason, and then it may still be applied.
+ * The number of pending proposals is limited, and so is the lag of apply behind the commit index. Beyond either limit a
+ * proposal is refused at once. A proposal that times out fails with "deadline exceeded" if Raft has not seen it.
+ * Otherwise it fails with the likely reason, and may still be applied later.
  *
- * Whatever a new leader has of its predecessor's log is applied before its own first entry. A proposal that was bound to the
- * earlier term and has not come by then never will, and is proposed again (docs/internals/retries.md). Any other fails soon
- * afterwards, because only what the old leader passes on can still come.
+ * All entries that a new leader inherits are applied before its own first entry. A proposal that was bound to an
+ * earlier term and has not been applied by then never will be, so it is proposed again (docs/internals/retries.md). Any
+ * other proposal of an earlier term fails soon afterwards, because it can still arrive only if the old leader forwards
+ * it.
  *
  * Source: etcd server/etcdserver/v3_server.go processInternalRaftRequestOnce.
  */
@@ -29,14 +29,14 @@ import type { RequestIds } from "./request-ids.js";
 import { SlabAllocator } from "./slab.js";
 import { type Waiter, Waiters } from "./waiters.js";
 
-/** The result of a proposal: what apply made of it, or why it never came to that. */
+/** The result of applying a proposal, or the reason why there is no result. */
 export type ProposalOutcome = Outcome | { readonly kind: "failed"; readonly refusal: Refusal };
 export type ProposalDone = (outcome: ProposalOutcome) => void;
 
 /** A client's write with an id, which may be a repeat. */
 export interface Attempt {
   readonly id: WriteId;
-  /** Ends the call with what an earlier attempt came to. The proposal's outcome is then "skipped". */
+  /** Ends the call with the result of an earlier attempt. The proposal's outcome is then "skipped". */
   repeat(result: WriteResult): void;
 }
 
@@ -53,13 +53,13 @@ export interface ProposalPorts {
   readonly loop: RaftLoop;
   readonly maxRequestBytes: number;
   readonly timeoutMs: number;
-  /** How long a proposal may still be on its way when the first entry of a new leader has been applied. */
+  /** How long a proposal may still be in flight after the first entry of a new leader has been applied. */
   readonly strayMs: number;
   /** Committed entries that are not applied yet. */
   applyLag(): number;
   /** Term of the entry applied last. */
   appliedTerm(): number;
-  /** When the entry applied last was: monotonic milliseconds. */
+  /** When the last entry was applied, in monotonic milliseconds. */
   appliedAtMs(): number;
   /** A proposal has its result, or failed to get one, `ms` after its request came. */
   ended(field: InternalField, ending: "result" | "failure", ms: number): void;
@@ -76,14 +76,16 @@ const lostWithLeader: ProposalOutcome = { kind: "failed", refusal: "timeoutDueTo
 
 interface Proposal extends Waiter<ProposalOutcome>, PendingProposal {
   readonly field: InternalField;
-  /** Undefined for the member's own. */
+  /** Undefined for the member's own proposals. */
   readonly writer: Writer | undefined;
-  /** False once it may have been applied, and for what a leader decided by itself. */
+  /**
+   * False once the proposal may have been applied, and for one that this member made on its own authority as leader.
+   */
   mayRepeat: boolean;
 }
 
 interface AwaitedConfChange extends Waiter<ConfChangeOutcome> {
-  /** In which raft took it; undefined before that. */
+  /** The term in which Raft accepted the change; undefined before that. */
   term: number | undefined;
 }
 
@@ -98,10 +100,10 @@ export class Proposals {
   readonly #confChanges = new Waiters<ConfChangeOutcome, AwaitedConfChange>(waitLimits.confChanges);
   /** Those of `#confChanges` that raft has not seen. */
   #pendingConfChanges: PendingConfChange[] = [];
-  /** Those of `#waiting` that have an id, by its name. */
+  /** The proposals in `#waiting` that have a write id, by the name of that id. */
   readonly #named = new Map<string, Proposal[]>();
   readonly #slab = new SlabAllocator(slabBytes);
-  /** The term that was applied at the last tick, and since when it is. */
+  /** The applied term at the last tick, and the time at which a tick first saw it. */
   #term = 0;
   #termSince = 0;
   /** The term of the entries that were applied last. */
@@ -172,8 +174,8 @@ export class Proposals {
   }
 
   /**
-   * Proposes a configuration change, as soon as there is a leader that takes it, and waits until it is in force or that
-   * leader has failed, however long that takes: returns a function that gives up.
+   * Proposes a configuration change as soon as a leader accepts one. Waits without a timeout until it takes effect or
+   * that leader has failed. Returns a function that cancels the wait.
    */
   proposeConfChange(change: Omit<ConfChange, "id">, done: (outcome: ConfChangeOutcome) => void): () => void {
     const { loop, ids, clock } = this.#ports;
@@ -191,7 +193,10 @@ export class Proposals {
     };
   }
 
-  /** One at a time: until that one is applied, raft puts an empty entry in place of another. */
+  /**
+   * Passes one change at a time to Raft, which replaces any further change with an empty entry until the first is
+   * applied.
+   */
   #handOverConfChange(): void {
     const first = this.#pendingConfChanges[0];
     if (first === undefined || !this.#ports.takesConfChanges()) return;
@@ -202,13 +207,13 @@ export class Proposals {
     if (awaited !== undefined) awaited.term = loop.term;
   }
 
-  /** Whether somebody here waits for the request with this id. */
+  /** Whether a caller on this member waits for the request with this id. */
   isAwaited(id: bigint): boolean {
     const key = this.#ports.ids.suffixOf(id);
     return key !== undefined && this.#waiting.get(key) !== undefined;
   }
 
-  /** The result of a request, whoever made it. */
+  /** Delivers the result of a request, if it was proposed on this member. */
   settle(id: bigint, outcome: Outcome): void {
     const key = this.#ports.ids.suffixOf(id);
     const proposal = key === undefined ? undefined : this.#waiting.take(key);
@@ -224,7 +229,7 @@ export class Proposals {
     if (proposal !== undefined) proposal.mayRepeat = false;
   }
 
-  /** Entries are applied up to one of `term`. Proposes again what an earlier term has lost for certain. */
+  /** Called when an entry of `term` has been applied. Proposes again what was certainly lost in an earlier term. */
   progressed(term: number): void {
     if (term === this.#progressTerm) return;
     this.#progressTerm = term;
@@ -241,12 +246,15 @@ export class Proposals {
     }
   }
 
-  /** A snapshot has replaced entries that this member never saw. Any proposal that has left may be among them. */
+  /** A snapshot has replaced entries that this member never saw. Any proposal that has been sent may be among them. */
   snapshotInstalled(): void {
     for (const proposal of this.#waiting.filter(({ term }) => term > 0)) proposal.mayRepeat = false;
   }
 
-  /** Of proposals for a leader without support, those that may go to it. An attempt with a position must be checked. */
+  /**
+   * Returns the proposals that may be forwarded to a leader that does not support safe retries. An attempt with a log
+   * position may not, because the leader would have to check it for duplicates.
+   */
   forwarding(proposals: readonly PendingProposal[]): readonly PendingProposal[] {
     if (this.#named.size === 0) return proposals;
     return proposals.filter(({ key }) => {
@@ -277,7 +285,7 @@ export class Proposals {
   /** The leader of `term` has not appended a request, whose client gets `result` instead. */
   repeat(id: bigint, term: number, result: WriteResult): void {
     const key = this.#ports.ids.suffixOf(id);
-    // What an earlier leader says is not true of a request that has been proposed again since.
+    // An earlier leader's response does not apply to a request that has been proposed again since.
     if (key !== undefined && this.#waiting.get(key)?.term === term) this.#repeat(key, result);
   }
 
@@ -294,7 +302,7 @@ export class Proposals {
     if (key !== undefined) this.#confChanges.settle(key, outcome);
   }
 
-  /** Raft refused a proposal, or it was taken back before raft saw it. */
+  /** Raft refused a proposal, or it was withdrawn before raft saw it. */
   dropped(key: number, reason: "by raft" | "no leader"): void {
     this.#fail(key, { kind: "failed", refusal: reason === "no leader" ? "noLeader" : proposalDropped });
   }
@@ -340,7 +348,7 @@ export class Proposals {
     return this.#ports.loop.withdraw(key) ? deadlineExceeded : this.#ports.timeoutReason(startedAt);
   }
 
-  /** Whoever waits, and whoever comes, gets "server stopped". */
+  /** Fails all pending and future proposals with "server stopped". */
   stop(): void {
     this.#stopped = true;
     this.#pendingConfChanges = [];

@@ -1,11 +1,11 @@
 /**
- * Linearizable reads: batches readers and confirms, by a round of raft's ReadIndex, that what this member will have
- * applied when it answers includes everything that was acknowledged before the read began.
+ * Linearizable reads. Readers are batched, and one round of Raft's ReadIndex per batch confirms that the state which
+ * they will read includes every write acknowledged before they began.
  *
- * A reader joins the batch that has not been asked for yet; a batch is asked for once the one before it was confirmed
- * or failed, so that a confirmation never covers a reader who came after its request. Each request carries a fresh id,
- * and only an answer to an id of the running round counts: an old answer may be older than the readers (etcd issue
- * 20418). A change of leader always wins over a confirmation that arrives together with it.
+ * A reader joins the batch whose round has not started yet, so a confirmation never covers a reader that arrived after
+ * its request. A round starts once the previous one is confirmed or has failed. Each request carries a fresh id, and
+ * only a response to an id of the current round counts, because an old response may predate the readers (etcd issue
+ * 20418). A change of leader always takes precedence over a confirmation that arrives together with it.
  *
  * Source: etcd server/etcdserver/v3_server.go linearizableReadLoop.
  */
@@ -18,7 +18,7 @@ export type ReadDone = (refusal: Reason | undefined) => void;
 
 export interface ReadIndexPorts {
   readonly clock: Clock;
-  /** Hands a context of 8 bytes to raft's ReadIndex. The answer, if any, comes back through `confirmed`. */
+  /** Hands a context of 8 bytes to raft's ReadIndex. The response, if any, comes back through `confirmed`. */
   requestReadIndex(context: Uint8Array): void;
   nextRequestId(): bigint;
   appliedIndex(): number;
@@ -26,11 +26,11 @@ export interface ReadIndexPorts {
 }
 
 export interface ReadIndexLimits {
-  /** A round without an answer fails after this long. */
+  /** A round without a response fails after this long. */
   readonly timeoutMs: number;
-  /** A round asks again, with a fresh id, each time this passes without an answer. */
+  /** A round repeats its request, with a fresh id, each time this long passes without a response. */
   readonly retryMs: number;
-  /** Readers waiting at most; one more is refused with "too many requests". */
+  /** The most readers that may wait. Further ones are refused with "too many requests". */
   readonly readersMax: number;
 }
 
@@ -81,7 +81,7 @@ export class ReadIndexLoop {
     this.read(reader);
   }
 
-  /** True when a batch waits to be asked for: the node loop then calls `startRound` in its next turn. */
+  /** Whether a batch is waiting for its round to start. The Raft loop then calls `startRound` in its next iteration. */
   get wantsRound(): boolean {
     return this.#round === undefined && this.#next.length > 0;
   }
@@ -97,7 +97,7 @@ export class ReadIndexLoop {
     return readers.length;
   }
 
-  /** Raft's answer. `context` is the one given to `requestReadIndex`. */
+  /** Raft's response. `context` is the one given to `requestReadIndex`. */
   confirmed(context: Uint8Array, index: number): void {
     const round = this.#round;
     if (round === undefined || context.length !== 8) return;
@@ -121,18 +121,23 @@ export class ReadIndexLoop {
     const round = this.#round;
     if (round === undefined) return;
     this.#ports.counts.readIndexesFailed++;
-    // The new leader is asked instead of failing the readers: Go's client does not repeat a read-only transaction.
+    // Repeat the request to the new leader instead of failing the readers: Go's client does not retry a read-only
+    // transaction.
     round.ids.clear();
     round.askedAt = this.#ports.clock.now();
     this.#ask(round);
   }
 
-  /** A new leader answers reads only after its first commit: ask again as soon as that is applied. */
+  /**
+   * A new leader serves ReadIndex only after its first commit, so the request is repeated as soon as that is applied.
+   */
   firstCommitInTerm(): void {
     if (this.#round !== undefined) this.#ask(this.#round);
   }
 
-  /** To be called at every tick: asks again or gives up. Timers of its own would cost more than a round does. */
+  /**
+   * To be called at every tick, to repeat the request or time out. A timer per round would cost more than the round.
+   */
   tick(): void {
     const round = this.#round;
     if (round === undefined) return;

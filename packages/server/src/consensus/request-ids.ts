@@ -11,7 +11,7 @@
  */
 
 const suffixBound = 2 ** 48;
-/** An id being put together or taken apart: shifting and masking would make several bigints of one. */
+/** A buffer for composing and splitting ids. Shifting and masking would allocate several bigints for each id. */
 const scratch = new DataView(new ArrayBuffer(8));
 
 export class RequestIds {

@@ -1,11 +1,11 @@
-/** The first slab is this part of the usual size, since a member may make few proposals; each next one is larger. */
+/** The first slab is the full size divided by this, because a member may make few proposals. Later slabs grow. */
 const firstSlabShare = 64;
 const slabGrowth = 4;
 
 /**
  * Hands out byte arrays cut from larger buffers: a buffer of its own for every small request costs more than the
- * request. A slab lives as long as any array cut from it, so what is kept long should be of similar age; proposals are,
- * since the log forgets them in order.
+ * request. A slab lives as long as any array cut from it, so the arrays should have similar lifetimes. Proposals do,
+ * because the log drops them in order.
  */
 export class SlabAllocator {
   readonly #slabBytes: number;
@@ -18,7 +18,7 @@ export class SlabAllocator {
     this.#nextBytes = Math.ceil(slabBytes / firstSlabShare);
   }
 
-  /** Zeros, the caller's alone. */
+  /** Returns zeroed bytes that the caller owns. */
   allocate(sizeBytes: number): Uint8Array {
     // A large request would waste the rest of a slab.
     if (sizeBytes * 4 > this.#slabBytes) return new Uint8Array(sizeBytes);

@@ -1,7 +1,6 @@
 /**
- * When the entries of late were written to this member's log and when they were known to be committed. That is noted
- * once for all entries of a turn, whether anybody asks or not: where the time of a slow request went is asked for only
- * when it is over.
+ * Records when recent entries were written to this member's log and when they were known to be committed. The times are
+ * always recorded, once for all entries of an iteration, because a request is known to be slow only after it has ended.
  */
 
 /** Monotonic milliseconds; undefined where it is not known any more, or never was. */
@@ -11,10 +10,10 @@ export interface Stages {
   readonly committedMs: number | undefined;
 }
 
-/** A power of two. At full load this is a second; a request that takes longer then has lost its first stages. */
+/** A power of two. At full load this covers one second, and a slower request loses the times of its first stages. */
 const iterationsKept = 1024;
 
-/** Times by index of the last entry they hold for, the oldest forgotten first. */
+/** A ring buffer of times, each with the index of the last entry that it applies to. */
 class Marks {
   readonly #last = new Float64Array(iterationsKept);
   readonly #began = new Float64Array(iterationsKept);
@@ -28,7 +27,7 @@ class Marks {
     this.#ended[at] = endedMs;
   }
 
-  /** Those of the turn that `index` was in. */
+  /** The times of the iteration that included `index`. */
   find(index: number): { readonly beganMs: number; readonly endedMs: number } | undefined {
     let found: { readonly beganMs: number; readonly endedMs: number } | undefined;
     for (let nth = this.#count - 1; nth >= 0 && nth >= this.#count - iterationsKept; nth--) {
@@ -36,7 +35,7 @@ class Marks {
       if ((this.#last[at] as number) < index) return found;
       found = { beganMs: this.#began[at] as number, endedMs: this.#ended[at] as number };
     }
-    // The turns before are forgotten, and it may have been in one of them.
+    // The entry may belong to an earlier iteration whose times have been overwritten.
     return this.#count > iterationsKept ? undefined : found;
   }
 }

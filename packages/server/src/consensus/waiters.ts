@@ -1,6 +1,6 @@
 /**
- * Proposals that wait for their result, at most a fixed number of them. All have the same timeout. Whoever owns them looks
- * at every tick for those whose time has passed, because a timer for each would cost more than the proposal itself.
+ * Proposals that wait for their result, at most a fixed number of them. All have the same timeout. Their owner looks
+ * for expired ones at every tick, because a timer for each would cost more than the proposal itself.
  */
 
 import { IdTable } from "@etcd-ts/grpc/internal";
@@ -35,17 +35,17 @@ export class Waiters<T, Each extends Waiter<T> = Waiter<T>> {
     return this.#waiters.get(key);
   }
 
-  /** Ends a wait; its result is the caller's to tell. Undefined when nobody waits under this key. */
+  /** Removes a waiter, to which the caller must deliver a result. Returns undefined if there is none under this key. */
   take(key: number): Each | undefined {
     return this.#waiters.take(key);
   }
 
-  /** Those that `isWanted`, the lowest key first. */
+  /** The waiters that match `isWanted`, lowest key first. */
   filter(isWanted: (waiter: Each) => boolean): readonly Each[] {
     return this.#waiters.entries(isWanted).map(([, waiter]) => waiter);
   }
 
-  /** Ends a wait with its result; false when nobody waits under this key. */
+  /** Ends a wait with its result; false if there is no waiter under this key. */
   settle(key: number, result: T): boolean {
     const waiter = this.#waiters.take(key);
     if (waiter === undefined) return false;

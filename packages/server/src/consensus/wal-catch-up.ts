@@ -1,10 +1,9 @@
 /**
- * Gives Raft the entries that a lagging follower needs and that have left memory, from the WAL. Raft asks without
- * waiting; what is not loaded yet is read in the background, and Raft is then told to send again. One extent of the
- * log is kept per follower, and Raft limits how many are in flight.
- *
- * A follower gets a snapshot instead if it has missed more bytes than `bytesMax`, if it is new, or if the entries are
- * purged or damaged.
+ * Gives Raft the entries that a lagging follower needs and that have left memory, from the WAL. Raft's calls do not
+ * block: what is not loaded yet is read in the background, and Raft is then told to send again. One extent of the log
+ * is kept per follower, and Raft limits how many are in flight.
+ *  A follower gets a snapshot instead if it has missed more bytes than `bytesMax`, if it is new, or if the entries are
+ *  purged or damaged.
  */
 
 import type { ArchiveRefusal, Entry, LogArchive, MemoryStorage, NodeId } from "@etcd-ts/raft";
@@ -17,13 +16,13 @@ export interface WalCatchUpPorts {
   readonly logger: Logger;
   /** How many bytes of entries are cheaper than a snapshot now. */
   bytesMax(): number;
-  /** What was pending for this follower is decided. */
+  /** Called when a result that was "pending" for this follower is available. */
   resume(follower: NodeId): void;
 }
 
-/** A snapshot of a smaller database takes a moment, which is less than scanning a segment may take. */
+/** A smaller database is always sent as a snapshot, which can be faster than scanning a segment. */
 const databaseBytesMin = 4 * 1024 * 1024;
-/** What is loaded is dropped when no follower has asked for so long. */
+/** Loaded entries are dropped when no follower has needed any for this long. */
 const idleMsMax = 10_000;
 
 /** A byte costs about the same to send and to store in an entry as in a snapshot. */

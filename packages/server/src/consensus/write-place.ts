@@ -1,13 +1,11 @@
 /**
  * Decides whether the only member of a cluster syncs a WAL write on the event loop or on another thread. A member with
  * peers always uses the thread, so that a hung disk cannot stop its ticks and heartbeats.
- *
- * A write on the loop saves the hand-over to the thread and back, but nothing is read from clients while it lasts. The
- * loop is used while the disk is fast, or faster than the hand-over, as it may be on a busy machine, and for the few
- * entries of clients that wait for each other anyway. It is not used when the reads served beside the writes would
- * together wait longer than the hand-over takes, nor for large entries, beside whose work the hand-over is small.
- *
- * The disk's own latency is visible only on the loop, so an occasional write is done there to measure it.
+ *  A write on the loop saves the hand-over to the thread and back, but nothing is read from clients while it lasts. The
+ *  loop is used while the disk is fast, or faster than the hand-over, as it may be on a busy machine, and for the few
+ *  entries of clients that wait for each other anyway. It is not used when concurrent reads would together wait longer
+ *  than the hand-over takes, nor for large entries, for which the hand-over is a small part of the cost.
+ *  The disk's own latency is visible only on the loop, so an occasional write is done there to measure it.
  */
 
 import type { Membership } from "@etcd-ts/store";
@@ -33,20 +31,20 @@ const fewEntries = 4;
 const largeEntryBytes = 4096;
 /** A disk that takes longer for a write is slow. */
 const fastWriteMs = 0.8;
-/** The way to the thread and back on an idle machine. */
+/** The round trip to the thread on an idle machine. */
 const handOverMsMin = 0.1;
-/** What the newest value counts in a running average. */
+/** The weight of the newest value in a running average. */
 const averageWeight = 0.05;
-/** Writes on the thread from one in the loop to the next. */
+/** One write in this many is done on the event loop, to measure the disk. */
 const probeInterval = 64;
 
 export class WritePlace {
-  // Running averages, of turns that write entries.
+  // Running averages over the iterations that write entries.
   #entries = 0;
   #reads = 0;
-  /** What a write takes in the loop. */
+  /** The average duration of a write on the event loop. */
   #writeMs = 0;
-  /** What it takes longer on the thread; forgotten while that is not used. */
+  /** How much longer a write takes on the thread. The estimate decays while the thread is not used. */
   #handOverMs = handOverMsMin;
   #sinceLoop = 0;
 
@@ -64,7 +62,10 @@ export class WritePlace {
     return false;
   }
 
-  /** A read that comes during the write waits for half of it. */
+  /**
+   * Whether writes on the event loop cost reads more than they save. A read that arrives during one waits half of it on
+   * average.
+   */
   get #isHoldingReads(): boolean {
     return (this.#reads * this.#writeMs) / 2 > this.#entries * this.#handOverMs;
   }
@@ -74,15 +75,15 @@ export class WritePlace {
     return entries <= fewEntries || this.#writeMs < Math.max(fastWriteMs, this.#handOverMs);
   }
 
-  /** What a synced write in the loop took. */
+  /** Records the duration of a synced write on the event loop. */
   tookInLoop(ms: number): void {
     this.#writeMs += (ms - this.#writeMs) * averageWeight;
     this.#handOverMs += (handOverMsMin - this.#handOverMs) * averageWeight;
   }
 
-  /** What a synced write on the thread took until the loop knew of it. */
+  /** Records the duration of a synced write on the thread, up to the moment when the event loop saw it complete. */
   tookOnThread(ms: number): void {
-    // In the loop it would have taken no longer.
+    // The same write would have taken no longer on the event loop.
     if (ms < this.#writeMs) this.#writeMs += (ms - this.#writeMs) * averageWeight;
     const handOverMs = Math.max(ms - this.#writeMs, handOverMsMin);
     this.#handOverMs += (handOverMs - this.#handOverMs) * averageWeight;

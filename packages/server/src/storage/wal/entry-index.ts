@@ -1,5 +1,5 @@
 /**
- * Where the entries of a log lie in its segments. It is told the records in the order in which they were written, and
+ * Where the entries of a log lie in its segments. It receives the records in the order in which they were written, and
  * holds the longest gapless run of entries that ends with the last one: a newer entry replaces those from its index on,
  * and a snapshot from a leader ends what came before it.
  */

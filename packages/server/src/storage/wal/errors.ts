@@ -16,7 +16,8 @@ export class WalError extends Error {
 /**
  * - `corrupt`: bytes that no crash leaves behind. Never repaired here: the log held more than can be read.
  * - `incomplete`: the log ends before what the backend already holds, or a segment is missing.
- * - `snapshotNotFound`, `snapshotMismatch`: the log has no mark at the index it was to be opened at, or another term.
+ * - `snapshotNotFound`, `snapshotMismatch`: the log has no snapshot record at the index it was to be opened at, or
+ *   another term.
  * - `locked`: another process has the log open.
  * - `removed`: a segment was deleted, moved or replaced while the log was open.
  * - `truncated`: a segment became shorter while the log was open.

@@ -1,10 +1,9 @@
 /**
  * Frames records and chains their checksums, into large blocks. A record never crosses blocks; the parts of a batch lie
  * one after the other in the segment. A block is never written twice and is left to the garbage collector.
- *
- * Performance: an entry costs one copy and one checksum, both over the same bytes. The varint of the checksum stands
- * before the data it covers, so data is first put where it belongs if the checksum takes five bytes, as 15 of 16 do,
- * and moved when it takes fewer.
+ *  Performance: an entry costs one copy and one checksum, both over the same bytes. The checksum's varint precedes the
+ *  data that it covers. The data is therefore placed on the assumption that the varint takes five bytes, as 15 of 16
+ *  do, and is moved if it takes fewer.
  */
 
 import { sizeVarint32, writeVarint32 } from "@etcd-ts/api";
@@ -14,7 +13,7 @@ import type { Digest } from "../../env.js";
 import { type SnapshotMark, snapshotMarkBytes } from "./messages.js";
 import { alignFrame, frameAlignment, RecordType, writeFrame } from "./record.js";
 
-/** A member that has just started may write little: each block is larger than the one before. */
+/** Blocks start small and grow, because a member that has just started may write little. */
 const firstBlockSizeBytes = 1 << 14;
 const blockSizeBytesMax = 1 << 20;
 const blockGrowth = 4;
@@ -25,7 +24,7 @@ export class Framer {
   #full: Uint8Array[] = [];
   #block: Uint8Array = new Uint8Array(0);
   #nextBlockSizeBytes = firstBlockSizeBytes;
-  /** Of the block: where what has not been taken begins, and where it ends. */
+  /** The start and the end of the bytes in the block that `take` has not returned yet. */
   #taken = 0;
   #used = 0;
   #fullBytes = 0;
@@ -37,7 +36,7 @@ export class Framer {
     this.#crc = crc;
   }
 
-  /** The running checksum behind the last record. */
+  /** The running checksum after the last record. */
   get crc(): number {
     return this.#crc;
   }
@@ -69,7 +68,7 @@ export class Framer {
     this.#record(RecordType.snapshot, snapshotMarkBytes(mark));
   }
 
-  /** The record that says where the checksum stands. */
+  /** Frames a record that holds only the running checksum. */
   checksum(): void {
     this.#reserve(0);
     const payload = this.#used + frameAlignment;
@@ -93,7 +92,7 @@ export class Framer {
     this.#finish(type, at, data.length);
   }
 
-  /** Makes room for a record with `size` bytes of data and returns where these go. */
+  /** Reserves space for a record with `size` bytes of data, and returns the offset of the data. */
   #reserve(size: number): number {
     const prefix = frameAlignment + 2 + 1 + crcVarintSizeMax + 1 + sizeVarint32(size);
     const needed = alignFrame(prefix + size);

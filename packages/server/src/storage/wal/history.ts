@@ -30,7 +30,7 @@ interface Scan {
   readonly entries: EntryIndex;
   /** The sequence number of the segment at which it began. */
   readonly firstSequence: number;
-  /** Where it goes on. */
+  /** Where the scan continues. */
   next: RecordPlace;
   /** Entries up to here are committed and verified. */
   lastIndex: number;

@@ -21,7 +21,7 @@ export interface LogContents {
   readonly entries: readonly Entry[];
   /** Snapshot records above the start. */
   readonly laterMarks: readonly SnapshotMark[];
-  /** Index of the last entry or snapshot mark. */
+  /** Index of the last entry or snapshot record. */
   readonly lastIndex: number;
   readonly end: LogEnd;
 }
@@ -32,11 +32,11 @@ export interface LogEnd {
   readonly offset: number;
   /** The running checksum there. */
   readonly crc: number;
-  /** Where the last batch begins: what lies behind may be in the page cache only. */
+  /** Where the last batch begins. The bytes from there on may be in the page cache only. */
   readonly batchOffset: number;
   /** Whether batches begin with checksum records. */
   readonly marked: boolean;
-  /** Whether a write that a crash tore follows. */
+  /** Whether a torn write follows the last record. */
   readonly torn: boolean;
 }
 
@@ -45,7 +45,7 @@ export async function listSegments(disk: Disk, directory: string): Promise<reado
   return segmentsAmong(await disk.list(directory));
 }
 
-/** The segments that hold what lies behind `index`. */
+/** The segments that hold the entries after `index`. */
 export function segmentsFrom(
   directory: string,
   segments: readonly SegmentName[],
@@ -62,8 +62,8 @@ export function segmentsFrom(
 }
 
 /**
- * Segments by their names that were read and have not changed since: finding a log's mark and reading on from there
- * reads them once.
+ * A cache of unchanged segments by name, so that finding the last snapshot record and replaying from it read each
+ * segment only once.
  */
 export type SegmentsRead = Map<string, SegmentRead>;
 
@@ -118,9 +118,9 @@ function visitAgain({ records, end }: SegmentRead, path: string, visit: ReadOpti
 }
 
 /**
- * The newest mark that the log's last hard state covers, up to `indexMax`: where a member opens its log. The empty mark of a
- * new log counts. Segments are read from the newest back, since each begins with the checksum and the hard state it
- * needs. What is read goes into `read`.
+ * The newest snapshot record that the log's last hard state covers, up to `indexMax`: where a member opens its log. The
+ * empty snapshot record of a new log counts. Segments are read from the newest back, since each begins with the
+ * checksum and the hard state it needs. What is read goes into `read`.
  */
 export async function findLatestMark(
   disk: Disk,
@@ -163,7 +163,7 @@ export interface ReadOptions {
   /** Running checksum of the segments before; 0 when reading begins here. */
   readonly crc: number;
   readonly isLast: boolean;
-  /** Takes a record; a result says why it is refused. */
+  /** Receives each record, and returns a reason to refuse it. */
   readonly visit: (record: ParsedRecord, offset: number) => string | undefined;
 }
 

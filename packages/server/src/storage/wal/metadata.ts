@@ -21,7 +21,7 @@ export function newLogMetadata(
   return concatBytes([known, logIdTag, random.bytes(logIdBytes)]);
 }
 
-/** "member 8e9e05c52164694d of cluster cdf818194e3a8c32". */
+/** Returns, for example, "member 8e9e05c52164694d of cluster cdf818194e3a8c32". */
 export function describeMetadata(metadata: Uint8Array): string {
   const { nodeId, clusterId } = decodeMetadata(metadata);
   return `member ${nodeId.toString(16)} of cluster ${clusterId.toString(16)}`;

@@ -33,7 +33,7 @@ export function alignFrame(offset: number): number {
   return Math.ceil(offset / frameAlignment) * frameAlignment;
 }
 
-/** Writes the length field of a payload and the zeros behind the payload; returns where the next record starts. */
+/** Writes the length field of a payload and the zeros after the payload; returns where the next record starts. */
 export function writeFrame(target: Uint8Array, offset: number, payloadSize: number): number {
   let rest = payloadSize;
   for (let i = 0; i < frameAlignment - 1; i++) {
@@ -67,8 +67,8 @@ export function readFrame(bytes: Uint8Array, offset: number): number | undefined
 }
 
 /**
- * Parses the payload at `offset`, which tells its own length, without a look at its frame; undefined when there is none
- * that ends at or before `limit`.
+ * Parses the payload at `offset`, which encodes its own length, and ignores its frame. Returns undefined if no valid
+ * payload ends at or before `limit`.
  */
 export function parseRecord(bytes: Uint8Array, offset: number, limit: number): ParsedRecord | undefined {
   if (offset + 4 > limit || bytes[offset] !== 0x08 || bytes[offset + 2] !== 0x10) return undefined;

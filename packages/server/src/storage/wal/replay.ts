@@ -1,10 +1,9 @@
 /**
- * What the records of a log add up to: metadata, the last hard state, and the entries behind a snapshot mark. Newer
+ * What the records of a log add up to: metadata, the last hard state, and the entries after a snapshot record. Newer
  * entries replace older ones from their index on.
- *
- * A record's type is not covered by its checksum. So beyond what etcd checks, each record must be one that raft can
- * have written at that place: indexes without gap, terms and commit that never decrease, committed entries never
- * replaced.
+ *  A record's type is not covered by its checksum. So beyond what etcd checks, each record must be one that raft can
+ *  have written at that place: indexes without gap, terms and commit that never decrease, committed entries never
+ *  replaced.
  */
 
 import { type Entry, emptyHardState, type HardState, none } from "@etcd-ts/raft";
@@ -55,7 +54,7 @@ export class Replay {
     return this.#laterMarks;
   }
 
-  /** Index of the last entry or snapshot mark. */
+  /** Index of the last entry or snapshot record. */
   get lastIndex(): number {
     return this.#lastIndex;
   }
@@ -68,7 +67,7 @@ export class Replay {
     return this.#startTermDiffers;
   }
 
-  /** Takes the next record; the result says why it cannot be part of this log. */
+  /** Accepts the next record, or returns the reason why it cannot be part of this log. */
   accept(record: ParsedRecord): string | undefined {
     const { type, data } = record;
     if (data === undefined) return undefined;
@@ -104,7 +103,7 @@ export class Replay {
     const position = index - this.#start.index - 1;
     if (position > this.#entries.length) return `entry ${index} follows entry ${this.#entries.length}`;
     if (position >= 0) {
-      // What it replaces may be of a later term: entries that a deposed leader had to itself.
+      // The replaced entries may have a later term, if a deposed leader never replicated them.
       if (term === this.#entries[position]?.term && entry.data === undefined) {
         return `entry ${index} replaces one of the same term`;
       }
@@ -142,7 +141,7 @@ export class Replay {
     if (mark.index === this.#start.index) {
       this.#startFound = true;
       if (mark.term !== this.#start.term) this.#startTermDiffers = true;
-      // Another member's state was received: what this log had at its index and behind is not of its history.
+      // This snapshot came from another member. The log's entries from its index on belong to a diverged history.
       if (this.#termAtStart !== undefined && this.#termAtStart !== mark.term) {
         this.#entries.length = 0;
         this.#lastIndex = mark.index;

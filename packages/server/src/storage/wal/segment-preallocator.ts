@@ -1,7 +1,7 @@
 /**
- * The next segment, made ahead of need and no faster than that, so that its zeros do not hold up the syncs of the log:
- * `0.tmp` and `1.tmp` alternately, zeroed and synced. A zero length field is the end of the log, so a leftover of an
- * earlier run is never reused but removed.
+ * Preallocates the next segment as `0.tmp` and `1.tmp` alternately, zeroed and synced. It is filled no faster than
+ * needed, so that its zeros do not delay the log's syncs. Only a zero length field marks the end of the log, so a file
+ * left by an earlier run is removed and never reused.
  */
 
 import type { Disk, DiskFile } from "../../env.js";
@@ -13,7 +13,7 @@ const zeroPieceBytes = 1 << 20;
 export interface PreallocatedSegment {
   readonly path: string;
   readonly file: DiskFile;
-  /** How many zeros it has at least; it holds nothing else. */
+  /** The file holds at least this many zeros, and nothing else. */
   readonly filled: number;
 }
 
@@ -24,9 +24,9 @@ export class SegmentPreallocator {
   #made = 0;
   #next: Promise<PreallocatedSegment> | undefined;
   #closed = false;
-  /** The one being made is needed now, with the zeros that it has. */
+  /** Whether the segment being prepared is needed now, however far it is filled. */
   #isCutShort = false;
-  /** How much of the one being made may be written by now. */
+  /** How many bytes of the segment being prepared may be written by now. */
   #dueBytes = 0;
   #whenDue: (() => void) | undefined;
 
@@ -36,10 +36,7 @@ export class SegmentPreallocator {
     this.#sizeBytes = sizeBytes;
   }
 
-  /**
-   * Begins to make the next one, unless that is under way, and goes on until `dueBytes` of it are written. A failure is
-   * reported by `take`.
-   */
+  /** Starts preparing the next segment if necessary, and fills it up to `dueBytes`. `take` reports a failure. */
   prepare(dueBytes: number): void {
     if (this.#closed) return;
     this.#dueBytes = dueBytes;
@@ -49,7 +46,7 @@ export class SegmentPreallocator {
     this.#next.catch(() => undefined);
   }
 
-  /** The next one, which then belongs to the caller. Unless it has to be filled, it gets no further zeros. */
+  /** Returns the next segment, which the caller then owns. Filling stops early unless `mustBeFilled` is set. */
   async take({ mustBeFilled }: { readonly mustBeFilled: boolean }): Promise<PreallocatedSegment> {
     this.#isCutShort = !mustBeFilled;
     this.prepare(this.#sizeBytes);

@@ -8,7 +8,7 @@ import { alignFrame, frameAlignment, isZeroFrame, type ParsedRecord, parseRecord
 
 const windowSizeBytes = 1 << 20;
 
-/** Why `next` returned no record: the file or the log ended cleanly, or the bytes at `offset` are no record. */
+/** Why `next` returned no record: the file or the log ended cleanly, or the bytes at `offset` are not a record. */
 export type Stop = "endOfFile" | "zero" | "unreadable";
 
 export class SegmentReader {
@@ -69,7 +69,7 @@ export class SegmentReader {
     return record;
   }
 
-  /** Reads on, at least the record at `offset` if its length is known. */
+  /** Reads the next window, which includes the whole record at `offset` if its length is known. */
   async fill(): Promise<void> {
     const at = this.#offset - this.#windowOffset;
     const known = this.#window.length - at >= frameAlignment ? readFrame(this.#window, at) : undefined;

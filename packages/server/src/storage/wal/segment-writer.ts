@@ -1,9 +1,9 @@
 /**
  * The segment that is being written. Its blocks are filled with zeros ahead of the log, off the loop and a piece at a
  * time, because a sync that must also record new blocks or a new length takes nearly twice as long; a write waits for
- * the piece being filled only if it would run into it. No more is filled than will be written soon: a sync of the log
- * must also wait for the zeros that are on their way to the disk. While batches are large nothing is filled, because their
- * time goes into the bytes, which zeros would double.
+ * the piece being filled only if it would run into it. Only what will be written soon is filled, because a sync of the
+ * log also waits for zeros that are still being written. While batches are large nothing is filled, because their cost
+ * is dominated by the bytes written, which the zeros would double.
  */
 
 import type { DiskFile, DiskLock, FileState } from "../../env.js";
@@ -12,12 +12,14 @@ import type { SegmentName } from "./names.js";
 
 const zeroPieceBytes = 1 << 20;
 /**
- * How far the zeros are to be ahead of the log: as far as it has come since it was opened, within these bounds. A member
- * that has just started, or writes little, has better things to do.
+ * The zeros stay ahead of the log by as many bytes as were written since the segment was opened, within these bounds. A
+ * member that has just started, or writes little, thus spends little on them.
  */
 const aheadBytesMin = 1 << 20;
 const aheadBytesMax = 8 << 20;
-/** Batches count as large from this average size on, in which each new batch has the weight `batchWeight`. */
+/**
+ * Batches count as large from this running average size on. Each new batch has the weight `batchWeight` in the average.
+ */
 const largeBatchBytes = 192 << 10;
 const batchWeight = 1 / 16;
 
@@ -27,7 +29,7 @@ export class SegmentWriter {
   readonly #lock: DiskLock;
   readonly #openedAt: number;
   #offset: number;
-  /** Everything below is written; nothing above is, but the piece being filled. */
+  /** The file is written up to this offset. Beyond it there is only the piece that is being filled. */
   #filled: number;
   #filling: Promise<void> | undefined;
   /** Where the zeros are to end; 0 until `startFilling`. */
@@ -93,7 +95,7 @@ export class SegmentWriter {
     this.#advance(totalSize(parts));
   }
 
-  /** Ends the file right behind the last record, durably. Nothing can be written after this. */
+  /** Truncates the file after the last record and syncs it. Nothing can be written afterwards. */
   async finish(): Promise<void> {
     await this.#stopFilling();
     await this.#file.truncate(this.#offset);
@@ -105,7 +107,7 @@ export class SegmentWriter {
     await this.#file.close();
   }
 
-  /** The lock on the file, which outlives the writer: the caller's from now on. */
+  /** Passes ownership of the file's lock, which outlives the writer, to the caller. */
   handOverLock(): DiskLock {
     return this.#lock;
   }

@@ -55,8 +55,8 @@ export function judgeTail(question: TailQuestion, digest: Digest): TailVerdict {
 }
 
 /**
- * Where to look for later records if the first one of `bytes` is torn; undefined when no lost sector explains it.
- * A record beyond the end of the file tells nothing about its own length, so that everything is looked at.
+ * Where to look for later records if the first one of `bytes` is torn; undefined when no lost sector explains it. A
+ * record beyond the end of the file may have a wrong length, so everything after its length field is searched.
  */
 function endOfTornRecord(bytes: Uint8Array, offset: number): number | undefined {
   if (bytes.length < frameAlignment) return bytes.length;
@@ -81,9 +81,9 @@ function sectorEnd(offset: number, at: number): number {
 }
 
 /**
- * Whether the record is there and whole, but for its length field. (If that is right, only padding was cut off.) A
- * field of zeros that fills its sector is what remains if that sector was lost and the next one was not; elsewhere, if
- * one flipped bit explains it just as well, it is taken for damage.
+ * Whether the record is intact except for its length field. (If that field is right, only padding was cut off.) A zero
+ * length field at the very end of a sector is what remains if that sector was lost and the next was not. Elsewhere, a
+ * zero field counts as damage if one flipped bit explains it equally well.
  */
 function hasWrongLength(bytes: Uint8Array, offset: number, crc: number, digest: Digest): boolean {
   const record = parseRecord(bytes, frameAlignment, bytes.length);
@@ -100,8 +100,8 @@ function isPowerOfTwo(value: number): boolean {
 }
 
 /**
- * Whether two records that follow each other begin at or behind `from`. Their frames are not looked at. With
- * `onlyMarks` the first must be a checksum record.
+ * Whether two records that follow each other begin at or after `from`. Their frames are ignored. With `onlyMarks` the
+ * first must be a checksum record.
  */
 function hasChainBehind(bytes: Uint8Array, from: number, onlyMarks: boolean, digest: Digest): boolean {
   for (let at = from; at + frameAlignment < bytes.length; at += frameAlignment) {
@@ -117,7 +117,7 @@ function hasChainBehind(bytes: Uint8Array, from: number, onlyMarks: boolean, dig
 /** Whether [lo, hi) is all zero. */
 export function isZero(bytes: Uint8Array, lo: number, hi: number): boolean {
   let at = lo;
-  // What lies ahead in a segment are megabytes, which each start reads.
+  // Compare whole words, because every start checks the megabytes of zeros at the end of the last segment.
   for (; at < hi && (bytes.byteOffset + at) % wordBytes !== 0; at++) if (bytes[at] !== 0) return false;
   if (at >= hi) return true;
   const words = new Uint32Array(bytes.buffer, bytes.byteOffset + at, Math.floor((hi - at) / wordBytes));

@@ -1,17 +1,18 @@
 /**
- * The write-ahead log of a member, in etcd's format: what raft has promised, on disk before it is said.
+ * The write-ahead log of a member, in etcd's format: Raft's state is made durable here before a message relies on it.
  *
  * - One write and one fdatasync for everything that was saved since the last one began. A hard state whose commit index
  *   alone changed needs no sync and is written with the next thing that does.
  * - Each of these batches begins with a checksum record (tail.ts says why).
- * - A segment that has reached its size is ended before the next save: it is cut behind its last record and synced; the
- *   next one is written and synced under a temporary name, then renamed, then the directory is synced. So only the newest
+ * - A segment that has reached its size is ended before the next save: it is truncated after its last record and
+ *   synced; the
+ *   next one is written and synced under a temporary name, then renamed, then the directory is synced. So only the
+ *   newest
  *   segment can end in a torn write.
  * - After a failed write or sync the state of the file is unknown: every later call fails with the same error, and the
- *   member must stop. Whoever opens the log again writes its last batch anew before relying on it, since the page cache
+ *   member must stop. Opening the log rewrites its last batch before relying on it, since the page cache
  *   may show bytes that never reached the disk.
- *
- * Source: etcd server/storage/wal/wal.go.
+ *  Source: etcd server/storage/wal/wal.go.
  */
 
 import { assert } from "@etcd-ts/api";
@@ -35,7 +36,7 @@ import type { ReplayStart } from "./replay.js";
 import { SegmentPreallocator } from "./segment-preallocator.js";
 import { SegmentWriter } from "./segment-writer.js";
 
-/** etcd's: megabytes, not MiB. */
+/** The same as in etcd: 64 MB, not 64 MiB. */
 export const defaultSegmentSizeBytes = 64_000_000;
 
 export type WalEnv = Pick<Env, "disk" | "digest" | "logger">;
@@ -46,9 +47,11 @@ export interface WalOptions {
 }
 
 export interface OpenOptions extends WalOptions {
-  /** The backend durably holds what entries up to here did: a log that ends before has lost some. */
+  /**
+   * The backend durably holds the effects of the entries up to this index, so a log that ends earlier has lost entries.
+   */
   readonly durableIndex?: number;
-  /** What `findLatestMark` has read while the directory was locked, as it still is. */
+  /** The segments that `findLatestMark` has read. The directory must have stayed locked since. */
   readonly read?: SegmentsRead;
   /** Sees the log before anything on disk is changed, and throws to refuse it. */
   readonly check?: (contents: LogContents) => void;
@@ -64,11 +67,11 @@ export interface OpenedWal {
   readonly wal: Wal;
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
-  /** Entries behind the mark the log was opened at. */
+  /** The entries after the snapshot record at which the log was opened. */
   readonly entries: readonly Entry[];
 }
 
-/** Where the writer stands; what a new segment's header needs. */
+/** The writer's state, which the header of a new segment needs. */
 interface Position {
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
@@ -82,7 +85,7 @@ interface Piece {
 }
 
 export class Wal {
-  /** Its committed entries, as far as they are not purged. */
+  /** Reads the committed entries that have not been purged. */
   readonly history: WalHistory;
   readonly #disk: Disk;
   readonly #directory: string;
@@ -98,12 +101,12 @@ export class Wal {
   /** Whether `#hardState` is not framed yet; if it needs no sync, it waits for something that does. */
   #stateWaits = false;
   #lastIndex: number;
-  /** Index of the last state that another member sent; 0 when none was received since the log was opened. */
+  /** Index of the last snapshot that another member sent; 0 when none was received since the log was opened. */
   #receivedIndex = 0;
-  /** Name of the segment that is framed for, which may not exist yet, and where its framed bytes end. */
+  /** The segment for which records are being framed, which may not exist yet, and the end of its framed bytes. */
   #framedName: SegmentName;
   #framedOffset: number;
-  /** Whether what is framed next follows a sync. */
+  /** Whether the next record follows a sync, so that a checksum record must precede it. */
   #markDue = false;
   readonly #pieces: Piece[] = [];
   #pieceBegins: SegmentName | undefined;
@@ -150,7 +153,7 @@ export class Wal {
     return (await listSegments(disk, directory)).length > 0;
   }
 
-  /** Removes a log that is not open, of which nothing was ever said to anybody. */
+  /** Removes a log that is not open and on which no message to a peer or a client has relied. */
   static async remove(disk: Disk, directory: string): Promise<void> {
     for (const { name } of await listSegments(disk, directory)) await disk.remove(joinPath(directory, name));
     for (const name of (await disk.list(directory)).filter(isPreallocatedName))
@@ -196,8 +199,8 @@ export class Wal {
   }
 
   /**
-   * Opens the log for writing at a snapshot mark (`findLatestMark`, or index 0 for its beginning). A write that a crash
-   * tore is cut off, after a copy of the segment was kept as `.broken`.
+   * Opens the log for writing at a snapshot record (from `findLatestMark`, or index 0 for the beginning). A torn write
+   * is truncated, after a copy of the segment has been saved as `.broken`.
    */
   static async open(env: WalEnv, directory: string, start: ReplayStart, options: OpenOptions = {}): Promise<OpenedWal> {
     const { disk, digest } = env;
@@ -244,12 +247,12 @@ export class Wal {
     return this.#metadata;
   }
 
-  /** Where the records end that are synced. */
+  /** Where the synced records end. */
   get syncedEnd(): LogPosition {
     return { sequence: this.#segment.name.sequence, offset: this.#segment.offset };
   }
 
-  /** Where the records ended that others may rely on, once the log was closed without a failure. */
+  /** The end of the records that other members may rely on. It is set once the log has closed without a failure. */
   get endAtClose(): LogPosition | undefined {
     return this.#endAtClose;
   }
@@ -259,7 +262,7 @@ export class Wal {
     return this.#segment.name.index;
   }
 
-  /** Index of the last entry or snapshot mark saved. */
+  /** Index of the last entry or snapshot record saved. */
   get lastIndex(): number {
     return this.#lastIndex;
   }
@@ -277,8 +280,8 @@ export class Wal {
   }
 
   /**
-   * Takes note of a hard state that needs no sync, since its commit index alone is new: it is written with the next
-   * thing that is. False, and nothing is noted, if it must be saved.
+   * Records a hard state in which only the commit index is new. It needs no sync and is written with the next batch.
+   * Returns false, and records nothing, if the state must be saved.
    */
   note(hardState: HardState): boolean {
     this.#check();
@@ -294,7 +297,7 @@ export class Wal {
     return isIdle && this.#framedOffset < this.#segmentSizeBytes && this.#segment.canWriteNow(inLoopBytesMax);
   }
 
-  /** As `save`, within the loop turn: blocks until synced. At most `inLoopBytesMax` framed bytes. */
+  /** Like `save`, but blocks the event loop until the data is synced. Takes at most `inLoopBytesMax` framed bytes. */
   saveNow(hardState: HardState | undefined, entries: readonly Entry[]): boolean {
     this.#check();
     if (!this.#frame(hardState, entries)) return false;
@@ -314,10 +317,11 @@ export class Wal {
   async saveSnapshot(mark: SnapshotMark & { readonly confState: ConfState }): Promise<void> {
     this.#check();
     assert(mark.index > 0, "the empty state is marked when the log is created");
-    // A log opened there would have to reach to the received state, and it does not.
+    // The log could not be opened at this record, because it lacks the entries from there to the received snapshot.
     if (mark.index <= this.#receivedIndex) return;
     this.#begin();
-    // A mark counts once a hard state covers it. The state of the entries it stands for may still be on its way here.
+    // A snapshot record is valid only once a hard state's commit index covers it, and that hard state may not be saved
+    // yet.
     if (mark.index <= this.#lastIndex) this.#raiseCommit(mark.index);
     this.#frameState();
     this.#framer.snapshot(mark);
@@ -326,9 +330,9 @@ export class Wal {
   }
 
   /**
-   * Marks the state that another member sent: the log begins anew behind it, and entries of this log that reach beyond
-   * it are not of its history. The mark counts once a hard state that covers it is saved; nothing else may be saved
-   * before.
+   * Records a snapshot that another member sent. The log restarts after it, and any existing entries beyond it belong
+   * to a diverged history. The record becomes valid once a hard state that covers it is saved, and nothing else may be
+   * saved before that.
    */
   async saveReceivedSnapshot(mark: SnapshotMark & { readonly confState: ConfState }): Promise<void> {
     this.#check();
@@ -342,8 +346,8 @@ export class Wal {
   }
 
   /**
-   * Gives up the segments that hold nothing behind `index`, which must not be above the backend's durable index: they
-   * may then be purged.
+   * Unlocks the segments that hold no entry after `index`, so that they can be purged. `index` must not be above the
+   * backend's durable index.
    */
   async releaseTo(index: number): Promise<void> {
     const names = [...this.#older.map((segment) => segment.name), this.#segment.name];
@@ -378,7 +382,7 @@ export class Wal {
     throw this.#fail(new WalError(state, reason, joinPath(this.#directory, name)));
   }
 
-  /** Writes what waits, and closes. */
+  /** Writes what is pending, and closes the log. */
   async close(): Promise<void> {
     if (this.#closed) return;
     const end = this.syncedEnd;
@@ -392,7 +396,7 @@ export class Wal {
       this.#endAtClose = end;
     } finally {
       this.#closed = true;
-      // Only the locks keep a purge from the segments that the next start needs.
+      // Stop purging first, because only the locks protect the segments that the next start needs.
       await this.#purger.close();
       await this.#preallocator.close();
       await this.#segment.close();
@@ -406,7 +410,7 @@ export class Wal {
     const state = hardState === undefined ? this.#hardState : this.#newest(hardState);
     const needsSync = entries.length > 0 || this.#needsSync(state);
     if (needsSync) {
-      // A new segment's header has the state of before.
+      // Begin before the state is updated, because a new segment's header must hold the previous hard state.
       this.#begin();
       for (const entry of entries) this.#framer.entry(entry);
       this.#lastIndex = entries.at(-1)?.index ?? this.#lastIndex;
@@ -425,7 +429,8 @@ export class Wal {
 
   #needsSync({ term, vote, commit }: HardState): boolean {
     const known = this.#hardState;
-    // A received state is acknowledged once it is saved, and its mark counts only under a commit index that covers it.
+    // A received snapshot is acknowledged once it is saved, and its record is valid only under a commit index that
+    // covers it.
     const coversReceived = known.commit < this.#receivedIndex && commit >= this.#receivedIndex;
     return term !== known.term || vote !== known.vote || coversReceived;
   }
@@ -435,7 +440,9 @@ export class Wal {
     this.#hardState = state;
   }
 
-  /** Makes the framer ready for a batch: the next segment's header if this one is full, or a mark. */
+  /**
+   * Begins a batch with the next segment's header if this one is full, or else with a checksum record if one is due.
+   */
   #begin(): void {
     if (this.#framedOffset + this.#framer.size >= this.#segmentSizeBytes) this.#beginSegment();
     else if (this.#markDue) this.#framer.checksum();
@@ -475,7 +482,7 @@ export class Wal {
     this.#pieceBegins = undefined;
   }
 
-  /** Resolves when what is framed now is synced. One flush is under way at a time; one more waits for it. */
+  /** Resolves when everything framed so far is synced. One flush runs at a time, and at most one more waits for it. */
   #flushFramed(): Promise<void> {
     if (this.#nextFlush !== undefined) return this.#nextFlush;
     if (this.#flush === undefined) return this.#startFlush();
@@ -510,7 +517,8 @@ export class Wal {
   }
 
   #preallocateSegment(): void {
-    // Three bytes for each of the log's last half: the next segment is ready well before this one is full.
+    // Once this segment is half full, preallocate three bytes for each byte written, so that the next one is ready in
+    // good time.
     const behindHalf = this.#segment.offset - this.#segmentSizeBytes / 2;
     if (behindHalf > 0) this.#preallocator.prepare(this.#segment.hasLargeBatches ? 0 : behindHalf * 3);
   }
@@ -544,7 +552,7 @@ export class Wal {
 /** Under load the files are checked at this interval, and not after every sync. */
 const inPlaceAgeMsMax = 10;
 
-/** What one write in the loop may take: more would block it for longer than a sync. */
+/** The limit of one write on the event loop. A larger one would block it for longer than a sync does. */
 export const inLoopBytesMax: number = 1 << 20;
 
 async function lockSegment(disk: Disk, directory: string, segment: SegmentName): Promise<DiskLock> {
@@ -567,8 +575,8 @@ async function keepBroken(env: WalEnv, path: string, offset: number): Promise<vo
 }
 
 /**
- * Cuts the last segment behind its last record and writes its last batch anew, so that what was read is also on the
- * disk; returns where the log ends then. A log whose batches are not marked gets a mark.
+ * Truncates the last segment after its last record and rewrites its last batch, so that what was read is certain to be
+ * on disk. Then it appends a checksum record, also to a log that etcd wrote, and returns the new end.
  */
 async function rewriteTail(env: WalEnv, directory: string, contents: LogContents): Promise<number> {
   const { end } = contents;
@@ -577,7 +585,8 @@ async function rewriteTail(env: WalEnv, directory: string, contents: LogContents
     await file.truncate(end.offset);
     const lastBatch = await file.read(end.batchOffset, end.offset - end.batchOffset);
     await file.writeAndSync(end.batchOffset, [lastBatch]);
-    // Only now: if the sync has failed, the next start must find this batch as the last one, and write it anew again.
+    // The checksum record follows the sync: if that fails, the next start must find the same last batch and rewrite it
+    // again.
     const framer = new Framer(env.digest, end.crc);
     framer.checksum();
     const size = framer.size;
