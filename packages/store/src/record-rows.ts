@@ -1,7 +1,7 @@
 /**
  * Rows of the bucket `key` in revision order: chunks of rows, each with its columns in typed arrays and its values in
  * one buffer, so that a million rows are a few thousand objects. Almost all rows are appended; inserting elsewhere is
- * for replays, removing for compaction and for taking back.
+ * for replays, removing for compaction and for undoing writes.
  */
 
 import type { RecordVisitor } from "./backend.js";
@@ -21,7 +21,7 @@ interface Chunk {
   bytesUsed: number;
   /** Bytes of `bytes` that belong to no row any more. */
   bytesFree: number;
-  /** A snapshot has it too: it must not change any more. */
+  /** Whether a snapshot shares this chunk, which must then be copied before a write. */
   isShared: boolean;
 }
 
@@ -121,7 +121,7 @@ export class RecordRows {
     }
   }
 
-  /** The chunk, to be written to. */
+  /** Returns the chunk for writing, and copies it first if it is shared. */
   #own(chunkAt: number): Chunk {
     const chunk = this.#chunks[chunkAt] as Chunk;
     if (!chunk.isShared) return chunk;
@@ -193,7 +193,8 @@ function lowerBound(chunk: Chunk, main: number, sub: number): number {
 }
 
 function findRow(chunk: Chunk, main: number, sub: number, tombstone: boolean): number {
-  // Most mains have one row, so most rows lie as far behind the first as their mains are apart.
+  // Most main revisions have one row, so a row's position is usually the distance of its revision from the chunk's
+  // first.
   const guess = main - (chunk.mains[0] as number);
   if (
     guess >= 0 &&

@@ -33,7 +33,7 @@ export class ShardedMap<Key, Value> {
   }
 
   get(key: Key): Value | undefined {
-    // To look into an empty map a key's hash would have to be computed.
+    // Avoid hashing the key when the map is empty.
     if (this.#size === 0) return undefined;
     return this.#shard(key).get(key);
   }
@@ -59,7 +59,7 @@ export class ShardedMap<Key, Value> {
     return list;
   }
 
-  /** The same in slices. Those that come or go between two may be in it or not. */
+  /** The same in slices. A key that is added or removed between two slices may or may not be included. */
   *keyListTask(budget: Budget): Task<Key[]> {
     const list: Key[] = [];
     for (const shard of this.#shards) {

@@ -39,7 +39,7 @@ export class AlarmStore {
     return this.#alarms.has(type);
   }
 
-  /** The alarms of a type, of all types for `NONE`, by type and member id. */
+  /** The alarms of one type, or of all types for `NONE`, sorted by type and member id. */
   get(type: AlarmType): AlarmMember[] {
     const found: AlarmMember[] = [];
     for (const [storedType, byMember] of this.#alarms) {
@@ -48,7 +48,7 @@ export class AlarmStore {
     return found.sort((left, right) => left.alarm - right.alarm || (left.memberId < right.memberId ? -1 : 1));
   }
 
-  /** Raises an alarm; returns it, also when it was raised already, or undefined for `NONE`. */
+  /** Raises an alarm and returns it, even if it was already raised. Returns undefined for `NONE`. */
   activate(memberId: bigint, type: AlarmType): AlarmMember | undefined {
     if (type === AlarmType.NONE) return undefined;
     const raised = this.#alarms.get(type)?.get(memberId);

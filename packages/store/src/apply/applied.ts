@@ -1,6 +1,6 @@
 /**
- * How far the backend has come: the index and term of the last entry whose effects are in it. They are rows of `meta`,
- * written with every commit. Source: server/etcdserver/cindex.
+ * The index and term of the last entry whose effects are in the backend. They are rows of `meta`, written with every
+ * commit. Source: server/etcdserver/cindex.
  */
 
 import { assert, bytesFromLatin1 } from "@etcd-ts/api";

@@ -36,7 +36,7 @@ export const noAuth: RequestAuthPort = {
   apply: () => ({ kind: "refused", reason: "notCapable" }),
 };
 
-/** The port as it is, or an adapter that asks a `RequestAuthPort`. */
+/** Returns an `AuthPort` unchanged, and wraps a `RequestAuthPort` in an adapter. */
 export function toAuthPort(port: AuthPort | RequestAuthPort): AuthPort {
   if ("refuse" in port) return port;
   return {
@@ -53,7 +53,7 @@ export function toAuthPort(port: AuthPort | RequestAuthPort): AuthPort {
       const range = { key: bytesFromLatin1(key), rangeEnd: bytesFromLatin1(rangeEnd) };
       return port.refuseRange(sender, { ...decodeRangeRequest(emptyBytes), ...range });
     },
-    // biome-ignore lint/correctness/useYield: the port answers at once.
+    // biome-ignore lint/correctness/useYield: the port is synchronous.
     *refuseKeysTask(sender, _access, keys): Task<Reason | undefined> {
       return port.refuseLeaseRevoke(sender, keys);
     },

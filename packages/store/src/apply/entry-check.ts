@@ -1,9 +1,9 @@
 /**
- * Whether the state machine can read an entry. Once an entry is committed every member must apply it, at each start
- * again: one that cannot be read would end them all. So it is looked at before it is in the log.
+ * Checks that the state machine can decode an entry before it enters the log. Every member must apply a committed
+ * entry, and does so again at each start, so an undecodable one would stop them all.
  *
- * The very decoders that apply uses decide, so that nothing is refused here that could have been applied. Nearly all
- * entries need not come that far: see plain-request.ts.
+ * The check uses the same decoders as apply, so it refuses nothing that could have been applied. Nearly all entries
+ * take a faster path and are not decoded: see plain-request.ts.
  */
 
 import {
@@ -59,7 +59,7 @@ const decoders: Readonly<Record<InternalField, Decoder>> = {
   [InternalField.downgradeVersionTest]: pb.decodeDowngradeVersionTestRequest,
 };
 
-/** Why the data of a normal entry cannot be applied; undefined when it can. Empty data is a new leader's. */
+/** Why the data of a normal entry cannot be applied; undefined when it can. Empty data is a new leader's no-op. */
 export function faultOfRequest(data: Uint8Array): string | undefined {
   if (data.length === 0 || isPlainRequest(data)) return undefined;
   try {

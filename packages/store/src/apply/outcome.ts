@@ -1,6 +1,4 @@
-/**
- * What applying an entry results in. `revision` is the revision of the response header: the store's after the entry.
- */
+/** The result of applying an entry. `revision` is the store's revision after the entry, for the response header. */
 
 import type { AlarmMember } from "@etcd-ts/api/etcdserverpb";
 import type { Completion } from "../mvcc/compactor.js";
@@ -13,15 +11,15 @@ export interface EmptyOutcome {
   readonly kind: "empty";
 }
 
-/** Nothing was done: the entry was applied before, or it only reads and nobody waits for it. */
+/** Nothing was done: the entry was applied before, or it only reads and no caller waits for it. */
 export interface SkippedOutcome {
   readonly kind: "skipped";
 }
 
-/** A refusal by apply. Only one of a compaction has something to wait for. */
+/** A request that apply refused. Only a refused compaction has a `completion`. */
 export interface RefusedOutcome extends Refused {
   readonly revision: number;
-  /** The compactions accepted before, for which a physical request waits before it is answered. */
+  /** The completion of the compactions accepted earlier, which a physical request awaits before it responds. */
   readonly completion: Completion | undefined;
 }
 
@@ -37,11 +35,11 @@ export interface LeaseGrantOutcome {
   readonly kind: "leaseGrant";
   readonly revision: number;
   readonly id: bigint;
-  /** Seconds, after a raise to the minimum. */
+  /** In seconds, after being raised to the minimum TTL. */
   readonly ttl: number;
 }
 
-/** A lease was revoked, checkpoints were stored, or the membership's attributes or the cluster version were. */
+/** An entry without further result: a lease revocation, lease checkpoints, member attributes or a version change. */
 export interface DoneOutcome {
   readonly kind:
     | "leaseRevoke"
@@ -59,7 +57,7 @@ export interface AlarmOutcome {
   readonly alarms: readonly AlarmMember[];
 }
 
-/** What an auth entry results in; `response` is the encoded response message without its header. */
+/** The result of an auth entry. `response` is the encoded response message without its header. */
 export interface AuthOutcome {
   readonly kind: "auth";
   readonly revision: number;

@@ -1,22 +1,21 @@
 /**
  * Recognises requests of the common kinds, puts and transactions of puts, gets and deletes, by walking over their
- * fields, without making anything. It says yes only where the decoders would succeed; what it does not recognise may be
- * good all the same.
- *
- * Source: proto/etcdserverpb/rpc.proto, raft_internal.proto.
+ * fields, without allocating. It accepts only what the decoders would accept, but a request that it does not recognise
+ * may still be valid.
+ *  Source: proto/etcdserverpb/rpc.proto, raft_internal.proto.
  */
 
-/** What a field holds; a shape is that of a message in it. */
+/** The type of a field. A `Shape` describes a nested message. */
 type Field = "number" | "bytes" | Shape;
 
-/** What a tag says, in one byte: the engine compares numbers faster than fields. */
+/** The type of a tag's field as one byte, because V8 compares numbers faster than `Field` values. */
 const kind = { unknown: 0, number: 1, bytes: 2, message: 3 } as const;
 
 /** The fields that a message may have, with numbers up to 15, each with its one wire type. */
 class Shape {
   readonly kinds: Uint8Array = new Uint8Array(256);
   readonly messages: (Shape | undefined)[] = new Array(256).fill(undefined);
-  /** Whether there may be one field and no other: of two, a decoder would have to merge them. */
+  /** Whether the message may have only one field. A decoder would have to merge two. */
   readonly isChoice: boolean;
 
   constructor(fields: Readonly<Record<number, Field>>, isChoice = false) {
@@ -39,7 +38,7 @@ const deleteRange = new Shape({ 1: "bytes", 2: "bytes", 3: "number" });
 const compare = new Shape({ ...numbers(1, 2), 3: "bytes", ...numbers(4, 6), 7: "bytes", 8: "number" });
 const operation = new Shape({ 1: range, 2: put, 3: deleteRange }, true);
 const txn = new Shape({ 1: compare, 2: operation, 3: operation });
-/** Without a user: a name would have to be looked at. */
+/** Only headers without a user name match, because a name would have to be validated. */
 const header = new Shape({ 1: "number" }, true);
 
 const putTag = 4 * 8 + 2;
@@ -47,10 +46,10 @@ const txnTag = 6 * 8 + 2;
 /** The header's tag, number 100: two bytes. */
 const headerTag = [0xa2, 0x06] as const;
 
-/** Position behind the length last read. */
+/** The position after the length last read. */
 let cursor = 0;
 
-/** Whether `data` is an InternalRaftRequest with a put or a transaction, and behind it a header with an id. */
+/** Whether `data` is an InternalRaftRequest with a put or a transaction, and then a header with an id. */
 export function isPlainRequest(data: Uint8Array): boolean {
   const tag = data[0];
   if (tag !== putTag && tag !== txnTag) return false;
@@ -61,7 +60,7 @@ export function isPlainRequest(data: Uint8Array): boolean {
   const headerLength = readLength(data, end + 2, data.length);
   const headerStart = cursor;
   if (headerLength < 2 || headerStart + headerLength !== data.length) return false;
-  // The low bits of the id: one of zero would need a closer look.
+  // If the low bits of the id are zero, the whole id may be, so leave the request to the decoders.
   if (((data[headerStart + 1] as number) & 0x7f) === 0) return false;
   return hasShape(data, headerStart, data.length, header) && hasShape(data, start, end, tag === putTag ? put : txn);
 }
@@ -86,7 +85,7 @@ function hasShape(bytes: Uint8Array, start: number, end: number, shape: Shape): 
   return true;
 }
 
-/** Position behind a number of at most 64 bits; −1 if there is none. */
+/** The position after a varint of at most 64 bits; −1 if there is none. */
 function skipVarint(bytes: Uint8Array, start: number, end: number): number {
   for (let pos = start; pos < end; pos++) {
     const byte = bytes[pos] as number;

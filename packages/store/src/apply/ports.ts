@@ -28,7 +28,7 @@ export interface LeaseTable extends LeaseAttachments {
   keysOf(id: bigint): readonly string[];
   /** The same, copied in slices. */
   keysTask(id: bigint, budget: Budget): Task<readonly string[]>;
-  /** `ttl` in seconds as asked for; the result carries the granted one. */
+  /** `ttl` is the requested TTL in seconds. The result carries the granted one. */
   grant(id: bigint, ttl: number, nowMs: number): LeaseGrant;
   /** Removes a lease and its row; false when it is unknown. */
   remove(id: bigint): boolean;
@@ -55,9 +55,9 @@ export interface MembershipTable extends Restorable {
   setDowngrade(downgrade: { readonly enabled: boolean; readonly targetVersion: string }): void;
 }
 
-/** Who proposed an entry, as its header says. */
+/** The user that proposed an entry, according to the entry's header. */
 export interface Sender {
-  /** Empty: nobody. */
+  /** Empty for an unauthenticated request. */
   readonly username: string;
   readonly authRevision: number;
 }
@@ -75,10 +75,10 @@ export interface AuthEntry {
 
 /** What a request does with keys; a transaction is a tree of these. */
 export type Operation = NonNullable<RequestOp["request"]>;
-/** What a put does beside writing its key. */
+/** The options of a put that need more than the permission to write its key. */
 export type PutAsked = Pick<PutRequest, "prevKv" | "lease">;
 export type Access = "read" | "write";
-/** Tells which keys a put's lease is attached to already. */
+/** Looks up the keys that are already attached to a put's lease. */
 export type LeaseKeys = Pick<LeaseTable, "keysOf">;
 
 export type AuthResult =
@@ -87,24 +87,24 @@ export type AuthResult =
 
 /** Authentication and authorisation, as far as apply needs them. The `refuse…` methods give the reason, if any. */
 export interface AuthPort extends Restorable {
-  /** Whether anybody is asked for permission at all. While it is false, nothing is refused. */
+  /** Whether permissions are checked at all. While it is false, nothing is refused. */
   readonly isEnabled: boolean;
   /** Rises with each change of users, roles and permissions. */
   readonly revision: number;
-  /** Why the sender may not do what is root's alone; at which revision he was seen does not matter. */
+  /** Why the sender may not do what requires the root role. The sender's auth revision does not matter. */
   refuseAdmin(sender: Sender): Reason | undefined;
-  /** Why the sender may not do what everybody may who says who he is. */
+  /** Why the sender may not do what any authenticated user may do. */
   refuseStranger(sender: Sender): Reason | undefined;
-  /** The one rule on what an operation needs, for reads and for entries alike. */
+  /** Checks the permissions that an operation needs. Local reads and applied entries use the same rule. */
   refuse(sender: Sender, operation: Operation, leases: LeaseKeys): Reason | undefined;
-  /** The same for a large transaction, in slices. Without it, `refuse` is asked. */
+  /** The same for a large transaction, in slices. Without it, `refuse` is used. */
   refuseTxnTask?(
     sender: Sender,
     txn: TxnRequest,
     leases: Pick<LeaseTable, "keysTask"> | undefined,
     budget: Budget,
   ): Task<Reason | undefined>;
-  /** The same for a put, the most frequent of them; `key` as a latin1 string. */
+  /** The same for a put, the most frequent operation. `key` is a latin1 string. */
   refusePut(sender: Sender, key: string, put: PutAsked, leases: LeaseKeys): Reason | undefined;
   /** Why `sender` may not read; `key` and `rangeEnd` of the request as latin1 strings. */
   refuseRange(sender: Sender, key: string, rangeEnd: string): Reason | undefined;

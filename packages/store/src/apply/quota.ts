@@ -1,9 +1,9 @@
 /**
- * The quota on what the data take. Source: server/storage/quota.go, where pages that are free count as well: what a
- * compaction has freed can then be written to only after a defragmentation.
+ * The quota on the size of the data. Source: server/storage/quota.go, which also counts free pages, so that in etcd the
+ * space that a compaction frees is usable only after a defragmentation.
  *
- * A member measures twice: before it proposes, and right before it applies. The second measure is local, so it only
- * decides the answer; the write takes effect on every member alike.
+ * A member checks the quota twice: before it proposes, and right before it applies. The second check is local, so it
+ * decides only the response. The write takes effect on every member alike.
  */
 
 import { limits } from "@etcd-ts/api";

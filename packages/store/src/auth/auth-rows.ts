@@ -1,7 +1,7 @@
 /**
- * What the buckets `auth`, `authUsers` and `authRoles` hold, in etcd's bytes: a snapshot serves members of either kind.
- *
- * Source: etcd server/storage/schema/{auth,auth_users,auth_roles}.go.
+ * What the buckets `auth`, `authUsers` and `authRoles` hold, in etcd's bytes: a snapshot must work for both Go members
+ * and ours.
+ *  Source: etcd server/storage/schema/{auth,auth_users,auth_roles}.go.
  */
 
 import { assert, bytesFromLatin1, emptyBytes, encodeUtf8, messageBytes } from "@etcd-ts/api";
@@ -61,7 +61,7 @@ export class AuthRows {
     return bytes === undefined ? undefined : decodeUser(bytes.slice());
   }
 
-  /** In byte order of their names, as are the roles. */
+  /** Sorted by the bytes of their names, as the roles are. */
   users(): User[] {
     const users: User[] = [];
     this.#backend.scan("authUsers", emptyBytes, undefined, (_name, bytes) => users.push(decodeUser(bytes.slice())) > 0);

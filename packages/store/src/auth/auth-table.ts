@@ -1,11 +1,9 @@
 /**
  * Users, roles and whether authentication is on: the state that the `auth…` and `authenticate` entries change. It lives
- * in the backend; in memory is what each request asks about.
- *
- * The auth revision counts the changes. Whoever asks for something says at which revision it was seen who he is, and is
- * refused if there was a change since.
- *
- * Source: etcd server/auth/store.go, server/etcdserver/apply/auth.go.
+ * in the backend, and what every request needs is cached in memory.
+ *  The auth revision counts the changes. Each request carries the revision at which its user was authenticated, and is
+ *  refused if there has been a change since.
+ *  Source: etcd server/auth/store.go, server/etcdserver/apply/auth.go.
  */
 
 import {
@@ -56,7 +54,7 @@ export interface AssignedTokens {
 
 type Changing = (rows: AuthRows, entry: AuthEntry) => Reason | Change;
 
-/** The requests that change users and roles; all are root's when authentication is on. */
+/** The requests that change users and roles; all require the root role when authentication is on. */
 const changes: ReadonlyMap<InternalField, Changing> = new Map([
   [InternalField.authUserAdd, changing(auth.userAdd.request, addUser)],
   [InternalField.authUserDelete, changing(auth.userDelete.request, deleteUser)],
@@ -85,10 +83,10 @@ export class AuthTable implements AuthPort {
   #rows: AuthRows;
   #isEnabled = false;
   #revision = 1;
-  /** By user; made when first asked for after a change. */
+  /** Cached by user name, on first use after a change. */
   readonly #grants = new Map<string, Grants>();
 
-  /** Without `tokens`, an `authenticate` entry is answered with an empty token. */
+  /** Without `tokens`, an `authenticate` entry returns an empty token. */
   constructor(backend: Backend, tokens?: AssignedTokens) {
     this.#rows = new AuthRows(backend);
     this.#tokens = tokens;
@@ -100,7 +98,8 @@ export class AuthTable implements AuthPort {
     this.#isEnabled = this.#rows.isEnabled;
     this.#revision = this.#rows.revision;
     if (!this.#isEnabled) this.#tokens?.forgetAll();
-    // A new database begins with revision 1, and says so: a member that gets it as a snapshot goes on from what it reads.
+    // A new database stores its initial revision 1, because a member that receives it as a snapshot continues from the
+    // stored value.
     if (this.#revision === 0) this.#raiseRevision();
   }
 
@@ -108,7 +107,7 @@ export class AuthTable implements AuthPort {
     return this.#isEnabled;
   }
 
-  /** Another number whenever somebody may have lost a permission: 0 = nobody needs any. */
+  /** A number that changes whenever a user may have lost a permission. It is 0 while authentication is off. */
   get permissions(): number {
     return this.#isEnabled ? this.#revision : 0;
   }
@@ -117,7 +116,7 @@ export class AuthTable implements AuthPort {
     return this.#revision;
   }
 
-  /** The user's bcrypt hash; "none" when he is not to have a password, undefined when there is no such user. */
+  /** The user's bcrypt hash; "none" for a user created without a password, undefined when there is no such user. */
   passwordHash(username: string): Uint8Array | "none" | undefined {
     const user = this.#rows.user(username);
     return user?.options?.noPassword ? "none" : user?.password;
@@ -132,7 +131,7 @@ export class AuthTable implements AuthPort {
     );
   }
 
-  /** Without `leases`, the keys that are attached to the leases of its puts are not looked at. */
+  /** Without `leases`, the keys that are attached to the leases of its puts are not checked. */
   *refuseTxnTask(
     sender: Sender,
     txn: TxnRequest,
@@ -185,7 +184,7 @@ export class AuthTable implements AuthPort {
     return grants.isRoot ? undefined : "permissionDenied";
   }
 
-  /** Why authentication cannot be turned on: somebody must be left who can turn it off. */
+  /** Why authentication cannot be enabled. There must be a root user that can disable it again. */
   refuseEnable(): Reason | undefined {
     const user = this.#rows.user(root);
     if (user === undefined) return "rootUserNotExist";
@@ -263,7 +262,7 @@ export class AuthTable implements AuthPort {
     const user = this.#rows.user(name);
     if (user === undefined || user.options?.noPassword) return refused("authFailed");
     if (this.#tokens === undefined) return done;
-    // The index is that of the entry before, as in etcd: a mixed cluster depends on the same texts.
+    // The index is that of the entry before, as in etcd: a mixed cluster depends on identical tokens.
     const token = `${simpleToken}.${index - 1}`;
     this.#tokens.assign(token, name);
     return encodedResult(auth.authenticate.response, { token });

@@ -1,8 +1,7 @@
 /**
- * The one rule on what a request needs, whichever way it comes: a transaction, nested ones included, needs what each
- * comparison and each operation of both its branches would need alone.
- *
- * Source: etcd server/etcdserver/apply/auth.go, CheckTxnAuth.
+ * The single rule for the permissions that a request needs, on every path. A transaction, nested ones included, needs
+ * what each comparison and each operation of both its branches would need alone.
+ *  Source: etcd server/etcdserver/apply/auth.go, CheckTxnAuth.
  */
 
 import { latin1FromBytes, latin1Range, type Reason } from "@etcd-ts/api";
@@ -11,7 +10,7 @@ import type { Access, LeaseKeys, Operation, PutAsked } from "../apply/ports.js";
 import type { Budget, Task } from "../budget.js";
 import type { Grants } from "./grants.js";
 
-/** Who asks: what he may do, or why he may do nothing with keys. */
+/** The caller's grants, or the reason why it has no access to any key. */
 export type Standing = Grants | Reason;
 
 /** Why `operation` must not be done; undefined when it may. */
@@ -30,11 +29,11 @@ export function refuseOperation(standing: Standing, operation: Operation, leases
   }
 }
 
-/** `key` and `rangeEnd` as a request has them; "" and the key alone is meant. */
+/** `key` and `rangeEnd` are as in a request. An empty `rangeEnd` means the key alone. */
 export function refuseRange(standing: Standing, access: Access, key: string, rangeEnd: string): Reason | undefined {
   if (typeof standing === "string") return standing;
   if (standing.isRoot) return undefined;
-  // The most frequent question.
+  // A single key is the most frequent case.
   if (rangeEnd === "") return standing[access].holds(key) ? undefined : "permissionDenied";
   const { lo, hi } = latin1Range(key, rangeEnd);
   return standing[access].covers(lo, hi) ? undefined : "permissionDenied";
@@ -44,7 +43,10 @@ export function refuseKey(standing: Standing, access: Access, key: string): Reas
   return refuseRange(standing, access, key, "");
 }
 
-/** Who attaches a key to a lease can revoke the lease, so he must be allowed to delete what is attached already. */
+/**
+ * A user that attaches a key to a lease can revoke that lease, and so needs the permission to delete the keys already
+ * attached.
+ */
 export function refusePut(standing: Standing, key: string, put: PutAsked, leases: LeaseKeys): Reason | undefined {
   const refused = refuseKey(standing, "write", key) ?? (put.prevKv ? refuseKey(standing, "read", key) : undefined);
   if (refused !== undefined || put.lease === 0n || isRoot(standing)) return refused;

@@ -18,7 +18,7 @@ export function addRole(rows: AuthRows, { name }: AuthRoleAddRequest): Reason | 
   return "something";
 }
 
-/** Deletes the role, and takes it from everybody who has it. */
+/** Deletes the role, and revokes it from all users. */
 export function deleteRole(rows: AuthRows, { role }: AuthRoleDeleteRequest): Reason | Change {
   if (rows.isEnabled && role === root) return "invalidAuthMgmt";
   if (rows.role(role) === undefined) return "roleNotFound";
@@ -55,7 +55,7 @@ function isSameRange(left: Range, right: Range): boolean {
   return equalBytes(left.key, right.key) && equalBytes(left.rangeEnd, right.rangeEnd);
 }
 
-/** A key; or a range that is not empty, whose end may be "\0" for none. */
+/** A valid range is a single key or a non-empty interval, whose end may be "\0" for no upper bound. */
 function isValidRange({ key, rangeEnd }: Range): boolean {
   if (key.length === 0) return false;
   return rangeEnd.length === 0 || isOpenEnd(rangeEnd) || compareBytes(key, rangeEnd) < 0;
@@ -66,8 +66,8 @@ function isOpenEnd(rangeEnd: Uint8Array): boolean {
 }
 
 /**
- * Permissions are in order of their keys. Only the first one of a key is looked at, so that a range granted again may be
- * there twice; the stored bytes must be those of the other members.
+ * Permissions are sorted by key. As in etcd, only the first one with the same key is compared, so a range that is
+ * granted again may be stored twice. The stored bytes must be the same on all members.
  */
 function withPermission(permissions: readonly Permission[], granted: Permission): Permission[] {
   const at = permissions.findIndex(({ key }) => compareBytes(key, granted.key) >= 0);

@@ -14,7 +14,10 @@ import type { AuthRows } from "./auth-rows.js";
 /** The name of the user and of the role that may do everything. */
 export const root = "root";
 
-/** What an accepted request has changed; every change raises the auth revision. `loggedOut`: whose tokens end with it. */
+/**
+ * What an accepted request has changed; every change raises the auth revision. `loggedOut` names the user whose tokens
+ * it invalidates.
+ */
 export type Change = "nothing" | "something" | { readonly loggedOut: string };
 
 export function addUser(rows: AuthRows, request: AuthUserAddRequest): Reason | Change {
@@ -74,7 +77,7 @@ function hashOf(request: { readonly hashedPassword: string }): Uint8Array | unde
   return base64.test(digits) ? decodeBase64(bytesFromLatin1(digits), 0, digits.length) : undefined;
 }
 
-/** A text that compares with others as the UTF-8 of `name` does. */
+/** A string that sorts in the byte order of the UTF-8 encoding of `name`. */
 function inByteOrder(name: string): string {
   return latin1FromBytes(encodeUtf8(name));
 }

@@ -1,10 +1,10 @@
 /**
  * Whether a range whose end lies before its key is permitted. It holds no key, yet members must agree: in a transaction
- * the answer decides whether everything else is done. etcd searches a red-black tree of the granted intervals for one
- * that has `lo`, and gives up below a node that lies between `hi` and `lo`, so that the answer hangs on the tree's shape.
- * Hence the same tree: by begin, then end, each interval inserted in the order of the grants.
- *
- * Source: etcd pkg/adt/interval_tree.go (Contains); Cormen et al., Introduction to Algorithms, §13.3 (insertion).
+ * the result decides whether everything else is done. etcd searches a red-black tree of the granted intervals for one
+ * that has `lo`, and gives up below a node that lies between `hi` and `lo`, so that the result depends on the tree's
+ * shape. This is therefore the same tree: ordered by start, then end, with each interval inserted in the order of the
+ * grants.
+ *  Source: etcd pkg/adt/interval_tree.go (Contains); Cormen et al., Introduction to Algorithms, §13.3 (insertion).
  */
 
 import type { Latin1Range } from "@etcd-ts/api";
@@ -86,7 +86,7 @@ function balance(path: Node[], node: Node): Node | undefined {
   }
 }
 
-/** Puts the child of that side, which is there, in the place of its parent. */
+/** Rotates the tree so that the child on `side`, which must exist, takes the place of its parent. */
 function raise(parent: Node, side: Side): Node {
   const child = parent[side] as Node;
   const other = opposite(side);

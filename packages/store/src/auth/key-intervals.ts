@@ -1,5 +1,5 @@
 /**
- * A set of keys as intervals. Those given may overlap in any way; they are merged once, so that a question costs one
+ * A set of keys as intervals. Those given may overlap in any way; they are merged once, so that a lookup costs one
  * search, however many there were.
  */
 
@@ -7,11 +7,11 @@ import type { Latin1Range } from "@etcd-ts/api";
 import { GrantTree } from "./grant-tree.js";
 
 export class KeyIntervals {
-  /** Ascending, with a gap before each. */
+  /** Ascending, and neither overlapping nor adjacent. */
   readonly #los: string[] = [];
   readonly #his: (string | undefined)[] = [];
   readonly #given: readonly Latin1Range[];
-  /** Made when first asked for. */
+  /** Built on first use. */
   #tree: GrantTree | undefined;
 
   /** In the order in which they were granted. */
@@ -28,7 +28,10 @@ export class KeyIntervals {
     }
   }
 
-  /** Whether all of [lo, hi) is in the set. Of an interval without keys `lo` must be, which is not always enough. */
+  /**
+   * Whether all of [lo, hi) is in the set. For an empty interval, `lo` must be in the set, and if `hi` < `lo` the
+   * `GrantTree` decides.
+   */
   covers(lo: string, hi: string | undefined): boolean {
     if (hi !== undefined && hi < lo) {
       this.#tree ??= new GrantTree(this.#given);

@@ -1,24 +1,23 @@
 /**
- * Spreads expiries after a promotion. Leases that expire together are revoked at a limited rate, and those at the end
- * would live on for long, unrenewed and expired. So a second takes a target number of leases; what is above it goes to
- * the next second that has room.
+ * Spreads out lease expiries after a promotion. Leases that expire together are revoked at a limited rate, so the last
+ * ones would remain long after they have expired. Each second therefore gets a target number of leases, and the excess
+ * moves to the next second that is not full.
  *
- * Leases come in any order, one by one: etcd sorts them all first, which with a million of them would hold up a new
- * leader.
- * Source: server/lease/lessor.go (Promote), for the purpose and the target.
+ * Leases are added one by one, in any order. etcd sorts them all first, which would stall a new leader that has a
+ * million of them. Source: server/lease/lessor.go (Promote), for the purpose and the target.
  */
 
 export class ExpirySpread {
   readonly #perSecond: number;
   readonly #counts = new Map<number, number>();
-  /** For a full second, a later one that may have room. */
+  /** Maps a full second to a later one that may not be full. */
   readonly #next = new Map<number, number>();
 
   constructor(perSecond: number) {
     this.#perSecond = perSecond;
   }
 
-  /** By how much to delay one more lease that would expire after this time, whole seconds in ms. */
+  /** The delay for one more lease that would expire after `remainingMs`, in milliseconds and a multiple of 1000. */
   delayMs(remainingMs: number): number {
     const wanted = Math.floor(remainingMs / 1000);
     const second = this.#free(wanted);
@@ -28,7 +27,7 @@ export class ExpirySpread {
     return (second - wanted) * 1000;
   }
 
-  /** The first second from `wanted` on that has room; what was skipped leads there directly from now on. */
+  /** The first second from `wanted` on that is not full. The skipped seconds then point to it directly. */
   #free(wanted: number): number {
     const skipped: number[] = [];
     let second = wanted;

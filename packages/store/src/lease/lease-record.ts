@@ -12,7 +12,7 @@ export function leaseRowKey(id: bigint): Uint8Array {
   return key;
 }
 
-/** Where a scan goes on behind the row of `key`. */
+/** The key at which a scan continues after the row of `key`. */
 export function leaseRowAfter(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);

@@ -10,11 +10,13 @@ import type { ExpirySpread } from "./expiry-spread.js";
 
 export interface Lease extends HeapEntry {
   readonly id: bigint;
-  /** Granted seconds, after the raise to the minimum. */
+  /** The granted TTL in seconds, after being raised to the minimum. */
   readonly ttl: number;
   /** Seconds left at the last checkpoint; 0 means never checkpointed. */
   remainingTtl: number;
-  /** Under which promotion the expiry and the places in the heaps were set: they are void under any other, or none. */
+  /**
+   * The promotion under which the expiry and the heap positions were set. They are invalid under any other, or none.
+   */
   promotion: Promotion | undefined;
   /** Monotonic ms. */
   expiryMs: number;
@@ -27,11 +29,11 @@ export interface Lease extends HeapEntry {
 /** One time at which this member became the primary lessor. */
 export interface Promotion {
   readonly nowMs: number;
-  /** What every term is extended by. */
+  /** The time added to every lease's TTL. */
   readonly extendMs: number;
   /** Undefined while there are too few leases to pile up. */
   readonly spread: ExpirySpread | undefined;
-  /** Leases that were not looked at in their turn. */
+  /** The leases that `promotionStep` has not visited yet. */
   readonly rest: Iterator<Lease, unknown>;
 }
 
@@ -59,7 +61,7 @@ export function fullTermMs(lease: Lease): number {
   return (lease.remainingTtl > 0 ? lease.remainingTtl : lease.ttl) * 1000;
 }
 
-/** A set of more keys would take long to grow. */
+/** Larger key sets use a `ShardedMap`, because a `Set` would take long to rehash. */
 const setKeysMax = 4096;
 
 export function addKey(lease: Lease, key: string): void {
@@ -90,7 +92,9 @@ export function keysOf(lease: Lease): Iterable<string> {
   return lease.keys instanceof ShardedMap ? lease.keys.keyList() : lease.keys;
 }
 
-/** A copy of them, in slices; those attached or detached between two may be in it or not. */
+/**
+ * Copies the attached keys in slices. A key that is attached or detached between two slices may or may not be included.
+ */
 export function* keysTask(lease: Lease, budget: Budget): Task<string[]> {
   return lease.keys instanceof ShardedMap ? yield* lease.keys.keyListTask(budget) : [...keysOf(lease)];
 }

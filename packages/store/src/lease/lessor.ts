@@ -1,20 +1,15 @@
 /**
  * The lessor: every lease of the cluster, the keys attached to each, and, on the leader (the *primary* lessor), when
  * each expires.
- *
- * What is replicated (`grant`, `remove`, `attach`, `detach`, `checkpoint`) is called by apply and has the same result
- * on every member, whatever the clock says; the time it takes only sets the local expiry. Expiry itself deletes
- * nothing: `takeExpired` tells the leader which revokes to propose, and the applied revoke removes the lease. Time is
- * always an argument, monotonic milliseconds.
- *
- * A promotion gives every lease a new expiry. With a million leases that is a second's work, so a promotion only begins
- * it: each lease is *refreshed* when somebody asks for it, or in its turn, `promotionStep` by `promotionStep`.
- *
- * The attachments are not stored: the keys carry their lease's id, and the store attaches them again at boot.
- *
- * Left to others: who is the leader and whether that is still true, proposals, waiting, authorisation.
- *
- * Source: server/lease/lessor.go, server/lease/lease_queue.go.
+ *  What is replicated (`grant`, `remove`, `attach`, `detach`, `checkpoint`) is called by apply and has the same result
+ *  on every member, whatever the clock says; the time it takes only sets the local expiry. Expiry itself deletes
+ *  nothing: `takeExpired` tells the leader which revokes to propose, and the applied revoke removes the lease. Time is
+ *  always an argument, monotonic milliseconds.
+ *  A promotion gives every lease a new expiry. With a million leases that is a second's work, so a promotion only
+ *  begins it: each lease is *refreshed* when it is first used, or when `promotionStep` reaches it.
+ *  The attachments are not stored: the keys carry their lease's id, and the store attaches them again at boot.
+ *  Left to others: which member is the leader and whether that is still true, proposals, waiting, authorisation.
+ *  Source: server/lease/lessor.go, server/lease/lease_queue.go.
  */
 
 import { assert, limits, type Reason } from "@etcd-ts/api";
@@ -69,7 +64,7 @@ export type RenewResult =
   | { readonly kind: "leaseNotFound" }
   /** This member is not the primary lessor: forward to the leader. */
   | { readonly kind: "notPrimary" }
-  /** Expired and not yet revoked: use `onSettled`, then ask again. */
+  /** Expired and not yet revoked: use `onSettled`, then try again. */
   | { readonly kind: "expired" }
   /** Propose a checkpoint with remaining TTL 0, then renew with `afterCheckpoint`. */
   | { readonly kind: "checkpointFirst" };
@@ -180,7 +175,7 @@ export class Lessor {
     return this.#leases.has(id);
   }
 
-  /** `ttl` is the one asked for, seconds; the result carries the one granted. */
+  /** `ttl` is the requested TTL in seconds. The result carries the granted one. */
   grant(id: bigint, ttl: number, nowMs: number): GrantResult {
     if (id === 0n) return { kind: "refused", reason: "leaseNotFound" };
     if (ttl > limits.maxLeaseTtlSeconds) return { kind: "refused", reason: "leaseTTLTooLarge" };
@@ -250,7 +245,7 @@ export class Lessor {
     return lease === undefined ? [] : [...keysOf(lease)];
   }
 
-  /** The same in slices. What is attached or detached between two may show or not. */
+  /** The same in slices. A key that is attached or detached between two slices may or may not be included. */
   *keysTask(id: bigint, budget: Budget): Task<string[]> {
     const lease = this.#leases.get(id);
     return lease === undefined ? [] : yield* keysTask(lease, budget);
@@ -272,9 +267,9 @@ export class Lessor {
   // Local to the leader.
 
   /**
-   * Makes this member the primary lessor: every lease gets its term again plus `extendMs` (one election timeout),
-   * because nobody knows how much the former leader had renewed. Many leases that would now expire together are spread
-   * out. Call `promotionStep` until it returns false, within the shortest term.
+   * Makes this member the primary lessor: every lease gets its full TTL again plus `extendMs` (one election timeout),
+   * because the former leader's renewals are unknown. Many leases that would now expire together are spread out. Call
+   * `promotionStep` until it returns false, within the shortest TTL.
    */
   promote(nowMs: number, extendMs: number): void {
     const spread = this.#leases.size < this.#spreadCountMin ? undefined : new ExpirySpread(this.#spreadPerSecond);
@@ -283,7 +278,7 @@ export class Lessor {
     this.#checkpointTimers = new DeadlineHeap();
   }
 
-  /** Goes on with the work of the last promotion, `countMax` leases of it. Returns whether there is more. */
+  /** Refreshes up to `countMax` more leases for the last promotion. Returns whether more remain. */
   promotionStep(countMax: number = promotionStepCount): boolean {
     const rest = this.#promotion?.rest;
     if (rest === undefined) return false;
@@ -295,7 +290,7 @@ export class Lessor {
     return true;
   }
 
-  /** Makes all expiries forever; waits on expired leases end. */
+  /** Stops all leases from expiring here, and ends the waits on expired leases. */
   demote(): void {
     this.#promotion = undefined;
     this.#expiries = new DeadlineHeap();
@@ -316,7 +311,10 @@ export class Lessor {
     return { kind: "renewed", ttl: lease.ttl };
   }
 
-  /** A renewal has arrived and has to wait: the lease gets its term from now on, unless it had expired at `judgedAtMs`. */
+  /**
+   * A renewal has arrived and has to wait: the lease gets its full TTL from now on, unless it had expired at
+   * `judgedAtMs`.
+   */
   extend(id: bigint, nowMs: number, judgedAtMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined || this.#promotion === undefined || this.isExpired(id, judgedAtMs)) return;
@@ -333,8 +331,8 @@ export class Lessor {
   }
 
   /**
-   * Ids of all leases, the one that expires first at the front; in no particular order where none expires. What is
-   * granted, renewed or revoked between two slices may show or not.
+   * The ids of all leases. The primary sorts them by expiry, and other members return them in no particular order. A
+   * lease that is granted, renewed or revoked between two slices may or may not be included.
    */
   *listTask(budget: Budget): Task<bigint[]> {
     while (this.promotionStep()) {
@@ -349,7 +347,7 @@ export class Lessor {
 
   /**
    * Calls back once when the lease is removed ("revoked"; at once if it is unknown) or this member stops being the
-   * primary lessor ("demoted"; at once if it is not). Returns a function that gives up the wait.
+   * primary lessor ("demoted"; at once if it is not). Returns a function that cancels the wait.
    */
   onSettled(id: bigint, callback: (settled: Settled) => void): () => void {
     if (!this.#leases.has(id) || this.#promotion === undefined) {
@@ -373,8 +371,8 @@ export class Lessor {
 
   /**
    * Ids of leases that are expired, the oldest expiry first, at most `limit`; the leader proposes their revokes. A
-   * lease that still exists is handed out again after the retry interval. Call it twice a second, and only while there
-   * is room for proposals: what is not taken waits here.
+   * lease that still exists is handed out again after the retry interval. Call it twice a second, and only while more
+   * proposals can be made: the leases that are not taken wait here.
    */
   takeExpired(nowMs: number, limit: number = leaseExpiredBatchMax): bigint[] {
     this.promotionStep();
@@ -429,7 +427,7 @@ export class Lessor {
     this.#scheduleCheckpoint(lease, promotion.nowMs);
   }
 
-  /** What the lease knows of the heaps of former promotions is void. */
+  /** Moves the lease to a new promotion, which invalidates its positions in the heaps of earlier ones. */
   #enter(lease: Lease, promotion: Promotion): void {
     lease.promotion = promotion;
     lease.position = -1;

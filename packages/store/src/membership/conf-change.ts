@@ -14,7 +14,7 @@ export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType
 export interface ConfChange {
   readonly type: ConfChangeType;
   readonly nodeId: bigint;
-  /** What adds and updates say of the member, as JSON; empty in a remove. */
+  /** The member as JSON for an add or an update; empty for a removal. */
   readonly context: Uint8Array;
 }
 

@@ -22,7 +22,7 @@ import { rowText } from "./row-text.js";
 
 export interface Downgrade {
   readonly enabled: boolean;
-  /** `3.6.0`; empty when none was ever asked for. */
+  /** `3.6.0`; empty when none was ever requested. */
   readonly targetVersion: string;
 }
 
@@ -110,7 +110,7 @@ export class Membership {
         return this.#refuseAdd(change);
       case ConfChangeType.removeNode:
         if (!this.#members.has(id)) return "memberNotFound";
-        // Raft cannot go on without a voter; etcd's members crash on this one.
+        // Raft cannot run without a voter. Go members crash on this change.
         return this.#isOnlyVoter(id) ? "memberNotEnoughStarted" : undefined;
       case ConfChangeType.updateNode: {
         if (!this.#members.has(id)) return "memberNotFound";

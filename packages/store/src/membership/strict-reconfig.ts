@@ -8,13 +8,13 @@
 import type { Reason } from "@etcd-ts/api";
 import { isStarted, type Member } from "./member.js";
 
-/** What the asked member knows of the connections to its peers. */
+/** What the member that handles the request knows of its peer connections. */
 export interface Connections {
-  /** The member asked. */
+  /** The member that handles the request. */
   readonly self: bigint;
-  /** Connected without interruption for at least the health interval, 5 s. Not asked for `self`. */
+  /** Connected without interruption for at least the health interval, 5 s. Not called for `self`. */
   isHealthy(id: bigint): boolean;
-  /** Connected at this moment. Not asked for `self`. */
+  /** Connected at this moment. Not called for `self`. */
   isActive(id: bigint): boolean;
 }
 
@@ -25,7 +25,7 @@ export function refuseAdd(
 ): Reason | undefined {
   const voters = members.filter((member) => !member.isLearner);
   const started = voters.filter(isStarted).length;
-  // The second member of a cluster of one has no other way in: until it starts, one of two is started.
+  // A cluster of one could not grow otherwise: until the second member starts, only one of two is started.
   const isFirstAdd = started === 1 && voters.length === 1;
   if (!isLearner && !isFirstAdd && started < quorum(voters.length + 1)) return "memberNotEnoughStarted";
   if (voters.length !== 1 && countHealthy(voters, connections) < quorum(voters.length + 1)) return "unhealthy";

@@ -8,7 +8,7 @@ export interface MemberUrl {
   readonly scheme: "http" | "https" | "unix" | "unixs";
   /** Name or address, without brackets; for unix schemes the path of the socket. */
   readonly host: string;
-  /** As written, since 0 and names of ports are for the operating system to judge; "" for unix schemes. */
+  /** The port as written, since only the operating system can judge 0 and service names; "" for unix schemes. */
   readonly port: string;
 }
 
@@ -32,7 +32,7 @@ export function parseUrls(texts: readonly string[]): UrlsResult {
   return { kind: "valid", urls: urls.sort() };
 }
 
-/** http and https URLs need `host:port` and no path; unix and unixs ones are not looked at further. */
+/** http and https URLs need `host:port` and no path; unix and unixs ones are not checked further. */
 export function parseUrl(input: string): UrlResult {
   const text = input.trim();
   const invalid = (message: string): UrlResult => ({ kind: "invalid", message });

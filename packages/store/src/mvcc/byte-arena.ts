@@ -1,13 +1,13 @@
 /**
- * A byte buffer that grows: where the records of an answer are put one after the other, ready to be sent. What does not
- * fit into a piece any more begins the next one, so that growing never copies much.
+ * A growing byte buffer in which the records of a response are laid out consecutively, ready to be sent. Data that no
+ * longer fits into a piece begins the next one, so that growing never copies much.
  */
 
 import { copyBytes } from "../records/copy-bytes.js";
 import type { Pieces } from "../records/pieces.js";
 
 const initialBytes = 4096;
-/** A buffer that has reached this is not grown; only what is appended in one go may need more. */
+/** A piece does not grow beyond this size, unless a single append needs more. */
 const pieceBytes = 1 << 20;
 
 export class ByteArena {
@@ -15,10 +15,13 @@ export class ByteArena {
   #length = 0;
   /** Pieces that are full. */
   #before: Uint8Array[] = [];
-  /** After several pieces the next page of the list is as large, so it begins with a whole piece and copies nothing. */
+  /**
+   * After a response of several pieces, the list's next page is likely as large, so it starts with a whole piece and
+   * copies nothing.
+   */
   #firstBytes = initialBytes;
 
-  /** Makes room for `length` more bytes and returns the offset at which they begin in `target`. */
+  /** Reserves `length` more bytes and returns the offset at which they begin in `target`. */
   reserve(length: number): number {
     if (this.#length + length > this.#bytes.length) this.#makeRoom(length);
     const lo = this.#length;
@@ -43,8 +46,8 @@ export class ByteArena {
   }
 
   /**
-   * What was appended since the last `clear`: in one piece a view that is valid until the next `clear` or `append`,
-   * several pieces are the taker's.
+   * The bytes appended since the last `clear`. A single piece is a view that is valid until the next `clear` or
+   * `append`. Several pieces belong to the caller.
    */
   view(): Pieces {
     const last = this.#bytes.subarray(0, this.#length);

@@ -39,12 +39,12 @@ export class ChangeLog {
     return this.#fromRevision;
   }
 
-  /** What the next `take` returns. */
+  /** The number of bytes that the next `take` returns. */
   get publishedBytes(): number {
     return this.#publishedBytes;
   }
 
-  /** More than `bytesMax` gathered, so changes were lost and the log is of no further use. */
+  /** Whether more than `bytesMax` accumulated. Changes were then lost, and the log is unusable. */
   get hasOverflowed(): boolean {
     return this.#writer === undefined;
   }

@@ -58,7 +58,7 @@ export class CheckpointLoader {
     this.#revision = toRevision;
   }
 
-  /** The index at `revision`, without a look at any row. */
+  /** The index at `revision`, without reading any row. */
   end(): KeyIndex {
     const revision = this.#revision;
     const scheduled = storedRevision(this.#backend, scheduledCompactKey) ?? 0;

@@ -1,10 +1,10 @@
 /**
- * The whole index as it was at one revision, in pieces: the base of a checkpoint. The first number of a piece is its kind.
- * After the head come the chunks of keys in key order, then the history in its order. Keys are numbered as they come,
- * and these numbers are their slots after loading.
- *
- * Writes may go on between pieces, because the history still has each key's state at the revision. Compactions may not.
- * The exception is a key's lease, which is the one at the time of writing: the changes after the revision correct it.
+ * The whole index as it was at one revision, in pieces: the base of a checkpoint. The first number of a piece is its
+ * kind. After the head come the chunks of keys in key order, then the history in its order. Keys are numbered as they
+ * come, and these numbers are their slots after loading.
+ *  Writes may continue between pieces, because the history still has each key's state at the revision. Compactions may
+ *  not. The exception is a key's lease, which is the one at the time of writing: the changes after the revision correct
+ *  it.
  */
 
 import { assert } from "@etcd-ts/api";
@@ -89,7 +89,7 @@ function writeChunk(
       entry.created = page[row + columnCreated] as number;
       entry.version = page[row + columnVersion] as number;
     } else if (history.read(olderId(slot), entry).endMain <= revision) {
-      // The key was deleted then.
+      // The key was already deleted at the revision.
       entry.main = entry.endMain;
       entry.sub = entry.endSub;
       entry.version = 0;

@@ -1,18 +1,17 @@
 /**
- * Some hundred neighbouring keys: the leaf of the index. Their bytes are in one buffer, which begins with the prefix that
- * all of them share. The rest of each key, its *suffix*, follows with its length, in the order of insertion:
+ * A few hundred neighbouring keys: the leaf of the index. Their bytes are in one buffer, which begins with the prefix
+ * that all of them share. The rest of each key, its *suffix*, follows with its length, in the order of insertion:
  *
  *     keys   /a  /a/1  /a/20         bytes   "/a"  0 ""  3 "/20"  2 "/1"
- *
- * A second array has the slot and the offset of each key, in key order. Both arrays grow in small steps, so a chunk that is
- * half full wastes little. The chunk keeps the columns `chunk` and `offset` of its slots up to date.
+ *  A second array has the slot and the offset of each key, in key order. Both arrays grow in small steps, so a chunk
+ *  that is half full wastes little. The chunk keeps the columns `chunk` and `offset` of its slots up to date.
  */
 
 import { assert, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { copyBytes } from "../records/copy-bytes.js";
 import { columnChunk, columnMain, columnOffset, columnVersion, rowOf, type SlotRows } from "./slot-rows.js";
 
-/** When a key shortens the prefix, all others get longer by that much: this limits it. */
+/** When a new key shortens the prefix, all suffixes grow by that much. This limit bounds that growth. */
 const prefixLengthMax = 256;
 /** A length below this takes one byte. Any other is this byte and four more. */
 const longMark = 255;
@@ -39,13 +38,16 @@ export class KeyChunk {
   /** Slot and offset of each key. */
   #entries: Uint32Array = noEntries;
   #length = 0;
-  /** Keys whose newest revision is not a tombstone. The set counts changes. */
+  /** Keys whose newest revision is not a tombstone. The `KeySet` updates it when a key is deleted or recreated. */
   live = 0;
   /** No key of the chunk has a newer revision than this main. */
   newestMain = 0;
   /** No key of the chunk was created or deleted after this main, so `live` holds for all revisions since. */
   liveSinceMain = 0;
-  /** The last count at a revision before that, which the next page of a list needs again; −1 without one. */
+  /**
+   * A cached count at an earlier revision, which the next page of a list needs again. The revision is −1 if there is
+   * none.
+   */
   countedMain = -1;
   counted = 0;
 
@@ -66,7 +68,7 @@ export class KeyChunk {
     return this.#usedBytes - this.#removedBytes;
   }
 
-  /** What is allocated. */
+  /** The allocated bytes. */
   get sizeBytes(): number {
     return this.#bytes.length + this.#entries.byteLength;
   }
@@ -144,7 +146,7 @@ export class KeyChunk {
     const length = this.#length;
     if (length === 0) this.#beginWith(key);
     else if (at === 0 || at === length) {
-      // A key between two others begins as they do.
+      // Only a first or last key can shorten the prefix: a key between two others shares it.
       const shared = this.#sharedLength(key);
       if (shared < this.#prefixLength) this.#pack([{ chunk: this, lo: 0, hi: length }], shared);
     }
@@ -228,7 +230,7 @@ export class KeyChunk {
     return this.#entries[at * 2 + 1] as number;
   }
 
-  /** Enters a key whose revision is set, and counts it. */
+  /** Records the position of a key whose revision is already set, and updates the counters. */
   #place(at: number, slot: number, offset: number): void {
     this.#entries[at * 2] = slot;
     this.#entries[at * 2 + 1] = offset;
@@ -273,7 +275,7 @@ export class KeyChunk {
     this.#usedBytes = prefixLength;
   }
 
-  /** Makes room for one more key. */
+  /** Grows the arrays so that one more key fits. */
   #reserve(size: number): void {
     const needed = this.#usedBytes + size;
     if (needed > this.#bytes.length) {
@@ -288,7 +290,7 @@ export class KeyChunk {
     }
   }
 
-  /** Lays the keys of `runs` out anew, without free space. They all share `prefixLength` bytes. */
+  /** Repacks the keys of `runs` without free space. They all share `prefixLength` bytes. */
   #pack(runs: readonly KeyRun[], prefixLength: number): void {
     let size = prefixLength;
     let count = 0;

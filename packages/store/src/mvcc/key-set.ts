@@ -19,7 +19,10 @@ const chunkOverheadBytes = 600;
 export class KeySet implements KeySource {
   readonly #rows: SlotRows;
   readonly #chunkKeysMax: number;
-  /** The ids of the chunks in key order. Moving as many references would take milliseconds while the collector marks. */
+  /**
+   * The ids of the chunks in key order. Shifting an array of object references would take milliseconds during the
+   * garbage collector's marking phase.
+   */
   #order = new Uint32Array(16);
   #chunkCount = 0;
   /** By id: the beginning of each chunk's first key, for the search. */
@@ -31,7 +34,7 @@ export class KeySet implements KeySource {
   /** Sums over all chunks. Adding up those of 50 million keys would stall the event loop. */
   #liveCount = 0;
   #chunkBytes = 0;
-  /** The last key that was looked up in vain. It is usually inserted next. */
+  /** The last key that was not found. It is usually inserted next. */
   #missingKey = "";
   #missingHash = hashOf("");
 
@@ -243,7 +246,7 @@ export class KeySet implements KeySource {
     const left = this.chunk(chunkAt);
     const right = chunkAt + 1 < this.#chunkCount ? this.chunk(chunkAt + 1) : undefined;
     if (right === undefined || left.length + right.length > this.#chunkKeysMax / 2) return false;
-    // Keys with different prefixes would take more room together than apart.
+    // Keys with different prefixes would take more space together than apart.
     const sharedBytes = left.length * left.prefix.length + right.length * right.prefix.length;
     if (left.keyBytes + right.keyBytes + sharedBytes > chunkBytesMax / 2) return false;
     left.fill([left, right].map((chunk) => ({ chunk, lo: 0, hi: chunk.length })));

@@ -16,7 +16,7 @@ export class OperationCounts {
   compactedRevision = 0;
   compactedRows = 0;
 
-  /** So many ranges were read together. */
+  /** Counts ranges that were read together. */
   read(ranges: number): void {
     this.ranges += ranges;
     if (ranges > 1) this.txns++;

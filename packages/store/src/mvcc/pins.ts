@@ -1,7 +1,7 @@
 /**
- * Readers in slices keep the history they read from being compacted away. A reader pins the compact revision it began
- * with; the physical work of a compaction at a later revision waits until no such reader is left. New readers never
- * make it wait longer, since they begin at the later revision.
+ * Sliced reads keep the history they read from being compacted away. A reader pins the compact revision it began with;
+ * the physical work of a compaction at a later revision waits until no such reader is left. New readers never make it
+ * wait longer, since they begin at the later revision.
  */
 
 import { assert } from "@etcd-ts/api";

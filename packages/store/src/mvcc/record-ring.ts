@@ -54,7 +54,7 @@ export class RecordRing {
     return position >= this.#tail;
   }
 
-  /** The buffer that holds `position`. Its bytes there change only when the ring comes round. */
+  /** The buffer that holds `position`. Its bytes there change only when the ring wraps around. */
   bufferAt(position: number): Uint8Array {
     assert(position >= this.#tail && position < this.#head, "the ring holds the position");
     return this.#buffers[Math.floor(position / this.#bufferBytes) % this.#bufferCount] as Uint8Array;

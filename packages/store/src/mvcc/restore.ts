@@ -54,7 +54,7 @@ export class RestoringIndex {
     return this.#isComplete;
   }
 
-  /** Takes the next row. `value` is not kept. Throws when it is no record, or contradicts the rows before it. */
+  /** Takes the next row. `value` is not kept. Throws when it is not a record, or contradicts the rows before it. */
   add(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     const record = decodeRow(main, sub, value);
     const key = latin1FromBytes(record.key);
@@ -75,7 +75,7 @@ export class RestoringIndex {
     throw new RowError(main, sub, `does not continue revision ${before.main}.${before.sub}, which has the same key`);
   }
 
-  /** There are no more rows. Once. */
+  /** To be called once, after the last row. */
   *finishTask(budget: Budget): Task<true> {
     if (budget.spent) yield;
     this.#isComplete = true;

@@ -28,7 +28,7 @@ const unexpected = "does not have the key and revision that the index expects";
 
 /** Checks the rows of a scan. Every method throws `Backend.damaged`'s error. */
 export class RowCheck {
-  /** Of the last row's key; −1 when the index does not have it. */
+  /** The slot of the last row's key; −1 if the index does not have it. */
   slot = -1;
   readonly #backend: Backend;
   readonly #index: KeyIndex;

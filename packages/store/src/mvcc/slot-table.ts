@@ -1,11 +1,9 @@
 /**
- * Finds the slots of keys: hashes and slots side by side in typed arrays, by open addressing. A key's bytes are read only
- * if its hash is equal.
- *
- * A client can choose keys whose hashes are equal. So a pair lies at most `probesMax` behind its place. A key that finds no
- * room there is left out, and lookups in its shard then fall back on the search in key order.
- *
- * There are many small arrays, each resized alone, so that no put waits until all pairs have moved.
+ * Finds the slots of keys: hashes and slots side by side in typed arrays, by open addressing. A key's bytes are read
+ * only if its hash is equal.
+ *  A client can choose keys whose hashes are equal. So a pair lies at most `probesMax` after its home position. A key
+ *  that finds no free pair there is left out, and lookups in its shard then fall back on the search in key order.
+ *  There are many small arrays, each resized alone, so that no put waits until all pairs have moved.
  */
 
 /** The keys themselves. */
@@ -26,7 +24,9 @@ const free = 0;
 const gone = -1;
 const probesMaxDefault = 512;
 const pairsMin = 8;
-/** The share of pairs that may be in use, and the share right after a resize. Small shards have more room, for speed. */
+/**
+ * The share of pairs that may be in use, and the share right after a resize. Small shards are kept emptier, for speed.
+ */
 const loadMax = 0.8;
 const loadResized = 0.62;
 const smallShardKeys = 256;
@@ -103,7 +103,7 @@ export class SlotTable {
 
   /**
    * Adds a key to a table that is not used before `endLoad`. Until then the pairs of a shard lie one after the other:
-   * putting each in its place at once would miss the processor's caches for every key.
+   * putting each in its place at once would miss the CPU caches for every key.
    */
   load(hash: number, slot: number): void {
     const number = hash >>> placeBits;
@@ -153,7 +153,7 @@ export class SlotTable {
     (this.#leftOut[number] as number)++;
   }
 
-  /** Drops the pairs of removed keys, and makes room for `count` keys and some more. */
+  /** Drops the pairs of removed keys, and sizes the shard for `count` keys and some more. */
   #resize(number: number, count: number): void {
     const old = this.#shards[number] as Int32Array;
     // Shards fill at the same rate. Sizes that differ a little keep them from being resized all at once.

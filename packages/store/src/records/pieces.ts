@@ -1,6 +1,6 @@
 /**
- * Encoded bytes of an answer: one array, or, when they are many, several that are to be read one behind the other. A
- * buffer of hundreds of megabytes that grows, and is copied into a message, would hold up the loop.
+ * The encoded bytes of a response: one array, or several consecutive ones if it is large. Growing a buffer of hundreds
+ * of megabytes and copying it into a message would stall the event loop.
  */
 
 import { copyBytes } from "./copy-bytes.js";
@@ -12,7 +12,7 @@ export function sizePieces(pieces: Pieces): number {
   return pieces.reduce((sum, piece) => sum + piece.length, 0);
 }
 
-/** Copies them to `offset`; returns the offset behind. */
+/** Copies them to `offset`; returns the offset after them. */
 export function writePieces(pieces: Pieces, target: Uint8Array, offset: number): number {
   if (pieces instanceof Uint8Array) return copyBytes(pieces, 0, pieces.length, target, offset);
   let at = offset;
@@ -23,7 +23,7 @@ export function writePieces(pieces: Pieces, target: Uint8Array, offset: number):
   return at;
 }
 
-/** What an encoder leaves out of a message, because it would take long to copy, with the places it belongs at. */
+/** The large parts that an encoder leaves out of a message to avoid copying them, and the offsets where they belong. */
 export class Splices {
   readonly #parts: { readonly at: number; readonly pieces: readonly Uint8Array[] }[] = [];
   /** Bytes left out so far. */

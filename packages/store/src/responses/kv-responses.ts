@@ -1,12 +1,10 @@
 /**
- * Encoding the answers of the KV service. Record chunks are copied as they were stored; nothing is decoded.
- *
- * For each message there is a size and an encode function, which the caller uses to write the message into its own
- * buffer: `encode…` writes exactly `size…` bytes at `offset` and returns the offset after them.
- *
- * Messages: RangeResponse {1 header, 2 kvs, 3 more, 4 count}, PutResponse {1 header, 2 prev_kv}, DeleteRangeResponse
- * {1 header, 2 deleted, 3 prev_kvs}, TxnResponse {1 header, 2 succeeded, 3 responses}, CompactionResponse {1 header},
- * ResponseOp {1 range, 2 put, 3 delete_range, 4 txn}.
+ * Encoding the responses of the KV service. Record chunks are copied as they were stored; nothing is decoded.
+ *  For each message there is a size and an encode function, which the caller uses to write the message into its own
+ *  buffer: `encode…` writes exactly `size…` bytes at `offset` and returns the offset after them.
+ *  Messages: RangeResponse {1 header, 2 kvs, 3 more, 4 count}, PutResponse {1 header, 2 prev_kv}, DeleteRangeResponse
+ *  {1 header, 2 deleted, 3 prev_kvs}, TxnResponse {1 header, 2 succeeded, 3 responses}, CompactionResponse {1 header},
+ *  ResponseOp {1 range, 2 put, 3 delete_range, 4 txn}.
  */
 
 import { assert, emptyBytes, sizeNumber, writeNumber } from "@etcd-ts/api";
@@ -17,7 +15,7 @@ import { type Pieces, type Splices, sizePieces, writePieces } from "../records/p
 import type { OpResult, PutResult, TxnResult } from "../txn/outcome.js";
 
 /**
- * The parts of ResponseHeader that answers share, encoded: cluster_id and member_id (fields 1 and 2), and raft_term
+ * The parts of ResponseHeader that responses share, encoded: cluster_id and member_id (fields 1 and 2), and raft_term
  * (field 4). The revision goes between them.
  */
 export interface HeaderParts {
@@ -68,7 +66,7 @@ function placePieces(pieces: Pieces, target: Uint8Array, offset: number, splices
   return offset;
 }
 
-/** Bytes of an answer that are in several pieces. */
+/** The number of bytes of a response that are held in several pieces. */
 export function sizeInPieces(result: OpResult): number {
   switch (result.kind) {
     case "range":
@@ -186,7 +184,7 @@ function sizeInner(result: OpResult): number {
   }
 }
 
-/** Of large nested transactions. Each level above one asks for its size again, and there may be fifty. */
+/** Caches the sizes of large nested transactions. Each enclosing level needs the size again, and there may be fifty. */
 const nestedSizes = new WeakMap<TxnResult, number>();
 const rememberedBytesMin = 256;
 

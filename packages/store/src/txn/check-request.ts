@@ -17,7 +17,7 @@ export function checkRange(request: RangeRequest): Reason | undefined {
   return checkRangeSizes({ keySize: request.key.length }, request);
 }
 
-/** The same of a request that is not decoded. */
+/** The same for a request that has not been decoded. */
 export function checkRangeSizes(
   { keySize }: { readonly keySize: number },
   options: Pick<RangeRequest, "sortOrder" | "sortTarget">,
@@ -36,7 +36,7 @@ export function checkPut(request: PutRequest): Reason | undefined {
   return checkPutSizes({ keySize: request.key.length, valueSize: request.value.length }, request);
 }
 
-/** The same of a request that is not decoded. */
+/** The same for a request that has not been decoded. */
 export function checkPutSizes(
   { keySize, valueSize }: { readonly keySize: number; readonly valueSize: number },
   options: PutOptions,
@@ -107,8 +107,8 @@ function checkOverlaps(ops: readonly RequestOp[]): Reason | undefined {
 
 /**
  * What the ops put and delete; undefined when a key is put twice or put and deleted. The rules depend on the order of
- * nested transactions and are etcd's to the letter, since members must agree on what is a valid entry. What is less is
- * always taken into what is more: transactions may be nested fifty deep around a hundred thousand keys.
+ * nested transactions and are etcd's to the letter, since members must agree on what is a valid entry. The smaller set
+ * is always merged into the larger, because transactions may be nested fifty deep around a hundred thousand keys.
  */
 function* touchedBy(ops: readonly RequestOp[], budget: Budget): Task<Touched | undefined> {
   budget.left -= 1 + ops.length;
@@ -118,7 +118,7 @@ function* touchedBy(ops: readonly RequestOp[], budget: Budget): Task<Touched | u
     if (request?.kind !== "requestDeleteRange") continue;
     const lo = latin1FromBytes(request.value.key);
     const { rangeEnd } = request.value;
-    // Taken literally, a single zero byte too.
+    // The range end is taken literally, even if it is a single zero byte.
     deletes.add({ lo, hi: rangeEnd.length === 0 ? `${lo}\0` : latin1FromBytes(rangeEnd) });
   }
   let puts: ReadonlySet<string> = new Set();
@@ -156,7 +156,7 @@ function meet(left: ReadonlySet<string>, right: ReadonlySet<string>): boolean {
   return false;
 }
 
-/** Neither of them may be used any more. */
+/** Returns the union. Neither argument may be used afterwards. */
 function union(left: ReadonlySet<string>, right: ReadonlySet<string>): ReadonlySet<string> {
   const [more, less] = left.size < right.size ? [right, left] : [left, right];
   if (less.size === 0) return more;

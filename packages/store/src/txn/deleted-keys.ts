@@ -1,6 +1,6 @@
 /**
- * The keys that a transaction deletes, asked for and added to in turn. A request may name a hundred thousand ranges and
- * as many keys to put, so that comparing each with each would take half a minute.
+ * The keys that a transaction deletes, with interleaved lookups and additions. A request may name a hundred thousand
+ * ranges and as many keys to put, and comparing all pairs would take half a minute.
  */
 
 import { type RangeEnd, RangeTree } from "../watch/range-tree.js";
@@ -14,7 +14,7 @@ interface Interval {
 export class DeletedKeys {
   readonly #intervals: Interval[] = [];
   readonly #tree = new RangeTree<undefined>();
-  /** How many of the intervals are in the tree; nobody asks most transactions. */
+  /** How many of the intervals are in the tree. It is built lazily, because most transactions need no lookup. */
   #treeCount = 0;
 
   get isEmpty(): boolean {
@@ -25,7 +25,10 @@ export class DeletedKeys {
     this.#intervals.push(interval);
   }
 
-  /** Takes as long as there are intervals that hold the key: whoever finds one refuses the transaction. */
+  /**
+   * The cost grows with the number of intervals that contain the key. That is acceptable, because a hit refuses the
+   * transaction.
+   */
   has(key: string): boolean {
     for (; this.#treeCount < this.#intervals.length; this.#treeCount++) {
       const { lo, hi } = this.#intervals[this.#treeCount] as Interval;
@@ -38,7 +41,7 @@ export class DeletedKeys {
     return found;
   }
 
-  /** All of both; neither may be used any more. */
+  /** Returns the union. Neither set may be used afterwards. */
   unitedWith(other: DeletedKeys): DeletedKeys {
     const [more, less] = this.#intervals.length < other.#intervals.length ? [other, this] : [this, other];
     for (const interval of less.#intervals) more.add(interval);

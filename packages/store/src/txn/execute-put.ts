@@ -16,7 +16,7 @@ export interface LeaseLookup {
   exists(id: bigint): boolean;
 }
 
-/** What a put asks for besides key and value. */
+/** The options of a put besides its key and value. */
 export type PutOptions = Pick<PutRequest, "lease" | "prevKv" | "ignoreValue" | "ignoreLease">;
 
 /** Whether `refusePut` can refuse a put. */
@@ -24,7 +24,7 @@ export function mayBeRefused({ lease, ignoreValue, ignoreLease }: PutOptions): b
   return lease !== 0n || ignoreValue || ignoreLease;
 }
 
-/** Whether a put needs the record of before. */
+/** Whether a put needs the previous record. */
 export function readsPrevious({ prevKv, ignoreValue, ignoreLease }: PutOptions): boolean {
   return prevKv || ignoreValue || ignoreLease;
 }

@@ -30,8 +30,8 @@ export type CheckedTxn<Verdict = undefined> =
   | { readonly error: unknown };
 
 /**
- * As `decodeForLog` and `checkTxn`. The bytes must not change afterwards. `inspect` is whatever else has to go through all
- * operations, and gives the verdict. It may be given up and begun again.
+ * Like `decodeForLog` and `checkTxn`, in slices. The bytes must not change afterwards. `inspect` is any further pass
+ * over all operations, and returns the verdict. It may be abandoned and restarted.
  */
 export function startTxnCheck<Verdict = undefined>(
   bytes: Uint8Array,
@@ -108,7 +108,10 @@ function* decodeInto(
   }
 }
 
-/** One field or more, of `smallTxnBytesMax` at most unless it is one. All the rest, if the first is unusual. */
+/**
+ * The end of a run of fields: at least one, and more while they fit into `smallTxnBytesMax`. If the first field is not
+ * in the usual encoding, the run is the rest of the message.
+ */
 function endOfRun(bytes: Uint8Array, start: number): number {
   let end = fieldAt(bytes, start)?.end ?? bytes.length;
   for (let next = fieldAt(bytes, end); next !== undefined && next.end - start <= smallTxnBytesMax; ) {

@@ -16,8 +16,8 @@ export interface PutResult {
   /** Header revision. */
   readonly revision: number;
   /**
-   * The previous record as the encoded `prev_kv` field of PutResponse; undefined when there is none or it was not asked
-   * for.
+   * The previous record as the encoded `prev_kv` field of PutResponse; undefined when there is none or it was not
+   * requested.
    */
   readonly prevKv: Uint8Array | undefined;
 }

@@ -11,7 +11,10 @@ export class CatchUpQueue {
   /** The watchers of the current round, and their index. */
   readonly round: Set<Watcher> = new Set();
   readonly group: WatcherGroup = new WatcherGroup();
-  /** The row at which the last step of the round stopped, if that was within a revision: what is collected stays so. */
+  /**
+   * The row at which the round's last step stopped, if that was within a revision. The events collected so far are
+   * kept.
+   */
   within: { readonly main: number; readonly sub: number } | undefined = undefined;
   /** In the order they will be taken. */
   readonly #waiting = new Set<Watcher>();

@@ -9,7 +9,7 @@ export class EventSlab {
   #buffer: Uint8Array = new Uint8Array(0);
   #used = 0;
 
-  /** Bytes that belong to the caller, zeros. */
+  /** Returns zeroed bytes that the caller owns. */
   take(sizeBytes: number): Uint8Array {
     if (sizeBytes >= eventSlabBytes / 4) return new Uint8Array(sizeBytes);
     if (this.#used + sizeBytes > this.#buffer.length) {

@@ -1,7 +1,7 @@
 /**
- * Events of which only the bytes are kept: a revision may have millions, and an object for each, kept until all are
- * there, would cost more than they do, as would writing them one by one into a response in one go. They are packed as
- * they are collected. Nothing is copied: events that lie one behind the other become one array.
+ * Events of which only the encoded bytes are kept. A revision may have millions of events, and an object for each would
+ * cost more than its bytes, as would writing them into a response one by one. They are packed as they are collected.
+ * Nothing is copied: events that are adjacent in memory become one array.
  */
 
 import type { WatchEvent } from "./watch-event.js";
@@ -12,7 +12,7 @@ export class PackedEvents {
   length = 0;
   sizeBytes = 0;
 
-  /** Their bytes, one behind the other; not to be changed. */
+  /** The events' bytes, in order. They must not be changed. */
   get pieces(): readonly Uint8Array[] {
     return this.#pieces;
   }
@@ -26,7 +26,7 @@ export class PackedEvents {
   }
 }
 
-/** Calls back with the bytes of the events [lo, hi), those that lie one behind the other together. */
+/** Calls back with the bytes of the events [lo, hi), once for each run of events that are adjacent in memory. */
 export function visitRuns(
   events: readonly WatchEvent[],
   options: { readonly lo: number; readonly hi: number; readonly withPrevious: boolean },

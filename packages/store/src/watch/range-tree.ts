@@ -1,9 +1,8 @@
 /**
- * Ranges of keys, each with a set of owners, and the question which ranges contain a key. Looking up costs the
+ * Ranges of keys, each with a set of owners, indexed to find the ranges that contain a key. Looking up costs the
  * logarithm of the number of distinct ranges, and the ranges found, for as long as ranges do not overlap wildly.
- *
- * It is a treap ordered by (lo, hi) in which each node knows the greatest `hi` below it. Priorities come from a fixed
- * sequence: they have to be independent of the keys, not secret, and the same calls give the same tree.
+ *  It is a treap ordered by (lo, hi) in which each node knows the greatest `hi` below it. Priorities come from a fixed
+ *  sequence: they have to be independent of the keys, not secret, and the same calls give the same tree.
  */
 
 /** Exclusive upper end of a range; undefined = no upper end. */
@@ -92,7 +91,7 @@ function visitNode<Owner>(node: Node<Owner> | undefined, key: string, callback: 
   }
 }
 
-/** Splits by descent: the added node sinks to where its priority belongs, what lies below is parted around it. */
+/** The added node descends to the level of its priority, and the subtree there is split around it. */
 function insert<Owner>(node: Node<Owner> | undefined, added: Node<Owner>): Node<Owner> {
   if (node === undefined) return added;
   const goesLeft = compareRanges(added.lo, added.hi, node) < 0;

@@ -11,7 +11,7 @@ export interface HeaderFields {
 
 const headerTag = 0x0a;
 
-/** Headers of one member. `raftTerm` is asked at each call. */
+/** Headers of one member. `raftTerm` is called for each header. */
 export class ResponseHeaders implements HeaderFields {
   readonly #ids: Uint8Array;
   readonly #raftTerm: () => number;

@@ -1,8 +1,7 @@
 /**
- * One event, encoded once as an element of `WatchResponse.events`, whoever listens: 0x5a, length, and the Event message
- * {1 type, 2 kv, 3 prev_kv}. A second form with the previous KeyValue is made when the first watcher asks for it.
- *
- * Source: mvccpb.Event, etcdserverpb.WatchResponse (field 11).
+ * One event, encoded once as an element of `WatchResponse.events`, for all watchers: 0x5a, length, and the Event
+ * message {1 type, 2 kv, 3 prev_kv}. A second form with the previous KeyValue is made when the first watcher needs it.
+ *  Source: mvccpb.Event, etcdserverpb.WatchResponse (field 11).
  */
 
 import { assert, emptyBytes, latin1FromBytes, sizeNumber, writeNumber } from "@etcd-ts/api";
@@ -27,7 +26,7 @@ export class WatchEvent {
   /** The event as an element of a response, and where in it its message begins. */
   readonly #bytes: Uint8Array;
   readonly #messageStart: number;
-  /** The same with prev_kv, where there is one; undefined until asked for. */
+  /** The same with prev_kv, where there is one; undefined until it is needed. */
   #bytesWithPrevious: Uint8Array | undefined = undefined;
 
   private constructor(

@@ -13,12 +13,12 @@ import type { Watcher } from "./watcher.js";
 
 /** One WatchResponse, ready to be written once. */
 export interface WatchResponse {
-  /** 0 in an answer to a request, and in one that tells of progress. */
+  /** 0 in a reply to a request and in a progress notification. */
   readonly eventCount: number;
   readonly sizeBytes: number;
   /** Writes exactly `sizeBytes` bytes at `offset`. Call it before the stream's next `next`. */
   write(target: Uint8Array, offset: number): void;
-  /** The same bytes as arrays that nobody changes any more; given for a large response, so that it need not be copied. */
+  /** The same bytes as arrays that no longer change; given for a large response, so that it need not be copied. */
   readonly pieces?: readonly Uint8Array[];
 }
 
@@ -31,7 +31,7 @@ export interface ResponseLimits {
 export type QueuedMessage = EventsMessage | PackedMessage | ReplyMessage;
 
 const fragmentTag = 0x38;
-/** From this many events on it pays to look which of them lie side by side and can be copied at once. */
+/** From this many events on, it pays to find those that are adjacent in memory and copy them together. */
 const joinedEventsMin = 8;
 
 /** Events of one watcher. */
@@ -45,7 +45,7 @@ export class EventsMessage {
   readonly epoch: number;
   next: QueuedMessage | undefined = undefined;
   #events: readonly WatchEvent[];
-  /** The array is ours to change, once it was copied from one that watchers share. */
+  /** This message's own copy of the events, made before the first change, because watchers share the original array. */
   #owned: WatchEvent[] | undefined = undefined;
 
   constructor(
@@ -120,10 +120,10 @@ export class PackedMessage {
 /** Anything without events: created, canceled, progress. */
 export class ReplyMessage {
   readonly kind = "reply";
-  /** The watcher it speaks of, undefined for the whole stream; dropped with the watcher if `purpose` says so. */
+  /** The watcher it concerns, undefined for the whole stream; dropped with the watcher if `purpose` says so. */
   readonly watcher: Watcher | undefined;
   /**
-   * - `reply` answers a request and is always sent;
+   * - `reply` responds to a request and is always sent;
    * - `progress` is dropped with its watcher;
    * - `compacted` ends its watcher when it is sent.
    */
@@ -200,7 +200,7 @@ export class EventsResponse implements WatchResponse {
       target[at++] = 1;
     }
     if (this.#hi - this.#lo >= joinedEventsMin) {
-      // A copy costs much more than the bytes of a small event.
+      // For small events the cost of a copy is mostly its overhead, so adjacent events are copied together.
       const options = { lo: this.#lo, hi: this.#hi, withPrevious: watcher.prevKv };
       visitRuns(events, options, (run) => {
         target.set(run, at);
@@ -277,7 +277,8 @@ export function encodeReply(reply: {
   const flagsSize = (reply.created === true ? 2 : 0) + (reply.canceled === true ? 2 : 0);
   const compactSize = compactRevision === 0 ? 0 : 1 + sizeNumber(compactRevision);
   const reasonSize = reason.length === 0 ? 0 : 1 + sizeNumber(reason.length) + reason.length;
-  // Exactly: a view of a part would take its memory from outside of the heap, which may cost a step of collection.
+  // Allocate the exact size. Taking a view of a part would move the array out of V8's heap, which may trigger a garbage
+  // collection step.
   const body = new Uint8Array(idField.length + flagsSize + compactSize + reasonSize);
   body.set(idField, 0);
   let at = idField.length;

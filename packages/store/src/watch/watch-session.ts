@@ -1,8 +1,7 @@
 /**
- * What a Watch call's requests mean: creates with their refusals, cancels, progress requests. The answers are queued on
+ * What a Watch call's requests mean: creates with their refusals, cancels, progress requests. The replies are queued on
  * the stream; the rpc layer decodes requests, hands them in and moves bytes.
- *
- * Source: server/etcdserver/api/v3rpc/watch.go.
+ *  Source: server/etcdserver/api/v3rpc/watch.go.
  */
 
 import { compareBytes, errorSpecs, latin1FromBytes, type Reason } from "@etcd-ts/api";
@@ -20,7 +19,7 @@ export interface WatchSessionOptions {
    */
   readonly authorize: (key: Uint8Array, rangeEnd: Uint8Array) => Reason | undefined;
   readonly currentRevision: () => number;
-  /** Asked last: the text of any other reason against one more watcher. */
+  /** The last check before a watcher is created. Returns the text of any other reason to refuse it. */
   readonly admit?: () => string | undefined;
   /** How many watchers the stream may have; default in limits.ts. */
   readonly watchersMax?: number;
@@ -110,7 +109,7 @@ export class WatchSession {
     return undefined;
   }
 
-  /** An id that is not watched is passed over without a reply. */
+  /** An id that is not watched is ignored without a reply. */
   #cancel(watchId: bigint): void {
     const watcher = this.#stream.watcher(watchId);
     if (watcher === undefined) return;
@@ -118,7 +117,7 @@ export class WatchSession {
     this.#stream.pushEnd(watcher, this.#currentRevision(), encodeReply({ id: watchId, canceled: true }));
   }
 
-  /** The first thing that speaks against a create, in etcd's order. */
+  /** The first reason to refuse a create request, in etcd's order. */
   #refusal(key: Uint8Array, request: WatchCreateRequest): string | undefined {
     const { rangeEnd } = request;
     if (request.startRevision < 0) return errorSpecs.compacted.message;

@@ -1,13 +1,12 @@
 /**
- * One Watch call's way out: the messages waiting for its client, in order, and the watchers of the stream by id.
- *
- * The rpc layer takes responses with `next` for as long as its connection has room and is told by `onReady` when there
- * is something to take again. While it does not take, further events of a watcher are merged into its waiting message;
- * when the stream is full (see limits.ts), watchers fall behind and catch up from the store once it drains. Nothing is
- * ever skipped: a watcher gets every event, or a cancellation.
- *
- * There is one queue for replies, events and progress. So a watcher's `created` precedes its events without further
- * care, and a progress notification is preceded by all it promises.
+ * The outgoing side of one Watch call: the messages waiting for its client, in order, and the watchers of the stream by
+ * id.
+ *  The rpc layer takes responses with `next` for as long as its connection accepts data, and `onReady` signals when
+ *  there are more. While it does not take, further events of a watcher are merged into its waiting message; when the
+ *  stream is full (see limits.ts), watchers fall behind and catch up from the store once it drains. Nothing is ever
+ *  skipped: a watcher gets every event, or a cancellation.
+ *  There is one queue for replies, events and progress. So a watcher's `created` precedes its events without further
+ *  care, and a progress notification is preceded by all it promises.
  */
 
 import { assert } from "@etcd-ts/api";
@@ -30,7 +29,7 @@ import {
 } from "./watch-message.js";
 import type { Watcher } from "./watcher.js";
 
-/** Undelivered events and bytes of them from which on a stream takes no more. */
+/** A stream that holds this many undelivered events, or bytes of them, accepts no more. */
 export interface StreamLimits {
   readonly eventsMax?: number;
   readonly bytesMax?: number;
@@ -64,9 +63,9 @@ export interface PackedBatch {
 
 export type WatchBatch = EventBatch | PackedBatch;
 
-/** What a stream tells the hub. */
+/** The calls that a stream makes to the hub. */
 export interface StreamOwner {
-  /** A full stream has room again. */
+  /** Called when a full stream accepts events again. */
   drained(stream: WatchStream): void;
 }
 
@@ -87,7 +86,7 @@ export class WatchStream {
   #queuedEvents = 0;
   #queuedBytes = 0;
   #queuedReplies = 0;
-  /** Moves on with each stream-wide progress notification. */
+  /** Increases with each stream-wide progress notification. */
   #epoch = 0;
   /** A message that is being sent in pieces, and the first event not yet sent. */
   #splitting: { readonly message: EventsMessage; from: number } | undefined;
@@ -98,7 +97,7 @@ export class WatchStream {
   // Owned by the hub.
   /** Batches that found the stream full, in the order they came. */
   readonly victims: Map<Watcher, WatchBatch> = new Map();
-  /** Watchers that are behind and wait for room. */
+  /** Watchers that are behind and wait for the stream to drain. */
   readonly parked: Set<Watcher> = new Set();
   /** Place in the hub's heap of progress deadlines. */
   dueMs = 0;
@@ -229,7 +228,7 @@ export class WatchStream {
     this.#push(watcher.tail);
   }
 
-  /** Queues the answer to a request. */
+  /** Queues the reply to a request. */
   pushReply(revision: number, body: Uint8Array): void {
     this.#queuedReplies++;
     this.#push(new ReplyMessage({ purpose: "reply", revision, body }));
@@ -237,7 +236,7 @@ export class WatchStream {
 
   /**
    * Queues the end of a watcher that was removed, in the place of the first of its events that are dropped: a progress
-   * notification behind them would else say that it has got them.
+   * notification after them would otherwise imply that they were delivered.
    */
   pushEnd(watcher: Watcher, revision: number, body: Uint8Array): void {
     let before: QueuedMessage | undefined;
@@ -258,7 +257,7 @@ export class WatchStream {
 
   /**
    * Queues a notification that the watcher, or every one, has all events up to the revision. The stream must not be
-   * full: a notification takes the room of an event.
+   * full: a notification counts as an event.
    */
   pushProgress(revision: number, watcher: Watcher | undefined): void {
     assert(!this.isFull, "progress is queued only while there is room");
@@ -273,7 +272,10 @@ export class WatchStream {
     }
   }
 
-  /** Queues the one cancellation of a watcher whose history is gone, full or not: it is the last it takes. */
+  /**
+   * Queues the cancellation of a watcher whose history is compacted, even if the stream is full. It is that watcher's
+   * last message.
+   */
   pushCompacted(watcher: Watcher, compactRevision: number): void {
     const body = encodeReply({ id: watcher.id, canceled: true, compactRevision });
     this.#push(new ReplyMessage({ watcher, purpose: "compacted", revision: 0, body }));
@@ -303,10 +305,10 @@ export class WatchStream {
     return message;
   }
 
-  /** Gives back the room a message took, and lets the hub use it once half of all is free. */
+  /** Removes a message from the stream's counts, and notifies the hub once the stream is half empty. */
   #release(message: QueuedMessage): void {
     if (message.kind !== "reply") {
-      // Nothing may be merged into it any more, in particular nothing that comes back now.
+      // Nothing may be merged into this message any more, in particular not the events that `drained` queues below.
       if (message.watcher.tail === message) message.watcher.tail = undefined;
       this.#queuedEvents -= message.events.length;
       this.#queuedBytes -= message.eventBytes;
@@ -361,7 +363,7 @@ export class WatchStream {
       return undefined;
     }
     const header = headers.field(message.revision);
-    // All pieces are measured as if marked, the last one too, which is not: etcd measures them that way.
+    // As in etcd, every piece is measured with the fragment flag, although the last one does not carry it.
     const envelope = envelopeBytes(watcher, header, true);
     let eventBytes = 0;
     let hi = from;

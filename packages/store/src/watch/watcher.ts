@@ -58,9 +58,9 @@ export class Watcher {
   minRevision = 0;
   /** Events found for it during one publication or one catch-up step, before they are queued. */
   collected: WatchEvent[] | undefined = undefined;
-  /** Their bytes without prev_kv: counting those of a million events at once would take long. */
+  /** Their size without prev_kv. It is kept up to date because summing a million events at once would take long. */
   collectedBytes = 0;
-  /** Those that came before them, when they are many. */
+  /** The events collected before those, in packed form, when there are many. */
   packed: PackedEvents | undefined = undefined;
 
   // Owned by the stream.
