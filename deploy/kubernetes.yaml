@@ -90,6 +90,9 @@ spec:
   # No pod is ready before a quorum of them runs.
   podManagementPolicy: Parallel
   minReadySeconds: 5
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: { partition: 0 }
   selector:
     matchLabels:
       app: "etcd"
@@ -112,6 +115,15 @@ spec:
         runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app: etcd
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

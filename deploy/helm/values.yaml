@@ -1,10 +1,21 @@
 # docs/operations/kubernetes.md explains these values, and values.schema.json checks them.
 
+# For a parent chart's "condition: etcd-ts.enabled". This chart does not read it.
+# enabled: true
+
 # The number of pods.
 replicas: 3
 # The number of members, if it differs from replicas. Before pods are removed that the old size needs for its quorum
 # (3 to 1, 2 to 1, 4 to 2), lower this first.
 clusterSize: null
+
+# The StatefulSet's, such as { type: OnDelete } or { rollingUpdate: { partition: 2 } }.
+updateStrategy: {}
+# Lets an upgrade remove or restart pods that the quorum needs. Set it for one upgrade only.
+allowQuorumLoss: false
+# A Job that stops a "helm rollback" to this revision if that would cost the quorum.
+rollbackCheck:
+  enabled: true
 
 # Built by deploy/Dockerfile. An empty tag means the chart's appVersion.
 image:
@@ -39,8 +50,8 @@ tls:
   peer:
     enabled: false
     secretName: ""
-    # The common name that peers' certificates must have. With cert-manager it is NAME-peer. Without one, a peer's address
-    # must resolve to a name in its certificate.
+    # The common name that peers' certificates must have. With cert-manager it is NAME-peer. Without one, every
+    # certificate of the authority that is valid for the names in the peer URLs counts as a peer.
     commonName: ""
   certManager:
     enabled: false
@@ -89,6 +100,13 @@ service:
   ipFamilyPolicy: ""
   ipFamilies: []
 
+# Only members reach the peer port, and no port is open but 2379 to 2381. The network plugin must enforce policies.
+networkPolicy:
+  enabled: false
+  # Who else reaches the client port and the metrics port, as in a NetworkPolicy's "from". Empty: everybody.
+  clientsFrom: []
+  metricsFrom: []
+
 serviceAccount:
   create: true
   # Empty: NAME if it is created, or else the namespace's default.
@@ -104,7 +122,8 @@ probes:
 podDisruptionBudget:
   enabled: true
 
-# Spreads the pods over nodes and zones: ScheduleAnyway, DoNotSchedule, or "" for no constraint.
+# Spreads the pods over nodes and zones: ScheduleAnyway, DoNotSchedule, or "" for no constraint. DoNotSchedule needs three
+# nodes or zones for three or more pods.
 topologySpread:
   nodes: ScheduleAnyway
   zones: ScheduleAnyway

@@ -16,7 +16,8 @@ import type { ClientProgram, Secured } from "./secured.js";
 
 const version = "1.34.3";
 const prefix = join(foreignPrograms, `kubernetes-${version}`);
-const program = join(prefix, "bin/kube-apiserver");
+export const kubernetesProgram = (name: string): string => join(prefix, "bin", name);
+const program = kubernetesProgram("kube-apiserver");
 const token = "administrator";
 const readyTimeoutMs = 300_000;
 

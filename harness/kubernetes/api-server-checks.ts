@@ -6,7 +6,7 @@ import { type ApiServer, kubeApiserver, withApiServer } from "../clients/kuberne
 import { useSecured } from "../clients/secured.js";
 import { commands } from "../cluster/cluster.js";
 import { chart, helm, manifestPath } from "./helm.js";
-import { type KubernetesObject, objectsIn, statefulSetIn } from "./objects.js";
+import { jobIn, type KubernetesObject, objectsIn, statefulSetIn } from "./objects.js";
 import { variants } from "./variants.js";
 
 /** Their schemas are not available here, so the API server checks only these objects' metadata. */
@@ -63,7 +63,7 @@ async function defineCustomKinds(server: ApiServer): Promise<void> {
   }
 }
 
-/** Each one's pod must also meet the restricted Pod Security Standard. */
+/** Each one's pods must also meet the restricted Pod Security Standard. */
 async function installVariants(server: ApiServer): Promise<void> {
   const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
   await expectSuccess(server, "POST", "/api/v1/namespaces", { metadata: { name: "chart", labels } });
@@ -74,6 +74,9 @@ async function installVariants(server: ApiServer): Promise<void> {
     const volumes = [...(spec.volumes ?? []), { name: "data", persistentVolumeClaim: { claimName: "data" } }];
     const pod = { metadata: { name }, spec: { ...spec, volumes } };
     await expectSuccess(server, "POST", "/api/v1/namespaces/chart/pods?dryRun=All&fieldValidation=Strict", pod);
+    const hooks = await helm(["get", "hooks", name, "--namespace=chart"], undefined, server.kubeconfig);
+    const check = { metadata: { name }, spec: jobIn(objectsIn(hooks)).spec.template.spec };
+    await expectSuccess(server, "POST", "/api/v1/namespaces/chart/pods?dryRun=All&fieldValidation=Strict", check);
   }
 }
 

@@ -9,7 +9,8 @@ import { foreignPrograms, repository } from "../repository.js";
 
 const version = "4.2.0";
 const prefix = join(foreignPrograms, `helm-${version}`);
-const program = join(prefix, "bin/helm");
+/** Set HELM to the path of another version to test with that. */
+const program = process.env["HELM"] ?? join(prefix, "bin/helm");
 
 export const chart: string = join(repository, "deploy/helm");
 export const manifestPath: string = join(repository, "deploy/kubernetes.yaml");
@@ -39,8 +40,8 @@ const manifestHead = `# Three members, each with a volume of its own; clients co
 # This file is rendered from deploy/helm by \`npm run soak -- chart --update\`.
 `;
 
-/** What deploy/kubernetes.yaml must hold. It can have no secret in it. */
+/** What deploy/kubernetes.yaml must hold. It can have no secret in it, and nothing that only Helm reads. */
 export async function plainManifest(): Promise<string> {
-  const rendered = await render({ joinToken: { existingSecret: "etcd-join" } });
-  return `${manifestHead}${rendered.replace(/^(# Source: .*)?\n/gm, "")}`;
+  const rendered = await render({ joinToken: { existingSecret: "etcd-join" }, rollbackCheck: { enabled: false } });
+  return `${manifestHead}${rendered.replace(/^(# Source: .*| {2}pod-template: .*)?\n/gm, "")}`;
 }

@@ -24,7 +24,10 @@ export interface Container {
   readonly env: readonly {
     readonly name: string;
     readonly value?: string;
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+    readonly valueFrom?: {
+      readonly fieldRef?: { readonly fieldPath: string };
+      readonly configMapKeyRef?: { readonly name: string; readonly key: string };
+    };
   }[];
   readonly envFrom?: readonly { readonly secretRef: { readonly name: string } }[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
@@ -64,6 +67,12 @@ export function statefulSetIn(objects: readonly KubernetesObject[]): StatefulSet
   return set as StatefulSet;
 }
 
+export function jobIn(objects: readonly KubernetesObject[]): { readonly spec: Pick<StatefulSet["spec"], "template"> } {
+  const job = objects.find(({ kind }) => kind === "Job");
+  if (job === undefined) throw new Error("there is no Job");
+  return job as StatefulSet;
+}
+
 export function secret(name: string, values: Readonly<Record<string, string>>): KubernetesObject {
   const data = Object.entries(values).map(([key, value]) => [key, Buffer.from(value).toString("base64")]);
   return { apiVersion: "v1", kind: "Secret", metadata: { name }, data: Object.fromEntries(data) };
@@ -94,7 +103,11 @@ export function environmentOf(
   ]);
   for (const [key, value] of pod.annotations ?? []) fields.set(`metadata.annotations['${key}']`, value);
   for (const { name, value = "", valueFrom } of env) {
-    const field = valueFrom && (fields.get(valueFrom.fieldRef.fieldPath) ?? "");
+    const { fieldRef, configMapKeyRef: map } = valueFrom ?? {};
+    const found = map
+      ? new Map(dataOf(objects, "ConfigMap", map.name)).get(map.key)
+      : fields.get(fieldRef?.fieldPath ?? "");
+    const field = valueFrom && (found ?? "");
     variables[name] = field ?? value.replace(/\$\((\w+)\)/g, (all, other) => variables[other] ?? all);
   }
   return variables;

@@ -10,11 +10,10 @@ import { Authority } from "../authority.js";
 import { MockS3, s3Environment } from "../backups/mock-s3.js";
 import { delay, until } from "../cluster/cluster.js";
 import type { Host } from "../cluster/network.js";
-import type { CertificateFiles } from "../member.js";
 import { manifestPath, render } from "./helm.js";
-import { type KubernetesObject, objectsIn, secret } from "./objects.js";
+import { environmentOf, jobIn, type KubernetesObject, objectsIn, secret } from "./objects.js";
 import type { Pod } from "./pod.js";
-import { MockStatefulSet, type Surroundings } from "./stateful-set.js";
+import { MockStatefulSet, namespace, type Surroundings } from "./stateful-set.js";
 import { Writers } from "./writers.js";
 
 export interface ScenarioOptions extends Surroundings {
@@ -185,11 +184,56 @@ async function withS3(
   }
 }
 
+function tlsSecret(name: string, authority: Authority, commonName: string, hosts: readonly string[]): KubernetesObject {
+  const text = (path: string): string => readFileSync(path, "utf8");
+  const { certificate, key } = authority.sign(commonName, hosts);
+  return secret(name, { "tls.crt": text(certificate), "tls.key": text(key), "ca.crt": text(authority.certificate) });
+}
+
+/** The peer certificate that the manual describes, without `tls.peer.commonName`. */
+function ownCertificate(options: ScenarioOptions): Promise<void> {
+  const authority = new Authority(options.directory, "authority");
+  const peer = tlsSecret("peer", authority, "peer", ["*.etcd-members"]);
+  const values = { tls: { peer: { enabled: true, secretName: "peer" } } };
+  return withCluster(options, {}, async (set, step) => {
+    await step("install", 3, async () => set.apply([peer, ...(await rendered(values))]));
+    const version = async (name: string, host: string): Promise<number> => {
+      const { certificate, key } = authority.sign(name, [host]);
+      // curl refuses a wildcard with one dot, and it is the client that is being checked.
+      const files = ["--insecure", "--cert", certificate, "--key", key];
+      return (await (set.pods[0] as Pod).exec("curl", "--fail", ...files, "https://etcd-1.etcd-members:2380/version"))
+        .code;
+    };
+    assert.equal(await version("other-peer", "*.etcd-members"), 0);
+    assert.notEqual(await version("server", "*.etcd-members.default.svc"), 0, "a client certificate counts as a peer");
+  });
+}
+
+/** A rollback applies the objects of an earlier revision, after the Job among them has succeeded. */
+function rollback(options: ScenarioOptions): Promise<void> {
+  return withCluster(options, {}, async (set, step, writers) => {
+    const [one, three] = [await rendered({ replicas: 1 }), await rendered({})];
+    const check = (target: readonly KubernetesObject[]) => {
+      const [container] = jobIn(target).spec.template.spec.containers;
+      const variables = Object.entries(environmentOf(container, { name: "check", namespace }, three));
+      return (set.pods[0] as Pod).exec("env", ...variables.map((pair) => pair.join("=")), ...(container.command ?? []));
+    };
+    await step("install one member", 1, () => set.apply(one));
+    await step("scale to 3", 3, () => set.apply(three));
+    assert.deepEqual(await check(three), { code: 0, output: "The ready ordinals are: 0 1 2 \n" });
+    assert.equal((await check(one)).code, 1);
+    await step("roll back without the check, and return to the revision with three pods", 3, async () => {
+      set.apply(one);
+      const isDown = (): boolean => set.pods.length === 1 && set.pods[0]?.readySince === undefined;
+      await until("loss of the quorum", 120_000, async () => isDown() || undefined);
+      await assert.rejects(writers.clientOf(set.pods[0] as Pod).kv.get("a"));
+      set.apply(three);
+    });
+  });
+}
+
 function secured(options: ScenarioOptions): Promise<void> {
   const authority = new Authority(options.directory, "authority");
-  const text = (path: string): string => readFileSync(path, "utf8");
-  const tlsSecret = (name: string, { certificate, key }: CertificateFiles): KubernetesObject =>
-    secret(name, { "tls.crt": text(certificate), "tls.key": text(key), "ca.crt": text(authority.certificate) });
   const own = authority.sign("client");
   const tls = {
     caFile: authority.certificate,
@@ -213,7 +257,7 @@ function secured(options: ScenarioOptions): Promise<void> {
           commonName: string;
           dnsNames?: string[];
         };
-        return kind === "Certificate" && dnsNames ? tlsSecret(secretName, authority.sign(commonName, dnsNames)) : [];
+        return kind === "Certificate" && dnsNames ? tlsSecret(secretName, authority, commonName, dnsNames) : [];
       });
       const secrets = [...issued, secret("root", { password: "secret" }), secret("s3", s3Environment)];
       await step("install with TLS, authentication and backups on IPv6", 3, () => set.apply([...objects, ...secrets]));
@@ -247,6 +291,8 @@ export const scenarios: Readonly<Record<string, (options: ScenarioOptions) => Pr
   lifecycle,
   upgrade,
   secured,
+  rollback,
+  "own-certificate": ownCertificate,
   "lost-quorum": lostQuorum,
   "shrink-to-one": shrinkToOne,
   "from-go-etcd": fromGoEtcd,

@@ -19,6 +19,8 @@ export const variants: Readonly<Record<string, object>> = {
     metrics: { serviceMonitor: { enabled: true, labels: { release: "a" } }, prometheusRule: { enabled: true } },
     service: { ipFamilyPolicy: "PreferDualStack", annotations: { note: "a: b" } },
     topologySpread: { nodes: "DoNotSchedule", zones: "" },
+    networkPolicy: { enabled: true, clientsFrom: [{ podSelector: {} }], metricsFrom: [{ namespaceSelector: {} }] },
+    updateStrategy: { type: "OnDelete" },
     config: { "quota-backend-bytes": 4294967296, "enable-console": false, "log-level": "warn" },
   },
   own: {
@@ -41,6 +43,8 @@ export const variants: Readonly<Record<string, object>> = {
     ...{ podLabels: { team: "a" }, podAnnotations: { note: "b" }, nodeSelector: { disk: "ssd" } },
     tolerations: [{ key: "dedicated", operator: "Exists" }],
   },
+  // What `helm upgrade --reuse-values` renders for a release of an earlier chart: it lacks the values added since.
+  reused: { networkPolicy: null, updateStrategy: null, allowQuorumLoss: null, rollbackCheck: null },
   issued: {
     tls: {
       peer: { enabled: true },
@@ -59,6 +63,8 @@ export const refusedValues: readonly (readonly [values: object, error: RegExp])[
   [{ auth: { existingSecret: "root" } }, /without auth.enabled/],
   [{ backup: { recipients: ["age1a"] } }, /without backup.url/],
   [{ backup: { credentialsSecret: "s3" } }, /without backup.url or restore.url/],
+  [{ networkPolicy: { clientsFrom: [{ podSelector: {} }] } }, /without networkPolicy.enabled/],
+  [{ updateStrategy: { rollingUpdate: { maxUnavailable: 2 } } }, /maxUnavailable/],
   [{ headlessServiceName: "etcd" }, /must differ/],
   [{ restore: { enabled: true } }, /needs restore.url or backup.url/],
   [{ backup: { url: "bucket" } }, /backup\/url/],

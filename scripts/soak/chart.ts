@@ -2,19 +2,21 @@
  * `npm run soak -- chart [--sample] [--update] [--earlier DIRECTORY] [PART...]`: the Helm chart, without a container engine.
  *
  * The part `render` lints and renders it, and compares deploy/kubernetes.yaml with it; `--update` rewrites that file, and
- * `--sample` does no more. `api-server` installs it in a kube-apiserver. The other parts run its pods as processes in
+ * `--sample` does no more. `api-server` installs it in a kube-apiserver, and `control-plane` adds the controllers and the
+ * scheduler. The other parts run its pods as processes in
  * network namespaces with a mock name server, so they need Linux, `unshare`, `ip` and `tc`. All need micromamba.
  */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { families } from "@etcd-ts/server/internal";
 import { Network } from "../../harness/cluster/network.js";
 import { checkWithApiServer } from "../../harness/kubernetes/api-server-checks.js";
+import { checkWithControlPlane } from "../../harness/kubernetes/control-plane-checks.js";
 import { chart, helm, manifestPath, plainManifest, prepareHelm, render } from "../../harness/kubernetes/helm.js";
 import { environmentOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { scenarios } from "../../harness/kubernetes/scenarios.js";
@@ -26,7 +28,7 @@ import type { SoakResult } from "../soak.js";
 
 const insideVariable = "ETCD_TS_SOAK_CHART_INSIDE";
 const lastRelease = "b0a6836";
-const parts = ["render", "api-server", ...Object.keys(scenarios)];
+const parts = ["render", "api-server", "control-plane", ...Object.keys(scenarios)];
 
 export async function run(args: string[]): Promise<SoakResult> {
   const options = { sample: { type: "boolean" }, update: { type: "boolean" }, earlier: { type: "string" } } as const;
@@ -37,12 +39,14 @@ export async function run(args: string[]): Promise<SoakResult> {
   if (process.env[insideVariable] !== undefined) return runScenario(chosen[0] ?? "", earlier);
   await prepareHelm();
   if (values.update) writeFileSync(manifestPath, await plainManifest());
-  if (values.earlier === undefined && chosen.some((part) => part !== "render")) buildRelease(lastRelease);
+  if (values.earlier === undefined && chosen.some((part) => !["render", "control-plane"].includes(part)))
+    buildRelease(lastRelease);
   const totals = { passed: 0, failed: 0 };
   for (const part of chosen) {
     const check = async (): Promise<void> => {
       if (part === "render") await checkRendering();
       else if (part === "api-server") await checkWithApiServer(manifestOf(earlier));
+      else if (part === "control-plane") await checkWithControlPlane();
       else runInNamespaces(part, earlier);
     };
     const error = await check().catch(String);
@@ -79,6 +83,63 @@ async function checkRendering(): Promise<void> {
   for (const [values, error] of refusedValues) await assert.rejects(render(values), error);
   // Volume claims may have been expanded since the installation.
   await helm(["template", "etcd", chart, "--is-upgrade"], { config: { "quota-backend-bytes": 8589934592 } });
+  await checkPeerFlags();
+  await checkNetworkPolicy();
+  await checkAsDependency();
+}
+
+/** Values that set these flags themselves keep them. */
+async function checkPeerFlags(): Promise<void> {
+  const [skip, host, name] = ["SKIP_CLIENT_SAN_VERIFICATION", "CERT_ALLOWED_HOSTNAME", "CERT_ALLOWED_CN"];
+  for (const [values, expected] of [
+    [{}, [`${host}=$(ETCD_NAME).etcd-members`, `${skip}=true`]],
+    [{ config: { "peer-skip-client-san-verification": false } }, [`${skip}=false`]],
+    [{ config: { "peer-cert-allowed-hostname": "a" } }, [`${host}=a`, `${skip}=true`]],
+    [{ extraEnv: [{ name: `ETCD_PEER_${name}`, value: "a" }] }, [`${name}=a`, `${skip}=true`]],
+  ] as const) {
+    const manifest = await render({ ...values, tls: { peer: { enabled: true, secretName: "peer" } } });
+    const { env } = statefulSetIn(objectsIn(manifest)).spec.template.spec.containers[0];
+    const flags = env.map((each) => `${each.name.replace("ETCD_PEER_", "")}=${each.value}`);
+    assert.deepEqual(flags.filter((flag) => /^(SKIP|CERT_ALLOWED)_/.test(flag)).sort(), expected);
+  }
+}
+
+async function checkNetworkPolicy(): Promise<void> {
+  const clientsFrom = [{ namespaceSelector: { matchLabels: { team: "a" } } }];
+  const objects = objectsIn(await render({ networkPolicy: { enabled: true, clientsFrom } }));
+  const { ingress } = (objects.find(({ kind }) => kind === "NetworkPolicy")?.spec ?? {}) as {
+    ingress: { ports: { port: number }[]; from?: object[] }[];
+  };
+  const sources = (number: number): unknown =>
+    ingress
+      .filter(({ ports }) => ports.some(({ port }) => port === number))
+      .flatMap(({ from }) => from ?? (["all"] as unknown[]));
+  const app = (name: string): object => ({ podSelector: { matchLabels: { app: name } } });
+  assert.deepEqual(sources(2380), [app("etcd")]);
+  assert.deepEqual(sources(2379), [app("etcd"), ...clientsFrom]);
+  assert.deepEqual(sources(2381), [app("etcd"), app("etcd-rollback"), "all"]);
+}
+
+/** The parent is named etcd, and has the helper that `helm create` gives such a chart. */
+async function checkAsDependency(): Promise<void> {
+  const parent = mkdtempSync(join(tmpdir(), "etcd-chart-"));
+  try {
+    const dependencies = [{ name: "etcd-ts", version: ">=0.0.0-0", condition: "etcd-ts.enabled" }];
+    writeFileSync(
+      join(parent, "Chart.yaml"),
+      JSON.stringify({ apiVersion: "v2", name: "etcd", version: "1.0.0", dependencies }),
+    );
+    mkdirSync(join(parent, "templates"));
+    writeFileSync(join(parent, "templates/_helpers.tpl"), '{{ define "etcd.name" }}parent{{ end }}');
+    cpSync(chart, join(parent, "charts/etcd-ts"), { recursive: true });
+    const objects = async (enabled: boolean) =>
+      objectsIn(await helm(["template", "shop", parent], { global: { a: 1 }, "etcd-ts": { enabled, replicas: 5 } }));
+    const { metadata, spec } = statefulSetIn(await objects(true));
+    assert.deepEqual([metadata.name, spec.replicas], ["shop-etcd", 5]);
+    assert.deepEqual(await objects(false), []);
+  } finally {
+    rmSync(parent, { recursive: true });
+  }
 }
 
 /** With its own process ids, so that no pod outlives the run. */

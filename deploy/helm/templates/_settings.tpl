@@ -1,5 +1,5 @@
 {{/* The flags that the chart sets, by name. $(NAME) is a variable that the kubelet expands. */}}
-{{- define "etcd.flags" -}}
+{{- define "etcd-ts.flags" -}}
 {{- $tls := .Values.tls -}}
 {{- $client := ternary "https" "http" $tls.client.enabled -}}
 {{- $peer := ternary "https" "http" $tls.peer.enabled -}}
@@ -7,9 +7,9 @@ data-dir: /var/lib/etcd/data
 listen-client-urls: {{ $client }}://0.0.0.0:2379
 listen-peer-urls: {{ $peer }}://0.0.0.0:2380
 listen-metrics-urls: http://0.0.0.0:2381
-advertise-client-urls: {{ include "etcd.clientUrl" . }}
-initial-advertise-peer-urls: {{ $peer }}://$(ETCD_NAME).{{ include "etcd.peerDomain" . }}:2380
-join: {{ include "etcd.peerDomain" . | quote }}
+advertise-client-urls: {{ include "etcd-ts.clientUrl" . }}
+initial-advertise-peer-urls: {{ $peer }}://$(ETCD_NAME).{{ include "etcd-ts.peerDomain" . }}:2380
+join: {{ include "etcd-ts.peerDomain" . | quote }}
 cluster-size-file: /etc/etcd/size/cluster-size
 auto-maintenance: {{ .Values.autoMaintenance }}
 {{- if $tls.client.enabled }}
@@ -25,9 +25,11 @@ peer-cert-file: /etc/etcd/peer/tls.crt
 peer-key-file: /etc/etcd/peer/tls.key
 peer-trusted-ca-file: /etc/etcd/peer/ca.crt
 peer-client-cert-auth: true
-{{- with include "etcd.peerCommonName" . }}
+{{- with include "etcd-ts.peerCommonName" . }}
 peer-cert-allowed-cn: {{ quote . }}
 peer-skip-client-san-verification: true
+{{- else }}
+{{- include "etcd-ts.peersByName" . }}
 {{- end }}
 {{- else }}
 join-token-file: /etc/etcd/join/{{ .Values.joinToken.key }}
@@ -55,22 +57,38 @@ restore-identity-file: /etc/etcd/identity/identity
 {{- end }}
 {{- end -}}
 
-{{- define "etcd.clientUrl" -}}
-{{ ternary "https" "http" .Values.tls.client.enabled }}://$(ETCD_NAME).{{ include "etcd.headless" . }}.$(POD_NAMESPACE).svc:2379
+{{/*
+Recognises peers without a common name. A member would compare a peer's certificate with the reverse lookup of its address,
+which gives a longer name than the peer URL has. All pods share one certificate, so it must be valid for this pod's name
+instead. Flags in config or extraEnv that decide this otherwise take precedence.
+*/}}
+{{- define "etcd-ts.peersByName" -}}
+{{- $own := keys (default dict .Values.config) -}}
+{{- range .Values.extraEnv }}{{ $own = append $own (.name | trimPrefix "ETCD_" | lower | replace "_" "-") }}{{ end -}}
+{{- if not (or (has "peer-skip-client-san-verification" $own) (has "peer-client-cert-file" $own)) }}
+peer-skip-client-san-verification: true
+{{- if not (or (has "peer-cert-allowed-cn" $own) (has "peer-cert-allowed-hostname" $own)) }}
+peer-cert-allowed-hostname: $(ETCD_NAME).{{ include "etcd-ts.peerDomain" . }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "etcd-ts.clientUrl" -}}
+{{ ternary "https" "http" .Values.tls.client.enabled }}://$(ETCD_NAME).{{ include "etcd-ts.headless" . }}.$(POD_NAMESPACE).svc:2379
 {{- end -}}
 
 {{/* The Secrets that are mounted, by their directory in /etc/etcd. */}}
-{{- define "etcd.secrets" -}}
+{{- define "etcd-ts.secrets" -}}
 {{- if .Values.tls.client.enabled }}
-server: {{ include "etcd.serverSecret" . | quote }}
+server: {{ include "etcd-ts.serverSecret" . | quote }}
 {{- end }}
 {{- if .Values.tls.peer.enabled }}
-peer: {{ include "etcd.peerSecret" . | quote }}
+peer: {{ include "etcd-ts.peerSecret" . | quote }}
 {{- else }}
-join: {{ include "etcd.joinSecret" . | quote }}
+join: {{ include "etcd-ts.joinSecret" . | quote }}
 {{- end }}
 {{- if .Values.auth.enabled }}
-root: {{ include "etcd.rootSecret" . | quote }}
+root: {{ include "etcd-ts.rootSecret" . | quote }}
 {{- end }}
 {{- if and .Values.restore.enabled .Values.restore.identitySecret }}
 identity: {{ .Values.restore.identitySecret | quote }}
@@ -78,9 +96,9 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- end -}}
 
 {{/* Refuses values that cannot work, and upgrades that would cost the quorum. */}}
-{{- define "etcd.validate" -}}
+{{- define "etcd-ts.validate" -}}
 {{- $replicas := int .Values.replicas -}}
-{{- if and (gt $replicas 0) (gt (int (include "etcd.size" .)) $replicas) -}}
+{{- if and (gt $replicas 0) (gt (int (include "etcd-ts.size" .)) $replicas) -}}
 {{- fail "clusterSize must not be greater than replicas" -}}
 {{- end -}}
 {{- if and (eq $replicas 0) (not .Values.clusterSize) -}}
@@ -104,12 +122,12 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- if and .Values.backup.credentialsSecret (not .Values.backup.url) (not .Values.restore.url) -}}
 {{- fail "backup.credentialsSecret has no effect without backup.url or restore.url: set one, or clear the name" -}}
 {{- end -}}
-{{- range $service := list (include "etcd.name" .) (include "etcd.headless" .) -}}
+{{- range $service := list (include "etcd-ts.name" .) (include "etcd-ts.headless" .) -}}
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,61}[a-z0-9])?$" $service) -}}
 {{- fail (printf "%q is no valid name for a Service, which must begin with a letter: set fullnameOverride or headlessServiceName" $service) -}}
 {{- end -}}
 {{- end -}}
-{{- if eq (include "etcd.name" .) (include "etcd.headless" .) -}}
+{{- if eq (include "etcd-ts.name" .) (include "etcd-ts.headless" .) -}}
 {{- fail "headlessServiceName must differ from the name of the clients' Service" -}}
 {{- end -}}
 {{- if and .Values.tls.certManager.enabled (not .Values.tls.client.enabled) (not .Values.tls.peer.enabled) -}}
@@ -118,7 +136,12 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- if and .Values.metrics.prometheusRule.enabled (not .Values.metrics.serviceMonitor.enabled) -}}
 {{- fail "metrics.prometheusRule.enabled needs metrics.serviceMonitor.enabled" -}}
 {{- end -}}
-{{- $flags := include "etcd.flags" . | fromYaml -}}
+{{- with .Values.networkPolicy -}}
+{{- if and (or .clientsFrom .metricsFrom) (not .enabled) -}}
+{{- fail "networkPolicy.clientsFrom and metricsFrom have no effect without networkPolicy.enabled: set that, or clear the lists" -}}
+{{- end -}}
+{{- end -}}
+{{- $flags := include "etcd-ts.flags" . | fromYaml -}}
 {{- range $flag, $_ := .Values.config -}}
 {{- if or (hasKey $flags $flag) (has $flag (list "name" "config-file" "cluster-size" "initial-cluster" "initial-cluster-state" "force-new-cluster")) -}}
 {{- fail (printf "config.%s cannot be set: the chart manages it" $flag) -}}
@@ -126,23 +149,22 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- end -}}
 {{- /* An upgrade only warns, in NOTES.txt: it cannot change persistence.size, and the claims may have been expanded. */ -}}
 {{- if .Release.IsInstall -}}
-{{- with include "etcd.volumeShortage" . -}}
+{{- with include "etcd-ts.volumeShortage" . -}}
 {{- fail (printf "%s: raise persistence.size, or lower config.quota-backend-bytes" .) -}}
 {{- end -}}
 {{- end -}}
-{{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "etcd.name" .) | dig "data" dict -}}
-{{- $size := dig "cluster-size" "0" $before | int -}}
-{{- if and (gt $replicas 0) (le $replicas (div $size 2)) -}}
-{{- fail (printf "%d of %d members are no quorum: first set clusterSize=%d, wait until the cluster has shrunk, and then lower replicas" $replicas $size $replicas) -}}
-{{- end -}}
+{{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "etcd-ts.name" .) | dig "data" dict -}}
 {{- $url := get $flags "initial-advertise-peer-urls" -}}
 {{- if ne (dig "peer-url" $url $before) $url -}}
 {{- fail (printf "the members' peer URLs cannot change from %s to %s: back up, and restore into a new release" (get $before "peer-url") $url) -}}
 {{- end -}}
+{{- if not .Values.allowQuorumLoss -}}
+{{- include "etcd-ts.keepQuorum" . -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Says why the volumes are too small for the quota, or is empty. Defragmentation and snapshots build a second database. */}}
-{{- define "etcd.volumeShortage" -}}
+{{- define "etcd-ts.volumeShortage" -}}
 {{- $size := .Values.persistence.size -}}
 {{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}
 {{- $bytes := mulf (regexFind "^[0-9.]+" $size) (get $units (regexFind "[A-Za-z]+$" $size) | default 1) -}}

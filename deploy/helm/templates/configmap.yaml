@@ -1,9 +1,10 @@
-{{- include "etcd.validate" . -}}
+{{- include "etcd-ts.validate" . -}}
 # Members read the size while they run, so scaling restarts no pod.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "etcd.metadata" (list . (include "etcd.name" .)) | nindent 2 }}
+  {{- include "etcd-ts.metadata" (list . (include "etcd-ts.name" .)) | nindent 2 }}
 data:
-  cluster-size: {{ include "etcd.size" . | quote }}
-  peer-url: {{ get (include "etcd.flags" . | fromYaml) "initial-advertise-peer-urls" | quote }}
+  cluster-size: {{ include "etcd-ts.size" . | quote }}
+  peer-url: {{ get (include "etcd-ts.flags" . | fromYaml) "initial-advertise-peer-urls" | quote }}
+  pod-template: {{ include "etcd-ts.podTemplate" . | sha256sum | quote }}

@@ -2,10 +2,10 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  {{- include "etcd.metadata" (list . (include "etcd.name" .)) | nindent 2 }}
+  {{- include "etcd-ts.metadata" (list . (include "etcd-ts.name" .)) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      {{- include "etcd.selector" . | nindent 6 }}
+      {{- include "etcd-ts.selector" . | nindent 6 }}
 {{- end }}

@@ -1,20 +1,20 @@
 {{- if .Values.metrics.prometheusRule.enabled -}}
-{{- $of := printf "{namespace=%q,job=%q}" .Release.Namespace (include "etcd.name" .) -}}
-{{- $size := include "etcd.size" . -}}
+{{- $of := printf "{namespace=%q,job=%q}" .Release.Namespace (include "etcd-ts.name" .) -}}
+{{- $size := include "etcd-ts.size" . -}}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "etcd.name" . | quote }}
+  name: {{ include "etcd-ts.name" . | quote }}
   labels:
-    {{- merge (dict) .Values.metrics.prometheusRule.labels (include "etcd.labels" . | fromYaml) | toYaml | nindent 4 }}
+    {{- merge (dict) .Values.metrics.prometheusRule.labels (include "etcd-ts.labels" . | fromYaml) | toYaml | nindent 4 }}
 spec:
   groups:
-    - name: {{ include "etcd.name" . | quote }}
+    - name: {{ include "etcd-ts.name" . | quote }}
       rules:
         - alert: etcdNoQuorum
           expr: absent(etcd_server_is_leader{{ $of }} == 1)
           for: 1m
-          labels: { severity: critical, namespace: {{ quote .Release.Namespace }}, job: {{ include "etcd.name" . | quote }} }
+          labels: { severity: critical, namespace: {{ quote .Release.Namespace }}, job: {{ include "etcd-ts.name" . | quote }} }
           annotations: { summary: The etcd cluster has no leader. Run etcdctl doctor. }
         - alert: etcdMembersMissing
           expr: count by (namespace, job) (etcd_server_has_leader{{ $of }} == 1 unless etcd_server_is_learner{{ $of }} == 1) < {{ $size }}

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- include "etcd.metadata" (list . (default (include "etcd.name" .) .Values.serviceAccount.name)) | nindent 2 }}
+  {{- include "etcd-ts.metadata" (list . (default (include "etcd-ts.name" .) .Values.serviceAccount.name)) | nindent 2 }}
   {{- with .Values.serviceAccount.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}

@@ -1,16 +1,16 @@
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "etcd.metadata" (list . (include "etcd.name" .)) | nindent 2 }}
+  {{- include "etcd-ts.metadata" (list . (include "etcd-ts.name" .)) | nindent 2 }}
   {{- with .Values.service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
-  {{- include "etcd.ipFamilies" . }}
+  {{- include "etcd-ts.ipFamilies" . }}
   selector:
-    {{- include "etcd.selector" . | nindent 4 }}
+    {{- include "etcd-ts.selector" . | nindent 4 }}
   ports:
     - { name: client, port: 2379 }
 ---
@@ -18,14 +18,14 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "etcd.metadata" (list . (include "etcd.headless" .)) | nindent 2 }}
+  {{- include "etcd-ts.metadata" (list . (include "etcd-ts.headless" .)) | nindent 2 }}
     app.kubernetes.io/component: members
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  {{- include "etcd.ipFamilies" . }}
+  {{- include "etcd-ts.ipFamilies" . }}
   selector:
-    {{- include "etcd.selector" . | nindent 4 }}
+    {{- include "etcd-ts.selector" . | nindent 4 }}
   ports:
     - { name: client, port: 2379 }
     - { name: peer, port: 2380 }

@@ -1,0 +1,44 @@
+# Fails if a rollback would remove or restart a pod which the quorum needs, by the rules of templates/_quorum.tpl.
+# SIZE and TEMPLATE describe the cluster as it runs. The variables that begin with TARGET describe the rollback's target.
+SIZE=${SIZE:-0}
+
+refuse() {
+  echo "$1 would leave $2 of $voters members, which is no quorum. Nothing was changed."
+  echo "End the pending rollback with a rollback to the revision that runs. To skip this check, use --no-hooks."
+  exit 1
+}
+
+# The image has no HTTP client but bash.
+is_ready() {
+  request='exec 3<>"/dev/tcp/$0/2381" && printf "GET /readyz HTTP/1.0\r\nHost: $0\r\n\r\n" >&3 && read -r _ code _ <&3 && [ "$code" = 200 ]'
+  timeout 5 bash -c "$request" "$NAME-$1.$DOMAIN" 2>/dev/null
+}
+
+voters=$SIZE
+[ "$TARGET_REPLICAS" -gt $((voters / 2)) ] || refuse "Removing pods" "$TARGET_REPLICAS"
+
+ready=" " count=0 kept=0
+for ordinal in 0 1 2 3 4 5 6 7 8; do
+  is_ready $ordinal || continue
+  ready="$ready$ordinal " count=$((count + 1))
+  [ $ordinal -lt "$SIZE" ] || voters=$((voters + 1))
+  [ $ordinal -ge "$TARGET_REPLICAS" ] || kept=$((kept + 1))
+done
+echo "The ready ordinals are:$ready"
+[ $count -gt $((voters / 2)) ] || exit 0
+[ $kept -gt $((voters / 2)) ] || refuse "Removing pods" $kept
+[ "$TEMPLATE" != "$TARGET_TEMPLATE" ] || exit 0
+
+ordinal=$TARGET_REPLICAS
+while [ "$ordinal" -gt "$TARGET_PARTITION" ]; do
+  ordinal=$((ordinal - 1))
+  case $ready in
+    *" $ordinal "*)
+      [ $kept -ge "$voters" ] || [ $((kept - 1)) -gt $((voters / 2)) ] || refuse "Restarting $NAME-$ordinal" $((kept - 1))
+      ;;
+    *)
+      kept=$((kept + 1))
+      [ $ordinal -lt "$SIZE" ] || voters=$((voters + 1))
+      ;;
+  esac
+done
