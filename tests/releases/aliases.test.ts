@@ -39,6 +39,15 @@ test("JSON is read into messages and values", () => {
     start: 1,
     items: [{ kind: "number", start: 2, text: "1e400" }],
   });
+  // Positions count UTF-16 units, and what follows the value is ignored.
+  expect(parseJson('{"é😀": "\ud800\\n", "b": null} x')).toEqual({
+    kind: "object",
+    start: 0,
+    members: [
+      { key: "é😀", start: 1, value: { kind: "string", start: 8, end: 13, value: "\ud800\n" } },
+      { key: "b", start: 15, value: { kind: "null", start: 20 } },
+    ],
+  });
 });
 
 test("key ranges as bytes", () => {

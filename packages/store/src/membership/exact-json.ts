@@ -6,12 +6,15 @@
  * The reader accepts RFC 8259 with a bounded depth; an integer becomes a bigint, any other number a number.
  */
 
+import { isJsonError } from "@etcd-ts/api";
+import { type JsonValue as JsonTree, parseFirstValue } from "@etcd-ts/api/internal/json";
+
 export type JsonValue = null | boolean | number | bigint | string | readonly JsonValue[] | JsonObject;
 export interface JsonObject {
   readonly [name: string]: JsonValue | undefined;
 }
 
-/** What the reader met that is not JSON, and where. */
+/** What the reader met that is not JSON. */
 export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
@@ -35,7 +38,15 @@ export function stringifyExact(value: JsonValue): string {
 
 /** Throws `JsonSyntaxError`. Where a name is repeated, its last value wins, as in Go. */
 export function parseExact(text: string): JsonValue {
-  return new Reader(text).document();
+  try {
+    const first = parseFirstValue(text, depthMax);
+    if (first === undefined) throw new JsonSyntaxError("unexpected EOF");
+    if (/[^ \t\n\r]/.test(text.slice(first.end)))
+      throw new JsonSyntaxError(`unexpected text after position ${first.end}`);
+    return plainValue(first.value);
+  } catch (error) {
+    throw isJsonError(error) ? new JsonSyntaxError(error.message, { cause: error }) : error;
+  }
 }
 
 export function isObject(value: JsonValue | undefined): value is JsonObject {
@@ -53,126 +64,24 @@ function quote(text: string): string {
   });
 }
 
-class Reader {
-  readonly #text: string;
-  #position = 0;
-  #depth = 0;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  document(): JsonValue {
-    const value = this.#value();
-    this.#skipBlanks();
-    if (this.#position !== this.#text.length) throw this.#unexpected();
-    return value;
-  }
-
-  #value(): JsonValue {
-    this.#skipBlanks();
-    switch (this.#text[this.#position]) {
-      case "{":
-        return this.#nested(() => this.#object());
-      case "[":
-        return this.#nested(() => this.#array());
-      case '"':
-        return this.#string();
-      case "t":
-        return this.#word("true", true);
-      case "f":
-        return this.#word("false", false);
-      case "n":
-        return this.#word("null", null);
-      default:
-        return this.#number();
+function plainValue(tree: JsonTree): JsonValue {
+  switch (tree.kind) {
+    case "null":
+      return null;
+    case "boolean":
+    case "string":
+      return tree.value;
+    case "number":
+      if (/[.eE]/.test(tree.text)) return Number(tree.text);
+      if (tree.text.length > integerDigitsMax) throw new JsonSyntaxError(`number of ${tree.text.length} digits`);
+      return BigInt(tree.text);
+    case "array":
+      return tree.items.map(plainValue);
+    case "object": {
+      // Without a prototype a field named __proto__ is a field like any other.
+      const object: Record<string, JsonValue> = Object.create(null);
+      for (const { key, value } of tree.members) object[key] = plainValue(value);
+      return object;
     }
-  }
-
-  #nested<T>(read: () => T): T {
-    this.#depth++;
-    if (this.#depth > depthMax) throw new JsonSyntaxError(`nested deeper than ${depthMax} levels`);
-    this.#position++;
-    const value = read();
-    this.#depth--;
-    return value;
-  }
-
-  #object(): JsonObject {
-    // Without a prototype a field named __proto__ is a field like any other.
-    const object: Record<string, JsonValue> = Object.create(null);
-    if (this.#skip("}")) return object;
-    do {
-      this.#skipBlanks();
-      const name = this.#string();
-      if (!this.#skip(":")) throw this.#unexpected();
-      object[name] = this.#value();
-    } while (this.#skip(","));
-    if (!this.#skip("}")) throw this.#unexpected();
-    return object;
-  }
-
-  #array(): JsonValue[] {
-    const array: JsonValue[] = [];
-    if (this.#skip("]")) return array;
-    do {
-      array.push(this.#value());
-    } while (this.#skip(","));
-    if (!this.#skip("]")) throw this.#unexpected();
-    return array;
-  }
-
-  #string(): string {
-    const literal = this.#match(/"(?:[^"\\]|\\.)*"/y);
-    const value: unknown = parseLiteral(literal);
-    if (typeof value !== "string") throw new JsonSyntaxError(`invalid string ${literal}`);
-    return value;
-  }
-
-  #number(): number | bigint {
-    const literal = this.#match(/-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y);
-    if (!/^-?[0-9]+$/.test(literal)) return Number(literal);
-    if (literal.length > integerDigitsMax) throw new JsonSyntaxError(`number of ${literal.length} digits`);
-    return BigInt(literal);
-  }
-
-  #word<T>(word: string, value: T): T {
-    if (!this.#text.startsWith(word, this.#position)) throw this.#unexpected();
-    this.#position += word.length;
-    return value;
-  }
-
-  #match(pattern: RegExp): string {
-    pattern.lastIndex = this.#position;
-    const literal = pattern.exec(this.#text)?.[0];
-    if (literal === undefined) throw this.#unexpected();
-    this.#position += literal.length;
-    return literal;
-  }
-
-  #skip(character: string): boolean {
-    this.#skipBlanks();
-    if (this.#text[this.#position] !== character) return false;
-    this.#position++;
-    return true;
-  }
-
-  #skipBlanks(): void {
-    while (" \t\n\r".includes(this.#text[this.#position] ?? "x")) this.#position++;
-  }
-
-  #unexpected(): JsonSyntaxError {
-    const character = this.#text[this.#position];
-    const what = character === undefined ? "end of text" : JSON.stringify(character);
-    return new JsonSyntaxError(`unexpected ${what} at position ${this.#position}`);
-  }
-}
-
-/** The value of a string literal, undefined for one with a bad escape or a control character. */
-function parseLiteral(literal: string): unknown {
-  try {
-    return JSON.parse(literal);
-  } catch {
-    return undefined;
   }
 }

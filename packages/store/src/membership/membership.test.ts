@@ -239,7 +239,7 @@ describe("restore", () => {
   });
 
   it.each([
-    ["d", '{"id":14', "end of text"],
+    ["d", '{"id":14', "unexpected EOF"],
     ["d", "[]", "is a member"],
     ["d", '{"id":14}', "holds its id"],
   ])("stops on a damaged row %s = %s", (key, value, message) => {
