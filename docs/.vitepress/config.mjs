@@ -35,7 +35,7 @@ export default {
     outline: [2, 3],
     sidebar: [
       { text: "Getting started", link: "/getting-started.md" },
-      { text: "Guarantees", link: "/guarantees.md" },
+      { text: "Concepts and guarantees", link: "/guarantees.md" },
       { text: "Performance", link: "/performance.md" },
       group("Guides", "guides"),
       group("Operations", "operations"),

@@ -418,7 +418,7 @@ export const families: readonly Family[] = [
   ),
   histogram(
     "etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds",
-    "The same for each event.",
+    "Time taken to send a watch response, for each of its events.",
     (m) => m.watchSendPerEventSeconds,
   ),
   histogram(
@@ -491,10 +491,14 @@ export const families: readonly Family[] = [
   ),
   histogram(
     "etcd_debugging_snap_save_total_duration_seconds",
-    "Time taken to bring the database up to an index and to mark it in the log.",
+    "Time taken to bring the database up to an index and to write the WAL snapshot record.",
     (m) => m.snapSaveSeconds,
   ),
-  histogram("etcd_snap_fsync_duration_seconds", "Time taken to write and sync that mark.", (m) => m.snapFsyncSeconds),
+  histogram(
+    "etcd_snap_fsync_duration_seconds",
+    "Time taken to write and sync a WAL snapshot record.",
+    (m) => m.snapFsyncSeconds,
+  ),
   histogram(
     "etcd_snap_db_save_total_duration_seconds",
     "Time taken to store a received snapshot.",
