@@ -38,20 +38,20 @@ export interface Status {
   readonly trailers?: MetadataEntries;
 }
 
-/** Why a stream is cancelled whose client leaves too much of it unread. */
+/** The status of a stream that is cancelled because its client leaves too much of it unread. */
 export const slowClient: Status = {
   code: StatusCode.resourceExhausted,
   message: "the client does not read fast enough",
 };
 
-/** Who is at the other end of the connection a call came in on. */
+/** The remote end of the connection on which a call arrived. */
 export interface PeerInfo {
   /** `host:port` or the path of a unix socket. */
   readonly address: string;
   readonly tls: boolean;
   /** Subject common name of the verified client certificate, when there is one. */
   readonly commonName: string | undefined;
-  /** The client spoke HTTP and JSON, which something in between has made a call of. */
+  /** The call was translated from an HTTP/JSON request by the gateway. */
   readonly isGateway?: true;
 }
 
@@ -66,10 +66,7 @@ export function sizeOfPieces(pieces: readonly Uint8Array[]): number {
   return pieces.reduce((sum, piece) => sum + piece.length, 0);
 }
 
-/**
- * Hears of exceptions that nobody expected, with what was being done: they have ended one call or one connection, and
- * belong into a log.
- */
+/** Receives unexpected exceptions. Each has ended one call or one connection, and should be logged. */
 export type OnError = (error: unknown) => void;
 
 /**
@@ -83,7 +80,7 @@ export interface ServerCall {
   readonly peer: PeerInfo;
   /** Milliseconds left when the call arrived; undefined = no deadline. The transport ends the call when it passes. */
   readonly timeoutMs: number | undefined;
-  /** When the request of a unary call was here, or a stream was opened: monotonic milliseconds. */
+  /** When a unary call's request arrived, or a stream was opened, in monotonic milliseconds. */
   readonly arrivedMs: number;
   /** True once the call has ended for whatever reason. */
   readonly ended: boolean;
@@ -92,7 +89,7 @@ export interface ServerCall {
   header(name: string): string | undefined;
 
   /**
-   * Sends one message; for a unary answer use `respond`. The bytes are copied before the call returns. False when the
+   * Sends one message; for a unary response use `respond`. The bytes are copied before the call returns. False when the
    * stream's unsent bytes have reached its high-water mark: stop until `onDrain`. A stream whose unsent bytes pass its
    * cap is cancelled with RESOURCE_EXHAUSTED.
    */
@@ -107,15 +104,17 @@ export interface ServerCall {
   /** One message, status OK, end: headers, data and trailers leave together. */
   respond(sizeBytes: number, write: MessageWriter): void;
   /**
-   * As `respond`, for a large message: it is made of these pieces one behind the other, which are the transport's from
-   * now on and are not copied before they leave.
+   * Like `respond`, for a large message that consists of these consecutive pieces. The transport takes ownership of
+   * them and does not copy them until they are sent.
    */
   respondPieces(pieces: readonly Uint8Array[]): void;
   /** Ends the call with a status. */
   end(status: Status): void;
   /** Bytes accepted by `send` and not yet handed to the socket. */
   readonly unsentBytes: number;
-  /** The same of all calls of the connection, with what its socket holds; undefined where calls share none. */
+  /**
+   * The same for all calls of the connection, plus the bytes in its socket. Undefined where calls share no connection.
+   */
   readonly connectionUnsentBytes?: number;
   /** Response bytes that the connection has sent so far. It grows while the client reads. */
   readonly connectionSentBytes?: number;
@@ -146,11 +145,11 @@ export type RequestHandler = (call: ServerCall, request: Uint8Array) => void;
 export type StreamHandler = (call: ServerCall) => StreamReceiver;
 
 /**
- * Hears of the calls of a method, whoever serves them. The transports call it themselves, because a wrapper around each
+ * Observes the calls of a method, on any transport. The transports call it themselves, because a wrapper around each
  * call would cost more than the counting.
  */
 export interface CallObserver {
-  /** The handler is about to get the call. What is returned is what the observer knows the call by from then on. */
+  /** Called before the handler gets the call. Returns a handle that is passed to the observer's other methods. */
   started(call: ServerCall): number;
   /** A message is about to be handed to the handler; a view that is valid during the call. */
   received(message: Uint8Array, known: number): void;
@@ -168,7 +167,7 @@ export type MethodHandler = (
 /** Methods by path. */
 export type ServiceTable = ReadonlyMap<string, MethodHandler>;
 
-/** How a call ends whose answer is larger than a message may be. Source: grpc-go server.go sendResponse. */
+/** The status of a call whose response exceeds the message size limit. Source: grpc-go server.go sendResponse. */
 export function tooLargeToSend(sizeBytes: number, sizeMax: number): Status {
   const message = `grpc: trying to send message larger than max (${sizeBytes} vs. ${sizeMax})`;
   return { code: StatusCode.resourceExhausted, message };

@@ -23,13 +23,13 @@ export interface ClientCallOptions {
 
 /** How a call ended. */
 export interface ClientStatus extends Status {
-  /** True when the server has surely not looked at the call, so that it may be made again whatever it does. */
+  /** True if the server has certainly not processed the call, so that any call can safely be retried. */
   readonly unprocessed: boolean;
 }
 
 /** The receiving side of a call. */
 export interface ClientReceiver {
-  /** The server's leading metadata; not called when it answers with a status alone. */
+  /** The server's leading metadata; not called when it responds with a status alone. */
   onHeaders?(metadata: MetadataEntries): void;
   /**
    * `message` is a view that is valid only during the call. Its receive window is given back when this has returned,
@@ -58,7 +58,7 @@ export interface ClientCall {
   resumeReceiving(): void;
 }
 
-/** Whatever calls can be made on. */
+/** Anything on which calls can be made. */
 export interface CallOpener {
   /**
    * Starts a call of `/package.Service/Method`. Never throws for a connection that is not there: the call then ends

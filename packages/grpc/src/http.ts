@@ -17,13 +17,13 @@ export interface HttpBodyReceiver {
 
 /** A connection that has left the HTTP server. The fields are Node's objects, for platform code alone. */
 export interface UpgradedConnection {
-  /** The `IncomingMessage` that asked for the upgrade. */
+  /** The `IncomingMessage` that requested the upgrade. */
   readonly request: unknown;
   /** The paused `Socket`. */
   readonly socket: unknown;
 }
 
-/** One request and its answer. All methods do nothing once the exchange has ended. */
+/** One request and its response. All methods do nothing once the exchange has ended. */
 export interface HttpExchange {
   readonly protocol: "HTTP/1.1" | "HTTP/2.0";
   readonly method: string;
@@ -32,7 +32,7 @@ export interface HttpExchange {
   /** Holds the authority as "host". */
   readonly headers: HttpHeaders;
   readonly peer: PeerInfo;
-  /** True once the answer is complete or the client is gone. */
+  /** True once the response is complete or the client is gone. */
   readonly ended: boolean;
 
   /** Takes the body. To be called before the handler returns; without it the body is thrown away. */
@@ -40,9 +40,9 @@ export interface HttpExchange {
   pauseReceiving(): void;
   resumeReceiving(): void;
 
-  /** Answers with a whole body and ends. The bytes are copied, a string is sent as UTF-8. */
+  /** Responds with a whole body and ends. The bytes are copied, a string is sent as UTF-8. */
   respond(status: number, headers: HttpHeaders, body: Uint8Array | string): void;
-  /** Begins an answer whose body follows by `send`. */
+  /** Begins a response whose body follows by `send`. */
   open(status: number, headers: HttpHeaders): void;
   /** Sends a part of the body; the bytes are copied. False: stop until `onDrain`. */
   send(bytes: Uint8Array): boolean;
@@ -52,10 +52,10 @@ export interface HttpExchange {
   upgrade?(): UpgradedConnection | undefined;
   /** Ends the body. */
   end(): void;
-  /** Gives the answer up, so that the client cannot take what it has got for the whole. */
+  /** Aborts the response, so that the client cannot mistake the part that it has received for the whole. */
   abort(): void;
 
-  /** Called once when the client goes away before the answer is complete. */
+  /** Called once when the client goes away before the response is complete. */
   onCancel(callback: () => void): void;
   onDrain(callback: () => void): void;
 }
@@ -65,15 +65,15 @@ export type HttpHandler = (exchange: HttpExchange) => void;
 /** What stands before an `@` is no part of the authority for a server. Source: RFC 9110 §4.2.4; Go net/http readRequest. */
 const absoluteForm = /^[a-z][a-z0-9+.-]*:\/\/(?:[^/?#]*@)?([^/?#]*)/i;
 
-/** The authority of a target such as proxies are sent, `http://host/path`; undefined of any other. */
+/** The authority of an absolute-form target (`http://host/path`), as sent to proxies; undefined for any other form. */
 export function authorityOf(target: string): string | undefined {
   return absoluteForm.exec(target)?.[1];
 }
 
 /** Path and query of a target; a server must take the absolute form too. Source: RFC 9112 §3.2.2. */
 export function originForm(target: string): string {
-  // Nearly all are.
+  // Nearly all targets are in origin form already.
   if (target.startsWith("/")) return target;
-  // A query without a path stays as it is: what Go's server answers to one is the handler's to know.
+  // A query without a path is left as it is, so that the handler can respond to it as Go's server does.
   return target.replace(absoluteForm, "") || "/";
 }

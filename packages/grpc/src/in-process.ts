@@ -77,7 +77,7 @@ export function connectInProcess(
   };
 }
 
-/** So many deliveries are made in a turn: thousands of callers at once must not keep the loop from others. */
+/** The most deliveries per event-loop iteration, so that thousands of concurrent callers cannot starve other work. */
 const deliveriesMax = 100;
 
 /** Runs deliveries one after the other, in the order they were made, never within the code that makes them. */
@@ -105,7 +105,8 @@ class DeliveryQueue {
 
   #run(): void {
     this.#scheduled = false;
-    // What is sent meanwhile is delivered in the next turn, so that two busy ends cannot hold up the loop.
+    // What is sent meanwhile is delivered in the next event-loop iteration, so that two busy ends cannot hold up the
+    // loop.
     const end = Math.min(this.#queue.length, this.#next + deliveriesMax);
     while (this.#next < end) this.#queue[this.#next++]?.();
     if (2 * this.#next >= this.#queue.length) {
@@ -248,7 +249,7 @@ class Call {
   #stopListening: (() => void) | undefined;
   /** Set while the handler has the call. */
   #observer: CallObserver | undefined;
-  /** What it knows the call by. */
+  /** The observer's handle for this call. */
   #known = 0;
   #arrivedMs = 0;
   #cancelCallback: ((status: Status) => void) | undefined;
@@ -383,7 +384,7 @@ class Call {
   #respond(sizeBytes: number, write: MessageWriter): void {
     if (this.#serverEnded) return;
     this.#observer?.sent(sizeBytes, this.#known);
-    // Whatever becomes of the message, the handler's answer was a good one.
+    // The handler has succeeded, whether or not the message can be sent.
     this.#observeEnd(okStatus.code);
     this.#sendDown(sizeBytes, write);
     this.#endServer(okStatus);

@@ -35,7 +35,7 @@ export function responseBudget(memoryBytes: number): ResponseBudget {
   };
 }
 
-/** A call whose answer may be large. */
+/** A call whose response may be large. */
 export type Reader = Pick<ServerCall, "ended" | "connectionUnsentBytes" | "connectionSentBytes">;
 
 /** Responses of one connection that are held outside the transport, and counted with `add`. */
@@ -43,7 +43,7 @@ export interface ResponseHolder {
   readonly heldBytes: number;
   /** A counter that grows while the client reads. */
   readonly takenBytes: number;
-  /** Gives the responses up, because the client does not read them. */
+  /** Discards the responses, because the client does not read them. */
   evict(): void;
 }
 
@@ -60,15 +60,15 @@ interface Waiter {
 /** The server's `Clock` is one. */
 export type GateClock = InProcessScheduler;
 
-/** While somebody waits for the others' bytes, `onStuck` is called this often. */
+/** While a reader waits because of other connections' responses, `onStuck` is called at this interval. */
 const stuckLookMs = 1000;
 /** Waiting reads are resumed in slices of this length: each may take a millisecond, and there may be a thousand. */
 const sliceMs = 2;
 
 export class ResponseGate {
-  /** To end what is not taken: otherwise one client that reads nothing could keep all others from reading. */
+  /** Should close clients that do not read. Otherwise one such client could block the reads of all others. */
   onStuck: (() => void) | undefined;
-  /** Those that hold bytes now; `onStuck` considers them beside the connections. */
+  /** The holders that have bytes now. `onStuck` considers them along with the connections. */
   readonly holders: Set<ResponseHolder> = new Set();
   /** Readers that had to wait, and those of them that were refused. */
   waitedCount = 0;
@@ -80,19 +80,19 @@ export class ResponseGate {
   #releasedBytes = 0;
   #waiting: Waiter[] = [];
   #waitingBytes = 0;
-  /** Somebody waits for others than those of its own connection: who comes now waits behind. */
+  /** Whether a reader is waiting for the total budget, not its own connection's. New readers then queue behind it. */
   #isBacklogged = false;
   #lookPlanned = false;
   #timer: { cancel(): void } | undefined;
 
-  /** `onError` hears what a reader throws that had to wait. */
+  /** `onError` receives the exceptions of reads that had to wait. */
   constructor(clock: GateClock, budget: ResponseBudget, onError: (error: unknown) => void) {
     this.#clock = clock;
     this.#budget = budget;
     this.#onError = onError;
   }
 
-  /** Bytes of answers that are in memory. */
+  /** Bytes of responses that are in memory. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
@@ -101,7 +101,7 @@ export class ResponseGate {
     return this.#waiting.length;
   }
 
-  /** So many bytes more are held, or fewer when negative. */
+  /** Adds `bytes`, which may be negative, to the held bytes. */
   add(bytes: number): void {
     this.#heldBytes += bytes;
     if (bytes >= 0 || this.#waiting.length === 0) return;
@@ -109,13 +109,13 @@ export class ResponseGate {
     this.#planLook();
   }
 
-  /** Whether a reader may go on at once. If not, it has to `wait`. */
+  /** Whether a reader may proceed at once. If not, it has to `wait`. */
   admits(reader: Reader): boolean {
     return !this.#isBacklogged && this.#heldBytes < this.#budget.totalBytes && this.#connectionHasRoom(reader);
   }
 
   /**
-   * Calls `read` when there is room, or `refuse` when nothing moves; neither when the call has ended by then.
+   * Calls `read` when the budget allows, or `refuse` when nothing moves; neither when the call has ended by then.
    * `requestBytes` is what the reader itself keeps meanwhile.
    */
   wait(
@@ -146,7 +146,7 @@ export class ResponseGate {
     return this.#connectionHasRoom(reader) ? this.#releasedBytes : (reader.connectionSentBytes ?? 0);
   }
 
-  /** Not at once: bytes are given back in the midst of writing. */
+  /** The check is deferred, because bytes are released in the middle of writing. */
   #planLook(): void {
     if (this.#lookPlanned) return;
     this.#lookPlanned = true;
@@ -156,7 +156,7 @@ export class ResponseGate {
     });
   }
 
-  /** Lets readers go on, the oldest first; those whose own connection is full stay. */
+  /** Resumes readers, the oldest first; those whose own connection is full stay. */
   #look(): void {
     const waiting = this.#waiting;
     this.#waiting = [];

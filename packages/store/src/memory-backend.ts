@@ -1,9 +1,8 @@
 /**
  * The backend in memory: tests, simulation and `--memory`.
- *
- * It has an applied and a durable state. Writes change the applied one and leave an undo record; `commit` makes what is
- * sealed durable by forgetting its undo records; `crash` takes back everything else, newest first. Thus there is one
- * copy of the data, and a crash costs what was written since the last commit.
+ *  It has an applied and a durable state. Writes change the applied one and leave an undo record; `commit` makes what
+ *  is sealed durable by forgetting its undo records; `crash` undoes everything else, newest first. Thus there is one
+ *  copy of the data, and a crash costs what was written since the last commit.
  */
 
 import { assert, bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
@@ -13,9 +12,7 @@ import { RecordRows } from "./record-rows.js";
 import { SortedRows } from "./sorted-rows.js";
 
 export interface MemoryBackendOptions {
-  /**
-   * Operations after which a sealed entry is committed without being asked; Infinity = only when asked. Default 10 000.
-   */
+  /** Sealed entries are committed automatically after this many operations; Infinity disables that. Default 10 000. */
   readonly commitOperations?: number;
   /** Called instead of committing when a commit is requested, so that a simulator can choose the moment. */
   readonly onCommitRequest?: () => void;
@@ -122,7 +119,10 @@ export class MemoryBackend implements Backend {
     this.#rows(bucket).scan(loKey, hiKey, (key, value) => visit(bytesFromLatin1(key), value));
   }
 
-  /** By key bytes the bucket is only read to be hashed or copied, so a bound costs a look at every row. */
+  /**
+   * The bucket is scanned by key bytes only for hashing and copying, so it is acceptable that a lower bound skips rows
+   * one by one.
+   */
   #scanRecordRows(lo: string, hi: string | undefined, visit: RowVisitor): void {
     const bytes = new Uint8Array(tombstoneKeySize);
     this.#records.scan(0, 0, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {

@@ -7,7 +7,7 @@ import { lowerBound } from "./lower-bound.js";
 
 export class SortedRows {
   readonly #values: Map<string, Uint8Array>;
-  /** All keys ascending; undefined after a key came or went. */
+  /** All keys ascending; undefined after a key was added or removed. */
   #order: string[] | undefined = [];
 
   constructor(values: ReadonlyMap<string, Uint8Array> = new Map()) {

@@ -23,10 +23,10 @@ export interface ClientConnectionConfig {
   readonly gunzip: Gunzip | undefined;
 }
 
-/** What the owner of the socket must hear. */
+/** Events for the owner of the socket. */
 export interface ClientConnectionOwner {
   onOutput(): void;
-  /** The server has spoken HTTP/2. */
+  /** The server's first SETTINGS have arrived. */
   onReady(): void;
   /** No new calls may be opened here. */
   onGoAway(why: string): void;

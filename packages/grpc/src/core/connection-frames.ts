@@ -41,9 +41,9 @@ export interface ConnectionFramesParts {
   readonly guard: FloodGuard;
 }
 
-/** Looking at this many streams because of one frame costs the peer as much as a frame that does nothing, */
+/** Visiting this many streams because of one frame costs the peer one token, like a frame without effect. */
 const streamsSeenPerToken = 1000;
-/** and so does letting this many write: each may send a frame of one byte. */
+/** Waking this many streams also costs one token, because each may then send a frame of one byte. */
 const streamsWokenPerToken = 50;
 /**
  * grpc-go raises its window by a third or more at a time, up to 16 MiB, however many streams are open. Such steps are few,

@@ -1,13 +1,14 @@
 /**
- * How long a peer may keep a connection waiting: for its preface, for the rest of a frame or header block, for the next
- * part of a message it owes, for a sign of life. One timer of the connection looks at all of them every few seconds.
+ * Limits how long a peer may keep a connection waiting: for its preface, for the rest of a frame or header block, for
+ * the next part of a message, and for a keepalive response. One timer per connection checks all of these every few
+ * seconds.
  */
 import type { FrameReader } from "./frame-reader.js";
 import type { ConnectionLimits, LimitName } from "./limits.js";
 import { ErrorCode } from "./protocol.js";
 import type { TimerEntry, TimerWheel } from "./timer-wheel.js";
 
-/** The connection whose times are kept. */
+/** The connection that is being timed. */
 export interface TimedConnection {
   nowMs: number;
   /** The peer's first SETTINGS have come. */
@@ -16,14 +17,17 @@ export interface TimedConnection {
   readonly streamCount: number;
   fail(code: ErrorCode, why: string): void;
   lost(why: string): void;
-  /** Ends streams whose next bytes have been owed since `sinceMs` or longer. False: it has not looked at all yet. */
+  /**
+   * Ends streams that have awaited their next bytes since `sinceMs` or earlier. Returns false if streams remain to be
+   * checked.
+   */
   failOwing(sinceMs: number): boolean;
   sendKeepalive(): void;
   reviewBacklog(): void;
   reportLimit(limit: LimitName): void;
 }
 
-/** Between two parts of one look at very many streams. */
+/** The pause between two parts of a check of very many streams. */
 const nextPartMs = 50;
 
 export class ConnectionTimeouts implements TimerEntry {
@@ -66,16 +70,18 @@ export class ConnectionTimeouts implements TimerEntry {
     this.#timers.cancel(this);
   }
 
-  /** Something has come. */
+  /** Called when bytes have arrived. */
   received(nowMs: number): void {
     this.#lastReadMs = nowMs;
     this.#keepaliveSentMs = -1;
   }
 
-  /** What has come was read: since when is the frame or header block at its end unfinished? */
+  /**
+   * Called after the received bytes were parsed. Records since when the last frame or header block has been unfinished.
+   */
   readUpTo({ midFrame, frameCount }: FrameReader, midBlock: boolean, nowMs: number): void {
     if (!midFrame && !midBlock) this.#unfinishedSinceMs = -1;
-    // The chunks of a busy peer all end within a frame, but each in another.
+    // A busy peer's chunks all end in the middle of a frame, but each in a different one, which restarts the timeout.
     else if (this.#unfinishedSinceMs < 0 || (!midBlock && frameCount !== this.#unfinishedFrame)) {
       this.#unfinishedSinceMs = nowMs;
       this.#unfinishedFrame = frameCount;
@@ -120,7 +126,7 @@ export class ConnectionTimeouts implements TimerEntry {
   }
 }
 
-/** How often to look: a quarter of the shortest time, so that none is late by more. */
+/** The check interval is a quarter of the shortest timeout, so that no timeout fires later than by that much. */
 function lookInterval(limits: ConnectionLimits): number {
   const times = [limits.prefaceTimeoutMs, limits.headersTimeoutMs, limits.bodyTimeoutMs];
   times.push(limits.keepalive.intervalMs, limits.keepalive.timeoutMs);

@@ -1,7 +1,7 @@
 /**
- * The state machine of one HTTP/2 connection, for both roles: bytes in, bytes out, time passed in. It keeps the
- * protocol's rules and limits, and hands header blocks and data to the sinks of its streams; what they mean is the
- * role's business. Source: RFC 9113.
+ * The state machine of one HTTP/2 connection, for both roles: bytes in, bytes out, time passed in. It enforces the
+ * protocol's rules and limits, and hands header blocks and data to the sinks of its streams; the role interprets them.
+ * Source: RFC 9113.
  */
 import { assert } from "./assert.js";
 import { ConnectionFrames } from "./connection-frames.js";
@@ -40,7 +40,7 @@ export interface ConnectionRole {
   onSettings(): void;
   /** The peer takes no new streams. Those above `lastStreamId` have been closed as unprocessed before. */
   onGoAway(code: ErrorCode, debug: string): void;
-  /** The connection is over; every stream has been told. What is still to be flushed should be. */
+  /** The connection is over, and every stream has been notified. Any remaining output should still be flushed. */
   onOver(why: string): void;
   /** There is something to flush; called once until `flush`. */
   onOutput(): void;
@@ -62,9 +62,9 @@ export interface ConnectionConfig {
   readonly seed?: number | undefined;
 }
 
-/** The connection's cap leaves room for this many messages of any size: several huge responses may complete at once. */
+/** The connection's cap allows at least this many messages of any size: several huge responses may complete at once. */
 const largeMessagesMin = 8;
-/** Places of the table of streams that are looked at at a time for messages that are owed. */
+/** The number of stream table slots that are checked at a time for overdue messages. */
 const placesPerLook = 16_384;
 
 export class Http2Connection {
@@ -198,7 +198,7 @@ export class Http2Connection {
 
   /** What to write to the socket now. Each chunk goes back to the pool once written, with `sent`. */
   flush(): readonly OutputChunk[] {
-    // What sinks send from within the flush leaves with it.
+    // Anything that sinks send during the flush is included in it.
     this.#flushWanted = true;
     this.#resetLingering();
     const chunks = this.#scheduler.flush();
@@ -206,13 +206,13 @@ export class Http2Connection {
     return chunks;
   }
 
-  /** The socket has let go of this many flushed bytes. */
+  /** The socket has written this many flushed bytes. */
   sent(bytes: number): void {
     this.#scheduler.sent(bytes);
     if (this.#scheduler.waiting) this.#wantFlush();
   }
 
-  /** True while nothing more should be read: the peer does not read our answers to its control frames. */
+  /** True while nothing more should be read: the peer does not read our responses to its control frames. */
   get congested(): boolean {
     return this.#scheduler.congested;
   }
@@ -222,7 +222,7 @@ export class Http2Connection {
     return this.#over;
   }
 
-  /** The socket is gone, or is to go without a word. */
+  /** The socket is gone, or will be closed without a GOAWAY. */
   lost(why: string): void {
     this.#scheduler.socketLost();
     this.#finish(why);
@@ -265,12 +265,12 @@ export class Http2Connection {
     this.#scheduler.sendHeaders(stream, block, endStream);
   }
 
-  /** Room for `size` bytes of data: returns the offset in `target`. The stream must not be closed or ended. */
+  /** Reserves `size` bytes of data and returns the offset in `target`. The stream must not be closed or ended. */
   reserveData(stream: Http2Stream, size: number): number {
     return this.#scheduler.reserveData(stream, size);
   }
 
-  /** Queues data that are the connection's from now on, without a copy. */
+  /** Queues data without a copy. The connection takes ownership of the bytes. */
   give(stream: Http2Stream, bytes: Uint8Array): void {
     this.#scheduler.give(stream, bytes);
   }
@@ -285,7 +285,9 @@ export class Http2Connection {
     return this.#scheduler.target;
   }
 
-  /** The whole answer in one step, or −1: see `SendScheduler.reserveResponse`. The stream is finished by it. */
+  /**
+   * Reserves a whole response in one step and finishes the stream, or returns −1: see `SendScheduler.reserveResponse`.
+   */
   reserveResponse(stream: Http2Stream, head: Uint8Array, size: number, tail: Uint8Array): number {
     const at = this.#scheduler.reserveResponse(stream, head, size, tail);
     if (at >= 0) this.#onLocalEnd(stream);
@@ -293,8 +295,8 @@ export class Http2Connection {
   }
 
   /**
-   * A message could not be written into the room that was made for it in `target`. Nothing of it leaves: the stream is
-   * reset, or the connection ended where other frames lie behind it already.
+   * Called when a message could not be written into the space reserved for it in `target`. None of it is sent: the
+   * stream is reset, or the connection is ended if other frames already follow it.
    */
   failMessage(stream: Http2Stream, target: Uint8Array, place: FramePlace): void {
     const waits = stream.segments.at(-1)?.bytes === target;
@@ -308,7 +310,7 @@ export class Http2Connection {
     this.#close(stream);
   }
 
-  /** Ends our side of a stream behind what it has not sent yet. */
+  /** Ends our side of a stream after its unsent data. */
   endStream(stream: Http2Stream, trailers: Uint8Array | undefined): void {
     if (stream.closed || stream.localEnding) return;
     this.#scheduler.end(stream, trailers);
@@ -338,7 +340,7 @@ export class Http2Connection {
     return this.#scheduler.unsentBytes + this.#scheduler.framedBytes;
   }
 
-  /** What the peer has taken since the connection was made. */
+  /** The bytes that the socket has written since the connection was made. */
   get takenBytes(): number {
     return this.#scheduler.takenBytes;
   }
@@ -353,14 +355,14 @@ export class Http2Connection {
     this.#windows.consume(stream, bytes);
   }
 
-  /** Ends a stream at once, for reasons of our own; its sink is not told. */
+  /** Ends a stream at once, for reasons of our own; its sink is not notified. */
   reset(stream: Http2Stream, code: ErrorCode): void {
     if (stream.closed) return;
     this.#writeReset(stream.id, code);
     this.#close(stream);
   }
 
-  /** Ends a stream because the peer broke a rule on it; counts against the peer. The sink is told. */
+  /** Ends a stream because the peer broke a rule on it; counts against the peer. The sink is notified. */
   failStream(stream: Http2Stream, code: ErrorCode, why: string): void {
     this.#streamError(stream.id, code, why);
   }
@@ -377,14 +379,14 @@ export class Http2Connection {
     if (this.#over || this.#draining) return;
     this.#draining = true;
     if (this.#isServer) {
-      // Streams that are on their way still count: only the answer to this PING closes the door for good.
+      // Streams that are in flight are still accepted. The last stream id is fixed only when this PING is acknowledged.
       this.#control.goAway(streamIdMax, ErrorCode.noError, "graceful_stop");
       this.#control.ping(pingPurpose.drain);
     }
     this.#finishWhenDrained();
   }
 
-  /** Says goodbye and ends the connection with all its streams. */
+  /** Sends a GOAWAY and ends the connection with all its streams. */
   close(why: string): void {
     if (this.#over) return;
     this.#control.goAway(this.#lastServedId, ErrorCode.noError, "");
@@ -453,7 +455,7 @@ export class Http2Connection {
 
   // --- streams ---
 
-  /** What a GOAWAY says: the last of the peer's streams that was looked at. */
+  /** The last stream id for a GOAWAY: the last of the peer's streams that was processed. */
   get #lastServedId(): number {
     return this.#isServer ? Math.min(this.#table.lastId, this.#table.acceptsUpTo) : 0;
   }
@@ -472,12 +474,12 @@ export class Http2Connection {
     }
   }
 
-  /** What comes after our answer is thrown away. */
+  /** A sink that discards whatever arrives after our response. */
   #discard(stream: Http2Stream): StreamSink {
     return { ...idleSink, onData: (_bytes, start, end) => this.consume(stream, end - start) };
   }
 
-  /** A server that has answered before the client has ended tells it to stop. Source: RFC 9113 §8.1. */
+  /** A server that has responded before the client has finished sending resets the stream. Source: RFC 9113 §8.1. */
   #resetLingering(): void {
     if (this.#lingering.length === 0) return;
     const lingering = this.#lingering;
@@ -567,8 +569,8 @@ export class Http2Connection {
   }
 
   /**
-   * Ends streams whose next bytes have been owed since `sinceMs` or longer. It looks at a part of them at a time: false
-   * until it has come round.
+   * Ends streams that have awaited their next bytes since `sinceMs` or earlier. Each call checks a part of the streams,
+   * and returns true when it has reached the last.
    */
   failOwing(sinceMs: number): boolean {
     const owing = this.#table.part(placesPerLook, (stream) => stream.owedSinceMs >= 0 && stream.owedSinceMs <= sinceMs);

@@ -11,7 +11,7 @@ import {
 import type { SendScheduler } from "./send-scheduler.js";
 import { latin1Bytes } from "./text.js";
 
-/** What a PING of ours is for; its answer says so too. */
+/** The purpose of a PING that we send, which its acknowledgement echoes. */
 export const pingPurpose = { keepalive: 1, drain: 2 } as const;
 export type PingPurpose = (typeof pingPurpose)[keyof typeof pingPurpose];
 
@@ -45,7 +45,7 @@ export class ControlFrames {
     writeUint32(this.#scheduler.target, at + 4, purpose);
   }
 
-  /** The answer to a PING with the payload `bytes[start..end)`. */
+  /** The acknowledgement of a PING with the payload `bytes[start..end)`. */
   pingAck(bytes: Uint8Array, start: number, end: number): void {
     const at = this.#reserve(FrameType.ping, Flag.ack, 0, 8);
     this.#scheduler.target.set(bytes.subarray(start, end), at);

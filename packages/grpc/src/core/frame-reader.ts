@@ -46,7 +46,7 @@ export class FrameReader {
     if (!this.#stopped && from < end) this.#keep(chunk, from, end);
   }
 
-  /** Completes the partial frame as far as the chunk goes; returns where the chunk goes on. */
+  /** Completes the partial frame as far as the chunk goes; returns where the chunk continues. */
   #complete(chunk: Uint8Array, at: number): number {
     let from = at;
     if (this.#partialBytes < frameHeaderBytes) {
@@ -59,7 +59,7 @@ export class FrameReader {
     if (this.#partialBytes < size) return from;
     this.#partialBytes = 0;
     this.#emit(this.#partial, 0, size);
-    // Idle connections are many: they must not each keep room for a whole frame.
+    // Idle connections are many: they must not each keep a buffer for a whole frame.
     if (this.#partial.length > keptBytesMax) this.#partial = noBytes;
     return from;
   }

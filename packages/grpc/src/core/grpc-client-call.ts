@@ -20,7 +20,7 @@ export interface ClientCallConfig {
 const cancelStatus: Status = { code: StatusCode.cancelled, message: "context canceled" };
 const deadlineStatus: Status = { code: StatusCode.deadlineExceeded, message: "context deadline exceeded" };
 
-/** What a header block of an answer came to. Kept as the block's memo. */
+/** The parsed form of a response's header block, cached as the block's memo. */
 interface Judged {
   readonly head: ResponseHead;
   readonly headers: ResponseHeaderFields;
@@ -36,7 +36,7 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
   readonly #config: ClientCallConfig;
   readonly #receiver: ClientReceiver;
   readonly #sizeMax: number;
-  /** Undefined while the call waits for its turn. */
+  /** Undefined while the call waits for a free stream. */
   #stream: Http2Stream | undefined;
   /** What was sent before the stream was opened. */
   #early: { readonly bytes: Uint8Array; readonly last: boolean }[] = [];
@@ -189,8 +189,8 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
   }
 
   /**
-   * The server keeps the same deadline and resets the call when it passes, at times before the wheel's slot does;
-   * grpc-go takes such a reset for the deadline too.
+   * The server keeps the same deadline and resets the call when it passes, sometimes before our timer fires. grpc-go
+   * also reports such a reset as an exceeded deadline.
    */
   #isDeadlineDue(): boolean {
     return this.deadlineMs > 0 && this.#config.timers.nowMs + slotMs >= this.deadlineMs;
@@ -254,7 +254,7 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
     }
     const truncated = held > 0 && status.code === StatusCode.ok;
     const final: Status = truncated ? { code: StatusCode.internal, message: "unexpected EOF" } : status;
-    // The server is done with the call; we need not be.
+    // The server has finished the call, but our side of the stream may still be open.
     if (this.#stream !== undefined) this.#config.connection.reset(this.#stream, ErrorCode.noError);
     this.#finish({ ...final, unprocessed: false });
   }
@@ -334,7 +334,7 @@ function judge(block: HeaderBlock): Judged | undefined {
   return judged;
 }
 
-/** One block of two: what was encoded once, and what changes from call to call. */
+/** Joins two header blocks: the part that was encoded once, and the part that changes from call to call. */
 export function joinBlocks(first: Uint8Array, second: Uint8Array): Uint8Array {
   if (second.length === 0) return first;
   const block = new Uint8Array(first.length + second.length);

@@ -1,5 +1,5 @@
 /**
- * What a header block asks of a gRPC server, judged in grpc-go's order and answered in its words. The result hangs on
+ * Parses a gRPC request's header block, with grpc-go's order of checks and its error messages. The result is cached on
  * the decoded block, so that a repeated block costs nothing. Source: grpc-go http2_server operateHeaders, gRFC A41.
  */
 import { type MetadataEntries, type MethodHandler, type ServiceTable, type Status, StatusCode } from "../call.js";
@@ -16,16 +16,16 @@ export interface GrpcRequest {
   readonly metadata: MetadataEntries;
   readonly timeoutMs: number | undefined;
   readonly encoding: string | undefined;
-  /** Content type of the answer. */
+  /** Content type of the response. */
   readonly contentType: string;
 }
 
-/** A request that is answered without a handler, with a trailers-only answer. */
+/** A request that gets a trailers-only response and reaches no handler. */
 export interface RefusedRequest {
   readonly kind: "refused";
   readonly httpStatus: number;
   readonly status: Status;
-  /** Content type of the answer. */
+  /** Content type of the response. */
   readonly contentType: string;
 }
 
@@ -51,7 +51,7 @@ export function grpcServices(table: ServiceTable): GrpcServices {
   return { table, names };
 }
 
-/** Judges a request whose content type may or may not be gRPC's. */
+/** Parses a request whose content type may or may not be gRPC's. */
 export function parseGrpcRequest(head: RequestHead, services: GrpcServices): GrpcRequest | RefusedRequest {
   const contentType = responseContentType(firstValue(head.fields, "content-type") ?? "");
   const judged = judgeRequest(head, services);
@@ -59,7 +59,7 @@ export function parseGrpcRequest(head: RequestHead, services: GrpcServices): Grp
   return { kind: "call", contentType, ...judged };
 }
 
-/** The subtype of the request is that of the answer. */
+/** The response has the same content subtype as the request. */
 function responseContentType(asked: string): string {
   const lower = asked.toLowerCase();
   return isGrpcContentType(asked) && lower.startsWith(`${grpcContentType}+`) ? lower : grpcContentType;
@@ -111,7 +111,7 @@ function judgeRequest(
   };
 }
 
-/** The answer to a path that is in no table. */
+/** The response to a path that is in no table. */
 export function unknownMethod(path: string, names: ReadonlySet<string>): HttpRefusal {
   const slash = path.lastIndexOf("/");
   const { unimplemented } = StatusCode;

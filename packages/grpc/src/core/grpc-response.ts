@@ -44,7 +44,7 @@ export function statusOfResetCode(code: ErrorCode): Status {
   };
 }
 
-/** Leading metadata, or the status of an answer that is not gRPC's. */
+/** Leading metadata, or the status of a response that is not gRPC's. */
 export interface ResponseHeaderFields {
   readonly metadata: MetadataEntries;
   readonly encoding: string | undefined;
@@ -84,7 +84,7 @@ export function readTrailers(fields: readonly HeaderField[]): Status {
   }
   const trailers = decodeMetadata(fields);
   if (isBadMetadata(trailers)) return malformed(trailers.bad);
-  // A code without a name is kept: it is the server's word.
+  // An unknown status code is passed on as the server sent it.
   const code = Number(text) as StatusCode;
   return { code, message: percentDecode(firstValue(fields, "grpc-message") ?? ""), trailers };
 }

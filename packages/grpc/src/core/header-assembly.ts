@@ -18,12 +18,12 @@ export class HeaderAssembly {
   #endStream = false;
   #continuations = 0;
 
-  /** Blocks are seldom longer than the list they stand for; a peer whose are is not listened to. */
+  /** A block is rarely longer than the header list that it encodes, so one of more than twice the limit is refused. */
   constructor(listBytesMax: number) {
     this.#bytesMax = Math.max(listBytesMax, 1024) * 2;
   }
 
-  /** Whose block is being put together; 0 = none is. */
+  /** The stream whose block is being assembled; 0 if there is none. */
   get streamId(): number {
     return this.#streamId;
   }

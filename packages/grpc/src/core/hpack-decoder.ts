@@ -13,7 +13,7 @@ export interface HeaderBlock {
   readonly fields: readonly HeaderField[];
   /** The list was longer than the limits; `fields` holds only its beginning. */
   readonly truncated: boolean;
-  /** What the connection's role made of the block, kept so that a repeated block is judged once. */
+  /** What the connection's role made of the block, kept so that a repeated block is parsed once. */
   memo: unknown;
 }
 
@@ -65,7 +65,7 @@ export class HpackDecoder {
     this.#table = new DynamicTable(limits.tableBytesMax);
   }
 
-  /** Undefined is a compression error, or a bomb: the connection cannot go on. The bytes are not kept. */
+  /** Undefined is a compression error, or a bomb: the connection cannot continue. The bytes are not kept. */
   decode(bytes: Uint8Array, start: number, end: number): HeaderBlock | undefined {
     const last = this.#last;
     if (last !== undefined && this.#matches(last, bytes, start, end)) return last.block;
@@ -120,9 +120,10 @@ export class HpackDecoder {
       const field = this.#field(first);
       if (field === undefined) return undefined;
       listBytes += fieldSize(field);
-      // A block that stands for far more than it is costs time with every field: no client sends it by accident.
+      // A block that expands this much costs time for every field, and no client sends one by accident.
       if (listBytes > listBytesMax * bombFactor) return undefined;
-      // Past the limits the block is still read to its end, for the table's sake, but nothing more is kept.
+      // Past the limits the block is still read to its end, to keep the dynamic table in sync, but nothing more is
+      // kept.
       if (listBytes > listBytesMax || fields.length >= this.#limits.pairsMax) truncated = true;
       else fields.push(field);
     }

@@ -54,7 +54,7 @@ export class DynamicTable {
     this.#limitBytes = limitBytes;
   }
 
-  /** The field `index` places behind the newest (0 = the newest), or undefined. */
+  /** The field `index` places before the newest (0 = the newest), or undefined. */
   get(index: number): HeaderField | undefined {
     if (index >= this.#count) return undefined;
     return this.#ring[(this.#head - 1 - index) & (this.#ring.length - 1)];

@@ -42,7 +42,7 @@ export class Http2Exchange implements HttpExchange, StreamSink {
     this.#onError = onError;
     this.#connection = connection;
     this.#stream = stream;
-    // Clients of plain HTTP, curl for one, take an early end for a failure and lose the answer.
+    // Some plain HTTP clients, such as curl, treat an early stream reset as a failure and lose the response.
     stream.patient = true;
     this.method = head.method;
     this.target = originForm(head.path);
@@ -66,12 +66,12 @@ export class Http2Exchange implements HttpExchange, StreamSink {
     this.#stream.owedSinceMs = this.#connection.nowMs;
   }
 
-  /** What a handler throws ends its exchange alone. */
+  /** An exception in a handler ends only its own exchange. */
   #guard(run: () => void): void {
     try {
       run();
     } catch (error) {
-      // An answer that is complete stays as it is.
+      // A response that is already complete is left as it is.
       if (!this.ended && this.#opened) {
         this.#connection.reset(this.#stream, ErrorCode.internalError);
         this.onClosed();

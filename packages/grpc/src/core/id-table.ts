@@ -1,10 +1,10 @@
 /**
- * What is under way, by its number: an open-addressing hash table for entries that come and go all the time.
+ * An open-addressing hash table with numeric keys, for short-lived entries such as pending requests.
  *
- * Not a `Map`: V8 rehashes one into a new table every few deletions, and the old table points to the new one. Once such
- * a table has been promoted to the old generation, it keeps its successor alive, that one the next, and each of them
- * all that was under way when it was replaced: nothing that passes through dies young any more, until the next full
- * collection. Here the table stays, and a deletion leaves nothing behind.
+ * A `Map` is unsuitable. V8 rehashes it into a new table every few deletions, and the old table points to the new one.
+ * Once such a table has been promoted to the old generation, it keeps the whole chain of its successors alive, with
+ * every entry that they held. The young-generation collector can then free none of these entries until the next full
+ * collection. Here the table stays in place, and a deletion leaves no reference behind.
  */
 
 const capacityBitsMin = 4;
@@ -14,7 +14,7 @@ const keptBits = 10;
 const goldenMultiplier = 0x9e37_79b1;
 
 export class IdTable<Value extends object> {
-  /** Odd. A key's home are the highest bits of its product with it. */
+  /** An odd number. A key's home slot is given by the highest bits of its product with the key. */
   readonly #multiplier: number;
   #capacityBits = capacityBitsMin;
   #keys = new Float64Array(1 << capacityBitsMin);
@@ -54,7 +54,7 @@ export class IdTable<Value extends object> {
     let free = this.#slotOf(key);
     const taken = this.#values[free];
     if (taken === undefined) return undefined;
-    // What was pushed on by a collision moves back, so that a look-up may stop at the first free slot.
+    // Entries that a collision has displaced move back, so that a lookup can stop at the first free slot.
     const mask = this.#values.length - 1;
     for (let slot = (free + 1) & mask; this.#values[slot] !== undefined; slot = (slot + 1) & mask) {
       const home = this.#homeOf(this.#keys[slot] as number);
@@ -85,7 +85,7 @@ export class IdTable<Value extends object> {
       const key = this.#keys[slot] as number;
       if (value !== undefined && isWanted(value, key)) keys[count++] = key;
     }
-    // Numbers of this kind are sorted without calls back to us.
+    // A typed array sorts numerically without calling a comparator.
     return Array.from(keys.subarray(0, count).sort(), (key) => [key, this.get(key) as Value]);
   }
 
@@ -95,8 +95,8 @@ export class IdTable<Value extends object> {
   }
 
   /**
-   * The values in `count` slots from `slot` on that `isWanted`, and the slot to go on with; 0 = that was the last. For
-   * whoever must not look at all of a large table at once.
+   * Returns the values that match `isWanted` in `count` slots from `slot` on, and the slot to continue from, which is 0
+   * after the last. It lets a caller scan a large table in parts.
    */
   part(slot: number, count: number, isWanted: (value: Value) => boolean): { values: Value[]; next: number } {
     const end = Math.min(slot + count, this.#values.length);

@@ -32,27 +32,27 @@ export interface ConnectionLimits {
   readonly streamsMax: number;
   /** What a peer may send on one stream before the handler has consumed it. */
   readonly streamWindowBytes: number;
-  /** The same for all streams together; at least 65 535, which a peer may send unasked. */
+  /** The same for all streams together; at least 65 535, which a peer may send before any WINDOW_UPDATE. */
   readonly connectionWindowBytes: number;
 
   readonly headerListBytesMax: number;
   readonly headerPairsMax: number;
   readonly headerTableBytesMax: number;
 
-  /** `send` answers false from here on, */
+  /** `send` returns false from this many unsent bytes on. */
   readonly unsentHighWaterBytes: number;
-  /** and `onDrain` is called from here down. */
+  /** `onDrain` is called when the unsent bytes have fallen to this. */
   readonly unsentLowWaterBytes: number;
   /** A stream that sends again above this is cancelled. One message may be larger. */
   readonly unsentStreamBytesMax: number;
   /**
-   * The same for all streams of the connection together; small messages on streams without a backlog still pass. Senders
-   * that ask `canSend` get backpressure long before.
+   * The same for all streams of the connection together; small messages on streams without a backlog still pass.
+   * Senders that call `canSend` get backpressure long before.
    */
   readonly unsentConnectionBytesMax: number;
   /** Framed bytes that may wait in the socket; the rest stays with its stream. */
   readonly socketBytesMax: number;
-  /** Answers to control frames that may wait; above it nothing more is read. */
+  /** The bytes of responses to control frames that may wait. Above this, nothing more is read. */
   readonly controlBytesMax: number;
 
   readonly receiveMessageBytesMax: number;
@@ -119,9 +119,10 @@ export const serverLimits: ConnectionLimits = {
 };
 
 /**
- * A client's limits. A client trusts its server further: it may be sent large ranges, and frames without effect and resets
- * are not counted. grpc-go's server sends a PING for nearly every answer, to measure the path (its bdp_estimator.go), and
- * resets each stream that the client is not done with. What they cost is bounded by `controlBytesMax`.
+ * A client's limits. A client trusts its server further: it may be sent large ranges, and frames without effect and
+ * resets are not counted. grpc-go's server sends a PING for nearly every response, to measure the path (its
+ * bdp_estimator.go), and resets each stream that the client is not done with. What they cost is bounded by
+ * `controlBytesMax`.
  */
 export const clientLimits: ConnectionLimits = {
   ...shared,

@@ -1,6 +1,4 @@
-/**
- * Judges header blocks: what a request or an answer is made of, or that it is malformed. Source: RFC 9113 §8.
- */
+/** Validates and parses the header blocks of requests and responses. Source: RFC 9113 §8. */
 import type { HeaderBlock } from "./hpack-decoder.js";
 import type { HeaderField } from "./hpack-table.js";
 
@@ -20,7 +18,7 @@ export interface RequestHead {
   readonly contentLength: number;
 }
 
-/** A well-formed answer's first or informational block. */
+/** A well-formed response's first or informational block. */
 export interface ResponseHead {
   readonly status: number;
   readonly fields: readonly HeaderField[];
@@ -100,7 +98,7 @@ export function parseTrailers(block: HeaderBlock): readonly HeaderField[] | unde
   return split(block, [])?.fields;
 }
 
-/** −1 when not given, undefined when it is no number or given twice with different values. */
+/** −1 when not given, undefined when it is not a number or given twice with different values. */
 function contentLengthOf(fields: readonly HeaderField[]): number | undefined {
   let length = -1;
   for (const field of fields) {

@@ -8,13 +8,15 @@ import { readUint32 } from "./protocol.js";
 import { quote } from "./timeout.js";
 
 export const messagePrefixBytes = 5;
-/** Room that a client makes for a message before its bytes have come. */
+/** The most that a client allocates for a message on the strength of its announced length. */
 const believedBytesMax = 1024 * 1024;
 
 /** Inflates a gzip member: its bytes, or why not. Must not produce more than `sizeMax` bytes. */
 export type Gunzip = (bytes: Uint8Array, sizeMax: number) => Uint8Array | "too large" | "invalid";
 
-/** Who gets the messages. `message` is valid only during the call, unless `mayKeep` says that nobody else uses its memory. */
+/**
+ * Receives the messages. `message` is valid only during the call, unless `mayKeep` says that its memory is not shared.
+ */
 export interface MessageSink {
   /** False: keep the rest for later. */
   onMessage(message: Uint8Array, mayKeep: boolean): boolean;
@@ -47,8 +49,8 @@ export class MessageReader {
   }
 
   /**
-   * Hands on what is whole in held and new bytes; a status is why the call must end. Only the message that has begun is put
-   * together: those behind it are read where they lie.
+   * Delivers the complete messages in the held and the new bytes. Returns a status if the call must end. Only the
+   * message that is already begun is copied together; the following ones are read in place.
    */
   push(bytes: Uint8Array, start: number, end: number, sink: MessageSink): Status | undefined {
     let at = start;
@@ -67,12 +69,12 @@ export class MessageReader {
     return undefined;
   }
 
-  /** Keeps bytes without looking at them. */
+  /** Keeps bytes without parsing them. */
   hold(bytes: Uint8Array, start: number, end: number): void {
     if (end > start) this.#hold(bytes, start, end);
   }
 
-  /** Hands on what is whole in the held bytes. */
+  /** Delivers the complete messages in the held bytes. */
   resume(sink: MessageSink): Status | undefined {
     const held = this.#held;
     if (held === undefined || this.heldBytes === 0) return undefined;
@@ -103,7 +105,7 @@ export class MessageReader {
       const body = bytes.subarray(from, at);
       const message = format === 0 ? body : this.#inflate(body);
       if (!(message instanceof Uint8Array)) return message;
-      // Held bytes are never written over; those who keep a small part of them would keep the rest too.
+      // Held bytes are never overwritten, but a sink that kept a small part of the buffer would keep all of it alive.
       const mayKeep = bytes === this.#held && 2 * length >= bytes.length;
       if (sink.onMessage(message, mayKeep)) continue;
       this.#sinkStopped = true;
@@ -161,8 +163,8 @@ export class MessageReader {
   }
 
   /**
-   * Twice what is needed, but not more than the message that is being read announces, unless there are others behind it
-   * already. A client believes its server at once, up to a limit.
+   * Twice what is needed, but no more than the current message's announced size, unless further messages already follow
+   * it. A client trusts the announced size at once, up to a limit.
    */
   #capacity(needed: number, bytes: Uint8Array, start: number, end: number): number {
     let announced = Number.MAX_SAFE_INTEGER;

@@ -7,7 +7,7 @@ import { noBytes } from "./protocol.js";
 
 export const chunkBytes = 65_536;
 
-/** Makes memory. The platform may give its own kind of `Uint8Array`. */
+/** Allocates memory. The platform may give its own kind of `Uint8Array`. */
 export type Allocate = (sizeBytes: number) => Uint8Array;
 
 const segmentBytesMin = 256;
@@ -60,7 +60,9 @@ export class ChunkPool {
   }
 }
 
-/** The size a segment comes in: few sizes, so that one is met again, but so many that little is wasted. */
+/**
+ * Rounds up to a size class. There are few enough classes for segments to be reused, and enough that little is wasted.
+ */
 function segmentSize(size: number): number {
   if (size <= segmentBytesMin) return segmentBytesMin;
   if (size <= segmentStepBytesMin) return 2 ** (32 - Math.clz32(size - 1));
@@ -69,7 +71,7 @@ function segmentSize(size: number): number {
   return Math.ceil(size / step) * step;
 }
 
-/** A chunk with `lengthBytes` of output in it. Whoever takes it gives it back to the pool once it is sent. */
+/** A chunk with `lengthBytes` of output in it. The consumer returns it to the pool once it is sent. */
 export interface OutputChunk {
   readonly bytes: Uint8Array;
   readonly lengthBytes: number;
@@ -88,7 +90,7 @@ export class Output {
     this.#pool = pool;
   }
 
-  /** Makes room for `size` contiguous bytes in `bytes` and counts them as written. */
+  /** Reserves `size` contiguous bytes in `bytes` and counts them as written. */
   reserve(size: number): number {
     const at = this.#length;
     if (at + size > this.bytes.length) return this.#next(size);

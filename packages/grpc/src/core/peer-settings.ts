@@ -1,7 +1,7 @@
 /** What a peer's SETTINGS frame says, checked. Source: RFC 9113 §6.5. */
 import { ErrorCode, framePayloadBytesMax, readUint32, SettingId, windowBytesMax } from "./protocol.js";
 
-/** Who acts on the settings. */
+/** The receiver of the settings. */
 export interface SettingsTarget {
   /** We never use the peer's table; one smaller than the default has to be acknowledged in the next block. */
   announceTableOff(): void;

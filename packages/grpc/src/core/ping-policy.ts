@@ -15,8 +15,8 @@ export class PingPolicy {
   }
 
   /**
-   * Judges a PING: false when the client has pinged too often. `wrote`: something was sent since the last one; clients
-   * measure the path by a PING for what they receive, which is no strike.
+   * Returns false if the client has pinged too often. `wrote` means that something was sent since the last PING.
+   * Clients measure the bandwidth with a PING after receiving data, so that is not a strike.
    */
   allows(nowMs: number, { wrote, streams }: { readonly wrote: boolean; readonly streams: number }): boolean {
     const sinceMs = nowMs - this.#lastPingMs;

@@ -1,4 +1,4 @@
-/** The header blocks of gRPC answers; the usual ones are encoded once for all. */
+/** The header blocks of gRPC responses. The usual ones are encoded only once. */
 import { type Status, StatusCode } from "../call.js";
 import { grpcContentType, type RefusedRequest } from "./grpc-request.js";
 import { encodeHeaderBlock } from "./hpack-encoder.js";
@@ -7,7 +7,7 @@ import { encodeMetadata } from "./metadata.js";
 import { headersFrame } from "./send-scheduler.js";
 import { percentEncode } from "./text.js";
 
-/** The headers of answers with one content type. */
+/** The headers of responses with one content type. */
 export interface ResponseHead {
   readonly fields: readonly HeaderField[];
   readonly block: Uint8Array;
@@ -40,10 +40,10 @@ function statusFields(status: Status): HeaderField[] {
 }
 
 const okBlock = encodeHeaderBlock(statusFields({ code: StatusCode.ok, message: "" }));
-/** The trailers of a good answer as a HEADERS frame. */
+/** The trailers of a successful response as a HEADERS frame. */
 export const okFrame: Uint8Array = headersFrame(okBlock, true);
 
-/** Trailers behind headers and messages. */
+/** The trailers that follow headers and messages. */
 export function trailersBlock(status: Status): Uint8Array {
   if (status.code === StatusCode.ok && status.message === "" && status.trailers === undefined) return okBlock;
   return encodeHeaderBlock(statusFields(status));
@@ -54,7 +54,7 @@ export function trailersOnlyBlock(head: ResponseHead, status: Status): Uint8Arra
   return encodeHeaderBlock([...head.fields, ...statusFields(status)]);
 }
 
-/** A trailers-only answer without a call. */
+/** A trailers-only response without a call. */
 export function refusalBlock(refused: RefusedRequest): Uint8Array {
   const { httpStatus, contentType, status } = refused;
   const fields = [

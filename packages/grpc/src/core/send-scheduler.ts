@@ -1,6 +1,7 @@
 /**
  * The sending half of a connection. Control frames are written at once; data waits with its stream while the socket
- * holds enough, and streams take turns, a frame each. A message that fits everywhere goes straight into the output.
+ * holds enough, and streams are served round-robin, one frame each. A message that fits everywhere goes straight into
+ * the output.
  */
 import { assert } from "./assert.js";
 import { dynamicTableOff } from "./hpack-encoder.js";
@@ -22,7 +23,7 @@ import { StreamingBacklog } from "./streaming-backlog.js";
 /** Segments are this long where many small messages wait on a stream. */
 const segmentBytesUsual = 4096;
 
-/** What the scheduler tells its connection. */
+/** The calls that the scheduler makes to its connection. */
 export interface SchedulerOwner {
   /** There is something to flush. May be called more often than needed. */
   onOutput(): void;
@@ -30,13 +31,13 @@ export interface SchedulerOwner {
   onLocalEnd(stream: Http2Stream): void;
 }
 
-/** Told of all bytes that are held for the peers of all connections. */
+/** Counts the bytes that are held for the peers of all connections. */
 export interface OutputLoad {
   /** So many more, or fewer when negative. */
   add(bytes: number): void;
 }
 
-/** Frames of an answer in the output, and the data in them. */
+/** Frames of a response in the output, and the data in them. */
 export interface FramePlace {
   readonly start: number;
   readonly end: number;
@@ -55,11 +56,11 @@ export class SendScheduler {
   #streamWindow: number = initialWindowBytes;
   /** No open stream has more credit. */
   #creditMax = 0;
-  /** Where the last `reserveData` or `reserveControl` made room. */
+  /** The buffer in which the last `reserveData` or `reserveControl` reserved space. */
   target: Uint8Array = new Uint8Array(0);
   /** Headers or data have been written since the owner has set this to false. */
   wrote = false;
-  /** All bytes that the socket has let go of. */
+  /** All bytes that the socket has written. */
   takenBytes = 0;
   /** All bytes that have left the streams' backlogs in DATA frames. */
   sentDataBytes = 0;
@@ -76,7 +77,7 @@ export class SendScheduler {
   readonly #pool: ChunkPool;
   readonly #load: OutputLoad | undefined;
   readonly #output: Output;
-  /** Streams that can write, in the order of their turns. */
+  /** Streams that can write, in round-robin order. */
   readonly #ready: StreamQueue = new StreamQueue();
   /** Streams with data and a window of their own that wait for the connection's. */
   readonly #blocked: StreamQueue = new StreamQueue();
@@ -101,17 +102,17 @@ export class SendScheduler {
     return this.#output.sizeBytes + this.#inFlightBytes;
   }
 
-  /** True when answers to control frames have piled up because the peer does not read. */
+  /** True when responses to control frames have piled up because the peer does not read. */
   get congested(): boolean {
     return this.framedBytes > this.#limits.socketBytesMax + framePayloadBytesMax + this.#limits.controlBytesMax;
   }
 
-  /** Streams wait for their turn; they get it as soon as the socket has room. */
+  /** Whether streams are ready to write as soon as the socket accepts more. */
   get waiting(): boolean {
     return this.#ready.first !== undefined || (this.#blocked.first !== undefined && this.connectionWindow > 0);
   }
 
-  /** Makes room in `target` for control frames of `size` bytes and returns where. */
+  /** Reserves `size` bytes in `target` for control frames, and returns their offset. */
   reserveControl(size: number): number {
     const at = this.#output.reserve(size);
     this.target = this.#output.bytes;
@@ -124,7 +125,7 @@ export class SendScheduler {
     this.#announceTableOff = true;
   }
 
-  /** Sends a header block: a stream's first, or an answer's. */
+  /** Sends a header block: a stream's first, or a response's. */
   sendHeaders(stream: Http2Stream, block: Uint8Array, endStream: boolean): void {
     assert(!stream.localEnding, "headers come before the end");
     stream.waitingHeaders = block;
@@ -136,7 +137,7 @@ export class SendScheduler {
   }
 
   /**
-   * Makes room in `target` for `size` bytes of a stream's data and returns where; the caller writes them before
+   * Reserves `size` bytes in `target` for a stream's data, and returns their offset; the caller writes them before
    * anything else is sent.
    */
   reserveData(stream: Http2Stream, size: number): number {
@@ -145,7 +146,7 @@ export class SendScheduler {
     return this.#fits(stream, size) ? this.#reserveFrame(stream, size, 0) : this.#reserveSegment(stream, size);
   }
 
-  /** Queues a stream's data that are the scheduler's from now on: they are not copied before they leave. */
+  /** Queues a stream's data and takes ownership of the bytes, which are not copied until they are sent. */
   give(stream: Http2Stream, bytes: Uint8Array): void {
     assert(!stream.localEnding, "data come before the end");
     this.#push(stream, { bytes, isPooled: false, start: 0, end: bytes.length });
@@ -188,7 +189,7 @@ export class SendScheduler {
     return data + frameHeaderBytes;
   }
 
-  /** Ends the stream behind what waits: with trailers, or with END_STREAM alone. */
+  /** Ends the stream after its queued data: with trailers, or with END_STREAM alone. */
   end(stream: Http2Stream, trailers: Uint8Array | undefined): void {
     assert(!stream.localEnding, "a stream ends once");
     this.#beginEnding(stream);
@@ -200,8 +201,8 @@ export class SendScheduler {
   }
 
   /**
-   * Takes the frames in `target[start..end)` back, with `dataBytes` of the window: what belongs into them could not be
-   * written. False when others were written behind them.
+   * Withdraws the frames in `target[start..end)`, whose content could not be written, and restores `dataBytes` of the
+   * window. Returns false if other frames already follow them.
    */
   takeBack(target: Uint8Array, { start, end, dataBytes }: FramePlace): boolean {
     if (!this.#output.takeBack(target, start, end)) return false;
@@ -209,9 +210,9 @@ export class SendScheduler {
     return true;
   }
 
-  /** Throws away all frames that have not been flushed, since one of them is not as it should be. */
+  /** Discards all frames that have not been flushed, because one of them is incomplete. */
   discardOutput(): void {
-    // Not to the pool: somebody may still be writing there.
+    // The chunks do not return to the pool, because a writer may still be using them.
     this.#output.take();
   }
 
@@ -241,8 +242,8 @@ export class SendScheduler {
   }
 
   /**
-   * Changes the window of every stream. True: some may wait for just that, or their windows have passed the maximum, so
-   * that `lookAtWindows` must be called.
+   * Changes the window of every stream. Returns true if `lookAtWindows` must be called, because streams may be waiting
+   * for a larger window or a window may have passed the maximum.
    */
   setStreamWindow(bytes: number): boolean {
     const grows = bytes > this.#streamWindow;
@@ -250,7 +251,7 @@ export class SendScheduler {
     return grows && (this.#unsentBytes > 0 || bytes + this.#creditMax > windowBytesMax);
   }
 
-  /** Lets those of all open streams write whose windows have opened. False when a window has passed its maximum. */
+  /** Wakes those of the streams whose windows have opened. Returns false if a window has passed its maximum. */
   lookAtWindows(streams: readonly Http2Stream[]): boolean {
     this.#creditMax = 0;
     for (const stream of streams) {
@@ -260,7 +261,7 @@ export class SendScheduler {
     return this.#streamWindow + this.#creditMax <= windowBytesMax;
   }
 
-  /** Frames what may leave now and hands it out; the caller reports with `sent` when the socket has let it go. */
+  /** Frames what may leave now and hands it out; the caller reports with `sent` when the socket has written it. */
   flush(): readonly OutputChunk[] {
     do {
       while (this.framedBytes < this.#limits.socketBytesMax) {
@@ -276,13 +277,13 @@ export class SendScheduler {
     return this.#output.take();
   }
 
-  /** The socket has let go of this many flushed bytes. */
+  /** The socket has written this many flushed bytes. */
   sent(bytes: number): void {
     this.takenBytes += bytes;
     if (!this.#socketGone) this.#hold(-bytes);
   }
 
-  /** The socket is gone: whether it still reports what it held or not, that is given up. */
+  /** Stops counting the bytes that the lost socket held, whether or not it still reports them. */
   socketLost(): void {
     if (this.#socketGone) return;
     this.#hold(-this.#inFlightBytes);
@@ -294,7 +295,7 @@ export class SendScheduler {
     this.#load?.add(bytes);
   }
 
-  /** So many bytes more wait with the stream, or fewer. */
+  /** Adds `bytes`, which may be negative, to the stream's backlog. */
   #wait(stream: Http2Stream, bytes: number): void {
     stream.unsentBytes += bytes;
     this.#unsentBytes += bytes;
@@ -349,7 +350,7 @@ export class SendScheduler {
   #reserveSegment(stream: Http2Stream, size: number): number {
     let segment = stream.segments.at(-1);
     if (segment === undefined || segment.bytes.length - segment.end < size) {
-      // Clients with many streams may let a small answer wait on each: segments grow with what waits already.
+      // Clients with many streams may let a small response wait on each: segments grow with what waits already.
       const bytes = this.#pool.acquireSegment(Math.max(size, Math.min(stream.unsentBytes, segmentBytesUsual)));
       segment = { bytes, isPooled: true, start: 0, end: 0 };
       this.#push(stream, segment);
@@ -382,7 +383,7 @@ export class SendScheduler {
     if (stream.queue === undefined) this.#ready.push(stream);
   }
 
-  /** One turn of a stream: its headers, one DATA frame, its trailers, as far as they are due. */
+  /** Writes a stream's share of one round: its headers, one DATA frame and its trailers, as far as they are due. */
   #writeShare(stream: Http2Stream): void {
     if (stream.closed) return;
     if (stream.waitingHeaders !== undefined) {

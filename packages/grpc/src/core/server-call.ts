@@ -28,7 +28,7 @@ export interface ServerCallConfig {
   readonly timers: TimerWheel;
   readonly gunzip: Gunzip | undefined;
   readonly peer: PeerInfo;
-  /** Hears what handlers and writers throw; the call has ended then. Without it, it is thrown on. */
+  /** Receives the exceptions of handlers and writers, after the call has ended. Without it they are rethrown. */
   readonly onError: OnError | undefined;
   /** See `ServerConnectionConfig`. */
   readonly refusal?: (() => string | undefined) | undefined;
@@ -39,7 +39,7 @@ const okStatus: Status = { code: StatusCode.ok, message: "" };
 const internalStatus: Status = { code: StatusCode.internal, message: "internal error" };
 const cancelStatus: Status = { code: StatusCode.cancelled, message: "context canceled" };
 
-/** Bytes of the answer's frames before and behind that of a message. */
+/** A message's position, and the bytes of the response's other frames before and after it. */
 interface MessagePlace {
   readonly at: number;
   readonly sizeBytes: number;
@@ -74,7 +74,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #countedBytes = 0;
   /** Set while the handler has the call. */
   #observer: CallObserver | undefined;
-  /** What it knows the call by. */
+  /** The observer's handle for this call. */
   #known = 0;
   #cancelCallback: ((status: Status) => void) | undefined;
   #drainCallback: (() => void) | undefined;
@@ -139,7 +139,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   header(name: string): string | undefined {
     const { metadata } = this.#request;
-    // By index: each call of a user looks for several.
+    // An indexed loop is used for speed: each authenticated call looks up several headers.
     for (let i = 0; i < metadata.length; i++) {
       const entry = metadata[i];
       if (entry?.[0] === name && typeof entry[1] === "string") return entry[1];
@@ -181,7 +181,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     if (this.ended) return;
     if (this.#observer !== undefined) {
       this.#observer.sent(sizeBytes, this.#known);
-      // Whatever becomes of the message, the handler's answer was a good one.
+      // The handler has succeeded, whether or not the message can be sent.
       this.#observeEnd(StatusCode.ok);
     }
     const { connection } = this.#config;
@@ -324,7 +324,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
 
   onDeadline(): void {
     if (this.ended) return;
-    // Trailers behind data that the client does not read would not reach it.
+    // Trailers that are queued after unread data would not reach the client.
     if (this.#stream.unsentBytes === 0) this.end(deadlineStatus);
     else this.#abort(ErrorCode.cancel, deadlineStatus.code);
     this.#reportCancelled(deadlineStatus);
@@ -358,7 +358,10 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     onError(error);
   }
 
-  /** A message could not be written at `at`, with `before` and `after` it further frames of the answer. */
+  /**
+   * Called when a message could not be written at `at`. `before` and `after` are the bytes of the response's other
+   * frames.
+   */
   #failMessage(error: unknown, target: Uint8Array, place: MessagePlace): void {
     const { at, sizeBytes, before, after } = place;
     const dataBytes = messagePrefixBytes + sizeBytes;
@@ -404,7 +407,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#settle(wrong);
   }
 
-  /** After messages have been handed on: windows, limits, the end. */
+  /** After messages were delivered: returns their window, checks the limits, and handles the end of the request. */
   #settle(wrong: Status | undefined): void {
     const { connection } = this.#config;
     if (this.ended) {
@@ -447,7 +450,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     this.#halfCloseDue = false;
     this.#stream.owedSinceMs = -1;
     const { handler } = this.#request;
-    // grpc-go does not look at less than a whole prefix.
+    // grpc-go ignores trailing bytes that are less than a whole prefix.
     if ((this.#reader?.heldBytes ?? 0) >= messagePrefixBytes) {
       const code = handler.kind === "stream" ? StatusCode.internal : StatusCode.unknown;
       this.#refuse({ code, message: "unexpected EOF" });
@@ -455,7 +458,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     else if (!this.#requestSeen) this.#refuse({ code: StatusCode.unknown, message: "EOF" });
   }
 
-  /** Ends the call for what the client has sent, and tells the handler if it knows of the call. */
+  /** Ends the call because of the client's input, and notifies the handler if it has the call. */
   #refuse(status: Status): void {
     this.end(status);
     if (this.#requestSeen || this.#receiver !== undefined) this.#reportCancelled(status);

@@ -32,7 +32,7 @@ export interface ServerConnectionConfig {
   readonly timers: TimerWheel;
   readonly gunzip: Gunzip | undefined;
   readonly peer: PeerInfo;
-  /** Hears what handlers throw. Without it, it is thrown on. */
+  /** Receives the exceptions of handlers. Without it they are rethrown. */
   readonly onError?: OnError | undefined;
   /** See `ConnectionConfig`. */
   readonly seed?: number;
@@ -40,14 +40,14 @@ export interface ServerConnectionConfig {
   readonly refusal?: (() => string | undefined) | undefined;
 }
 
-/** What the owner of the socket must hear. */
+/** Events for the owner of the socket. */
 export interface ServerConnectionOwner {
   onOutput(): void;
   onOver(why: string): void;
   onLimit?(limit: LimitName): void;
 }
 
-/** What a request's header block came to. Kept as the block's memo. */
+/** The parsed form of a request's header block, cached as the block's memo. */
 type Judged = GrpcRequest | RefusedRequest | { readonly kind: "http" | "malformed"; readonly head?: RequestHead };
 
 export class ServerConnection implements ConnectionRole {

@@ -1,6 +1,6 @@
 /**
- * What the frames of streams mean: data, headers, priorities and resets, with the windows they come out of. Rules of
- * the protocol are kept here; what a stream's headers and data are for is its sink's business. Source: RFC 9113 §5, §6.
+ * What the frames of streams mean: data, headers, priorities and resets, with the windows they come out of. The
+ * protocol's rules are enforced here, and each stream's sink interprets its headers and data. Source: RFC 9113 §5, §6.
  */
 import { HeaderAssembly } from "./header-assembly.js";
 import { type HeaderBlock, HpackDecoder } from "./hpack-decoder.js";
@@ -106,7 +106,7 @@ export class StreamFrames {
       }
     }
     if (endStream) this.#owner.onRemoteEnd(stream);
-    // Padding is consumed by nobody else.
+    // The sink never sees the padding, so its window is returned here.
     if (to - from < length) this.#windows.consume(stream, length - (to - from));
     stream.sink.onData(bytes, from, to, endStream);
   }
@@ -180,7 +180,7 @@ export class StreamFrames {
       );
     }
     this.#table.lastId = streamId;
-    // Opened before the client saw our GOAWAY: it knows from there that nobody looks at this.
+    // The client opened this stream before it saw our GOAWAY, which tells it that the stream is not processed.
     if (streamId > this.#table.acceptsUpTo) return;
     this.#openPeerStream(streamId, block, endStream);
   }

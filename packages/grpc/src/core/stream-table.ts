@@ -1,12 +1,12 @@
 /**
  * The streams of a connection by number: which are open, which were reset by us so that the peer's frames may still be
- * on their way, and how far the numbers have come. Source: RFC 9113 §5.1.
+ * in flight, and how far the numbers have come. Source: RFC 9113 §5.1.
  */
 import { IdTable } from "./id-table.js";
 import { streamIdMax } from "./protocol.js";
 import type { Http2Stream } from "./stream.js";
 
-/** Streams we have reset whose frames may still be on their way; older ones are forgotten. */
+/** Streams we have reset whose frames may still be in flight; older ones are forgotten. */
 const remembersResetsMax = 1024;
 
 export class StreamTable {
@@ -17,7 +17,7 @@ export class StreamTable {
   readonly #open: IdTable<Http2Stream>;
   readonly #resetIds: Set<number> = new Set();
 
-  /** Where `part` goes on. */
+  /** The slot at which `part` continues. */
   #place = 0;
 
   /** `seed` as that of an `IdTable`: the peer chooses the numbers. */
@@ -46,14 +46,14 @@ export class StreamTable {
     return streams;
   }
 
-  /** Those of the next part of the table, which has `places` places, by number. */
+  /** The streams that match `isWanted` in the next `places` slots of the table, sorted by id. */
   part(places: number, isWanted: (stream: Http2Stream) => boolean): readonly Http2Stream[] {
     const { values, next } = this.#open.part(this.#place, places, isWanted);
     this.#place = next;
     return values.sort((left, right) => left.id - right.id);
   }
 
-  /** The next part is the first. */
+  /** Whether `part` has wrapped around to the start of the table. */
   get cameRound(): boolean {
     return this.#place === 0;
   }

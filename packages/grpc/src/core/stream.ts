@@ -1,6 +1,6 @@
 /**
- * One HTTP/2 stream: its windows, what waits to be sent, and whom to tell. The connection owns the state; the sink
- * gives it meaning. Source: RFC 9113 §5.
+ * One HTTP/2 stream: its windows, what waits to be sent, and its sink. The connection owns the state; the sink gives it
+ * meaning. Source: RFC 9113 §5.
  */
 import type { HeaderBlock } from "./hpack-decoder.js";
 import type { ErrorCode } from "./protocol.js";
@@ -12,14 +12,14 @@ export type StreamClosure =
   | { readonly kind: "reset"; readonly code: ErrorCode }
   /** We sent RST_STREAM because the peer broke the protocol or a limit. */
   | { readonly kind: "failed"; readonly code: ErrorCode; readonly why: string }
-  /** The peer's GOAWAY says that it has not looked at this stream: it may be tried again elsewhere. */
+  /** The peer's GOAWAY says that it has not processed this stream: it may be tried again elsewhere. */
   | { readonly kind: "unprocessed" }
   /** The connection is gone. */
   | { readonly kind: "lost"; readonly why: string };
 
 /** Receives what happens on a stream. Nothing is called after `onClosed`, nor after the owner has reset the stream. */
 export interface StreamSink {
-  /** A further header block: a server sees trailers, a client the answer's headers and trailers. */
+  /** A further header block: a server sees trailers, a client the response's headers and trailers. */
   onHeaders(block: HeaderBlock, endStream: boolean): void;
   /**
    * `bytes[start..end)` is valid only during the call. The sink gives the window back with `consume` when it is done
@@ -31,7 +31,7 @@ export interface StreamSink {
   onWritable(): void;
 }
 
-/** Stands in while nobody has taken a stream yet, and when nobody listens to it any more. */
+/** The sink of a stream that has no handler yet, or no longer has one. */
 export const idleSink: StreamSink = {
   onHeaders: () => undefined,
   onData: () => undefined,
@@ -39,7 +39,7 @@ export const idleSink: StreamSink = {
   onWritable: () => undefined,
 };
 
-/** Bytes `start..end` of a stream's unsent data; there may be room behind `end`. */
+/** Bytes `start..end` of a stream's unsent data; there may be free space after `end`. */
 export interface Segment {
   readonly bytes: Uint8Array;
   /** It came from the pool and goes back there. */
@@ -66,9 +66,9 @@ export class Http2Stream {
   unreturnedBytes = 0;
   /** Bytes of body that content-length still promises; −1 = it said nothing. */
   contentBytesLeft = -1;
-  /** A server reads on when it has answered early, instead of telling the client to stop. */
+  /** After an early response the server keeps reading the request, and does not reset the stream. */
   patient = false;
-  /** Since when the peer owes us the next bytes; −1 = it owes nothing. */
+  /** Since when the peer's next bytes have been awaited; −1 if none are. */
   owedSinceMs = -1;
 
   /** Our headers are sent or queued: on a server, the response has begun. */

@@ -1,6 +1,6 @@
 /**
- * Backpressure for all streaming responses of a connection together. Each stream has a high-water mark of its own, but one
- * event of a megabyte on a thousand streams is a gigabyte. So streams wait in line with their large messages while the
+ * Backpressure for all streaming responses of a connection together. Each stream has a high-water mark of its own, but
+ * one event of a megabyte on a thousand streams is a gigabyte. So streams queue with their large messages while the
  * backlog is above an allowance. Complete responses do not count: an event never waits for a large range to leave.
  */
 import type { Http2Stream } from "./stream.js";
@@ -49,8 +49,8 @@ export class StreamingBacklog {
   }
 
   /**
-   * To be called every few seconds. If the line has not moved, the backlog belongs to streams that the client does not
-   * read, perhaps because it waits for one in the line, so the allowance doubles. Returns whether it was stuck.
+   * To be called every few seconds. If the queue has not moved, the backlog belongs to streams that the client does not
+   * read, perhaps because it waits for one in the queue, so the allowance doubles. Returns whether it was stuck.
    */
   review(): boolean {
     const isStuck = this.#waiting.size > 0 && !this.#hasAdvanced;

@@ -17,15 +17,18 @@ export const slotMs = 8;
 const slotCount = 512;
 
 export class TimerWheel {
-  /** Each slot is a ring through a sentinel; a timer further away than a turn stays in its slot for several turns. */
+  /**
+   * Each slot is a ring through a sentinel; a timer further away than one rotation stays in its slot for several
+   * rotations.
+   */
   readonly #slots: TimerEntry[] = [];
   #lastSlot: number;
   #advancing = false;
-  /** The time of the last `advance` or of construction: "now" for whoever reads no clock. */
+  /** The time of the last `advance` or of construction: the current time for code that reads no clock. */
   nowMs: number;
   /** When `advance` has something to do at the earliest; infinite while no timer is set. */
   wakeAtMs: number = Number.POSITIVE_INFINITY;
-  /** Called when `wakeAtMs` has come nearer, so that whoever drives the wheel may sleep until then. */
+  /** Called when `wakeAtMs` moves earlier, so that the wheel's driver can reset its timer. */
   onEarlier: (() => void) | undefined;
 
   constructor(nowMs: number) {
@@ -47,7 +50,7 @@ export class TimerWheel {
   /** Sets a timer that is not set. */
   schedule(entry: TimerEntry, deadlineMs: number): void {
     entry.deadlineMs = deadlineMs;
-    // A time already passed is due in the next slot, not in one the hand has left behind.
+    // A time already passed is due in the next slot, not in one that the wheel has already passed.
     const slot = Math.max(Math.ceil(deadlineMs / slotMs), this.#lastSlot + 1);
     const sentinel = this.#slots[slot % slotCount] as TimerEntry;
     const last = sentinel.previousTimer as TimerEntry;

@@ -1,6 +1,6 @@
 /**
- * A port that is bound before there is anybody to serve it: who connects meanwhile is accepted and waits, as in front of
- * a Go server that has not begun to accept.
+ * A port that is bound before its server is ready. Connections that arrive meanwhile are accepted and wait, as they
+ * would for a Go server that has not begun to accept.
  */
 import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import { bindHost, listen } from "./listen.js";
@@ -8,13 +8,15 @@ import { bindHost, listen } from "./listen.js";
 /** `{ host, port }`, `{ path }` of a unix socket, or `{ fd }` of a socket that is bound already. */
 export type PortPlace = Pick<ListenOptions, "host" | "port" | "path"> & { readonly fd?: number };
 
-/** Connections that the system keeps until they are accepted: with few, a crowd makes others wait for a second. */
+/**
+ * The listen backlog. With a small one, a burst of connections makes some clients wait a second for a retransmission.
+ */
 const backlog = 4096;
 /** Connections that wait to be served; one more is closed. */
 const waitingMax = 1024;
 
 export interface BoundPortOptions {
-  /** Closes connections that come before there is anybody to serve them, instead of letting them wait. */
+  /** Closes connections that arrive before the server is ready, instead of letting them wait. */
   readonly closesEarly?: boolean;
   /** `0.0.0.0` stands for IPv4 alone. By default it stands for both address families, as `::` does. */
   readonly ipv4Only?: boolean;

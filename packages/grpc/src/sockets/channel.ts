@@ -1,4 +1,4 @@
-/** A client's connection to one server. When it is gone it stays gone: whoever wants another makes a new channel. */
+/** A client's connection to one server. It never reconnects: the caller makes a new channel for that. */
 import type { NetConnectOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { StatusCode } from "../call.js";
@@ -13,8 +13,8 @@ import { NodeTimers } from "./node-timers.js";
 import { nodeChunkPool, SocketDriver } from "./socket-driver.js";
 
 /**
- * *idle*: not connected yet. *connecting*: calls may be made and wait. *ready*: the server has answered. *draining*:
- * open calls go on, new ones are refused. *closed*: for good.
+ * *idle*: not connected yet. *connecting*: calls may be made and wait. *ready*: the server has responded. *draining*:
+ * open calls continue, new ones are refused. *closed*: for good.
  */
 export type ChannelState = "idle" | "connecting" | "ready" | "draining" | "closed";
 
@@ -30,7 +30,7 @@ export interface ChannelOptions {
   readonly limits?: Partial<ConnectionLimits>;
   /** Until the server's SETTINGS have come. Default 20 s. */
   readonly connectTimeoutMs?: number;
-  /** The connection alone does not keep the process alive, whatever goes on on it. */
+  /** The connection alone does not keep the process alive, even while calls are open. */
   readonly background?: boolean;
   /** Called at every change, with the reason where there is one. */
   readonly onState?: (state: ChannelState, why: string) => void;
@@ -90,7 +90,7 @@ export class GrpcChannel implements CallOpener {
     return this.#socketError;
   }
 
-  /** Begins to connect; resolves when the server has answered, rejects with the reason when it will not. */
+  /** Begins to connect; resolves when the server has responded, rejects with the reason when it will not. */
   connect(): Promise<void> {
     if (this.#state === "idle") this.#start();
     if (this.#state === "ready") return Promise.resolve();
@@ -98,7 +98,7 @@ export class GrpcChannel implements CallOpener {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
-  /** Starts a call; connects first when nobody has. */
+  /** Starts a call, and connects first if the channel is idle. */
   open(path: string, options: ClientCallOptions, receiver: ClientReceiver): ClientCall {
     if (this.#state === "idle") this.#start();
     if (this.#state === "connecting" || this.#state === "ready") {

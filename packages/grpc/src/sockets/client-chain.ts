@@ -1,9 +1,9 @@
 /**
  * Which certificates a client sends. Go sends those in the certificate file. OpenSSL adds the issuers of a single
- * certificate from the CA file, and a server refuses the client when the serial number of one of them is on its revocation
- * list, whoever it was revoked for. So a client has two chains, with and without the issuers, and sends the second to a server
- * that has refused the first. It begins without them only where the CA file has several authorities, whose serial numbers are
- * the ones that collide in practice.
+ * certificate from the CA file, and a server refuses the client when the serial number of one of them is on its
+ * revocation list, whichever certificate that entry was meant for. So a client has two chains, with and without the
+ * issuers, and sends the second to a server that has refused the first. It begins without them only where the CA file
+ * has several authorities, whose serial numbers are the ones that collide in practice.
  */
 import { type EventEmitter, errorMonitor } from "node:events";
 import { createSecureContext, type SecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";

@@ -1,15 +1,15 @@
 /**
- * The places a server has for connections. When all are taken, a newcomer gets that of a connection on which nothing is
- * under way: the client behind it loses nothing, and comes again when it wants something.
+ * The connection limit of a server. At the limit, a new connection replaces an idle one, whose client loses nothing and
+ * reconnects when it next has a request.
  */
 
-/** A connection that has a place. */
+/** A connection that counts towards the limit. */
 export interface TrackedConnection {
   /** The client's IP address; "" when it has none. */
   readonly address: string;
-  /** Since when nothing has been under way, in the clock's milliseconds; undefined while something is. */
+  /** Since when the connection has been idle, in the clock's milliseconds; undefined while it is busy. */
   readonly idleSinceMs: number | undefined;
-  /** Says goodbye; the connection is closed soon. */
+  /** Starts a graceful close. */
   dismiss(): void;
   /** Closes it at once. */
   destroy(): void;
@@ -17,33 +17,35 @@ export interface TrackedConnection {
 
 /** What an operator should know of. */
 export interface PlacesObserver {
-  /** An idle connection had to give way. */
+  /** An idle connection was closed to admit a new one. */
   dismissed(address: string): void;
-  /** A newcomer was turned away: all places are taken by busy connections, or this address has its share. */
+  /**
+   * A new connection was refused: the server is full of busy connections, or this address has reached its own limit.
+   */
   refused(address: string, why: "server" | "address"): void;
 }
 
 export interface PlacesOptions {
   readonly max: number;
-  /** For one address; 0 = as many as there are. */
+  /** The limit for one address; 0 means no separate limit. */
   readonly perAddressMax: number;
   readonly observer: PlacesObserver | undefined;
   /** Monotonic, in milliseconds. */
   readonly now: () => number;
 }
 
-/** How many idle connections are remembered from one look at all. */
+/** How many idle connections are remembered from one scan of all connections. */
 const candidatesMax = 256;
-/** When a look has found none, the next one comes this much later. */
+/** After a scan that found no idle connection, the next one waits this long. */
 const lookAgainMs = 100;
 
 export class ConnectionPlaces {
   readonly #options: PlacesOptions;
   readonly #connections: Set<TrackedConnection> = new Set();
-  /** Those that were dismissed and are not closed yet, the first of them first. */
+  /** The connections that were dismissed and are not closed yet, oldest first. */
   readonly #leaving: Set<TrackedConnection> = new Set();
   readonly #perAddress: Map<string, number> = new Map();
-  /** The longest idle ones at the last look, the longest last. */
+  /** The longest idle connections at the last scan, with the longest idle one last. */
   #candidates: { readonly connection: TrackedConnection; readonly sinceMs: number }[] = [];
   #lookFromMs = Number.NEGATIVE_INFINITY;
 
@@ -55,7 +57,7 @@ export class ConnectionPlaces {
     return this.#connections.size;
   }
 
-  /** Whether a newcomer from `address` would get a place; nobody is dismissed for the question. */
+  /** Whether a new connection from `address` would be admitted. This dismisses no connection. */
   mayTake(address: string): boolean {
     const { max, perAddressMax, observer } = this.#options;
     if (perAddressMax > 0 && address !== "" && (this.#perAddress.get(address) ?? 0) >= perAddressMax) {
@@ -67,7 +69,7 @@ export class ConnectionPlaces {
     return false;
   }
 
-  /** Gives a place to a newcomer; false when there is none. It must `leave` when it is closed. */
+  /** Admits a new connection, or returns false. `leave` must be called when it is closed. */
   take(connection: TrackedConnection): boolean {
     const { address } = connection;
     if (!this.mayTake(address)) return false;
@@ -92,7 +94,7 @@ export class ConnectionPlaces {
     this.#leaving.add(connection);
     this.#options.observer?.dismissed(connection.address);
     connection.dismiss();
-    // Goodbyes take time, of which a crowd of newcomers could make much.
+    // Graceful closes take time, so a burst of new connections could pile up many of them.
     if (this.#leaving.size <= Math.max(16, this.#options.max / 16)) return;
     for (const first of this.#leaving) {
       first.destroy();
@@ -116,7 +118,7 @@ export class ConnectionPlaces {
     }
   }
 
-  /** False when it is too early for another look. */
+  /** Scans for idle connections. Returns false if it is too early for another scan. */
   #look(): boolean {
     const nowMs = this.#options.now();
     if (nowMs < this.#lookFromMs) return false;

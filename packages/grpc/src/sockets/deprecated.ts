@@ -1,4 +1,4 @@
-/** What stands behind `GrpcServer.attach`, which earlier releases offered. */
+/** The implementation of `GrpcServer.attach`, which earlier releases offered. */
 
 import type { Server, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";

@@ -1,13 +1,13 @@
 /**
- * Flushes the sockets that have got output outside of their own `data` events, all together when the turn's work is
- * done: answers that became ready together leave together.
+ * Flushes the sockets that got output outside of their own `data` events, all together at the end of the current work,
+ * so that responses that became ready together are written together.
  */
 
 import { nextTick, queueMicrotask, setImmediate } from "./real-timers.js";
 
 /**
- * How many sockets that have let go of what filled them are filled again before the loop's other work comes: one that
- * takes bytes as quickly as they are made would keep the loop to itself.
+ * How many times drained sockets are refilled before the event loop's other work runs. Without a limit, a socket that
+ * accepts bytes as fast as they are produced would monopolise the loop.
  */
 const refillsMax = 8;
 
@@ -21,16 +21,16 @@ export class FlushBatch {
   #scheduled = false;
   #isGathering = false;
   #refillsLeft = refillsMax;
-  /** Are filled again in the next turn. */
+  /** The sockets that are refilled in the next event-loop iteration. */
   #later: Flushable[] = [];
 
-  /** Flushes behind the promise jobs of this turn. To be called once until then. */
+  /** Schedules a flush after the pending microtasks. Call it at most once per socket until then. */
   add(socket: Flushable): void {
     this.#waiting.push(socket);
     if (!this.#isGathering) this.#schedule();
   }
 
-  /** Does `work`, and flushes right behind it, which spares Node's two queues of jobs. */
+  /** Runs `work` and flushes right afterwards, which avoids Node's microtask and `nextTick` queues. */
   runAfter(work: () => void): void {
     this.#isGathering = true;
     try {
@@ -52,7 +52,9 @@ export class FlushBatch {
     );
   }
 
-  /** As `add`, for a socket that has room again and much to fill it with; in this turn or a later one. */
+  /**
+   * Like `add`, for a drained socket with a large backlog. The flush may be put off to a later event-loop iteration.
+   */
   refill(socket: Flushable): void {
     if (this.#refillsLeft > 0) {
       this.#refillsLeft--;
@@ -67,7 +69,7 @@ export class FlushBatch {
     for (const socket of later) this.refill(socket);
   }
 
-  /** Flushes at once: for whoever is about to hold up the turn. */
+  /** Flushes at once, for a caller that is about to block the event loop. */
   run(): void {
     const waiting = this.#waiting;
     if (waiting.length === 0) return;
@@ -79,12 +81,12 @@ export class FlushBatch {
 /** Shared by all sockets of this process. */
 export const flushBatch: FlushBatch = new FlushBatch();
 
-/** Does `work`, and then writes the answers that it has made ready. */
+/** Does `work`, and then writes the responses that it has made ready. */
 export function flushResponsesAfter(work: () => void): void {
   flushBatch.runAfter(work);
 }
 
-/** Writes the answers of all servers that are ready now, which otherwise leave when the turn's work is done. */
+/** Writes the pending responses of all servers now, instead of at the end of the current work. */
 export function flushResponses(): void {
   flushBatch.run();
 }

@@ -35,7 +35,7 @@ export class Http1Connection extends Duplex {
   /** Received and not yet given to the parser. */
   #input: Buffer | undefined;
   #isInputWanted = false;
-  /** Parsed requests behind the one in progress. */
+  /** Parsed requests that wait for the one in progress. */
   readonly #waiting: (() => void)[] = [];
   /** The request that started last. The rest of its body may come after its response. */
   #request: IncomingMessage | undefined;
@@ -174,7 +174,7 @@ export class Http1Connection extends Duplex {
   }
 }
 
-/** Some clients send a line end behind a body. It does not begin a request. Source: RFC 9112 §2.2. */
+/** Some clients send a line end after a body. It does not begin a request. Source: RFC 9112 §2.2. */
 function isBlank(bytes: Buffer): boolean {
   return bytes.length <= 4 && bytes.every((byte) => byte === 0x0d || byte === 0x0a);
 }

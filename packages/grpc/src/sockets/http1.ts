@@ -106,12 +106,12 @@ class Http1Exchange implements HttpExchange {
     this.#context.connection.startTimeout(this.#context.bodyTimeoutMs);
   }
 
-  /** What a handler throws ends its exchange alone. */
+  /** An exception in a handler ends only its own exchange. */
   #guard(run: () => void): void {
     try {
       run();
     } catch (error) {
-      // Behind a part of an answer only the end of the connection says that the rest is missing.
+      // After a partial response, only closing the connection tells the client that the rest is missing.
       if (!this.ended && this.#response.headersSent) this.#response.destroy();
       else this.respond(500, {}, "Internal Server Error\n");
       this.#context.onError(error);
@@ -186,7 +186,7 @@ function joinHeaders(request: IncomingMessage): HttpHeaders {
   for (const [name, value] of Object.entries(request.headers)) {
     if (value !== undefined) headers[name] = Array.isArray(value) ? value.join(", ") : value;
   }
-  // The target's word counts. Source: RFC 9112 §3.2.2.
+  // The authority in the target takes precedence over the Host header. Source: RFC 9112 §3.2.2.
   const authority = authorityOf(request.url ?? "");
   if (authority !== undefined) headers["host"] = authority;
   return headers;

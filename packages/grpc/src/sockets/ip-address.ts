@@ -22,7 +22,7 @@ export function addressText(bytes: Uint8Array): string {
   return urlForm(digits.replace(/.{4}(?=.)/g, "$&:"));
 }
 
-/** The canonical text of an address, with its zone. Text that is no address is returned as it is. */
+/** The canonical text of an address, with its zone. Text that is not an address is returned as it is. */
 export function canonicalAddress(text: string): string {
   if (!text.includes(":")) return text;
   const bytes = addressBytes(text);

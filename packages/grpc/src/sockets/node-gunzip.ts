@@ -15,7 +15,7 @@ export const nodeGunzip: Gunzip = (bytes, sizeMax) => {
   }
 };
 
-/** What a gzip member says at its end, modulo 2³². One that says too little is found out while it is inflated. */
+/** The size in a gzip member's trailer, modulo 2³². A size that is too small is detected during inflation. */
 function announcedSize(bytes: Uint8Array): number {
   if (bytes.length < gzipBytesMin || bytes[0] !== 0x1f || bytes[1] !== 0x8b) return 0;
   return new DataView(bytes.buffer, bytes.byteOffset + bytes.length - 4).getUint32(0, true);

@@ -12,7 +12,7 @@ export class NodeTimers {
   #stopped = false;
   readonly #onError: OnError | undefined;
 
-  /** `onError` hears what a timer throws; without it, it is thrown on. */
+  /** `onError` receives the exceptions of timers. Without it they are rethrown. */
   constructor(onError?: OnError) {
     this.#onError = onError;
     this.wheel.onEarlier = () => this.#arm();

@@ -5,10 +5,10 @@ import { canonicalAddress, joinHostPort } from "./ip-address.js";
 import { commonNameIn, commonNameOf } from "./x509/names.js";
 import { knownLeaf } from "./x509/trust.js";
 
-/** Who is at the other end of a socket. */
+/** Describes the remote end of a socket. */
 export function peerOf(socket: Socket): PeerInfo {
   const { remoteAddress, remotePort } = socket;
-  // A client of a unix socket has no name; Go calls it so.
+  // A client of a unix socket has no address, and Go names it "@".
   const host = canonicalAddress(remoteAddress ?? "@");
   const address = remotePort === undefined ? host : joinHostPort(host, remotePort);
   if (!isOverTls(socket)) return { address, tls: false, commonName: undefined };
@@ -20,7 +20,7 @@ function presentedName(socket: TLSSocket): string | undefined {
   return leaf === undefined ? commonNameIn(socket.getPeerCertificate()) : commonNameOf(leaf);
 }
 
-/** Not by its class, for which a server without TLS would have to load that. */
+/** Avoids `instanceof`, for which a server without TLS would have to load `node:tls`. */
 function isOverTls(socket: Socket): socket is TLSSocket {
   return "encrypted" in socket;
 }

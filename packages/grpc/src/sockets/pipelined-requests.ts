@@ -1,7 +1,7 @@
 /**
- * Requests that a client sends over HTTP/1.1 before it has read the last answer. Node hands out hundreds of them in one
- * turn; here each is begun when the answer before it has left, so that a client gets no more work done at a time than
- * by asking and reading. Source: Go net/http conn.serve, which reads one request at a time.
+ * Serialises pipelined HTTP/1.1 requests. Node emits hundreds of them in one event-loop iteration. Here each starts
+ * only when the previous response has been sent, so that pipelining gets a client no more concurrent work than
+ * sequential requests do. Source: Go net/http conn.serve, which reads one request at a time.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -15,7 +15,7 @@ const waitingMax = 100;
 
 /** `onOverflow` is called before a connection with too many waiting requests is closed. */
 export function serializePipelined(listener: Listener, onOverflow?: (socket: Socket) => void): Listener {
-  /** Behind the request that is being answered, by connection. */
+  /** For each connection, the requests that wait for the one in progress. */
   const waiting = new WeakMap<Socket, (() => void)[]>();
   return (request, response) => {
     const { socket } = request;
@@ -24,7 +24,7 @@ export function serializePipelined(listener: Listener, onOverflow?: (socket: Soc
       response.once("close", () => {
         const next = socket.destroyed ? undefined : waiting.get(socket)?.shift();
         if (next === undefined) waiting.delete(socket);
-        // Answers that the system takes at once would else follow each other within one turn.
+        // Responses that the kernel takes at once would otherwise follow each other within one event-loop iteration.
         else setImmediate(() => socket.destroyed || next());
       });
       listener(request, response);

@@ -1,11 +1,9 @@
 /**
  * How a server turns gRPC clients away from a port on which it still serves HTTP/1.1, and how that is recognised.
- *
- * A gRPC client counts a connection as ready once the server's SETTINGS have come, and sends calls on it. So a refused
- * connection gets none: in the clear its only frame is a GOAWAY, and over TLS the handshake fails for lack of a common
- * protocol. Both show that no request was looked at, so a TCP proxy may offer the connection to another server.
- *
- * Source: RFC 9113 §3.4 and §6.8; RFC 7301 §3.2.
+ *  A gRPC client counts a connection as ready once the server's SETTINGS have come, and sends calls on it. So a refused
+ *  connection gets none: in the clear its only frame is a GOAWAY, and over TLS the handshake fails for lack of a common
+ *  protocol. Both show that no request was processed, so a TCP proxy may offer the connection to another server.
+ *  Source: RFC 9113 §3.4 and §6.8; RFC 7301 §3.2.
  */
 
 import type { Socket } from "node:net";
@@ -25,7 +23,7 @@ export function refuseHttp2(socket: Socket, why: string): void {
   writeFrameHeader(frame, 0, 8 + why.length, FrameType.goAway, 0, 0);
   writeUint32(frame, frameHeaderBytes + 4, ErrorCode.refusedStream);
   frame.write(why, frameHeaderBytes + 8, "latin1");
-  // Closing on unread bytes would reset the connection, and could destroy the frame on its way.
+  // Closing on unread bytes would reset the connection, and could destroy the frame in flight.
   socket.resume();
   socket.end(frame);
   setTimeout(() => socket.destroy(), goodbyeMs).unref();

@@ -37,15 +37,15 @@ export interface GrpcServerOptions {
   /** Differences from `serverLimits`. */
   readonly limits?: Partial<ConnectionLimits>;
   /**
-   * Connections of all listeners together. A newcomer gets the place of the one that has been idle longest, or is closed
-   * at once when none is. Default 10 000.
+   * The limit on the connections of all listeners together. At the limit, a new connection replaces the one that has
+   * been idle longest, or is closed at once if none is idle. Default 10 000.
    */
   readonly connectionsMax?: number;
-  /** Those from one IP address; more are closed at once. Default 0: as many as there are places. */
+  /** The limit on connections from one IP address; more are closed at once. Default 0: no separate limit. */
   readonly connectionsPerAddressMax?: number;
-  /** Hears of connections that had to go, or did not get in. */
+  /** Notified of connections that were dismissed or refused. */
   readonly placesObserver?: PlacesObserver;
-  /** TLS handshakes of a listener that may be under way; the oldest gives way to one more. Default 512. */
+  /** The limit on a listener's concurrent TLS handshakes. A new one beyond it evicts the oldest. Default 512. */
   readonly handshakesMax?: number;
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number;
@@ -55,7 +55,10 @@ export interface GrpcServerOptions {
   readonly answers?: ResponseGate;
   /** Called whenever a client reaches a limit, with the client's IP address. */
   readonly onLimit?: (limit: LimitName, address: string) => void;
-  /** Hears of exceptions in handlers and elsewhere: they end a call or a connection. Default: a warning of the process. */
+  /**
+   * Receives exceptions from handlers and elsewhere, each of which ends a call or a connection. Default: a process
+   * warning.
+   */
   readonly onError?: OnError;
   /**
    * While it gives a reason, ports that serve gRPC refuse HTTP/2 and go on serving HTTP/1.1, and calls that fail end with
@@ -71,7 +74,7 @@ export interface PortService {
   /** Over TLS. */
   readonly tls?: TlsOptions | TlsSource;
   readonly guard?: TlsGuard;
-  /** With `tls`: who begins without a handshake is served as well, in the clear. */
+  /** With `tls`: clients that begin without a handshake are also served, in plain text. */
   readonly takesPlain?: boolean;
   /** What is served there; default both. */
   readonly only?: "grpc" | "http";
@@ -80,7 +83,7 @@ export interface PortService {
 /** Where to listen, and how. */
 export type ListenTarget = PortPlace & PortService;
 
-/** One that has not said yet what it speaks is idle once it has been silent for this long. */
+/** A connection whose protocol is still unknown counts as idle once it has been silent for this long. */
 const silenceMs = 1000;
 
 const allProtocols = ["h2", "http/1.1"];
@@ -103,7 +106,7 @@ export class GrpcServer {
   readonly #acceptors: Set<TlsAcceptor> = new Set();
   readonly #clients: Set<Client> = new Set();
   readonly #holderProgress: WeakMap<ResponseHolder, ReadProgress> = new WeakMap();
-  /** Mixed into the numbers that clients choose, before they become places in a table. */
+  /** Seeds the hash tables of stream ids, which clients choose. */
   readonly #seed = randomInt(2 ** 32);
   #onIdle: (() => void) | undefined;
 
@@ -125,7 +128,7 @@ export class GrpcServer {
     this.#http1 = options.http === undefined ? undefined : createHttp1Server(options.http, this.#limits, this.#onError);
   }
 
-  /** Open connections of all kinds, but those whose TLS handshake is under way. */
+  /** Open connections of all kinds, except those whose TLS handshake is in progress. */
   get connectionCount(): number {
     return this.#places.count;
   }
@@ -139,7 +142,9 @@ export class GrpcServer {
     return port.address;
   }
 
-  /** Serves who connects to a port, and who waits there already. Throws when there is no certificate for `tls`. */
+  /**
+   * Serves a port's connections, including those that already wait there. Throws if there is no certificate for `tls`.
+   */
   serve(port: BoundPort, service: PortService = {}): void {
     const onSocket = this.#serverOf(service);
     this.#ports.add(port);
@@ -229,7 +234,7 @@ export class GrpcServer {
       accept,
     );
     this.#acceptors.add(acceptor);
-    // The number of connections is looked at before the handshake, which costs more than all the rest.
+    // Check the connection limit before the handshake, which is the most expensive step.
     return (socket) => {
       if (this.#places.mayTake(socket.remoteAddress ?? "")) acceptor.accept(socket);
       else socket.destroy();
@@ -325,7 +330,7 @@ export class GrpcServer {
   }
 
   #closeAll(): void {
-    // Those that speak HTTP/2 are told why and close soon; the others are closed.
+    // HTTP/2 connections get a GOAWAY and close soon. The others are closed at once.
     for (const client of this.#clients) {
       if (client.connection === undefined) client.destroy();
       else client.connection.close("the server is stopping");
@@ -333,11 +338,11 @@ export class GrpcServer {
   }
 }
 
-/** One connection, as the places see it. */
+/** One connection, as `ConnectionPlaces` tracks it. */
 class Client implements TrackedConnection {
   readonly socket: Socket;
   readonly address: string;
-  /** Undefined until it has said what it speaks. */
+  /** Undefined until the client's first bytes have shown its protocol. */
   protocol: "http1" | "http2" | undefined;
   /** Set once the client speaks HTTP/2. */
   http2: ServerConnection | undefined;
@@ -364,7 +369,7 @@ class Client implements TrackedConnection {
     if (this.connection !== undefined) return this.connection.idleSinceMs;
     if (this.http1 !== undefined) return this.http1.idleSinceMs;
     if (this.#timers.wheel.nowMs - this.#acceptedMs < silenceMs) return undefined;
-    // One that says nothing is no client yet: all others stay longer.
+    // A connection that has sent nothing is dismissed before all others.
     return this.#acceptedMs - Number.MAX_SAFE_INTEGER / 2;
   }
 

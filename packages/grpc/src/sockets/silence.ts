@@ -1,12 +1,12 @@
 /**
- * Ends connections on which nothing comes. A loop that was held up, by a stopped process or a busy machine, hears of the
- * time that has passed before it reads what has come meanwhile: so the sockets are read once more before one is ended.
+ * Closes silent connections. An event loop that was delayed, by a stopped process or a busy machine, runs its timers
+ * before it reads the input that arrived meanwhile. The sockets are therefore polled once more before one is closed.
  */
 
 import type { Socket } from "node:net";
 import { setImmediate } from "./real-timers.js";
 
-/** To be called when a socket's time is over. */
+/** To be called when a socket's timeout expires. */
 export function destroyIfSilent(socket: Socket): void {
   const { bytesRead } = socket;
   setImmediate(() => {

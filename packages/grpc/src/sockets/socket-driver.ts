@@ -1,6 +1,6 @@
 /**
- * Moves bytes between a socket and a connection. It decides nothing: what to write, when to stop reading and when it is
- * over is the connection's word.
+ * Moves bytes between a socket and a connection. The connection decides what to write, when to stop reading and when to
+ * close.
  */
 
 import { Buffer } from "node:buffer";
@@ -30,18 +30,18 @@ export class SocketDriver {
   readonly #timers: NodeTimers;
   readonly #connection: Http2Connection;
   #receiving = false;
-  /** The socket has let go of bytes. */
+  /** True while the connection is being notified of a completed write. */
   #hasRoom = false;
   #flushScheduled = false;
   #paused = false;
   /** Reading is suspended for the connection's `readDelayMs`, or after a heavy chunk. */
   #throttled = false;
-  /** What the large chunks have taken since a small one, or since the last wait. */
+  /** The time spent on large chunks since the last small one, or since the last pause. */
   #largeChunksMs = 0;
   #ending = false;
   readonly #onError: OnError | undefined;
 
-  /** `onError` hears of exceptions, which end the connection; without it they are thrown on. */
+  /** `onError` receives exceptions, which end the connection. Without it they are rethrown. */
   constructor(socket: Socket, connection: Http2Connection, timers: NodeTimers, onError?: OnError) {
     this.#onError = onError;
     this.#socket = socket;
@@ -61,7 +61,7 @@ export class SocketDriver {
     else this.flush();
   }
 
-  /** The connection has output. Within `receive` it is flushed at its end, otherwise when this turn's work is done. */
+  /** The connection has output. Within `receive` it is flushed at its end, otherwise with the next `FlushBatch`. */
   wake(): void {
     if (this.#receiving || this.#flushScheduled) return;
     this.#flushScheduled = true;
@@ -165,7 +165,7 @@ export class SocketDriver {
     this.#ending = true;
     const socket = this.#socket;
     // The rest of what the peer sends is read and dropped: closing on unread bytes would reset the connection and could
-    // destroy the GOAWAY on its way.
+    // destroy the GOAWAY in flight.
     socket.resume();
     socket.end();
     setTimeout(() => socket.destroy(), goodbyeMs).unref();

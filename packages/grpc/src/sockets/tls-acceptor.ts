@@ -1,7 +1,7 @@
 /**
- * The TLS handshakes of a server that accepts connections itself: half-open ones have their own bound, at which one gives
- * way. Who has not even said hello goes before who waits for our answer or has it, and the oldest first: so whoever
- * completes a handshake quickly gets in, however many do not.
+ * The TLS handshakes of a server that accepts connections itself. Half-open handshakes have their own limit. At the
+ * limit, connections that have not sent a ClientHello are evicted first, and the oldest first. A client that completes
+ * its handshake quickly therefore gets in, however many others do not.
  */
 
 import type { Socket } from "node:net";
@@ -9,18 +9,18 @@ import { createServer, type TLSSocket, type TlsOptions, type Server as TlsServer
 import { clearTimeout, setImmediate, setTimeout } from "./real-timers.js";
 import { alertRecord, alertSecret, type TlsAlert } from "./tls-alert.js";
 
-/** Has its say about TLS connections when their handshake has ended. */
+/** Decides whether a TLS connection is admitted, once its handshake has ended. */
 export interface TlsGuard {
   /** Called first. Returns the alert with which the connection is refused, if it is. Must not throw. */
   refuses?(socket: TLSSocket): TlsAlert | undefined;
   /** False = the connection is closed. Must not reject. */
   admits(socket: TLSSocket): Promise<boolean>;
-  /** Told of a handshake that failed; the socket is closed. */
+  /** Called for a handshake that failed; the socket is closed. */
   handshakeFailed(error: Error, socket: TLSSocket): void;
 }
 
 /**
- * Asked before each handshake, so that certificates can be rotated. It throws when it has none, and returns the same
+ * Called before each handshake, so that certificates can be rotated. It throws when it has none, and returns the same
  * object while nothing has changed: only another one is made into a new context, which is slow and ends the sessions
  * that clients may resume.
  */
@@ -29,13 +29,13 @@ export type TlsSource = () => TlsOptions;
 export interface TlsAcceptorOptions {
   readonly tls: TlsOptions | TlsSource;
   readonly guard?: TlsGuard | undefined;
-  /** What is offered by ALPN, the preferred one first; nothing when absent. A function is asked at each handshake. */
+  /** What is offered by ALPN, the preferred one first; nothing when absent. A function is called at each handshake. */
   readonly protocols?: readonly string[] | (() => readonly string[]);
   /** Handshakes under way. Default 512. */
   readonly handshakesMax?: number | undefined;
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number | undefined;
-  /** Gets who begins with something else than a handshake; without it that is a handshake that fails. */
+  /** Receives connections that do not begin with a handshake. Without it they fail as bad handshakes. */
   readonly onPlain?: ((socket: Socket) => void) | undefined;
   /** Called with the client's IP address when a handshake is ended because there are too many, or it takes too long. */
   readonly onLimit?: ((limit: "tls-handshake-timeout" | "tls-handshakes", address: string) => void) | undefined;
@@ -57,8 +57,8 @@ export class TlsAcceptor {
   readonly #onPlain: ((socket: Socket) => void) | undefined;
   readonly #onLimit: TlsAcceptorOptions["onLimit"];
   /**
-   * Who has not sent a whole hello, and who has: by address and port, the oldest first. Clients of unix sockets have
-   * neither, and need no bound.
+   * The connections without and with a complete ClientHello, by address and port, oldest first. Clients of unix sockets
+   * have neither address nor port, and need no limit.
    */
   readonly #silent: Map<string, Socket> = new Map();
   readonly #heard: Map<string, Socket> = new Map();
@@ -83,7 +83,7 @@ export class TlsAcceptor {
       ...this.#current,
     });
     this.#server.on("secureConnection", (socket: TLSSocket) => void this.#letIn(socket));
-    // A listener is called five times in each handshake.
+    // Listen only if needed, because a `keylog` listener is called five times in each handshake.
     if (this.#guard?.refuses !== undefined) {
       this.#server.on("keylog", (line, socket) => {
         const secret = alertSecret(line, "server");
@@ -98,7 +98,7 @@ export class TlsAcceptor {
     });
   }
 
-  /** Takes a connection. Its handshake, which is dear, begins when the client's hello has come. */
+  /** Takes a connection. Its handshake, which is expensive, begins when the client's hello has come. */
   accept(socket: Socket): void {
     this.#count(socket);
     socket.on("error", () => socket.destroy());
@@ -122,7 +122,7 @@ export class TlsAcceptor {
       if (options !== this.#current) this.#server.setSecureContext(options);
       this.#current = options;
     } catch {
-      // Files that are just being replaced: the client comes again.
+      // The certificate files are probably being replaced, and the client will reconnect.
       socket.destroy();
       return;
     }
@@ -155,7 +155,7 @@ export class TlsAcceptor {
     this.#heard.delete(client);
   }
 
-  /** A connection that waits for the guard's word counts as one whose handshake is under way. */
+  /** A connection that waits for the guard's decision counts as one whose handshake is under way. */
   async #letIn(socket: TLSSocket): Promise<void> {
     const client = nameOf(socket);
     socket.on("error", () => socket.destroy());
@@ -175,8 +175,8 @@ function alpnOptions(offered: NonNullable<TlsAcceptorOptions["protocols"]>): Tls
 }
 
 /**
- * Waits for the first record, which mostly is the client's whole hello, or for anything that is no handshake. `heard` sees
- * what has come and leaves it in the socket. Who takes longer is cut off, however often something comes.
+ * Waits for the first record, which is usually the whole ClientHello, or for bytes that are not a handshake. `heard`
+ * sees the bytes, which stay in the socket. The timeout covers the whole wait and is not extended by partial input.
  */
 function receiveHello(
   socket: Socket,
@@ -185,7 +185,7 @@ function receiveHello(
 ): void {
   let received: Buffer = Buffer.alloc(0);
   let isOver = false;
-  // A loop that was held up reads what has come meanwhile before it judges.
+  // After a delay of the event loop, read the input that arrived meanwhile before timing out.
   const timeout = setTimeout(() => setImmediate(() => isOver || onTimeout()), timeoutMs).unref();
   const stop = (): void => {
     isOver = true;
@@ -195,7 +195,7 @@ function receiveHello(
   };
   const onReadable = (): void => {
     const chunk = socket.read() as Buffer | null;
-    // Nothing to read is the end of what it sends.
+    // A `readable` event without data means that the client has closed its side.
     if (chunk === null) {
       socket.destroy();
       return;

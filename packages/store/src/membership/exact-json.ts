@@ -20,7 +20,7 @@ export class JsonSyntaxError extends Error {
 }
 
 const depthMax = 32;
-/** Digits of a 64-bit number, its sign included, with room to spare: a longer integer is refused, not computed. */
+/** A generous limit on the characters of a 64-bit number. A longer integer is refused without being computed. */
 const integerDigitsMax = 32;
 
 /** Fields whose value is undefined are left out; the others appear in insertion order. */

@@ -110,7 +110,7 @@ function readRecord(bytes: Buffer, type: RecordType, { lo, hi }: { lo: number; h
   }
 }
 
-/** `end` is the offset behind the name. The number of steps is bounded, since compression pointers can form a loop. */
+/** `end` is the offset after the name. The number of steps is bounded, since compression pointers can form a loop. */
 function readName(bytes: Buffer, start: number): { readonly name: string; readonly end: number } {
   const labels: string[] = [];
   let end: number | undefined;

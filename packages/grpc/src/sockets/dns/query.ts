@@ -63,7 +63,7 @@ function searchNames(name: string, { search, ndots }: ResolverSettings): readonl
   return (name.split(".").length > ndots ? [name, ...extended] : [...extended, name]).filter(isDomainName);
 }
 
-/** Asks one server after the other until one gives a definite response. */
+/** Queries one server after the other until one gives a definite response. */
 export async function query(question: Question, settings: ResolverSettings): Promise<QueryResult> {
   let failure: QueryResult["failure"];
   for (let attempt = 0; attempt < settings.attempts; attempt++) {

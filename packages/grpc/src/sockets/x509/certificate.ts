@@ -64,7 +64,7 @@ const versionTag = 0xa0;
 const extensionsTag = 0xa3;
 const certificateSignBit = 0x04;
 
-/** Throws when `encoded`, DER bytes or PEM text, is no certificate. */
+/** Throws when `encoded`, DER bytes or PEM text, is not a certificate. */
 export function parseCertificate(encoded: Uint8Array | string): Certificate {
   const x509 = new X509Certificate(typeof encoded === "string" ? encoded : pemOf(encoded));
   const [body, algorithm] = derElements(derValue(x509.raw, derTag.sequence));

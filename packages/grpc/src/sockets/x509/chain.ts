@@ -1,8 +1,8 @@
 /**
  * Certificate chains by Go's rules. They accept layouts that OpenSSL refuses: every trusted certificate is an anchor,
- * self-signed or not; all issuers with a matching name are tried; and of a leaf's key usages only the extended ones count.
- * They are stricter about who may sign, algorithms, name constraints and policies.
- * Signatures are checked by `node:crypto`. Source: Go crypto/x509 Certificate.Verify.
+ * self-signed or not; all issuers with a matching name are tried; and of a leaf's key usages only the extended ones
+ * count. They are stricter about which certificates may sign, algorithms, name constraints and policies. Signatures are
+ * checked by `node:crypto`. Source: Go crypto/x509 Certificate.Verify.
  */
 import type { KeyObject } from "node:crypto";
 import type { Certificate } from "./certificate.js";

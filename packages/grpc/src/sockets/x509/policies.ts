@@ -1,6 +1,7 @@
 /**
- * Certificate policies. No policy is asked of a chain, so they matter only where an authority requires an explicit one.
- * Then the deepest level of the valid policy tree decides, and only that level is kept. Source: RFC 5280 §6.1.
+ * Certificate policies. No particular policy is required of a chain, so they matter only where an authority requires an
+ * explicit one. Then the deepest level of the valid policy tree decides, and only that level is kept. Source: RFC 5280
+ * §6.1.
  */
 
 /** Policies are encoded object ids, in hex. A limit counts certificates, and is infinite when absent. */

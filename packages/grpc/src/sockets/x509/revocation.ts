@@ -1,9 +1,8 @@
 /**
- * Finds a revoked certificate among those that a client has sent. As in etcd, an authority that is only in the CA file does
- * not count: serial numbers are compared without their issuer, so its number may well be that of a revoked client.
- *
- * Node tells exactly what was sent only at the price of a leak (`sentIntermediates`). So it is asked when a client is new
- * and when the verdict depends on it, and for a client that keeps leaking at most once a minute.
+ * Finds a revoked certificate among those that a client has sent. As in etcd, an authority that is only in the CA file
+ * does not count: serial numbers are compared without their issuer, so its number may well be that of a revoked client.
+ *  Node reports exactly what was sent only at the price of a memory leak (`sentIntermediates`). So that is read only
+ *  when a client is new and when the verdict depends on it, and for a client that keeps leaking at most once a minute.
  */
 import type { TLSSocket } from "node:tls";
 import type { Certificate } from "./certificate.js";
