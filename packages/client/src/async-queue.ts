@@ -1,4 +1,4 @@
-/** Between a producer that calls and a consumer that iterates. */
+/** A queue between a producer that pushes items and a consumer that iterates over them. */
 
 export interface AsyncQueueHooks {
   /** The consumer has taken the last item that waited. */
@@ -9,13 +9,16 @@ export interface AsyncQueueHooks {
   readonly onWaiting?: (isWaiting: boolean) => void;
 }
 
-/** Who waits for the next item: one of the two is called, once. */
+/** A consumer that waits for the next item. Exactly one of its methods is called, once. */
 export interface Taker<T> {
   resolve(result: IteratorResult<T>): void;
   reject(error: unknown): void;
 }
 
-/** All who wait, in order. There is seldom more than one, and an array for that one would get new memory each time. */
+/**
+ * The waiting consumers, in order. There is rarely more than one, which is kept outside the array to avoid an
+ * allocation.
+ */
 export class Takers<T> {
   #first: Taker<T> | undefined;
   readonly #others: Taker<T>[] = [];
@@ -92,7 +95,7 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T> {
     return item;
   }
 
-  /** Gives `taker` the next item, or the end, as soon as there is one. None must be waiting for a consumer. */
+  /** Gives `taker` the next item, or the end, as soon as there is one. The queue must be empty. */
   wait(taker: Taker<T>): void {
     if (this.#ended !== undefined) return this.#finish(taker);
     if (this.#takers.isEmpty) this.#onWaiting?.(true);
@@ -123,7 +126,7 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T> {
   #finish(taker: Taker<T>): void {
     const error = this.#ended?.error;
     if (error === undefined) return taker.resolve({ value: undefined, done: true });
-    // The error is thrown once; whoever goes on iterating finds the end.
+    // The error is thrown once. Further iteration finds the end.
     this.#ended = { error: undefined };
     taker.reject(error);
   }

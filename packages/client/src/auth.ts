@@ -26,7 +26,7 @@ import { type Bytes, type RangeOptions, wireRange } from "./keys.js";
 
 const repeatable = { repeatable: true };
 const once = { repeatable: false };
-/** Whoever asks has no token yet, and may have as many as it likes. */
+/** A login needs no token, and can safely be repeated. */
 const login = { repeatable: true, anonymous: true };
 
 /** The service Auth: users, roles and their permissions. Source: etcd rpc.proto, service Auth. */
@@ -82,7 +82,7 @@ export class AuthClient {
     return this.#caller.unary(auth.userDelete, { name }, once, options);
   }
 
-  /** Gives a user another password; tokens made with the old one are no longer taken. */
+  /** Gives a user another password; tokens made with the old one are no longer accepted. */
   userChangePassword(
     name: string,
     password: string,
@@ -96,7 +96,7 @@ export class AuthClient {
     return this.#caller.unary(auth.userGrantRole, { user, role }, once, options);
   }
 
-  /** Takes a role away from a user. Rejects when the user does not have it. */
+  /** Revokes a role from a user. Rejects when the user does not have it. */
   userRevokeRole(
     user: string,
     role: string,
@@ -105,7 +105,7 @@ export class AuthClient {
     return this.#caller.unary(auth.userRevokeRole, { name: user, role }, once, options);
   }
 
-  /** Makes a role without permissions. Rejects when it is there. */
+  /** Creates a role without permissions. Rejects if it already exists. */
   roleAdd(name: string, options: CallOptions = {}): Promise<WithHeader<AuthRoleAddResponse>> {
     return this.#caller.unary(auth.roleAdd, { name }, once, options);
   }
@@ -135,7 +135,7 @@ export class AuthClient {
     return this.#caller.unary(auth.roleGrantPermission, { name: role, perm }, once, options);
   }
 
-  /** Takes back a permission, named by exactly the key and range it was granted for. */
+  /** Revokes a permission, named by exactly the key and range it was granted for. */
   roleRevokePermission(
     role: string,
     key: Bytes,

@@ -1,11 +1,11 @@
-/** What ends a wait that consists of many calls: one signal for all of them. */
+/** One signal and one timeout for an operation that consists of many calls. */
 
 import { abortReason, deadlineError } from "./errors.js";
 import type { CancelSignal, ClientClock } from "./transport.js";
 
 /** How long to wait for something. */
 export interface Wait {
-  /** Gives the wait up: it ends with the signal's `reason`. */
+  /** Aborts the wait, which ends with the signal's `reason`. */
   readonly signal?: CancelSignal | undefined;
   /** Milliseconds for all of it; undefined = for as long as it takes. */
   readonly timeoutMs?: number | undefined;
@@ -17,7 +17,7 @@ export class Bounds {
   #isTimedOut = false;
 
   constructor(clock: ClientClock, { signal, timeoutMs }: Wait) {
-    // Programs without a compiler pass null for what they do not have.
+    // Plain JavaScript callers may pass null for an absent option.
     if (signal) this.endWith(signal, () => abortReason(signal));
     if (timeoutMs === undefined || timeoutMs === null) return;
     const timer = clock.setTimer(timeoutMs, () => {
@@ -27,7 +27,7 @@ export class Bounds {
     this.#releases.push(() => timer.cancel());
   }
 
-  /** Aborted when the wait is over before its time. */
+  /** Aborted when the wait is cancelled or times out. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -50,7 +50,7 @@ export class Bounds {
   }
 
   /**
-   * The work's result, or a rejection as soon as the wait ends. The work goes on then, and what it comes to is handed to
+   * The work's result, or a rejection as soon as the wait ends. The work then continues, and its result is passed to
    * `late`, which undoes it and does not reject.
    */
   race<T>(work: Promise<T>, late?: (result: T) => Promise<void>): Promise<T> {
@@ -65,7 +65,7 @@ export class Bounds {
     });
   }
 
-  /** Lets go of the signals and the timer. */
+  /** Removes the listeners from the signals, and cancels the timer. */
   close(): void {
     for (const release of this.#releases.splice(0)) release();
   }

@@ -30,7 +30,7 @@ import type { Watcher } from "./watcher.js";
 
 /** Where a cluster is, and how it is called. Times are milliseconds, sizes bytes. */
 export interface EtcdClientOptions {
-  /** `host:port`, or an http, https, unix or unixs URL. Calls go to those that are ready, in turn. */
+  /** `host:port`, or an http, https, unix or unixs URL. Calls go to those that are ready, round-robin. */
   readonly endpoints: readonly string[];
   /** Over TLS also to endpoints that do not say https. */
   readonly tls?: TlsOptions | undefined;
@@ -42,9 +42,10 @@ export interface EtcdClientOptions {
   /** Milliseconds for one attempt to connect, which has at least 20 000 with `waitForReady`. Default 5 000. */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * Calls wait for their whole time for a server that has never been there, e.g. because it is started beside this program.
-   * False, the default of `connect`: they reject as soon as no endpoint can be reached. By default, an `EtcdClient` first
-   * waits some seconds for a server that does not listen yet. Servers that were reached once are always waited for.
+   * If true, calls wait until their timeout for a server that has never been reached, e.g. because it is starting
+   * alongside this program. If false, the default of `connect`, they reject as soon as no endpoint can be reached. By
+   * default, an `EtcdClient` first waits a few seconds for a server that is not listening yet. Servers that were
+   * reached once are always waited for.
    */
   readonly waitForReady?: boolean | undefined;
   /**
@@ -54,7 +55,9 @@ export interface EtcdClientOptions {
   readonly retryWrites?: boolean | undefined;
   /** A PING goes out after so many milliseconds of silence while calls are open; 0 = never. Default 10 000. */
   readonly keepaliveTimeMs?: number | undefined;
-  /** A server that does not answer the PING within so many milliseconds is given up. Default 5 000. */
+  /**
+   * The connection is closed if the server does not acknowledge the PING within this many milliseconds. Default 5 000.
+   */
   readonly keepaliveTimeoutMs?: number | undefined;
   /** Largest message to and from a server. Default 2 MiB and 2³¹−1. */
   readonly sendMessageBytesMax?: number | undefined;
@@ -69,7 +72,7 @@ export interface TransportClientOptions {
   /** All keys begin with it on the server, and are named without it here, those of locks and elections too; "" = none. */
   readonly namespace?: Bytes | undefined;
   readonly timeoutMs?: number | undefined;
-  /** Attempts for one call; 1 = failures are the caller's. Default 100. */
+  /** The most attempts for one call; 1 disables retries. Default 100. */
   readonly attemptsMax?: number | undefined;
   /** As for endpoints, but false by default. Each `Connection` must then lead to one server process for all its life. */
   readonly retryWrites?: boolean | undefined;
@@ -80,7 +83,7 @@ const defaultDialTimeoutMs = 5_000;
 /** Source: grpc/grpc doc/connection-backoff.md MIN_CONNECT_TIMEOUT. */
 const patientDialTimeoutMs = 20_000;
 const defaultStartWaitMs = 5_000;
-/** Servers count more frequent ones as an attack. Source: etcd server/embed/config.go GRPCKeepAliveMinTime. */
+/** Servers treat more frequent PINGs as an attack. Source: etcd server/embed/config.go GRPCKeepAliveMinTime. */
 const defaultKeepaliveTimeMs = 10_000;
 const defaultKeepaliveTimeoutMs = 5_000;
 /** Source: etcd client/v3/options.go defaultMaxCallSendMsgSize. */
@@ -146,7 +149,7 @@ export class EtcdClient {
   readonly #watches: WatchClient;
   readonly #status: StatusEvents = new StatusEvents();
 
-  /** Throws TypeError for an endpoint that is none, and for a misspelt option. */
+  /** Throws TypeError for an invalid endpoint, and for a misspelt option. */
   constructor(given: EtcdClientOptions | TransportClientOptions) {
     const options = checkOptions("a client", given, clientRules);
     const clock = ("clock" in options ? options.clock : undefined) ?? nodeClock;
@@ -250,7 +253,7 @@ function authenticator({ username, password }: { readonly username: string; read
     try {
       return (await new AuthClient(caller).authenticate(username, password)).token;
     } catch (error) {
-      // Credentials do no harm where nobody asks for them.
+      // Credentials are harmless while authentication is off.
       if (isEtcdError(error) && error.reason === "authNotEnabled") return undefined;
       throw error;
     }
@@ -268,7 +271,8 @@ function socketTransport(
     endpoints: options.endpoints,
     tls: options.tls && checkOptions("tls", options.tls, tlsRules),
     clock,
-    // Who waits in any case gains nothing from an attempt cut short, and on a busy machine none would ever be done.
+    // A caller that waits anyway gains nothing from a short dial timeout, and on a busy machine no attempt might ever
+    // finish.
     dialTimeoutMs: waitForReady ? Math.max(dialTimeoutMs, patientDialTimeoutMs) : dialTimeoutMs,
     waitForReady,
     startWaitMs: options.waitForReady === undefined ? defaultStartWaitMs : 0,

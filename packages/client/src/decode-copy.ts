@@ -13,7 +13,7 @@ const smallBytesMax = sharedBytes / 8;
 let shared = new Uint8Array(sharedBytes);
 let usedBytes = 0;
 
-/** `mayKeep`: the bytes are nobody else's, and need not be copied. */
+/** `mayKeep` means that the bytes are not shared, and need not be copied. */
 export function decodeCopy<M>(codec: Pick<MessageCodec<M, never>, "decode">, message: Uint8Array, mayKeep = false): M {
   if (mayKeep) return codec.decode(message);
   const size = message.length;

@@ -11,10 +11,7 @@ export interface Endpoint {
 /** Where etcd's clients look when no port is given. */
 const defaultPort = 2379;
 
-/**
- * Reads `host:port`, `http://…`, `https://…`, `unix://path` or `unixs://path`. Throws TypeError for what is none of
- * these.
- */
+/** Reads `host:port`, `http://…`, `https://…`, `unix://path` or `unixs://path`. Throws TypeError for anything else. */
 export function parseEndpoint(text: string): Endpoint {
   const [, written, rest] = /^(?:([a-z]+):(?:\/\/)?(?!\d+$))?(.*)$/i.exec(text) ?? [];
   const address = rest ?? "";

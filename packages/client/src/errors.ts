@@ -15,7 +15,7 @@ export const Code = {
   dataLoss: 15,
 } as const;
 
-/** The revision asked for is gone. `compactRevision` is the oldest one that can still be watched or read. */
+/** The requested revision has been compacted. `compactRevision` is the oldest one that can still be watched or read. */
 export class CompactedError extends EtcdError {
   static {
     brand(CompactedError, "CompactedError");
@@ -34,7 +34,7 @@ export function isCompactedError(error: unknown): error is CompactedError {
   return error instanceof Error && "compactRevision" in error;
 }
 
-/** No server can be reached, and there is no reason to think that this will pass. The message says why. */
+/** No server can be reached, and there is no reason to think that this is transient. The message says why. */
 export class UnreachableError extends EtcdError {
   static {
     brand(UnreachableError, "UnreachableError");
@@ -45,7 +45,7 @@ export class UnreachableError extends EtcdError {
   }
 }
 
-/** The client was closed, or a call was given up for no reason told. */
+/** The client was closed, or a call was aborted without a reason. */
 export function canceledError(cause?: unknown): EtcdError {
   return new EtcdError({ code: Code.canceled, message: "context canceled" }, cause);
 }
@@ -59,7 +59,7 @@ export function abortReason({ reason }: CancelSignal): unknown {
   return markAsCanceled(reason) ?? canceledError();
 }
 
-/** The time is over; `why` says what stood in the way, when that is known, and `cause` what a connection failed with. */
+/** The deadline has passed. `why` says what was in the way, if that is known, and `cause` is a connection's error. */
 export function deadlineError(why = "", cause?: Error): EtcdError {
   const message = `context deadline exceeded${why === "" ? "" : `: ${why}`}`;
   return new EtcdError({ code: Code.deadlineExceeded, message }, cause);

@@ -15,15 +15,15 @@ import type { CancelSignal, Timer } from "./transport.js";
 /** How a lease is renewed. */
 export interface KeepAliveOptions {
   /**
-   * Seconds that the lease has left, when known: an answer that never comes is then noticed in time. Not needed for leases that
-   * this client was granted; of others the server is asked.
+   * The seconds that the lease has left, if known, so that a missing response is noticed in time. This is not needed
+   * for leases that were granted to this client. For others, the client queries the server.
    */
   readonly ttl?: number | undefined;
   /** Stops the renewal, not the lease. */
   readonly signal?: CancelSignal | undefined;
 }
 
-/** What the renewal of a lease does, told to who wants to show it. */
+/** Receives the events of a lease's renewal, for example to display them. */
 export interface KeepAliveObserver {
   /** The stream for renewals is open. */
   onOpen?(): void;
@@ -32,9 +32,9 @@ export interface KeepAliveObserver {
   onFailure?(error: unknown): void;
 }
 
-/** Answers that wait for a user who iterates; the oldest are forgotten. Source: LeaseResponseChSize. */
+/** The most responses that wait for the iterator; the oldest are forgotten. Source: LeaseResponseChSize. */
 const waitingMax = 16;
-/** A look at all leases at least this often while there are any. */
+/** All leases are checked at least this often while there are any. */
 const tickMs = 500;
 /** A renewal is overdue after this part of the TTL, which leaves time for three more members. */
 const overdueShare = 1 / 6;
@@ -44,8 +44,8 @@ const firstResponseMs = 1_000;
 const grantedMax = 1_000;
 
 /**
- * A lease being renewed. Iterating gives the server's answers; the loop ends when the renewal is stopped and throws
- * when the lease is lost. Nobody has to iterate.
+ * A lease being renewed. Iterating gives the server's responses; the loop ends when the renewal is stopped and throws
+ * when the lease is lost. Iterating is optional.
  */
 export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> {
   readonly leaseId: bigint;
@@ -72,7 +72,7 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
 
   /**
    * Aborted when the lease is lost: expired, revoked, or not renewed within its time as measured from the last request
-   * that was answered. What the lease protected must not be relied on from then on. Its reason is the error.
+   * that got a response. What the lease protected must not be relied on from then on. Its reason is the error.
    */
   get lost(): AbortSignal {
     return this.#lost.signal;
@@ -86,7 +86,7 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
     return !this.#stopped && this.#checkDeadline();
   }
 
-  /** Renews no more; the lease runs out by itself. */
+  /** Stops renewing the lease, which then expires by itself. */
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -94,17 +94,17 @@ export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> 
     this.#onStop();
   }
 
-  /** The next answer of the server; rejects once when the lease is lost. */
+  /** The next response of the server; rejects once when the lease is lost. */
   next(): Promise<IteratorResult<LeaseKeepAliveResponse>> {
     return this.#responses.next();
   }
 
-  /** Renews no more, as `stop`. */
+  /** Stops renewing the lease, as `stop` does. */
   return(): Promise<IteratorResult<LeaseKeepAliveResponse>> {
     return this.#responses.return();
   }
 
-  /** The renewal itself: two loops share its answers. */
+  /** The renewal itself: two loops share its responses. */
   [Symbol.asyncIterator](): this {
     return this;
   }
@@ -135,7 +135,7 @@ interface Renewal {
   isDeadlineKnown: boolean;
   /** Milliseconds after which a request without a response is sent to another member. */
   overdueMs: number;
-  /** An answer has come: the deadline is the server's word. */
+  /** Whether a response has arrived, so that the deadline is based on the server's TTL. */
   renewed: boolean;
 }
 
@@ -143,7 +143,7 @@ export class KeepAliveStream {
   readonly #caller: Caller;
   readonly #dialTimeoutMs: number;
   readonly #renewals: Map<bigint, Renewal> = new Map();
-  /** When leases that nobody renews yet end at the earliest. */
+  /** The earliest expiry of each granted lease that is not being renewed yet. */
   readonly #granted: Map<bigint, number> = new Map();
   readonly #streams: RenewalStreams;
   #timer: Timer | undefined;
@@ -168,14 +168,16 @@ export class KeepAliveStream {
     });
   }
 
-  /** A lease was granted that ends at `endsAt` or later: its time is counted from the request, not from the answer. */
+  /**
+   * A lease was granted that ends at `endsAt` or later: its time is counted from the request, not from the response.
+   */
   granted(id: bigint, endsAt: number): void {
     this.#granted.set(id, endsAt);
     const [oldest] = this.#granted.keys();
     if (this.#granted.size > grantedMax && oldest !== undefined) this.#granted.delete(oldest);
   }
 
-  /** Somebody else renews the lease: what is known of its end is no longer true. */
+  /** The lease was renewed outside this stream, so its recorded expiry is out of date. */
   forget(id: bigint): void {
     this.#granted.delete(id);
   }
@@ -210,7 +212,7 @@ export class KeepAliveStream {
   #begin(id: bigint, ttl: number | undefined): Renewal {
     const now = this.#caller.clock.now();
     const known = this.#granted.get(id) ?? 0;
-    // Over its time it is there only if somebody else has renewed it.
+    // Past its recorded expiry, the lease exists only if it was renewed elsewhere.
     const endsAt = known > now ? known : ttl === undefined ? undefined : now + ttl * 1000;
     const deadline = endsAt ?? now + this.#dialTimeoutMs + firstResponseMs;
     const renewal: Renewal = {
@@ -229,7 +231,7 @@ export class KeepAliveStream {
     return renewal;
   }
 
-  /** Somebody else was granted the lease, and it may be about to end. */
+  /** Queries the remaining TTL of a lease that was granted elsewhere, and may be about to expire. */
   #askTimeLeft(renewal: Renewal): void {
     const { id } = renewal;
     let sentAt = 0;
@@ -240,12 +242,12 @@ export class KeepAliveStream {
       ({ ttl }) => {
         if (renewal.renewed || this.#renewals.get(id) !== renewal) return;
         if (ttl < 0) return this.#lose(renewal, new EtcdError(errorSpecs.leaseNotFound));
-        // 0 is less than a second.
+        // A TTL of 0 means less than a second.
         renewal.deadline = sentAt + Math.max(1, ttl) * 1000;
         renewal.isDeadlineKnown = true;
         this.#tick();
       },
-      // The deadline set for the first answer holds.
+      // After a failure, the deadline for the first response still applies.
       () => {},
     );
   }

@@ -14,12 +14,12 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 export function toBytes(given: Bytes): Uint8Array {
   if (typeof given === "string") return encoder.encode(given);
   const bytes = check("a key or value", given, is.bytes);
-  // A Buffer is a Uint8Array whose slice() is no copy: nothing below may meet one.
+  // A Buffer is a Uint8Array whose `slice` does not copy, so no Buffer may get past this function.
   const { buffer, byteOffset, length } = bytes;
   return Buffer.isBuffer(bytes) ? new Uint8Array(buffer, byteOffset, length) : bytes;
 }
 
-/** Bytes as UTF-8 text; what is none becomes U+FFFD. */
+/** Bytes as UTF-8 text; invalid bytes become U+FFFD. */
 export function toText(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }

@@ -39,8 +39,9 @@ const write = { repeatable: false, takesKey: true };
 /** Which pairs are read, how, and how old they may be. */
 export interface ReadOptions extends GetOptions {
   /**
-   * With `serializable`: the answer is as of this revision or a later one. Where the asked member is behind, the others are
-   * asked too. With the revision of the last answer, reads never go back in time, whichever member they come from.
+   * With `serializable`: the response is at this revision or a later one. If the contacted member is behind, the read
+   * is repeated as a linearizable one. Pass the revision of the last response, and reads never go back in time,
+   * whichever member serves them.
    */
   readonly notBefore?: number | undefined;
 }
@@ -60,7 +61,7 @@ export interface TxnOptions extends CallOptions {
   readonly idempotent?: boolean | undefined;
 }
 
-/** Pairs in one answer when a range is read in pages. */
+/** Pairs in one response when a range is read in pages. */
 export const pageLimit = 1000;
 
 /** The service KV: reads, writes, transactions, compaction. Source: etcd rpc.proto, service KV. */
@@ -144,7 +145,7 @@ export class KvClient {
     let remaining = options.limit === undefined || options.limit === 0 ? Number.POSITIVE_INFINITY : options.limit;
     while (remaining > 0) {
       const limit = Math.min(options.pageLimit ?? pageLimit, remaining);
-      // The next page may be another member's, which need not be as far.
+      // The next page may come from another member, which may be behind.
       const notBefore = options.serializable === true && revision > 0 ? revision : options.notBefore;
       const page = await this.get(next, { ...rest, rangeEnd: range.rangeEnd, limit, revision, notBefore });
       if (revision === 0) revision = page.header.revision;
@@ -157,8 +158,8 @@ export class KvClient {
   }
 
   /**
-   * Reads a range as one stream, chunk by chunk; needs etcd 3.7. The last answer has header, count and more. It is not
-   * made again when it breaks.
+   * Reads a range as one stream, chunk by chunk; needs etcd 3.7. The last response has header, count and more. It is
+   * not retried when it breaks.
    */
   stream(key: Bytes, options: GetOptions & CallOptions = {}): Loop<RangeResponse> {
     return leavable(this.#caller.clock, { signal: options.signal }, (signal) =>
@@ -192,7 +193,7 @@ export class KvClient {
     return this.#caller.unary(kv.txn, request, (call.idempotent ?? onlyReads(request)) ? repeatable : write, call);
   }
 
-  /** Forgets all revisions below `revision`. `physical`: answers when their space is free again. */
+  /** Forgets all revisions below `revision`. With `physical`, it resolves when their space is free again. */
   async compact(
     revision: number,
     options: CallOptions & { readonly physical?: boolean } = {},

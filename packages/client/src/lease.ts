@@ -17,9 +17,9 @@ import { isHalt } from "./retry.js";
 const repeatable = { repeatable: true };
 /** Without deduplication, a repeat leaves an unused lease to expire, or finds the lease gone. */
 const write = { repeatable: true, takesKey: true };
-/** Pause before a lease is asked to be renewed again. */
+/** The pause before a failed renewal is retried. */
 const retryMs = 25;
-/** Leases that one call is granted, if each has expired before its response arrived. */
+/** The most grants that one call makes, if each lease has expired before its response arrived. */
 const grantsMax = 3;
 const grantRules: Rules = { ...callRules, id: is.id };
 

@@ -14,7 +14,10 @@ export interface Loop<T> extends AsyncIterableIterator<T> {
   throw(error: unknown): Promise<IteratorResult<T, undefined>>;
 }
 
-/** The items of a generator whose every wait ends with the signal it is given; so does what ends `wait`. */
+/**
+ * Iterates over a generator whose waits all end with the signal that it is given. That signal is aborted when the loop
+ * is left or `wait` ends.
+ */
 export function leavable<T>(
   clock: ClientClock,
   wait: Wait,
@@ -52,7 +55,7 @@ class Leavable<T> implements Loop<T> {
     this.#left = true;
     this.#bounds.close();
     this.#bounds.end();
-    // What the generator throws because it was left is nobody's business.
+    // Ignore what the generator throws because the loop was left.
     this.#items.return().catch(() => {});
     return Promise.resolve(done);
   }

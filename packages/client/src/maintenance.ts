@@ -1,4 +1,4 @@
-/** Care of the members. Calls that take an endpoint go to that member. Source: etcd client/v3/maintenance.go. */
+/** Maintenance of members. Calls that take an endpoint go to that member. Source: etcd client/v3/maintenance.go. */
 
 import { backup, load, maintenance, space } from "@etcd-ts/api";
 import type { JournalResponse } from "@etcd-ts/api/backuppb";
@@ -19,7 +19,7 @@ import type { TopResponse } from "@etcd-ts/api/loadpb";
 import type { UsageResponse } from "@etcd-ts/api/spacepb";
 import type { Caller, CallOptions, WithHeader } from "./caller.js";
 
-/** Which member is asked; default: the next one in turn. */
+/** The member that gets the request. By default it is chosen round-robin. */
 export interface EndpointOptions extends CallOptions {
   readonly endpoint?: string | undefined;
 }
@@ -72,8 +72,9 @@ export class MaintenanceClient {
   }
 
   /**
-   * The prefixes that take the space of a member's database, the largest first. `depth`: how many parts between "/" make
-   * one, 2 by default; `limit`: how many are answered, 0 = all. Members of Go etcd do not know the call: `unimplemented`.
+   * The prefixes that take the space of a member's database, the largest first. `depth`: how many parts between "/"
+   * make one, 2 by default; `limit`: how many are returned, 0 = all. Members of Go etcd do not know the call:
+   * `unimplemented`.
    */
   spaceUsage(
     options: EndpointOptions & { readonly depth?: number; readonly limit?: number } = {},
@@ -107,7 +108,7 @@ export class MaintenanceClient {
     return this.#caller.unary(backup.journal, { afterIndex }, { ...repeatable, endpoint }, options);
   }
 
-  /** The asked member, which must be the leader, hands leadership to `targetId`. */
+  /** The contacted member, which must be the leader, hands leadership to `targetId`. */
   moveLeader(targetId: bigint, options: EndpointOptions = {}): Promise<WithHeader<MoveLeaderResponse>> {
     const { endpoint } = options;
     return this.#caller.unary(maintenance.moveLeader, { targetId }, { ...repeatable, endpoint }, options);

@@ -24,7 +24,7 @@ interface State {
   nextProbeAt: number;
 }
 
-/** True for status codes that say nothing good about the member. Any other error is a response from a working one. */
+/** True for status codes that do not show that the member works. Any other error is a response from a working one. */
 export function isUnserved(code: number): boolean {
   return (
     code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled || code === Code.dataLoss
@@ -116,7 +116,7 @@ export class MemberHealth {
     for (let left = this.#transport.endpoints.length; left > 0; left--) {
       const next = this.#transport.connect(0, undefined);
       if (next instanceof Promise) {
-        // No member is connected. The wait ends by itself, and nobody needs its result.
+        // No member is connected. The wait ends by itself, and its result is not needed.
         next.catch(() => {});
         return undefined;
       }

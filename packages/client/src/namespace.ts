@@ -1,9 +1,8 @@
 /**
- * A cluster whose keys all begin with a prefix that its callers neither write nor see. Locks, elections and whatever else this
- * client makes of keys lie within it too. What etcd's services Lock and Election are given is no key of a request, and stays as
- * it is, as with etcd's client and proxy; so do the keys that roles permit.
- *
- * Source: etcd client/v3/namespace, by what it does.
+ * A cluster whose keys all begin with a prefix that its callers neither write nor see. Locks, elections and whatever
+ * else this client makes of keys lie within it too. The names given to etcd's Lock and Election services, and the keys
+ * in role permissions, get no prefix, as with etcd's client and proxy.
+ *  Source: etcd client/v3/namespace, by what it does.
  */
 
 import { concatBytes, kv, lease, type Method, messageBytes, prefixRangeEnd, watch, zeroByte } from "@etcd-ts/api";
@@ -106,7 +105,7 @@ export class Namespace {
     };
   }
 
-  /** A request without a key stays one: the server refuses it. */
+  /** An empty key stays empty, so that the server refuses the request. */
   #inward(key: Uint8Array): Uint8Array {
     return key.length === 0 ? key : concatBytes([this.#prefix, key]);
   }
@@ -117,7 +116,7 @@ export class Namespace {
     return { ...request, key: this.#inward(key), rangeEnd: isUnbounded ? this.#end : this.#inward(rangeEnd) };
   }
 
-  /** Watches take no key for the first one there can be. */
+  /** In a watch, an empty key means the lowest possible key. */
   #watched<R extends { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }>(request: R): R {
     return this.#range(request.key.length === 0 ? { ...request, key: zeroByte } : request);
   }
@@ -206,7 +205,7 @@ function translated(receiver: CallReceiver, rewrite: Rewrite): CallReceiver {
   };
 }
 
-/** Throws `DecodeError` when it is to send what is no request of the method. */
+/** Throws `DecodeError` for a message that is not a valid request of the method. */
 class TranslatedCall implements ConnectionCall {
   readonly #call: ConnectionCall;
   readonly #rewrite: Rewrite;

@@ -33,7 +33,7 @@ export interface GetOptions extends RangeOptions {
   /** As of this revision; 0 = now. */
   readonly revision?: number | undefined;
   readonly sort?: { readonly by: SortTarget; readonly order: SortOrder } | undefined;
-  /** Answers from what the asked member has, without asking the others: faster, and possibly old. */
+  /** Reads the contacted member's local state without confirming it with a quorum: faster, but possibly stale. */
   readonly serializable?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
   readonly countOnly?: boolean | undefined;
@@ -48,7 +48,7 @@ export interface GetOptions extends RangeOptions {
 export interface PutOptions {
   /** The key is deleted with this lease; 0 = never. */
   readonly lease?: bigint | undefined;
-  /** Answers with the pair that is overwritten. */
+  /** Returns the pair that is overwritten. */
   readonly prevKv?: boolean | undefined;
   /** Keeps the value or the lease that the key has; it must exist. */
   readonly ignoreValue?: boolean | undefined;
@@ -57,7 +57,7 @@ export interface PutOptions {
 
 /** Which pairs are deleted. */
 export interface DeleteOptions extends RangeOptions {
-  /** Answers with the pairs that are deleted. */
+  /** Returns the pairs that are deleted. */
   readonly prevKv?: boolean | undefined;
 }
 
@@ -118,7 +118,7 @@ export const requestRules: Rules = {
 };
 
 const conditionAdvice = "use a transaction with a condition, or a keyspace";
-/** These options of a keyspace's writes would be lost without a word. */
+/** These options of a keyspace's writes are refused here, because they would be ignored silently. */
 export const deleteRules: Rules = { ...requestRules, ifRevision: conditionAdvice };
 export const putRules: Rules = { ...deleteRules, ttl: 'grant a lease and pass it as "lease", or use a keyspace' };
 

@@ -1,7 +1,7 @@
 /**
- * Checks of arguments, for callers without a compiler. What has one plain meaning is converted, such as `"5"` for a number
- * or `null` for an absent option. What would make a call do something else than was meant is a `TypeError` before anything
- * is sent.
+ * Checks of arguments, for plain JavaScript callers. What has one plain meaning is converted, such as `"5"` for a
+ * number or `null` for an absent option. What would make a call do something other than was meant is a `TypeError`
+ * before anything is sent.
  */
 
 import { misspeltName } from "./spelling.js";
@@ -154,7 +154,7 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
 
 function refuseMistake(method: string, name: string, options: object, rules: Rules): void {
   const known = Object.keys(rules).filter((each) => typeof rules[each] === "object");
-  // Beside the option itself, a similar name is the program's own.
+  // If the option itself is also present, a similar name is the program's own property.
   const meant = misspeltName(
     name,
     known.filter((each) => !(each in options)),

@@ -11,7 +11,7 @@ import { isTransient } from "./retry.js";
 const backoffMs = 50;
 const backoffMsMax = 1_000;
 
-/** True for what passes by itself or when room is made. */
+/** True for errors that end by themselves, or when space or quota is freed. */
 export function isTemporary(error: unknown): boolean {
   return isTransient(error) || isOverLimit(error);
 }
@@ -38,7 +38,7 @@ export function throwIfOver(client: EtcdClient, signal: AbortSignal | undefined)
   if (client.closing.aborted) throw closedError();
 }
 
-/** Repeats `work`, which must be safe to repeat, for as long as it fails with errors that pass. */
+/** Repeats `work`, which must be safe to repeat, for as long as it fails with temporary errors. */
 export async function persistently<T>(
   client: EtcdClient,
   signal: AbortSignal | undefined,

@@ -1,15 +1,12 @@
 /**
- * When a failed call is made again.
- *
- * Reads and calls that may be done twice are repeated when the server says that it is unavailable. So are writes
- * that the cluster deduplicates (`write-attempts.ts`). Everything else is repeated only when it has surely not been done: it never reached a server, or was refused before it was looked at.
- * etcd's own client also repeats a write that the server answered with a deadline of its own; whether that write
- * happens is not known, so this one does not.
- *
- * DATA_LOSS comes from a member whose data is corrupt. etcd's client gives up on it. Here it counts as an outage of that
- * member: a read is tried once for each endpoint, and streams and waits go on until a member serves them.
- *
- * Source: etcd client/v3/retry.go, retry_interceptor.go.
+ * Decides when a failed call is retried.
+ *  Reads and calls that may be done twice are repeated when the server says that it is unavailable. So are writes that
+ *  the cluster deduplicates (`write-attempts.ts`). Everything else is repeated only when it has surely not been done:
+ *  it never reached a server, or was refused before it was processed. etcd's own client also repeats a write for which
+ *  the server reported its own timeout; whether that write happens is not known, so this one does not.
+ *  DATA_LOSS comes from a member whose data is corrupt. etcd's client gives up on it. Here it counts as an outage of
+ *  that member: a read is tried once for each endpoint, and streams and waits continue until a member serves them.
+ *  Source: etcd client/v3/retry.go, retry_interceptor.go.
  */
 
 import { EtcdError, errorSpecs, type Reason } from "@etcd-ts/api";
@@ -19,9 +16,7 @@ import { isUnserved } from "./member-health.js";
 /** Attempts for one call. Source: etcd client/v3/options.go defaultUnaryMaxRetries. */
 export const attemptsMax = 100;
 
-/**
- * Before every endpoint of a quorum has been asked again the client waits, ± 10 %. Source: defaultBackoffWaitBetween.
- */
+/** The pause, ± 10 %, after each round of attempts on a quorum of endpoints. Source: defaultBackoffWaitBetween. */
 const waitMs = 25;
 const waitJitter = 0.1;
 
@@ -30,7 +25,7 @@ const refusedHere: ReadonlySet<Reason> = new Set(["notSupportedForLearner"]);
 
 export interface Failure {
   readonly error: EtcdError;
-  /** The server has surely not looked at the call. */
+  /** The server has certainly not processed the call. */
   readonly unprocessed: boolean;
 }
 
@@ -64,8 +59,8 @@ export function retryDelayMs(attempt: number, endpointCount: number, random: num
 }
 
 /**
- * True when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this one moves
- * on from a learner, which every member that is replaced is for a while. Source: etcd isHaltErr.
+ * True when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this one
+ * moves on from a learner, because every replacement member is one for a while. Source: etcd isHaltErr.
  */
 export function isHalt({ code, reason }: EtcdError, endpointCount: number): boolean {
   if (reason !== undefined && refusedHere.has(reason)) return endpointCount < 2;
@@ -73,8 +68,8 @@ export function isHalt({ code, reason }: EtcdError, endpointCount: number): bool
 }
 
 /**
- * True for errors that an outage, an election or an overloaded or quarantined member or a learner causes, and that pass
- * with them. Some Go servers report their own deadline with the code UNKNOWN.
+ * True for errors that an outage, an election or an overloaded or quarantined member or a learner causes, and that end
+ * with that condition. Some Go servers report their own deadline with the code UNKNOWN.
  */
 export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;

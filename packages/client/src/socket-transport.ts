@@ -1,6 +1,6 @@
 /**
- * Connections over sockets: one for each endpoint, used in turn while ready. A connection that ends is made again after
- * a growing pause, for as long as the client lives.
+ * Connections over sockets: one for each endpoint, used round-robin while ready. A connection that ends is made again
+ * after a growing pause, for as long as the client lives.
  */
 
 import { GrpcChannel } from "@etcd-ts/grpc";
@@ -27,7 +27,7 @@ export interface TlsOptions {
   readonly requireSubjectAltName?: boolean | undefined;
   /** The name the server's certificate must have; default: the endpoint's host. */
   readonly serverName?: string | undefined;
-  /** Takes any server for the right one. For tests only. */
+  /** Accepts any server certificate. For tests only. */
   readonly insecureSkipVerify?: boolean | undefined;
 }
 
@@ -77,13 +77,13 @@ export class SocketTransport implements Transport {
   readonly #waiters: Set<Waiter> = new Set();
   readonly #tls: () => DialTls;
   #serverIndex = 0;
-  /** A server has been there: it is waited for from now on, since servers are restarted. */
+  /** Whether a server has ever been reached. Calls then wait for one, because servers get restarted. */
   #wasReady = false;
-  /** When the attempts began to fail that no call has been told of yet. */
+  /** When the current series of failed attempts began, which has not been reported to any call yet. */
   #downSinceMs: number | undefined;
   #closed = false;
 
-  /** Throws TypeError for an endpoint that is none. */
+  /** Throws TypeError for an invalid endpoint. */
   constructor(options: SocketTransportOptions) {
     if (options.endpoints.length === 0) throw new TypeError("a client needs at least one endpoint");
     this.#options = options;
@@ -132,8 +132,8 @@ export class SocketTransport implements Transport {
     if (this.#closed) return Promise.reject(closedError());
     const ready = this.#nextReady();
     if (ready !== undefined) return ready;
-    // The one that answers first is taken: begin with another each time, so that programs that make a single call do not
-    // all make it at the first endpoint.
+    // The first server to respond is used. Start with a random one, so that programs that make a single call do not all
+    // make it at the first endpoint.
     const first = Math.floor(this.#options.clock.random() * this.#servers.length);
     for (const server of [...this.#servers.slice(first), ...this.#servers.slice(0, first)]) server.start();
     return this.#wait(timeoutMs, signal);
@@ -185,7 +185,7 @@ export class SocketTransport implements Transport {
       this.#waiters.add(waiter);
       if (timeoutMs !== undefined) {
         timer = this.#options.clock.setTimer(timeoutMs, () => {
-          // The last attempt's error itself says more than its text to who knows Node's.
+          // The last attempt's error becomes the cause, because Node's error object says more than its message.
           const failure = this.#servers.findLast(({ socketError }) => socketError !== undefined)?.socketError;
           waiter.reject(deadlineError(this.#whyNotReady(), failure));
         });
@@ -220,7 +220,7 @@ export class SocketTransport implements Transport {
     else if (!this.mayStillConnect) onStatus?.("disconnected", this.#whyNotReady());
   }
 
-  /** A wrong address, port or certificate is told at once; whoever calls next tries again. */
+  /** A wrong address, port or certificate is reported at once. The next call tries again. */
   #onDown(): void {
     this.#reportStatus();
     if (this.#wasReady || this.#options.waitForReady || !this.#servers.every(({ isDown }) => isDown)) return;
@@ -271,7 +271,7 @@ class Server {
     return this.#channel === undefined && this.why !== "";
   }
 
-  /** Makes no attempt before somebody asks. */
+  /** Stops reconnecting until the next call. */
   rest(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -348,7 +348,7 @@ class Server {
       },
     });
     this.#channel = channel;
-    // How it ends is told by `onState`.
+    // `onState` reports the result.
     channel.connect().catch(() => {});
   }
 
@@ -396,7 +396,7 @@ const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; read
     text: "give tls.cert and tls.key",
   },
   { sign: /alert no application protocol/, isSecure: true, text: "is the member quarantined?" },
-  // Node's servers say no more.
+  // A Node server that refuses a client certificate only closes the connection.
   {
     sign: /peer closed|ECONNRESET/,
     isSecure: true,

@@ -1,4 +1,4 @@
-/** The token that calls carry: fetched before the first of them, and again when a server no longer takes it. */
+/** The token that calls carry: fetched before the first of them, and again when a server no longer accepts it. */
 
 import type { EtcdError } from "@etcd-ts/api";
 import type { MetadataEntries } from "@etcd-ts/grpc";
@@ -9,7 +9,7 @@ const versionEntry: readonly [string, string] = ["client-api-version", "3.7"];
 export interface TokenOptions {
   /** A token made elsewhere, which is sent as it is. */
   readonly token?: string | undefined;
-  /** Fetches one; answers undefined where authentication is off. Absent: calls carry `token`, or none. */
+  /** Fetches one; resolves with undefined where authentication is off. Absent: calls carry `token`, or none. */
   readonly authenticate?: (() => Promise<string | undefined>) | undefined;
 }
 
@@ -45,8 +45,8 @@ export class Tokens {
   }
 
   /**
-   * Fetches a token in place of the one in `refused`, once for all who ask. Nothing is fetched for a call that was
-   * refused with an earlier one.
+   * Fetches a token in place of the one in `refused`, once for all concurrent callers. Nothing is fetched for a call
+   * that was refused with an earlier one.
    */
   renew(refused: MetadataEntries = this.#metadata): Promise<void> {
     const authenticate = this.#authenticate;

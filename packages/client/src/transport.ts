@@ -10,7 +10,7 @@ import { setInterval, setLongTimeout, timerDelayMaxMs } from "@etcd-ts/grpc/inte
 /** The part of an `AbortSignal` that is used. */
 export interface CancelSignal {
   readonly aborted: boolean;
-  /** What a call that is given up rejects with; CANCELLED when there is none. */
+  /** What an aborted call rejects with; CANCELLED when there is none. */
   readonly reason?: unknown;
   /** As `AbortSignal`'s. */
   addEventListener(type: "abort", listener: () => void): void;
@@ -30,7 +30,7 @@ export interface ConnectionCallOptions {
 export interface CallReceiver {
   /** One message. Its bytes are the connection's again when this returns, unless `mayKeep` is true. */
   onMessage(message: Uint8Array, mayKeep?: boolean): void;
-  /** Called once, last. `unprocessed`: the server has surely not looked at the call. */
+  /** Called once, last. `unprocessed`: the server has surely not processed the call. */
   onEnd(status: Status & { readonly unprocessed: boolean }): void;
   /** What was sent has left, and more may be sent. */
   onDrain?(): void;
@@ -45,9 +45,9 @@ export interface ConnectionCall {
   send(sizeBytes: number, write: MessageWriter): boolean;
   /** Sends a message and ends the sending side with it. */
   sendLast(sizeBytes: number, write: MessageWriter): void;
-  /** Ends the sending side; answers may still come. */
+  /** Ends the sending side; responses may still come. */
   halfClose(): void;
-  /** Gives the call up, on the server too. Nothing more is received. */
+  /** Cancels the call, on the server too. Nothing more is received. */
   cancel(): void;
   /** No more messages until `resumeReceiving`; the server is held up. */
   pauseReceiving(): void;
@@ -67,7 +67,7 @@ export interface Transport {
   /** Replaces the endpoints; connections to others are given up once their calls have ended. */
   setEndpoints(endpoints: readonly string[]): void;
   /**
-   * The next server that is ready, in turn; a promise when none is ready yet, which is rejected with `EtcdError`
+   * The next server that is ready, round-robin; a promise when none is ready yet, which is rejected with `EtcdError`
    * DEADLINE_EXCEEDED after `timeoutMs`, with `UnreachableError` when it is of no use to wait, and by `signal`.
    */
   connect(timeoutMs: number | undefined, signal: CancelSignal | undefined): Connection | Promise<Connection>;
@@ -83,7 +83,7 @@ export interface Timer {
   cancel(): void;
 }
 
-/** The time, chance and process of a client. */
+/** A client's clock and randomness, and its hold on the process. */
 export interface ClientClock {
   /** Monotonic milliseconds. */
   now(): number;

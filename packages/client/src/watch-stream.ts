@@ -1,14 +1,11 @@
 /**
  * Many watches on one gRPC stream, which is opened again when it breaks.
- *
- * Every registration of a watch gets an id of its own, never used again on this client, so that late answers to an
- * earlier one are recognised. A refused registration comes back without an id; servers answer registrations in the
- * order they were asked for, which tells whose it is.
- *
- * A watch that has seen anything resumes on a new stream only after a read has shown that the cluster's history is still the
- * same. A stream whose member stops responding moves to another member.
- *
- * Source: etcd client/v3/watch.go; server/etcdserver/api/v3rpc/watch.go.
+ *  Every registration of a watch gets an id of its own, never used again on this client, so that late responses to an
+ *  earlier one are recognised. A refused registration comes back without an id; servers respond to registrations in
+ *  order, which identifies it.
+ *  A watch that has seen anything resumes on a new stream only after a read has shown that the cluster's history is
+ *  still the same. A stream whose member stops responding moves to another member.
+ *  Source: etcd client/v3/watch.go; server/etcdserver/api/v3rpc/watch.go.
  */
 
 import { EtcdError, errorSpecs, watch } from "@etcd-ts/api";
@@ -32,11 +29,11 @@ import type { Watcher, WatcherHost } from "./watcher.js";
 const backoffMs = 10;
 const backoffMaxMs = 1_000;
 /**
- * The server is asked so often how far the watches are. One that saw nothing for long is then taken up again behind what has
- * been compacted meanwhile, and not ended as if it had missed something.
+ * The interval of progress requests. With them, a watch that has long seen no event can resume after the revisions that
+ * were compacted meanwhile, and is not ended as if it had missed something.
  */
 const progressMs = 5_000;
-/** How often the member's health is looked at, when there are others to move to. */
+/** How often the member's health is checked, when there are others to move to. */
 const healthCheckMs = 500;
 /** Reads in flight while the histories of resuming watches are verified. */
 const verificationsMax = 64;
@@ -64,7 +61,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   #healthTimer: Timer | undefined;
   /** When the first request since the last response was sent. */
   #silentSince: number | undefined;
-  /** The user has asked how far the watches are. */
+  /** Whether the user has requested progress. */
   #progressWanted = false;
 
   constructor(caller: Caller, options: WatchStreamOptions) {
@@ -100,7 +97,9 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     if (this.#call !== undefined && !this.#unverified.has(watcher)) this.#register(watcher);
   }
 
-  /** Asks the server to tell all watches of the stream how far they are, once none of them is behind. */
+  /**
+   * Requests a progress response for all watches of the stream, which the server sends only if none of them is behind.
+   */
   requestProgress(): void {
     this.#progressWanted = true;
     this.#askProgress();
@@ -254,7 +253,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     if (watcher === undefined) return;
     const { compactRevision, cancelReason, header } = response;
     if (compactRevision !== 0) {
-      // Go's server keeps such a watch until it is told, and says nothing of progress on this stream meanwhile.
+      // Go's server keeps a compacted watch until it is cancelled, and sends no progress on this stream meanwhile.
       this.#unregister(watcher);
       return watcher.end(new CompactedError(compactRevision), header);
     }

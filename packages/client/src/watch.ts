@@ -16,12 +16,12 @@ export interface WatchOptions extends RangeOptions {
   readonly startRevision?: number | undefined;
   /** Events carry the pair as it was before. */
   readonly prevKv?: boolean | undefined;
-  /** Now and then an answer without events tells how far the watch is, when nothing happens. */
+  /** While nothing happens, an occasional response without events reports the watch's progress. */
   readonly progressNotify?: boolean | undefined;
   /** Leaves out events. */
   readonly filter?: "noPut" | "noDelete" | undefined;
   /**
-   * The server ends the stream when its member has no leader, and the watch goes on at another one. Default true: a
+   * The server ends the stream when its member has no leader, and the watch continues at another one. Default true: a
    * watch on a cut-off member would otherwise be silent.
    */
   readonly requireLeader?: boolean | undefined;
@@ -82,8 +82,8 @@ export class WatchClient {
   }
 
   /**
-   * Asks for an answer without events for all watches, to know how far they are. Nothing comes while one of the watches
-   * on the same stream is behind.
+   * Requests a response without events for all watches, which reports their progress. None arrives while one of the
+   * watches on the same stream is behind.
    */
   requestProgress(): void {
     for (const stream of this.#streams.values()) stream.requestProgress();

@@ -1,6 +1,6 @@
 /**
- * One watch as its user sees it: an iterator of answers that goes on over broken connections, without a gap and without
- * a repetition, until it is left, ends with an error, or the client is closed.
+ * One watch as its user sees it: an iterator of responses that continues across broken connections, without a gap and
+ * without a repetition, until it is left, ends with an error, or the client is closed.
  */
 
 import { zeroByte } from "@etcd-ts/api";
@@ -22,8 +22,9 @@ export interface WatchResponse {
 }
 
 /**
- * Bytes of events that may wait for a slow consumer. Above it the watch is cancelled on the server, and taken up again where
- * it stopped when the consumer has caught up: memory stays bounded and nothing is lost, unless it is compacted meanwhile.
+ * Bytes of events that may wait for a slow consumer. Above it the watch is cancelled on the server, and resumed where
+ * it stopped when the consumer has caught up: memory stays bounded and nothing is lost, unless it is compacted
+ * meanwhile.
  */
 export const waitingBytesMax: number = 16 * 1024 * 1024;
 /** What an event costs in memory besides its bytes. */
@@ -32,21 +33,23 @@ const eventBytes = 300;
 /** The events of a response to a progress request, recognised by identity. */
 const requestedProgress: readonly Event[] = [];
 
-/** What a watcher asks of the stream that carries it. */
+/** The calls that a watcher makes to the stream that carries it. */
 export interface WatcherHost {
   /** The consumer has left, or the watcher has ended: forget it. */
   remove(watcher: Watcher): void;
   /** Stops the watch on the server; `resume` starts it again. */
   park(watcher: Watcher): void;
   resume(watcher: Watcher): void;
-  /** Somebody waits for the watch, or nobody does any more: called for every event. The same function for all watchers. */
+  /**
+   * Called when the consumer starts or stops waiting, which happens for every event. All watchers share one function.
+   */
   readonly setBusy?: (isBusy: boolean) => void;
-  /** Asks the server how far the watches of the stream are. */
+  /** Requests progress for the watches of the stream. */
   requestProgress?(): void;
-  /** What becomes of the registration, told to who wants to show it; it may be made many times. */
+  /** Observes the registration, which may happen many times. */
   onRegister?(request: WatchCreateRequestInit): void;
   onRegistered?(header: ResponseHeader): void;
-  /** The connection is lost; the watch is taken up again. */
+  /** The connection is lost; the watch will resume. */
   onInterrupted?(error: unknown): void;
 }
 
@@ -85,7 +88,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     this.created = promise;
     this.#onCreated = resolve;
     this.#onNotCreated = reject;
-    // Whoever only iterates learns of the failure there.
+    // A caller that only iterates learns of the failure from the iterator.
     promise.catch(() => {});
     host.setBusy?.(true);
   }
@@ -95,7 +98,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return this.#nextRevision;
   }
 
-  /** The header of the last answer of any kind; zeros before there was one. */
+  /** The header of the last response of any kind; zeros before there was one. */
   get header(): ResponseHeader {
     return this.#header;
   }
@@ -113,7 +116,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return this.#parked;
   }
 
-  /** The next answer; rejects once with what ended the watch. */
+  /** The next response; rejects once with what ended the watch. */
   next(): Promise<IteratorResult<WatchResponse>> {
     return this.#queue.next();
   }
@@ -123,12 +126,12 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return this.#queue.return();
   }
 
-  /** The watch itself: two loops share its answers. */
+  /** The watch itself: two loops share its responses. */
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  /** The events one by one, without the answers around them. Leaving the loop ends the watch. */
+  /** The events one by one, without the responses around them. Leaving the loop ends the watch. */
   events(): Loop<Event> {
     return new WatchedEvents(this.#queue);
   }
@@ -138,12 +141,12 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     this.#host.requestProgress?.();
   }
 
-  /** Answers that wait for the consumer. */
+  /** Responses that wait for the consumer. */
   get waiting(): number {
     return this.#queue.size;
   }
 
-  /** For the stream: the request that starts the watch, or takes it up again. */
+  /** For the stream: the request that starts the watch, or resumes it. */
   createRequest(watchId: bigint): WatchCreateRequestInit {
     this.#fragments = [];
     const request = { ...this.#request, startRevision: this.#nextRevision, watchId, fragment: true };
@@ -170,8 +173,9 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
   }
 
   /**
-   * Called by the stream: all events up to `header.revision` have been sent, says the server. Etcd before 3.4.25 and 3.5.8 says so
-   * of watches that are still behind (etcd-io/etcd#15220): it is believed of what was quiet since it was last said.
+   * Called by the stream when the server reports that all events up to `header.revision` have been sent. etcd before
+   * 3.4.25 and 3.5.8 also reports that for watches that are still behind (etcd-io/etcd#15220), so a report is trusted
+   * only once the next one has arrived without any event in between.
    */
   progressed(header: ResponseHeader): void {
     if (this.#ended || this.#parked) return;
@@ -181,13 +185,13 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     this.#quietSince = header.revision;
   }
 
-  /** Called by the stream: tells the consumer how far the watch is, who has asked for it. */
+  /** Called by the stream: passes a progress response to a consumer that has requested one. */
   tellProgress(header: ResponseHeader): void {
     if (!this.#ended && !this.#parked) this.#queue.push({ header, events: requestedProgress });
   }
 
   /**
-   * Whether a response answers a progress request, as opposed to the notifications of `progressNotify`.
+   * Whether a response is for a progress request, as opposed to the notifications of `progressNotify`.
    *
    * @internal
    */
@@ -251,14 +255,14 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
 }
 
 /**
- * The events of a queue of answers. Not a generator, whose `return` would wait for the next event, and whose every event would
- * cost some promises more than the one that its consumer awaits.
+ * The events of a queue of responses. Not a generator, whose `return` would wait for the next event, and whose every
+ * event would cost some promises more than the one that its consumer awaits.
  */
 class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
   readonly #responses: AsyncQueue<WatchResponse>;
   #events: readonly Event[] = [];
   #at = 0;
-  /** Calls of `next` that have got no event yet, in order. While there are any, the next answer is waited for. */
+  /** Calls of `next` that have got no event yet, in order. While there are any, the next response is waited for. */
   readonly #takers: Takers<Event> = new Takers();
   readonly #wait = (resolve: Taker<Event>["resolve"], reject: Taker<Event>["reject"]): void => {
     const isFirst = this.#takers.isEmpty;
@@ -304,7 +308,7 @@ class WatchedEvents implements Loop<Event>, Taker<WatchResponse> {
     this.#finish();
   }
 
-  /** An answer may only tell how far the watch is, and have no events. */
+  /** A response may be only a progress notification, without events. */
   #handOut(): void {
     while (!this.#takers.isEmpty) {
       const value = this.#events[this.#at];

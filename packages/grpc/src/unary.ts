@@ -18,18 +18,18 @@ export class GrpcError extends Error {
   }
 }
 
-/** The answer to a unary call. */
+/** The response to a unary call. */
 export interface UnaryResponse<T> {
   readonly message: T;
   readonly headers: MetadataEntries;
   readonly trailers: MetadataEntries;
 }
 
-/** Codes of a unary call's messages. */
+/** The encoding of a unary call's request, and the decoding of its response. */
 export interface UnaryRequest<T> {
   readonly sizeBytes: number;
   readonly write: MessageWriter;
-  /** Decodes the answer; the bytes are a view that is valid only during the call, unless they may be kept. */
+  /** Decodes the response; the bytes are a view that is valid only during the call, unless they may be kept. */
   readonly decode: (message: Uint8Array, mayKeep?: boolean) => T;
 }
 

@@ -26,7 +26,9 @@ export interface Leadership {
   readonly revision: number;
 }
 
-/** A leader's pair and the header of the answer that showed it; `header.revision` is where a watch may go on from. */
+/**
+ * A leader's pair and the header of the response that showed it; `header.revision` is where a watch can continue from.
+ */
 export interface LeaderState {
   readonly header: ResponseHeader;
   readonly kv: KeyValue;
@@ -42,7 +44,7 @@ export class Election {
   #ownership: Ownership | undefined;
   #header: ResponseHeader | undefined;
 
-  /** `leadership`: takes up one that was won under the session's lease, by another process perhaps. */
+  /** `leadership` resumes one that was won under the session's lease, possibly by another process. */
   constructor(session: LeaseHolder, name: Bytes, leadership?: Leadership) {
     this.#session = session;
     this.#queue = new Queue(session, name);
@@ -66,15 +68,15 @@ export class Election {
     return this.#ownership?.isHeld() ?? false;
   }
 
-  /** Header of the last answer that changed something. */
+  /** Header of the last response that changed something. */
   get header(): ResponseHeader | undefined {
     return this.#header;
   }
 
   /**
-   * Waits until elected; `timeoutMs` bounds the whole wait. When it is given up, so is the candidacy, unless the session was a
-   * candidate before. Rejects with the reason `sessionExpired` once the session or its key is lost, and with `foreignKey` when a
-   * key without a lease is ahead in the queue.
+   * Waits until elected; `timeoutMs` bounds the whole wait. If the wait is aborted, the candidacy is withdrawn, unless
+   * the session was a candidate before. Rejects with the reason `sessionExpired` once the session or its key is lost,
+   * and with `foreignKey` when a key without a lease is ahead in the queue.
    */
   async campaign(value: Bytes, given: CallOptions = {}): Promise<void> {
     const options = checkOptions("campaign", given, callRules);

@@ -1,8 +1,7 @@
 /**
- * A lock shared by all clients of the cluster, granted in the order it was asked for.
- *
- * The lock belongs to the session's lease: when the session is lost, so is the lock, and work that goes on must be
- * fenced by `isOwner` or by the lock's revision. Source: etcd client/v3/concurrency/mutex.go.
+ * A lock shared by all clients of the cluster, granted in the order of the requests.
+ *  The lock belongs to the session's lease: when the session is lost, so is the lock, and work that continues must be
+ *  fenced by `isOwner` or by the lock's revision. Source: etcd client/v3/concurrency/mutex.go.
  */
 
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
@@ -15,7 +14,7 @@ import { Ownership } from "./ownership.js";
 import { type AcquireOptions, Queue } from "./queue.js";
 import type { LeaseHolder } from "./session.js";
 
-/** A session's way to a lock, by its name. */
+/** A session's handle for a named lock. */
 export class Mutex {
   /** The key that stands for this session in the queue. */
   readonly key: Uint8Array;
@@ -45,10 +44,10 @@ export class Mutex {
   }
 
   /**
-   * Waits until the lock is held; resolves with the header of the response that showed it. `timeoutMs` bounds the whole wait.
-   * When it is given up, the place in the queue is given up too, unless the session held or waited for the lock before. A
-   * session that holds the lock may lock it again. Rejects with the reason `sessionExpired` once the session or its key is
-   * lost, and with `foreignKey` when a key without a lease is ahead in the queue.
+   * Waits until the lock is held; resolves with the header of the response that showed it. `timeoutMs` bounds the whole
+   * wait. If the wait is aborted, the session leaves the queue, unless the session held or waited for the lock before.
+   * A session that holds the lock may lock it again. Rejects with the reason `sessionExpired` once the session or its
+   * key is lost, and with `foreignKey` when a key without a lease is ahead in the queue.
    */
   lock(options: CallOptions = {}): Promise<ResponseHeader> {
     return this.#acquire(options, { mayWait: true });

@@ -34,7 +34,9 @@ export class Ownership {
     this.#metadata = metadata;
   }
 
-  /** Aborted at the loss. The key is watched from the first use on, so that holders who never ask cost no watch. */
+  /**
+   * Aborted at the loss. The key is watched from the first use on, so that a holder that never uses it needs no watch.
+   */
   get signal(): AbortSignal {
     this.#start();
     return this.#lost.signal;
@@ -73,8 +75,8 @@ export class Ownership {
   }
 
   /**
-   * Resolves when the key no longer counts. Rejects when it is released or the client is closed. It watches and reads in
-   * turn, so that either alone finds a deletion while the server refuses the other.
+   * Resolves when the key no longer counts. Rejects when it is released or the client is closed. It watches and reads
+   * alternately, so that either alone finds a deletion while the server refuses the other.
    */
   async #watchKey(): Promise<void> {
     const { client } = this.#queue.session;

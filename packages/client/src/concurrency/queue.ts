@@ -64,7 +64,7 @@ export class Queue {
   readonly prefix: Uint8Array;
   /** The session's key: its lease in lower-case hexadecimal, without leading zeros. */
   readonly key: Uint8Array;
-  /** Who held when the session last joined. */
+  /** The holder at the time when the session last joined. */
   lastHolder: KeyValue | undefined;
   /** What kept the session from joining, while it has not joined. */
   lastRefusal: unknown;

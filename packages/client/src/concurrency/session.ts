@@ -7,19 +7,19 @@ import type { EtcdClient } from "../client.js";
 import type { KeepAlive } from "../keep-alive.js";
 import { callRules, checkOptions, is } from "../options.js";
 
-/** What a lock or a candidacy needs: a client and the lease that its key hangs on. */
+/** What a lock or a candidacy needs: a client and the lease that its key is attached to. */
 export interface LeaseHolder {
   readonly client: EtcdClient;
   readonly leaseId: bigint;
-  /** Aborted when the lease is known to have ended. Absent where nobody renews it. */
+  /** Aborted when the lease is known to have ended. Absent if this process does not renew it. */
   readonly lost?: AbortSignal;
-  /** Whether the lease has time left by the clock. Absent where nobody renews it. */
+  /** Whether the lease has time left by the clock. Absent if this process does not renew it. */
   readonly isAlive?: () => boolean;
   /** The lease is for one place in one queue, and is revoked when that is given up. */
   readonly isSingleUse?: boolean;
   /** Waits behind a key without a lease, as Go's client does, instead of rejecting with the reason `foreignKey`. */
   readonly waitsForUnleasedKeys?: boolean;
-  /** What a place in a queue is given up with, when the caller's own metadata may no longer do. */
+  /** The metadata with which the key is deleted from a queue, if the caller's own may no longer be valid then. */
   readonly leavingMetadata?: MetadataEntries;
 }
 
@@ -63,14 +63,14 @@ export class Session implements LeaseHolder {
   }
 
   /**
-   * Aborted when the lease is lost: whatever is held under the session belongs to somebody else by then. Pass it on to
-   * the work that the session protects.
+   * Aborted when the lease is lost: whatever is held under the session may belong to another client by then. Pass it on
+   * to the work that the session protects.
    */
   get lost(): AbortSignal {
     return this.#keepAlive.lost;
   }
 
-  /** Renews no more; the lease and its keys live on until the lease runs out. */
+  /** Stops renewing the lease. The lease and its keys remain until it expires. */
   orphan(): void {
     this.#keepAlive.stop();
   }

@@ -47,8 +47,8 @@ export interface Transaction {
 const defaultAttemptsMax = 1000;
 
 /**
- * Runs `apply` until it commits; answers with what it returned, and the header of the transaction. `timeoutMs` bounds all runs
- * together.
+ * Runs `apply` until it commits; resolves with what it returned, and the header of the transaction. `timeoutMs` bounds
+ * all runs together.
  */
 export function stm<T>(
   client: EtcdClient,
@@ -83,7 +83,10 @@ interface Read {
   readonly kv: KeyValue | undefined;
 }
 
-/** What a failed attempt read in its place, all at `revision`; it counts once it is asked for. */
+/**
+ * The values that a failed commit read back, all at `revision`. Each joins the read set only when the next attempt
+ * reads it.
+ */
 interface Prefetched {
   readonly revision: number;
   /** By the key as latin1. */
@@ -184,7 +187,7 @@ class Run implements Transaction {
       compare.modRevision(key, "=", kv?.modRevision ?? 0),
     );
     if (this.#isolation !== "serializableSnapshot") return unchanged;
-    // All reads are of one revision. Who has read nothing cannot conflict.
+    // All reads are of one revision. A transaction that has read nothing cannot conflict.
     if (this.#revision === 0) return unchanged;
     const unwritten = [...this.#writes.values()].map(({ key }) => compare.modRevision(key, "<", this.#revision + 1));
     return [...unchanged, ...unwritten];

@@ -93,7 +93,7 @@ class Announcer implements Announcement {
         await this.#restoreWhileLeased(current);
         current.session.orphan();
         await backOff(this.#client, 0, signal);
-        // Any obstacle may pass; until then the key is absent, which is what others should see.
+        // Any error may be transient. Until then the key is absent, which is what others should see.
         const anyError = (): boolean => true;
         current = await persistently(this.#client, signal, () => this.#put(signal), anyError);
       }
@@ -102,7 +102,10 @@ class Announcer implements Announcement {
     }
   }
 
-  /** Puts the key again after each deletion. Returns when the lease is lost. A value that somebody else wrote is left alone. */
+  /**
+   * Puts the key again after each deletion. Returns when the lease is lost. A value that another client wrote is left
+   * alone.
+   */
   #restoreWhileLeased({ session, header: written }: Written): Promise<void> {
     const client = this.#client;
     const txn = {

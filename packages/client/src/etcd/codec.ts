@@ -4,9 +4,12 @@ import { brand } from "@etcd-ts/api";
 import { toBytes, toText } from "../keys.js";
 import { check, is } from "../options.js";
 
-/** `decode` throws for bytes that are no such value. `get` then rejects with an `InvalidValueError`; loops skip the key. */
+/**
+ * `decode` throws for bytes that are not a valid value. `get` then rejects with an `InvalidValueError`; loops skip the
+ * key.
+ */
 export interface Codec<T> {
-  /** Throws for what has no such form. */
+  /** Throws for a value that cannot be encoded. */
   encode(value: T): Uint8Array;
   /** The bytes may be kept, not changed. */
   decode(bytes: Uint8Array): T;
@@ -31,7 +34,7 @@ export class InvalidValueError extends TypeError {
   }
 }
 
-/** UTF-8; bytes that are none become U+FFFD. */
+/** UTF-8. Invalid bytes become U+FFFD. */
 export const text: Codec<string> = { encode: toBytes, decode: toText };
 
 /** The bytes as they are. */
@@ -59,7 +62,9 @@ export function json<T>(validate?: (value: unknown) => T): Codec<T> {
   };
 }
 
-/** A promise that nobody awaits, such as that of a change's previous value, must not end the process when it rejects. */
+/**
+ * A promise that is never awaited, such as that of a change's previous value, must not end the process when it rejects.
+ */
 function handled<T>(result: T): T {
   if (typeof (result as PromiseLike<unknown> | undefined)?.then === "function") Promise.resolve(result).catch(() => {});
   return result;

@@ -4,8 +4,7 @@
  *     await using etcd = connect("127.0.0.1:2379");
  *     const users = etcd.keyspace("users/", json<User>());
  *     await users.put("ada", { name: "Ada" });
- *
- * Every wait takes a `signal` and a `timeoutMs`. `client` is the same connection for whoever needs the protocol.
+ *  Every wait takes a `signal` and a `timeoutMs`. `client` is the same connection for direct use of etcd's API.
  */
 
 import type { Wait } from "../bounds.js";
@@ -50,8 +49,8 @@ interface Commit {
 }
 
 /**
- * A connection to a cluster, which is made at the first call. Endpoints are `host:port` or http, https, unix or unixs URLs,
- * in an array or separated by commas; default `localhost:2379`. Throws TypeError for what is none.
+ * A connection to a cluster, which is made at the first call. Endpoints are `host:port` or http, https, unix or unixs
+ * URLs, in an array or separated by commas; default `localhost:2379`. Throws TypeError for an invalid endpoint.
  */
 export function connect(
   endpoints: string | readonly string[] = defaultEndpoint,
@@ -95,12 +94,15 @@ export class Etcd implements AsyncDisposable {
     return holdLock(this.client, name, options);
   }
 
-  /** Takes a lock if it is free; answers undefined if not. */
+  /** Takes a lock if it is free, and resolves with undefined otherwise. */
   tryLock(name: string, options: LockOptions = {}): Promise<Held | undefined> {
     return tryHoldLock(this.client, name, options);
   }
 
-  /** Waits to be elected. Others see `value`: who leads, or where. `etcdctl elect NAME` is the same election. */
+  /**
+   * Waits to be elected. Others see `value`, such as the leader's name or address. `etcdctl elect NAME` is the same
+   * election.
+   */
   campaign(name: string, value: string, options: HoldOptions = {}): Promise<HeldLeadership> {
     return holdLeadership(this.client, name, value, options);
   }
@@ -120,7 +122,7 @@ export class Etcd implements AsyncDisposable {
     return lead(this.client, name, value, work, options);
   }
 
-  /** The leader's value now, and each time it changes; undefined while nobody leads. */
+  /** The leader's value now, and each time it changes; undefined while there is no leader. */
   leader(name: string, wait: Wait = {}): Loop<string | undefined> {
     const election = check("the name", name, is.name);
     const checked = checkOptions("leader", wait, waitRules);
@@ -174,7 +176,7 @@ export class Etcd implements AsyncDisposable {
   }
 }
 
-/** Whose key is the oldest leads. Source: etcd client/v3/concurrency/election.go. */
+/** The candidate with the oldest key leads. Source: etcd client/v3/concurrency/election.go. */
 async function* leaders(
   client: EtcdClient,
   name: string,

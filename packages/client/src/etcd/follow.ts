@@ -11,7 +11,7 @@ import { backOff, isTemporary, throwIfOver } from "../persist.js";
 /** The values of a keyspace by key, as they were at a revision. */
 export interface FollowedState<V> {
   readonly values: ReadonlyMap<string, V>;
-  /** Includes every change up to this revision: `watch` can go on from the next. */
+  /** Includes every change up to this revision: `watch` can continue from the next. */
   readonly revision: number;
 }
 

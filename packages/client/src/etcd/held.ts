@@ -26,7 +26,7 @@ export interface Held extends AsyncDisposable {
   readonly fence: Compare;
   /** Whether it is still held, as far as this process can know. Checks the clock, so it is right after a pause too. */
   isHeld(): boolean;
-  /** Lets others have it. When the server cannot be reached, they have it once the lease has run out. */
+  /** Releases it. If the server cannot be reached, others get it once the lease has expired. */
   release(): Promise<void>;
 }
 
@@ -36,12 +36,14 @@ export interface HeldLeadership extends Held {
 }
 
 export interface HoldOptions extends Wait {
-  /** Seconds after which others may go on when this process is gone. Default 10. */
+  /** Seconds after which others can take over when this process is gone. Default 10. */
   readonly ttl?: number | undefined;
 }
 
 export interface LockOptions extends HoldOptions {
-  /** Who takes the lock, such as a host name. It is the value of the lock's key, and the timeouts of waiters name it. */
+  /**
+   * A name for the holder, such as a host name. It is the value of the lock's key, and the timeouts of waiters name it.
+   */
   readonly holder?: string | undefined;
 }
 
@@ -61,7 +63,7 @@ export async function holdLock(client: EtcdClient, name: string, given: LockOpti
   return (await hold(client, { name, value: options.holder ?? "", mayWait: true }, options)).held;
 }
 
-/** Undefined when somebody else has it. */
+/** Undefined if another client holds the lock. */
 export async function tryHoldLock(client: EtcdClient, name: string, given: LockOptions): Promise<Held | undefined> {
   const options = checkOptions("tryLock", given, lockRules);
   try {

@@ -6,7 +6,7 @@ import type { EtcdClient } from "../client.js";
 import { isCompactedError } from "../errors.js";
 import type { Timer } from "../transport.js";
 
-/** How often the server is asked whether the replay is complete. */
+/** The interval of the progress requests that show when the replay is complete. */
 const progressMs = 50;
 /** Gives replays a stream of their own: a progress response goes to every watch on its stream. */
 const metadata = [["etcd-ts-watch", "history"]] as const;

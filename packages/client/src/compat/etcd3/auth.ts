@@ -32,7 +32,7 @@ export class Role {
     this.name = name;
   }
 
-  /** Makes the role. Rejects with `EtcdRoleExistsError` when it is there. */
+  /** Creates the role. Rejects with `EtcdRoleExistsError` if it already exists. */
   async create(options?: CallOptions): Promise<this> {
     await this.#client.roleAdd({ name: this.name }, options);
     return this;
@@ -44,7 +44,7 @@ export class Role {
     return this;
   }
 
-  /** Takes permissions back, named by exactly the ranges they were granted for. */
+  /** Revokes permissions, named by exactly the ranges they were granted for. */
   async revoke(req: IPermissionRequest | IPermissionRequest[], options?: CallOptions): Promise<this> {
     const revokeOne = (one: IPermissionRequest) => {
       const { start, end } = rangeOf(one);
@@ -54,7 +54,7 @@ export class Role {
     return this;
   }
 
-  /** Lets those who have the role read or write ranges of keys. */
+  /** Lets the role's users read or write ranges of keys. */
   async grant(req: IPermissionRequest | IPermissionRequest[], options?: CallOptions): Promise<this> {
     const grantOne = (one: IPermissionRequest) => {
       const { start, end } = rangeOf(one);
@@ -77,7 +77,7 @@ export class Role {
     return this;
   }
 
-  /** Takes the role away from a user. */
+  /** Revokes the role from a user. */
   async removeUser(user: string | User, options?: CallOptions): Promise<this> {
     await this.#client.userRevokeRole({ name: nameOf(user), role: this.name }, options);
     return this;
@@ -93,7 +93,7 @@ export class User {
     this.name = name;
   }
 
-  /** Makes the user. Rejects with `EtcdUserExistsError` when there is one of the name. */
+  /** Creates the user. Rejects with `EtcdUserExistsError` if it already exists. */
   async create(password: string, options?: CallOptions): Promise<this> {
     await this.#client.userAdd({ name: this.name, password }, options);
     return this;
@@ -123,7 +123,7 @@ export class User {
     return this;
   }
 
-  /** Takes a role away from the user. */
+  /** Revokes a role from the user. */
   async removeRole(role: string | Role, options?: CallOptions): Promise<this> {
     await this.#client.userRevokeRole({ name: this.name, role: nameOf(role) }, options);
     return this;

@@ -49,7 +49,7 @@ export const compareTarget: Readonly<Record<keyof typeof CompareTarget, keyof IC
   Lease: "lease",
 };
 
-/** For programs without types. */
+/** Checks an argument for plain JavaScript callers. */
 function assertOneOf(allowed: object, value: string, where: string): void {
   if (Object.hasOwn(allowed, value)) return;
   const names = Object.keys(allowed).filter((name) => !/^\d/.test(name));
@@ -94,7 +94,7 @@ export abstract class RangeBuilder<T> extends Awaitable<T> implements IOperation
     return this;
   }
 
-  /** Reads what the asked member has, which may be old, without asking the others. */
+  /** Reads the contacted member's local state, which may be stale, without confirming it with a quorum. */
   serializable(serializable: boolean): this {
     this.request.serializable = serializable;
     return this;
@@ -156,7 +156,7 @@ export class SingleRangeBuilder extends RangeBuilder<string | null> {
     return value === null ? null : value.toString(encoding);
   }
 
-  /** NaN when the value is no number. */
+  /** NaN when the value is not a number. */
   async number(): Promise<number | null> {
     const text = await this.string();
     return text === null ? null : Number(text);
@@ -173,7 +173,7 @@ export class SingleRangeBuilder extends RangeBuilder<string | null> {
     return (await this.exec()).count !== "0";
   }
 
-  /** The whole answer. */
+  /** The whole response. */
   exec(): Promise<IRangeResponse> {
     return this.kv.range(this.namespace.request(this.request), this.callOptions);
   }
@@ -213,7 +213,7 @@ export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
     return this;
   }
 
-  /** In which order the keys are answered. */
+  /** The order in which the keys are returned. */
   sort(target: keyof typeof SortTarget, order: keyof typeof SortOrder): this {
     assertOneOf(SortTarget, target, "sort order in client.get().sort(...)");
     assertOneOf(SortOrder, order, "sort order in client.get().sort(...)");
@@ -239,7 +239,7 @@ export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
     return (await this.exec()).kvs.map(({ key }) => key);
   }
 
-  /** Values by key, parsed as JSON. Rejects when one is none. */
+  /** Values by key, parsed as JSON. Rejects if one is not valid JSON. */
   json(): Promise<{ [key: string]: unknown }> {
     return this.#values((value) => JSON.parse(value.toString()) as unknown);
   }
@@ -249,7 +249,7 @@ export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
     return this.#values((value) => value.toString(encoding));
   }
 
-  /** Values by key; NaN for one that is no number. */
+  /** Values by key; NaN for one that is not a number. */
   numbers(): Promise<{ [key: string]: number }> {
     return this.#values((value) => Number(value.toString()));
   }
@@ -259,7 +259,7 @@ export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
     return this.#values((value) => value);
   }
 
-  /** The whole answer, its keys as they are named within the namespace. */
+  /** The whole response, its keys as they are named within the namespace. */
   async exec(): Promise<IRangeResponse> {
     const response = await this.kv.range(this.namespace.request(this.request), this.callOptions);
     return { ...response, kvs: response.kvs.map((kv) => ({ ...kv, key: this.namespace.strip(kv.key) })) };
@@ -315,7 +315,7 @@ export class DeleteBuilder extends Awaitable<IDeleteRangeResponse> implements IO
     return this.range(Range.from(r));
   }
 
-  /** Deletes, and answers with what was there. */
+  /** Deletes the keys, and resolves with their previous pairs. */
   async getPrevious(): Promise<IKeyValue[]> {
     this.#request.prev_kv = true;
     return (await this.exec()).prev_kvs;
@@ -327,7 +327,7 @@ export class DeleteBuilder extends Awaitable<IDeleteRangeResponse> implements IO
     return this;
   }
 
-  /** Deletes, and answers how many keys there were. */
+  /** Deletes the keys. The response says how many there were. */
   exec(): Promise<IDeleteRangeResponse> {
     return this.#kv.deleteRange(this.#namespace.request(this.#request), this.#callOptions);
   }
@@ -363,7 +363,7 @@ export class PutBuilder extends Awaitable<IPutResponse> implements IOperation {
     return this;
   }
 
-  /** The lease by its ID, in decimal; the key goes with it. */
+  /** The lease by its ID, in decimal; the key is deleted with it. */
   lease(lease: number | string | Promise<string | number>): this {
     this.#lease = lease;
     return this;
@@ -381,7 +381,7 @@ export class PutBuilder extends Awaitable<IPutResponse> implements IOperation {
     return this;
   }
 
-  /** Writes, and answers with what was there. */
+  /** Writes the key, and resolves with its previous pair. */
   async getPrevious(): Promise<IKeyValue & { header: IResponseHeader }> {
     this.#request.prev_kv = true;
     const { prev_kv: previous, header } = await this.exec();
@@ -395,7 +395,7 @@ export class PutBuilder extends Awaitable<IPutResponse> implements IOperation {
     return this.exec();
   }
 
-  /** Writes, and answers with the revision. */
+  /** Writes the key. The response has the new revision. */
   async exec(): Promise<IPutResponse> {
     return this.#kv.put(await this.#complete(), this.#callOptions);
   }

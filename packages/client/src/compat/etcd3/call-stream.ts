@@ -50,7 +50,7 @@ export async function openCallStream(
       done(error);
     },
   });
-  // A stream that is cancelled ends with an error; nobody has to listen for it.
+  // A stream that is cancelled ends with an error, for which the program need not have a listener.
   stream.on("error", () => {});
   caller.setBusy(true);
   const receiver = {

@@ -4,24 +4,24 @@ import type { CallContext, Services } from "./gen/rpc.js";
 
 /** Of grpc-js's call options, the one that has a meaning here. */
 export interface CallOptions {
-  /** When the call is given up: a Date, or milliseconds since 1970. Default: never. */
+  /** When the call times out: a Date, or milliseconds since 1970. Default: never. */
   deadline?: Date | number | undefined;
 }
 
-/** Options for every call, or a function that is told which call it is. */
+/** Options for every call, or a function that returns them for a given call. */
 export type CallOptionsFactory = CallOptions | ((context: CallContext) => CallOptions);
 
 export type ServiceName = keyof typeof Services;
 
 /** Makes calls: the client's connection, or what `client.mock` was given in its place. */
 export interface ICallable<_Resource = unknown> {
-  /** `params` and the answer are messages as in `gen/rpc.ts`. */
+  /** `params` and the response are messages as in `gen/rpc.ts`. */
   exec<T>(service: ServiceName, method: string, params: unknown, options?: CallOptions): Promise<T>;
   /** `params` undefined: requests are written to the stream. */
   openStream<T>(service: ServiceName, method: string, params: unknown, options?: CallOptions): Promise<T>;
 }
 
-/** A call that answers with many messages. */
+/** A call with a stream of responses. */
 export interface IResponseStream<T> {
   /** Events of Node's streams, each message as `data`. */
   on(event: "data", fn: (item: T) => void): this;
@@ -35,9 +35,9 @@ export interface IResponseStream<T> {
 export interface IRequestStream<T> {
   /** Sends a message. */
   write(item: T): void;
-  /** Sends no more; answers may still come. */
+  /** Closes the sending side. Responses may still arrive. */
   end(): void;
-  /** Gives the call up. */
+  /** Cancels the call. */
   cancel(): void;
 }
 

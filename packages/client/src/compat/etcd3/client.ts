@@ -49,7 +49,7 @@ export class Etcd3 extends Namespace {
     return new User(this.auth, name);
   }
 
-  /** From now on `callable.exec(service, method, request)` answers in the server's place. */
+  /** From now on `callable.exec(service, method, request)` responds in the server's place. */
   mock<T extends Partial<ICallable>>(callable: T): T {
     this.pool.mock(callable);
     return callable;

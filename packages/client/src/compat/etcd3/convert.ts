@@ -7,7 +7,7 @@ import { enumValueName } from "./enums.js";
 /** A message by the names of its fields. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** What the client's encoders take. Fields that the message does not have are passed over. */
+/** What the client's encoders take. Fields that the message does not have are ignored. */
 export function toMessage(typeName: string, fields: Fields): object {
   const message: Record<string, unknown> = {};
   for (const field of messageDescriptors[typeName] ?? []) {
@@ -42,7 +42,7 @@ function toValue(field: FieldDescriptor, value: unknown): unknown {
   }
 }
 
-/** What a user is handed: every field is there, messages that are absent are null. Bytes are views of the answer. */
+/** What a user is handed: every field is there, messages that are absent are null. Bytes are views of the response. */
 export function fromMessage(typeName: string, message: object): Record<string, unknown> {
   const fields: Record<string, unknown> = {};
   const values = message as Fields;

@@ -23,12 +23,12 @@ const retryMs = 200;
 
 interface CampaignEvents {
   elected: () => void;
-  /** The campaign is over, e.g. because its lease is lost: whoever led leads no more. */
+  /** The campaign is over, e.g. because its lease is lost: a leader has lost its leadership. */
   error: (error: Error) => void;
 }
 
 interface ObserverEvents {
-  /** The leader's value; undefined when nobody leads. */
+  /** The leader's value; undefined when there is no leader. */
   change: (value: string | undefined) => void;
   /** The connection is lost; the election is observed again from where it was. */
   disconnected: (error: Error) => void;
@@ -38,7 +38,7 @@ interface ObserverEvents {
 
 /** An election by its name. */
 export class Election {
-  /** What stands before the names of all elections. */
+  /** The key prefix of all elections. */
   static readonly prefix = "election";
   readonly name: string;
   readonly #ttl: number;
@@ -56,7 +56,7 @@ export class Election {
     return new Campaign(this.#namespace, value, this.#ttl);
   }
 
-  /** The leader's value; undefined when nobody leads. */
+  /** The leader's value; undefined when there is no leader. */
   leader(encoding?: BufferEncoding): Promise<string | undefined>;
   leader(encoding: "buffer"): Promise<Buffer | undefined>;
   async leader(encoding: BufferEncoding | "buffer" = "utf8"): Promise<string | Buffer | undefined> {
@@ -64,7 +64,7 @@ export class Election {
     return encoding === "buffer" ? leader?.value : leader?.value.toString(encoding);
   }
 
-  /** Follows who leads. Resolves when it is known for the first time. */
+  /** Observes the leader. Resolves when the first state is known. */
   async observe(): Promise<ElectionObserver> {
     const observer = new ElectionObserver(this.#namespace);
     await once(observer, "change");
@@ -72,11 +72,11 @@ export class Election {
   }
 }
 
-/** Follows who leads, until `cancel`. */
+/** Observes the leader until `cancel` is called. */
 export class ElectionObserver extends EventEmitter {
   readonly #namespace: Namespace;
   readonly #done: Promise<void>;
-  /** What is waited for. */
+  /** The current watch. */
   #watcher: Watcher | undefined;
   #isCancelled = false;
   #leader: Buffer | undefined;
@@ -96,14 +96,14 @@ export class ElectionObserver extends EventEmitter {
     return super.on(event, handler);
   }
 
-  /** Observes no more. */
+  /** Stops observing. */
   async cancel(): Promise<void> {
     this.#isCancelled = true;
     await this.#watcher?.cancel();
     await this.#done;
   }
 
-  /** The leader's value; undefined when nobody leads. */
+  /** The leader's value; undefined when there is no leader. */
   leader(encoding?: BufferEncoding): string | undefined;
   leader(encoding: "buffer"): Buffer | undefined;
   leader(encoding: BufferEncoding | "buffer" = "utf8"): string | Buffer | undefined {
@@ -271,7 +271,7 @@ export class Campaign extends EventEmitter {
   }
 }
 
-/** Who leads, and as of which revision that is known. */
+/** The leader's pair, and the revision at which it was read. */
 async function oldest(
   namespace: Namespace,
 ): Promise<{ readonly leader: IKeyValue | undefined; readonly revision: number }> {

@@ -3,7 +3,7 @@
 import type { EventEmitter } from "node:events";
 import { ClientClosedError } from "./errors.js";
 
-/** What a handler throws is the program's, and must not end what the connection was about to do. */
+/** An exception in a handler is rethrown later, so that it does not interrupt the connection's work. */
 export function emit(emitter: EventEmitter, event: string, ...values: readonly unknown[]): void {
   try {
     emitter.emit(event, ...values);
@@ -14,7 +14,7 @@ export function emit(emitter: EventEmitter, event: string, ...values: readonly u
   }
 }
 
-/** An `error` event that ends the process when nobody listens, unless the program itself has closed the client. */
+/** An `error` event that ends the process if it has no listener, unless the program itself has closed the client. */
 export function emitError(emitter: EventEmitter, error: unknown): void {
   if (error instanceof ClientClosedError && emitter.listenerCount("error") === 0) return;
   emitter.emit("error", error);

@@ -5,10 +5,10 @@
 
 import { EtcdError as ClientError, grpcCodeNames } from "@etcd-ts/api";
 
-/** On errors that are expected to pass. */
+/** Marks errors that are expected to be transient. */
 export const RecoverableError: unique symbol = Symbol("RecoverableError");
 
-/** True for failures of the network or of a server that are expected to pass. */
+/** True for failures of the network or of a server that are expected to be transient. */
 export function isRecoverableError(error: Error): boolean {
   return RecoverableError in error;
 }
@@ -33,7 +33,7 @@ export class GRPCInvalidArgumentError extends GRPCGenericError {}
 export class GRPCDeadlineExceededError extends GRPCGenericError {}
 export class GRPCNotFoundError extends GRPCGenericError {}
 export class GRPCAlreadyExistsError extends GRPCGenericError {}
-/** Too much was asked for, or the space quota is used up. The name is spelled as in `etcd3`. */
+/** A limit was exceeded, or the space quota is used up. The name is spelled as in `etcd3`. */
 export class GRPCResourceExhastedError extends GRPCGenericError {}
 export class GRPCFailedPreconditionError extends GRPCGenericError {}
 export class GRPCAbortedError extends GRPCGenericError {}
@@ -68,21 +68,21 @@ export class EtcdLeaseInvalidError extends Error {
 export class EtcdRoleExistsError extends Error {}
 /** There is a user of this name already. */
 export class EtcdUserExistsError extends Error {}
-/** The user does not have the role that was to be taken away. */
+/** The user does not have the role that was to be revoked. */
 export class EtcdRoleNotGrantedError extends Error {}
 /** There is no role of this name. */
 export class EtcdRoleNotFoundError extends Error {}
 /** There is no user of this name. */
 export class EtcdUserNotFoundError extends Error {}
-/** Somebody else has the lock. */
+/** Another client holds the lock. */
 export class EtcdLockFailedError extends Error {}
 /** The user's name or password is wrong. */
 export class EtcdAuthenticationFailedError extends Error {}
-/** The server does not take the client's token any more; the client fetches another by itself. */
+/** The server no longer accepts the client's token; the client fetches another by itself. */
 export class EtcdInvalidAuthTokenError extends Error {}
 /** The user may not do this. */
 export class EtcdPermissionDeniedError extends Error {}
-/** A watch's connection ended without an error; the watch goes on over another one. */
+/** A watch's connection ended without an error; the watch continues over another one. */
 export class EtcdWatchStreamEnded extends Error {
   constructor() {
     super("The etcd watch stream was unexpectedly ended");

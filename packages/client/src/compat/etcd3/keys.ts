@@ -11,7 +11,7 @@ export function toBuffer(input: string | Buffer | number): Buffer {
   return Buffer.isBuffer(input) ? input : Buffer.from(String(input));
 }
 
-/** The first key behind all that start with the prefix. */
+/** The first key after all that start with the prefix. */
 export function endOfPrefix(prefix: Buffer): Buffer {
   return Buffer.from(prefixRangeEnd(toBytes(prefix)));
 }

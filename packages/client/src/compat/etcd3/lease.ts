@@ -54,7 +54,7 @@ export class Lease extends EventEmitter {
     this.#client = new LeaseClient(pool);
     this.#options = rest;
     this.#id = this.#grant(ttl, options, autoKeepAlive);
-    // Whoever does not ask for the lease learns of the failure by the event.
+    // A caller that does not await the grant learns of its failure from the `lost` event.
     this.#id.catch((error: unknown) => this.#lose(error));
   }
 
@@ -79,13 +79,13 @@ export class Lease extends EventEmitter {
     }
   }
 
-  /** Renews the lease no more; it runs out by itself. */
+  /** Stops renewing the lease, which then expires by itself. */
   release(): void {
     this.#state = LeaseState.Revoked;
     this.#keepAlive?.stop();
   }
 
-  /** Writes a key that goes with the lease. */
+  /** Writes a key that is attached to the lease. */
   put(key: string | Buffer): PutBuilder {
     const callable: ICallable = {
       exec: (service, method, params, options) => this.#watched(this.#pool.exec(service, method, params, options)),
@@ -120,7 +120,7 @@ export class Lease extends EventEmitter {
     this.#state = LeaseState.Alive;
     if (!autoKeepAlive || this.#pool.isMocked) return id;
     this.#pool.keepAlives.granted(BigInt(id), sentAt + ttl * 1000);
-    // Who waits for the grant hears of the first renewal too.
+    // Start renewing later, so that a caller that awaits the grant can still listen for the first renewal.
     setImmediate(() => this.#renew(BigInt(id)));
     return id;
   }
@@ -145,7 +145,7 @@ export class Lease extends EventEmitter {
       for await (const response of renewal)
         emit(this, "keepaliveSucceeded", fromMessage("etcdserverpb.LeaseKeepAliveResponse", response));
     } catch (error) {
-      // With the client closed nobody wants the lease any more.
+      // The client was closed, so the lease is released and not reported as lost.
       if (this.#pool.caller.closing.aborted) return this.release();
       const isEnded = isEtcdError(error) && error.cause === undefined;
       const why = "We lost connection to etcd and our lease has expired.";

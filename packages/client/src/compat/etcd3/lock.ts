@@ -1,4 +1,4 @@
-/** Locks that are had at once or not at all. */
+/** Locks that are acquired at once or fail, without waiting. */
 
 import { ComparatorBuilder, PutBuilder } from "./builder.js";
 import type { CallOptions } from "./calls.js";
@@ -10,7 +10,7 @@ import type { ConnectionPool } from "./pool.js";
 
 const defaultTtl = 30;
 
-/** A lock: a key that goes with a lease. Programs that use `etcd3` see the same one. */
+/** A lock: a key that is attached to a lease. Programs that use `etcd3` see the same one. */
 export class Lock {
   readonly #pool: ConnectionPool;
   readonly #namespace: Prefix;
@@ -38,7 +38,7 @@ export class Lock {
     return this;
   }
 
-  /** Rejects with `EtcdLockFailedError` when somebody else has the lock. */
+  /** Rejects with `EtcdLockFailedError` when another client holds the lock. */
   async acquire(): Promise<this> {
     const lease = new Lease(this.#pool, this.#namespace, this.#ttl);
     this.#lease = lease;
@@ -46,7 +46,8 @@ export class Lock {
       if (await this.#take(lease)) return this;
       throw new EtcdLockFailedError(`Failed to acquire a lock on ${this.#key}`);
     } catch (error) {
-      // Whether or not the key was written. Not with the call's options: its deadline may have passed.
+      // Revoke the lease whether or not the key was written. The call's options are not used, because its deadline may
+      // have passed.
       const revoked = lease.revoke({}).catch(() => {});
       if (error instanceof EtcdLockFailedError) await revoked;
       throw error;

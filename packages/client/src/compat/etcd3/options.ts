@@ -3,9 +3,9 @@
 import type { TlsOptions } from "../../socket-transport.js";
 import type { CallOptionsFactory } from "./calls.js";
 
-/** A policy of the package `cockatiel`, or whatever calls `fn` and answers with its result. */
+/** A policy of the package `cockatiel`, or any object that calls `fn` and returns its result. */
 export interface IPolicy {
-  /** Calls the function, perhaps again, and answers with its result. */
+  /** Calls the function, perhaps again, and resolves with its result. */
   execute<T>(fn: () => PromiseLike<T> | T): Promise<T>;
 }
 
@@ -16,7 +16,7 @@ export interface IOptions {
   /** PEM: the authority of the servers' certificates, and the client's own key and certificate. */
   credentials?: { rootCertificate?: Buffer | null; privateKey?: Buffer; certChain?: Buffer } | undefined;
   auth?: { username: string; password: string; callOptions?: CallOptionsFactory | undefined } | undefined;
-  /** For every call; what a call brings itself comes first. */
+  /** Options for every call. A call's own options take precedence. */
   defaultCallOptions?: CallOptionsFactory | undefined;
   /** Milliseconds for one attempt to connect. Default 30 000. */
   dialTimeout?: number | undefined;
@@ -72,7 +72,7 @@ const channelOptions = {
   keepaliveTimeoutMs: "grpc.keepalive_timeout_ms",
 } as const;
 
-/** Those that were given; −1, which is grpc-js's word for "no limit", is left out. */
+/** Those that were given; −1, which is grpc-js's value for "no limit", is left out. */
 export function limitsOf({ grpcOptions = {} }: IOptions): Partial<Record<keyof typeof channelOptions, number>> {
   const given = Object.entries(channelOptions).map(([name, option]) => [name, grpcOptions[option]] as const);
   return Object.fromEntries(given.filter(([, value]) => typeof value === "number" && value >= 0));

@@ -21,7 +21,10 @@ const defaultDialTimeoutMs = 30_000;
 const messageBytesMax = 2 ** 31 - 1;
 const keepaliveTimeMs = 10_000;
 const keepaliveTimeoutMs = 5_000;
-/** A call waits so long for a server that is not there, e.g. because it is being restarted. `etcd3` asks it four times meanwhile. */
+/**
+ * How long a call waits for an unreachable server, e.g. one that is restarting. `etcd3` makes four attempts in that
+ * time.
+ */
 const connectPatienceMs = 1_000;
 
 /** Doing these twice does no harm. */
@@ -198,8 +201,8 @@ function methodOf(service: ServiceName, name: string): AnyUnary {
 }
 
 /**
- * Calls without a deadline do not wait for ever for a server that is gone; watches and leases go on asking. A server that
- * has refused nothing yet may only be slow: the time to connect limits it.
+ * Calls without a deadline do not wait forever for a server that is gone, while watches and leases keep trying. A
+ * server that has not refused a connection yet may only be slow, so the dial timeout applies to it.
  */
 function impatient(transport: SocketTransport): Transport {
   const connect: Transport["connect"] = (timeoutMs = Number.POSITIVE_INFINITY, signal) => {

@@ -38,7 +38,7 @@ export class Range {
     return compare(this.start, key) <= 0 && compare(this.end, key) > 0;
   }
 
-  /** −1: this range lies before the other; 1: behind it; 0: they overlap. */
+  /** −1: this range lies before the other; 1: after it; 0: they overlap. */
   compare(other: Range): number {
     if (compare(this.start, other.start) < 0 && compare(this.end, other.start) <= 0) return -1;
     return compare(this.start, other.end) >= 0 ? 1 : 0;

@@ -1,4 +1,4 @@
-/** Software transactions: reads and writes that are committed together, and done again when others were faster. */
+/** Software transactions: reads and writes that are committed together, and retried after a conflict. */
 
 import { ComparatorBuilder, DeleteBuilder, type KeyValueService, PutBuilder, SingleRangeBuilder } from "./builder.js";
 import type { CallOptions } from "./calls.js";
@@ -137,7 +137,7 @@ class Attempt implements KeyValueService {
     return response;
   }
 
-  /** The answer says nothing: the write is yet to be done. */
+  /** The response is empty, because the write happens only at the commit. */
   put(request: IPutRequest): Promise<IPutResponse> {
     refuse("put", request, ["lease", "prev_kv"]);
     const { key } = keyOf(request);
@@ -162,7 +162,7 @@ class Attempt implements KeyValueService {
       for (const { key, response } of this.#reads.values())
         transaction.and(key, "Mod", "==", (await response).kvs[0]?.mod_revision ?? 0);
     }
-    // Who has read nothing cannot conflict.
+    // A transaction that has read nothing cannot conflict.
     if (this.#isolation === Isolation.SerializableSnapshot && this.#first !== undefined) {
       const next = BigInt((await this.#first).header.revision) + 1n;
       for (const { key, end } of this.#writes) {

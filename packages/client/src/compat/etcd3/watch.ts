@@ -18,7 +18,7 @@ const operationNames: Readonly<Record<"put" | "delete", FilterType>> = {
 };
 
 interface WatcherEvents {
-  /** The watch is asked for. */
+  /** The watch has been requested. */
   connecting: (request: IWatchCreateRequest) => void;
   /** The server has the watch: what happens from now on is seen. */
   connected: (response: IWatchResponse) => void;
@@ -28,7 +28,7 @@ interface WatcherEvents {
   delete: (kv: IKeyValue, previous?: IKeyValue) => void;
   /** The watch was cancelled by `cancel`, or the client was closed. */
   end: () => void;
-  /** The connection is lost. The watch is taken up again where it stopped. */
+  /** The connection is lost. The watch resumes where it stopped. */
   disconnected: (error: EtcdError) => void;
   /** The server has ended the watch, e.g. because of missing permission or a compaction. */
   error: (error: EtcdError) => void;
@@ -44,7 +44,7 @@ export class WatchManager {
   }
 }
 
-/** Tells what to watch. */
+/** Builds a watch request. */
 export class WatchBuilder {
   readonly #manager: WatchManager;
   readonly #namespace: Prefix;
@@ -78,7 +78,7 @@ export class WatchBuilder {
     return this.only(...operations);
   }
 
-  /** Tells of puts alone, or of deletions alone. */
+  /** Reports only puts, or only deletions. */
   only(...operations: (keyof typeof operationNames)[]): this {
     this.#request.filters = operations.map((name) => operationNames[name]);
     return this;
@@ -160,7 +160,8 @@ export class Watcher extends EventEmitter {
   }
 
   #connected(header: ResponseHeader): void {
-    // Not earlier: watches are asked for together, but tell of it one after the other.
+    // `connecting` is emitted only now: watches are requested together, but must report their registration one after
+    // the other.
     emit(this, "connecting", this.request);
     this.id = String(this.#watchId);
     this.#sawUpTo();

@@ -10,8 +10,8 @@ import { CertificateError } from "./errors.js";
 const chainLengthMax = 16;
 
 /**
- * Node converts every field of a certificate each time that it is asked for one, so it is asked once. Where verification
- * needed more issuers than Node lists, they are kept here too: a revocation check must see them.
+ * Node converts every field of a certificate each time that one is requested, so the chain is cached. Where
+ * verification needed more issuers than Node lists, they are kept here too: a revocation check must see them.
  */
 const chains = new WeakMap<TLSSocket, readonly Certificate[]>();
 
@@ -33,7 +33,7 @@ export function presentedChain(socket: TLSSocket): readonly Certificate[] {
   return certificates;
 }
 
-/** The leaf, if `presentedChain` has been asked for it before. */
+/** The leaf, if `presentedChain` has already been called for this socket. */
 export function knownLeaf(socket: TLSSocket): Certificate | undefined {
   return chains.get(socket)?.[0];
 }
