@@ -65,6 +65,10 @@ export interface SimOptions {
   /** Members run with `--join` of that form, under an operator of its own. With `one-url` the first member is the only founder. */
   readonly join?: "domain" | "urls" | "one-url" | undefined;
   readonly clients: number;
+  /** Further clients, which use the SDK and retry their writes. Runs with everything on have their own. */
+  readonly retriers: number;
+  /** Memory for the results that are kept for repeats: with little, they are soon forgotten. */
+  readonly writeRecordBytes: number;
   /** Requests per client and virtual second, on average. */
   readonly requestsPerSecond: number;
   readonly keys: number;
@@ -158,6 +162,8 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     seconds: defaultSeconds,
     members: pick("members", [1, 3, 3, 3, 5] as const),
     clients: draw("clients").between(4, 16),
+    retriers: pick("retriers", [0, 0, 2, 4]),
+    writeRecordBytes: pick("writeRecordBytes", [3000, 1 << 25, 1 << 25]),
     requestsPerSecond: pick("requestsPerSecond", [2, 5, 10, 20]),
     keys: pick("keys", [3, 10, 40]),
     faults,

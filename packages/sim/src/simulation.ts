@@ -16,6 +16,7 @@ import type { SimOptions } from "./options.js";
 import { RaftAuditor } from "./raft-auditor.js";
 import { SimRandom } from "./random.js";
 import { type HealedRun, Recovery } from "./recovery.js";
+import { Retriers } from "./sdk/retriers.js";
 import { Workload } from "./workload.js";
 import { World } from "./world.js";
 
@@ -64,6 +65,7 @@ class Run implements HealedRun {
   readonly raft: RaftAuditor;
   readonly autoOperator: AutoOperator | undefined;
   readonly #nemesis: Nemesis;
+  readonly #retriers: Retriers;
   readonly #random: SimRandom;
   readonly #runOptions: RunOptions;
   /** For the search at the end. */
@@ -105,6 +107,10 @@ class Run implements HealedRun {
       isAuthOn: () => auditor.model.permissions.isOn,
       violation,
     });
+    this.#retriers = new Retriers(this.cluster, new SimRandom(options.seed, "retriers"), options, {
+      model: auditor.model,
+      violation,
+    });
     this.autoOperator = options.join && new AutoOperator(this.cluster, options, { violation });
     this.#nemesis = new Nemesis(this.cluster, this.#random.split("nemesis"), options, {
       autoOperator: this.autoOperator,
@@ -123,6 +129,7 @@ class Run implements HealedRun {
     if (this.options.restored === true) this.raft.beginRestored();
     this.cluster.start();
     this.workload.start();
+    this.#retriers.start();
     this.#nemesis.start();
     await this.world.runUntil(this.options.seconds * 1000);
   }
@@ -132,6 +139,7 @@ class Run implements HealedRun {
     this.#say(() => "-- heal");
     this.#nemesis.heal();
     this.workload.calm();
+    this.#retriers.stop();
     await new Recovery(this, new Caller(this.world, this.#random.split("liveness"), 0.3)).judge();
     for (const node of this.cluster.nodes) node.running?.incarnation.kill();
     if (this.violation !== undefined) return;
@@ -166,6 +174,7 @@ class Run implements HealedRun {
     if (!this.options.leases && (fact.kind === "invoke" || fact.kind === "return")) this.#calls.push(fact);
     this.#say(() => describeFact(fact));
     this.auditor.observe(fact);
+    if (fact.kind === "commit") this.#retriers.checker.committed();
   }
 
   /** Takes a function, as most runs have no log. */

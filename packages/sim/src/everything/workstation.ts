@@ -55,6 +55,7 @@ export class Tool {
       clock,
       credentials,
       timeoutMs,
+      retryWrites: true,
     });
   }
 

@@ -11,6 +11,7 @@ import { permissionsBugs } from "./bugs/permissions.js";
 import { raftBugs } from "./bugs/raft.js";
 import { readsBugs } from "./bugs/reads.js";
 import { repairBugs } from "./bugs/repair.js";
+import { retriesBugs } from "./bugs/retries.js";
 import { watchBugs } from "./bugs/watch.js";
 
 export const bugs: readonly Bug[] = [
@@ -18,6 +19,7 @@ export const bugs: readonly Bug[] = [
   ...repairBugs,
   ...raftBugs,
   ...readsBugs,
+  ...retriesBugs,
   ...applyBugs,
   ...watchBugs,
   ...leasesBugs,

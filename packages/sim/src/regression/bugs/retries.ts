@@ -1,0 +1,84 @@
+/** Safe retries: one bug for each rule of docs/internals/retries.md. */
+
+import type { Overrides } from "../../options.js";
+import type { Bug } from "../bug.js";
+import { lagging, small } from "../recorded-runs.js";
+
+const retrying: Overrides = { ...small, clients: 2, retriers: 6, requestsPerSecond: 10, leases: false };
+const losingLeaders: Overrides = {
+  ...retrying,
+  faultIntervalMs: 700,
+  leaderChance: 0.8,
+  heartbeatMs: 20,
+  electionMs: 100,
+};
+
+export const retriesBugs: readonly Bug[] = [
+  {
+    name: "retry-applied-again",
+    history: "etcd 14890: a client repeats a write whose response was lost, and it is applied twice",
+    file: "server/src/retries/deduplicator.ts",
+    find: "const record = this.#records.get(id.name);",
+    replace: 'const record = this.#records.get("");',
+    replay: { seed: 1, overrides: retrying },
+  },
+  {
+    name: "retry-misses-unapplied",
+    history: "the leader looks for a repeat among the applied entries only",
+    file: "server/src/retries/deduplicator.ts",
+    find: 'if (this.#unapplied.has(id.name)) return "unapplied";',
+    replace: "",
+    replay: { seed: 1, overrides: { ...retrying, faults: ["disk-slow"] } },
+  },
+  {
+    name: "bound-proposal-passed-on",
+    history: "a proposal that is bound to a term is appended in a later one, after its member has proposed it again",
+    file: "server/src/consensus/raft-loop.ts",
+    find: "if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return;",
+    replace: "",
+    replay: { seed: 1, overrides: { ...losingLeaders, retriers: 0, clients: 12, faults: ["pause"] } },
+  },
+  {
+    name: "proposed-again-after-snapshot",
+    history: "a member proposes a write again whose entry it has not seen because a snapshot replaced it",
+    file: "server/src/consensus/consensus.ts",
+    find: "this.#proposals.snapshotInstalled();",
+    replace: "",
+    replay: { seed: 1, overrides: { ...lagging, faults: ["one-way"], operations: ["move-leader"], leases: false } },
+  },
+  {
+    name: "evicted-id-looks-new",
+    history: "a repeat whose record was evicted is taken for a new write",
+    file: "server/src/retries/deduplicator.ts",
+    find: "return positionIndex >= this.#records.forgottenIndex(name);",
+    replace: "return true;",
+    replay: { seed: 1, overrides: { ...retrying, writeRecordBytes: 3000 } },
+  },
+  {
+    name: "id-looks-new-after-restart",
+    history: "a leader whose records begin after a client's position takes its repeat for a new write",
+    file: "server/src/retries/deduplicator.ts",
+    find: "if (positionIndex < this.#since.index || positionRevision < this.#since.revision) return false;",
+    replace: "",
+    replay: {
+      seed: 1,
+      overrides: { ...retrying, members: 1, faults: ["kill"], snapshotCount: 10, snapshotCatchupEntries: 50 },
+    },
+  },
+  {
+    name: "refused-retry-not-done",
+    history: "etcd 18424: the refusal of a retry is reported as if no attempt had been applied",
+    file: "client/src/caller.ts",
+    find: "throw signal?.aborted === true ? abortReason(signal) : withOutcome(error, state.outcome);",
+    replace: "throw error;",
+    replay: { seed: 1, overrides: { ...retrying, writeRecordBytes: 3000 } },
+  },
+  {
+    name: "kept-response-unread",
+    history: "a member where nobody waits for a transaction records its response without the ranges",
+    file: "server/src/consensus/applier.ts",
+    find: "this.#options.keptRangeBudget = this.#ports.entryBegins?.(entry);",
+    replace: "this.#ports.entryBegins?.(entry);",
+    replay: { seed: 1, overrides: retrying },
+  },
+];
