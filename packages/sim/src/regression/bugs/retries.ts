@@ -2,7 +2,7 @@
 
 import type { Overrides } from "../../options.js";
 import type { Bug } from "../bug.js";
-import { lagging, small } from "../recorded-runs.js";
+import { small } from "../recorded-runs.js";
 
 const retrying: Overrides = { ...small, clients: 2, retriers: 6, requestsPerSecond: 10, leases: false };
 const losingLeaders: Overrides = {
@@ -36,15 +36,16 @@ export const retriesBugs: readonly Bug[] = [
     file: "server/src/consensus/raft-loop.ts",
     find: "if (message.logTerm !== 0 && (lead !== id || term !== message.logTerm)) return;",
     replace: "",
-    replay: { seed: 1, overrides: { ...losingLeaders, retriers: 0, clients: 12, faults: ["pause"] } },
+    replay: { seed: 2, overrides: { ...losingLeaders, retriers: 0, clients: 12, faults: ["pause"] } },
   },
   {
     name: "proposed-again-after-snapshot",
     history: "a member proposes a write again whose entry it has not seen because a snapshot replaced it",
-    file: "server/src/consensus/consensus.ts",
-    find: "this.#proposals.snapshotInstalled();",
-    replace: "",
-    replay: { seed: 1, overrides: { ...lagging, faults: ["one-way"], operations: ["move-leader"], leases: false } },
+    file: "server/src/consensus/proposals.ts",
+    find: "this.#waiting.filter(({ term }) => term > 0)",
+    replace: "this.#waiting.filter(() => false)",
+    unitTest: "server/src/consensus/repeated-proposals.test.ts",
+    replay: undefined,
   },
   {
     name: "evicted-id-looks-new",
