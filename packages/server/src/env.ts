@@ -19,7 +19,10 @@ export interface Clock {
   wallTime(): number;
   /** Runs `callback` once after `delayMs`. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Runs `callback` after the events of this loop turn, before timers. A peer's message may be a turn by itself. */
+  /**
+   * Runs `callback` after the I/O events of this event-loop iteration, before timers. A peer's message may count as an
+   * iteration by itself.
+   */
   defer(callback: () => void): void;
   /** As `defer`, but after all that is deferred in the iteration has run and its responses have been written. */
   deferLast?(callback: () => void): void;
@@ -65,19 +68,22 @@ export type FileState = "in place" | "removed" | "truncated";
 export interface DiskLock {
   /**
    * What others have done to the locked file. "in place" may be reused for `maxAgeMs`. `keptBytes`: the length to which
-   * the holder itself truncates the file. Absent where nobody else can change the files.
+   * the holder itself truncates the file. Absent where no other process can change the files.
    */
   state?(maxAgeMs: number, keptBytes?: number): FileState;
   release(): Promise<void>;
 }
 
 /**
- * Told what a synced write of `bytes` took the disk, in milliseconds: without what waited for it, or for the loop.
+ * Receives the milliseconds that the disk took for a synced write of `bytes`, excluding time in queues and the event
+ * loop.
  */
 export type OnSynced = (bytes: number, writeMs: number, syncMs: number) => void;
 
 export interface Disk {
-  /** Hears of all `writeAndSync` and `writeAndSyncNow`, where there is a disk. One listens at a time. */
+  /**
+   * Called for every `writeAndSync` and `writeAndSyncNow`, where there is a real disk. There is one listener at a time.
+   */
   onSynced?: OnSynced;
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   /** Whole file, or undefined when it does not exist. */
@@ -165,14 +171,14 @@ export interface Bcrypt {
   readonly parallelMax: number;
   /** `$2a$…` of at most 72 bytes; `cost` 4 to 31, each step twice the time. */
   hash(password: Uint8Array, cost: number): Promise<string>;
-  /** False also when `hash` is none. */
+  /** Also false if `hash` is not a valid hash. */
   verify(password: Uint8Array, hash: Uint8Array): Promise<boolean>;
 }
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "fatal";
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** Takes lines, each with its end, and does not hold up who writes them. */
+/** Takes lines, each with its line end, and never blocks the writer. */
 export interface LineSink {
   write(line: string): void;
 }
@@ -187,14 +193,14 @@ export interface ProcessPort {
   onSignal(signal: "SIGTERM" | "SIGINT", handler: () => void): void;
 }
 
-/** A request to a peer's HTTP port and its whole answer. */
+/** A request to a peer's HTTP port and its whole response. */
 export interface PostRequest {
   readonly url: string;
   readonly method: "GET" | "POST";
   readonly headers: Readonly<Record<string, string>>;
   /** Chunks are pulled in order; undefined when there is no body. */
   readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
-  /** Fields that follow a body which comes in chunks; asked for behind the last one. Lower-case names. */
+  /** Fields that follow a body which comes in chunks; called after the last chunk. Lower-case names. */
   readonly trailers?: () => Readonly<Record<string, string>>;
   /** Milliseconds until the attempt is given up, however far it has come; 0 = only `signal` ends it. */
   readonly timeoutMs: number;
@@ -202,9 +208,9 @@ export interface PostRequest {
   readonly connectTimeoutMs?: number;
   /** Gives the attempt up, with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Told of each sign of life that the peer gives before it answers; see `ServedRequest.showLife`. */
+  /** Called for each interim response that the peer sends before its final one; see `ServedRequest.showLife`. */
   readonly onSign?: () => void;
-  /** The answer's body may not be longer than this. */
+  /** The response's body may not be longer than this. */
   readonly responseBytesMax: number;
 }
 
@@ -215,10 +221,10 @@ export interface PostResponse {
   readonly body: Uint8Array;
 }
 
-/** A request for a stream; `timeoutMs` is for the head of the answer. */
+/** A request for a stream; `timeoutMs` is for the head of the response. */
 export type StreamRequest = Pick<PostRequest, "url" | "method" | "headers" | "timeoutMs" | "trailers">;
 
-/** A long-lived answer body. `onData` is called in order; `onEnd` once, with the error that ended it, if any. */
+/** A long-lived response body. `onData` is called in order; `onEnd` once, with the error that ended it, if any. */
 export interface PeerStream {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -237,15 +243,15 @@ export interface ServedRequest {
   body(): AsyncIterable<Uint8Array>;
   /** What followed the body, once that has ended. Lower-case names. */
   trailers(): Readonly<Record<string, string>>;
-  /** Tells the sender that the answer is still to come: an interim answer (102), for senders that asked for such. */
+  /** Sends an interim response (102) to show that the final one is still to come, if the sender has requested that. */
   showLife?(): void;
   /** @internal Counts and logs that this request is refused by a limit. */
   reportLimit?(limit: "peer-request-size" | "repair-copies" | "request-timeout"): void;
-  /** Answers with a whole body and ends. */
+  /** Responds with a whole body and ends. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
   /**
-   * Answers with a body that stays open. `write` false = the kernel's buffer is full until `onDrain`. Once the
-   * peer lets bytes wait and takes none for `silenceMsMax`, the connection is dead, and closed. Default: no limit.
+   * Responds with a body that stays open. `write` false = the kernel's buffer is full until `onDrain`. Once the peer
+   * lets bytes wait and takes none for `silenceMsMax`, the connection is dead, and closed. Default: no limit.
    */
   openBody(status: number, headers: Readonly<Record<string, string>>, silenceMsMax?: number): ServedBody;
 }
@@ -269,12 +275,12 @@ export interface Network {
 }
 
 export interface ServiceRecord {
-  /** A host's name, perhaps with the dot of the root behind it. */
+  /** A host name, possibly with a final dot. */
   readonly target: string;
   readonly port: number;
 }
 
-/** The name service. Every method rejects when there is no answer, or when the answer is that there is no such name. */
+/** The name service. Every method rejects if there is no response, or if the name does not exist. */
 export interface Dns {
   /** SRV records of a name such as `_etcd-server._tcp.example.com`, the preferred ones first. */
   services(name: string): Promise<readonly ServiceRecord[]>;

@@ -16,7 +16,7 @@ import { defaultHost } from "./platform/host.js";
 import { memoryLimits } from "./platform/memory-limits.js";
 import { serverVersion } from "./version.js";
 
-/** A function of its own, since what is bundled for `require` cannot wait at its top level. */
+/** A function of its own, since what is bundled for `require` cannot use top-level await. */
 async function main(): Promise<void> {
   ignoreUnusedSignals();
   const start = { argv: process.argv.slice(2), environment: process.env };
@@ -93,7 +93,7 @@ function programFields(): Readonly<Record<string, unknown>> {
   };
 }
 
-/** Nothing but log lines is to be on the log's stream: Node writes warnings and what nobody catches to standard error. */
+/** The log's stream must hold only log lines, but Node writes warnings and uncaught exceptions to standard error. */
 function logStrays({ logger, process: port }: Pick<Env, "logger" | "process">): void {
   process.removeAllListeners("warning");
   process.on("warning", ({ name, message }) => logger.log("warn", "a warning of Node.js", { name, error: message }));

@@ -1,8 +1,8 @@
 /**
- * Who asks. With authentication on, a call says it by its token or, when client certificates are required, by its
- * certificate; a token counts before a certificate, and a wrong one is not made up for by it.
- *
- * Source: etcd server/auth/store.go AuthInfoFromCtx, AuthInfoFromTLS, server/etcdserver/v3_server.go Authenticate.
+ * Identifies the caller. With authentication on, a call is identified by its token or, when client certificates are
+ * required, by its certificate. A token takes precedence, and a valid certificate does not make up for an invalid
+ * token.
+ *  Source: etcd server/auth/store.go AuthInfoFromCtx, AuthInfoFromTLS, server/etcdserver/v3_server.go Authenticate.
  */
 
 import { auth, messageBytes } from "@etcd-ts/api";
@@ -14,7 +14,7 @@ import type { Refusal } from "../refusal.js";
 import type { Passwords, Refused } from "./passwords.js";
 import type { Tokens, WaitForIndex } from "./tokens.js";
 
-/** Ways to say who one is, as the configuration has them. */
+/** The configured authentication methods. */
 export interface LoginMeans {
   readonly passwords: Passwords;
   readonly tokens: Tokens;
@@ -32,7 +32,7 @@ export interface AuthenticationPorts extends LoginMeans {
   propose(request: Uint8Array): Promise<ProposalOutcome>;
 }
 
-/** What a call tells of its caller. */
+/** The credentials that a call carries. */
 export interface Credentials {
   /** First value of a metadata name. */
   header(name: string): string | undefined;
@@ -44,11 +44,11 @@ export interface Credentials {
 export type Hashed = { readonly password: ""; readonly hashedPassword: string };
 export type Login = { readonly token: string; readonly revision: number } | Refused;
 
-/** Authentication is off, or the call brought nothing to know its sender by. */
+/** The sender of a call without credentials, or while authentication is off. */
 export const nobody: Sender = { username: "", authRevision: 0 };
 const authenticateCodec = { size: sizeInternalAuthenticateRequest, encode: encodeInternalAuthenticateRequest };
 const bearer = "Bearer ";
-/** Users and roles would have to change so often while one password is compared. */
+/** A login fails only if users or roles change during this many password comparisons in a row. */
 const attemptsMax = 10;
 
 export class Authentication {
@@ -63,7 +63,7 @@ export class Authentication {
     return this.#ports.table.permissions;
   }
 
-  /** Who makes a call, at present; undefined when its token is not valid, as far as that is known: see `learn`. */
+  /** The call's current user; undefined if its token is not known to be valid: see `learn`. */
   callerOf(call: Credentials): Sender | undefined {
     const { table, tokens } = this.#ports;
     if (!table.isEnabled) return nobody;
@@ -72,7 +72,7 @@ export class Authentication {
     return token === undefined ? this.#certified(call) : tokens.find(token, table.revision);
   }
 
-  /** Does what it takes that `callerOf` knows a call's token if it is valid; `done` may be called at once. */
+  /** Makes a call's token known to `callerOf`, if it is valid. `done` may be called at once. */
   learn(call: Credentials, done: () => void): void {
     const { tokens, waitForIndex } = this.#ports;
     tokens.learn(tokenOf(call) ?? "", waitForIndex, done);
@@ -90,7 +90,7 @@ export class Authentication {
     return "refusal" in result ? result : { ...result, password: "" };
   }
 
-  /** A token for who knows the password. */
+  /** Issues a token if the password is right. */
   async login(name: string, password: string, request?: { readonly ended: boolean }): Promise<Login> {
     const { table, passwords, tokens, logger } = this.#ports;
     const refusal = await this.#ports.linearizableRead();
@@ -131,7 +131,10 @@ export function isThroughGateway(call: Credentials): boolean {
   return call.peer.isGateway === true || call.header("grpcgateway-accept") !== undefined;
 }
 
-/** Whom quotas, flows and `top` charge: the user, else the common name of the certificate; empty for an anonymous client. */
+/**
+ * The name under which quotas, flows and `top` count a call: the user, else the common name of the certificate; empty
+ * for an anonymous client.
+ */
 export function clientName(caller: Sender | undefined, { peer }: Pick<Credentials, "peer">): string {
   return caller?.username || (peer.commonName ?? "");
 }

@@ -1,6 +1,6 @@
 import type { Clock } from "../env.js";
 
-/** A time that is read once in a turn of the loop: most requests ask for it. */
+/** A time that is read once per event-loop iteration, because most requests need it. */
 export class CachedTime {
   readonly #clock: Pick<Clock, "defer">;
   readonly #read: () => number;

@@ -1,8 +1,7 @@
 /**
- * JSON web tokens: signed by whoever has the key, a member or another service, and checked by it alone. They name the
- * auth revision at which they were made, so any change of users and roles makes them old.
- *
- * Source: etcd server/auth/jwt.go.
+ * JSON web tokens: signed by a member or another service that has the key, and verified with the key alone. They name
+ * the auth revision at which they were made, so any change of users and roles makes them old.
+ *  Source: etcd server/auth/jwt.go.
  */
 
 import type { Sender } from "@etcd-ts/store";
@@ -25,7 +24,7 @@ export interface JwtKey {
   verify(token: string, wallMs: number): Promise<Readonly<Record<string, unknown>> | undefined>;
 }
 
-/** A checked token is known until it expires; of more than these the oldest is checked again. */
+/** A verified token is cached until it expires. Beyond this many, the oldest is dropped and must be verified again. */
 const knownMax = 5000;
 const tokenSizeMax = 8 * 1024;
 
@@ -41,7 +40,7 @@ export class JwtTokens implements Tokens {
   readonly #wallTime: CachedTime;
   readonly #ttlMs: number;
   readonly #known = new Map<string, Known>();
-  /** Who waits for a token to be checked: a client's first calls all bring the same one. */
+  /** The callbacks that wait for each token's verification. A client's first calls all carry the same token. */
   readonly #waiting = new Map<string, (() => void)[]>();
 
   constructor(key: JwtKey, clock: Clock, ttlMs: number) {

@@ -1,6 +1,6 @@
 /**
- * Hashing and comparing passwords: tens of milliseconds of CPU time each, by intention. Only a few go on at once,
- * and who waits is served in turn by name, so that somebody who guesses passwords does not keep others from logging in.
+ * Hashing and comparing passwords: tens of milliseconds of CPU time each, by intention. Only a few run at once, and
+ * waiting requests are served round-robin by user name, so that password guessing does not keep others from logging in.
  */
 
 import { encodeBase64, encodeUtf8 } from "@etcd-ts/api";
@@ -22,7 +22,7 @@ export class Passwords {
   /** What starts the jobs that wait. Each user name is a flow. */
   readonly #waiting: FairQueue<() => void>;
   #running = 0;
-  /** Compared with where there is no hash, so that the time taken does not tell. */
+  /** A dummy hash for users that have none, so that the time taken does not reveal that. */
   #nobodysHash: Uint8Array | undefined;
 
   /** `cost` as `--bcrypt-cost`. */

@@ -1,8 +1,7 @@
 /**
  * Simple tokens: random text and the index at which it was assigned. Apply assigns the same one on every member; each
- * keeps it in memory, and forgets it when nobody has used it there for its time to live.
- *
- * Source: etcd server/auth/simple_token.go.
+ * keeps it in memory, and forgets it when it has not been used there for its time to live.
+ *  Source: etcd server/auth/simple_token.go.
  */
 
 import { limits } from "@etcd-ts/api";
@@ -43,7 +42,7 @@ export class SimpleTokens implements Tokens, AssignedTokens {
     return Array.from({ length: prefixLength }, () => letters[this.#random.integer(letters.length)]).join("");
   }
 
-  /** Such a token is never old: a change that concerns its user takes it away. */
+  /** A simple token never has an old auth revision: a change that concerns its user revokes it. */
   find(token: string, authRevision: number): Sender | undefined {
     const assigned = this.#assigned.get(token);
     if (assigned === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** What the member asks of the tokens that `--auth-token` chose. */
+/** The interface of the token provider that `--auth-token` selects. */
 
 import type { Reason } from "@etcd-ts/api";
 import type { Sender } from "@etcd-ts/store";
@@ -11,15 +11,15 @@ export type WaitForIndex = (index: number, done: (reached: boolean) => void) => 
 export interface Tokens {
   /** Random text that an `authenticate` entry carries, from which all members make the same token. */
   newPrefix(): string;
-  /** Who a token stands for, if that is known; `authRevision` is the present one. */
+  /** The user that a token stands for, if known. `authRevision` is the current one. */
   find(token: string, authRevision: number): Sender | undefined;
-  /** Does what it takes that `find` knows a token that is valid; `done` may be called at once. */
+  /** Makes a token known to `find`, if it is valid. `done` may be called at once. */
   learn(token: string, waitForIndex: WaitForIndex, done: () => void): void;
   /** The token for a user whose password was right, or why there is none; `assigned` is the one that apply made. */
   issue(user: Sender, assigned: string): Promise<Issued>;
 }
 
-/** `--auth-token ""`: nobody logs in, and no token is valid. */
+/** `--auth-token ""`: no login succeeds, and no token is valid. */
 export const noTokens: Tokens = {
   newPrefix: () => "",
   find: () => undefined,

@@ -167,7 +167,8 @@ export class AutoMembership {
     }
     if (this.#isForcing) return this.#forced(ports, opened);
     return this.#check(ports, opened, isForced ? undefined : record, async () => {
-      // A removal that nobody confirms does not count: the others may not have applied it, and need this member's vote.
+      // A removal that no member confirms does not count: the others may not have applied it, and need this member's
+      // vote.
       if (record !== undefined && decision === undefined) await removeRecord(env.disk, config.dataDir);
     });
   }

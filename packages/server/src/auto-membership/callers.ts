@@ -1,13 +1,13 @@
 /**
- * Who has recently called this process. A caller's URL is only a hint of where to ask: decisions rest on the signed
- * response from there.
+ * The URLs of recent callers of this process. A caller's URL is only a hint of where to send a request: decisions rest
+ * on the signed response from there.
  */
 
 import { parseUrl } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import type { StatusRequest } from "./messages.js";
 
-/** Of each kind. Further ones are ignored until there is room; callers repeat their requests. */
+/** The limit for each kind. Further URLs are ignored until one expires; callers repeat their requests. */
 const urlsMax = 32;
 const urlLengthMax = 1024;
 

@@ -47,8 +47,8 @@ export class IdentityWatch {
   }
 
   /**
-   * Whether those who call this member removed are of a cluster that has split from this one, and has no better right.
-   * They may have stopped since, so it is enough that a member with a leader still counts this one in.
+   * Whether the members that report this one as removed belong to a cluster that has split from this one and has no
+   * better claim. They may have stopped since, so it is enough that a member with a leader still lists this one.
    */
   async isRemovalDisputed(): Promise<boolean> {
     const own = this.#ports.own();
@@ -71,7 +71,7 @@ export class IdentityWatch {
     this.#withdrawMove?.();
   }
 
-  /** Everybody who leads or has no leader calls on all members, so a follower reaches those as its callers. */
+  /** Every member that leads or has no leader contacts all members, so a follower finds those among its callers. */
   #urls(): readonly string[] {
     const { join, size, callers } = this.#parts;
     const member = this.#member;

@@ -93,7 +93,7 @@ function judgeUrls(own: OwnIdentity, peers: readonly Witness[], taken: Place | u
   const { urls, index } = currentPlace(own, peers, taken);
   const twin = peers.find((peer) => idOf(peer.id) === own.id && urls.includes(peer.url));
   if (twin !== undefined) {
-    // The only voter moves without anybody's consent, so either side may have the only copy of a write.
+    // The only voter moves without another member's consent, so either side may have the only copy of a write.
     const caution = isSoleVoter(own)
       ? "; they may hold writes that it lacks: to keep these files, stop that process and start this one once with --unsafe-rejoin"
       : "";

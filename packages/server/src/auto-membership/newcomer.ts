@@ -173,7 +173,10 @@ export class Newcomer {
     return late === undefined ? undefined : `all founders are empty, but ${late} has just announced itself`;
   }
 
-  /** A member without `--join`, or with another token, gives no status. Its word is enough to wait, and for nothing else. */
+  /**
+   * A member without `--join`, or with another token, gives no status. Its member list is a reason to wait, and counts
+   * for nothing else.
+   */
   async #isListedAt(url: string): Promise<boolean> {
     const { env, exchange } = this.#parts;
     const limits = { timeoutMs: exchange.timeoutMs, responseBytesMax: tableBytesMax };

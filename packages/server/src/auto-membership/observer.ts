@@ -7,7 +7,7 @@ import { type Contact, idOf, type StatusRequest, type WaitingStatus } from "./me
 import type { JoinParts, RunningMember } from "./parts.js";
 import type { Candidate, ObservedMember, Situation } from "./plan.js";
 
-/** Further applicants are ignored until there is room; they repeat their request. */
+/** Further applicants are ignored while the list is full; they repeat their request. */
 const applicantsMax = 16;
 
 interface History {

@@ -47,7 +47,7 @@ export type ChangeKind =
 
 export type Plan =
   | { readonly kind: ChangeKind | "transfer-leadership"; readonly subject: Candidate }
-  /** The reason names nobody, since the cluster report shows it to everyone. */
+  /** The reason names no member, since the cluster report shows it to everyone. */
   | { readonly kind: "wait"; readonly reason: string };
 
 /** Undefined when there is nothing to do. */

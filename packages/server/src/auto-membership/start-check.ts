@@ -53,7 +53,7 @@ export async function checkAtStart(parts: JoinParts, ports: StartCheckPorts): Pr
   ];
   const poll = new Poll(parts, { subjectId: hexId(stored.id), senderUrl: stored.advertisedUrls[0] });
   const isSettled = (url: string): boolean => callers.reachedUrls.includes(url) || !poll.unansweredUrls.includes(url);
-  // The only voter knows nobody whom it could ask, and would lead at once.
+  // The only voter knows no other member to query, and would lead at once.
   await poll.gather(
     urls,
     isSoleVoter(stored) ? listenMs(parts) : 0,

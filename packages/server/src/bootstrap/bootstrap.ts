@@ -45,7 +45,7 @@ export interface OpenedMember {
   readonly member: Member;
   /** Members to connect to at first, this one aside. */
   readonly peers: ReadonlyMap<bigint, readonly string[]>;
-  /** Raft's log as far as it is durable, for those who look on. */
+  /** The durable part of Raft's log, for observers. */
   readonly log: Pick<MemoryStorage, "firstIndex" | "lastIndex" | "entries" | "term">;
   /** Set when the database could not be opened, and has to be repaired. */
   readonly placeholder?: Placeholder | undefined;
@@ -65,7 +65,7 @@ export interface MemberLimits {
   readonly messageBytesMax?: number;
   /** Messages raft keeps in flight to one follower. Source: etcd maxInflightMsgs. */
   readonly inflightMessagesMax?: number;
-  /** Work of applying in one loop turn, see applier.ts. */
+  /** The applier's work budget per event-loop iteration; see applier.ts. */
   readonly applyUnitsPerTurn?: number;
   /** How long followers may wait for appends, see pacing.ts. */
   readonly pacing?: PacingLimits;
@@ -87,11 +87,11 @@ export interface BootstrapOptions {
   readonly limits?: MemberLimits;
   /** Reaches the discovery service; a configuration without discovery needs none. */
   readonly connectDiscovery?: ConnectDiscovery;
-  /** Who the member is if its log begins now. */
+  /** The member's identity, if its log begins now. */
   readonly admission?: Admission | undefined;
   /** Called under the directory's lock before the database is opened; rejects as opening a damaged one does. */
   checkDatabase?(memberDirectory: string): Promise<void>;
-  /** Sends the answers that are ready; called when the loop is about to be held up. */
+  /** Flushes pending responses. Called when the event loop is about to block. */
   flushResponses?(): void;
   failed(error: Error): void;
 }
@@ -296,7 +296,7 @@ function makeRaft(env: Env, config: MemberConfig, opened: OpenedLog, memberLimit
   return raft;
 }
 
-/** Raft says so of each write that is acknowledged twice, which is usual where writes go on beside each other. */
+/** Raft logs this for each write that is acknowledged twice, which is normal when writes overlap. */
 const acknowledgedTwice = /^entry at index \d+ missing from unstable log; ignoring$/;
 
 /** Raft's lines in the member's log. */

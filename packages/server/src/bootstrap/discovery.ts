@@ -58,7 +58,7 @@ export async function discoverMembers(
   }
 }
 
-/** What no retry mends. */
+/** A failure that retrying cannot fix. */
 class DiscoveryFault extends Error {}
 
 class Discovery {
@@ -97,7 +97,7 @@ class Discovery {
     return text;
   }
 
-  /** Who has come. Refuses when the cluster is full without this member. */
+  /** Reads the members that have registered. Fails if the cluster is full without this member. */
   async #look(): Promise<{ members: Map<string, DiscoveryRow>; size: number; revision: number }> {
     const { size, found } = await this.#retried("cluster status check", async () => ({
       size: await this.#service.read(this.#sizeKey, { isPrefix: false }),

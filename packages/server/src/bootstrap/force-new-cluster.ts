@@ -1,9 +1,8 @@
 /**
  * `--force-new-cluster`: the way out when a majority is lost for good. What this member holds is taken as committed as
- * far as it was known to be, the rest of its log is dropped, and all other members are removed by entries that nobody
- * voted on.
- *
- * Source: etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot, server/storage/util.go CreateConfigChangeEnts.
+ * far as it was known to be, the rest of its log is dropped, and all other members are removed by entries that no
+ * quorum has acknowledged.
+ *  Source: etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot, server/storage/util.go CreateConfigChangeEnts.
  */
 
 import { messageBytes } from "@etcd-ts/api";
@@ -42,7 +41,7 @@ export async function forceNewCluster(
     committed.filter(({ index }) => index > applied.index),
   );
   if (ids.get(memberId) !== "voter") {
-    // Nobody would be left to vote.
+    // No voter would be left.
     throw new BootstrapError("--force-new-cluster needs the data of a voting member");
   }
   const others = [...ids.keys()].filter((id) => id !== memberId).sort((a, b) => (a < b ? -1 : 1));

@@ -1,9 +1,10 @@
 /**
- * The way back: a data directory of ours becomes one that Go etcd starts from. The log has Go's format already; the
- * database is written as Go has it, and only then ours goes. Our member takes such a directory over again at its start.
+ * Converts our data directory into one that Go etcd can start from. The log already has Go's format. The database is
+ * written in Go's format, and ours is removed only after that. Our member imports such a directory again at its next
+ * start.
  *
- * Until then a directory in the place of Go's database keeps a Go member from starting with what is not there, or is old
- * by now, and tells what to do.
+ * Until the conversion, a directory in the place of Go's database file keeps a Go member from starting with missing or
+ * outdated data, and a note says what to do.
  */
 
 import { encodeUtf8, messageBytes } from "@etcd-ts/api";
@@ -25,7 +26,7 @@ import { crashCountPath } from "./crash-counter.js";
 import { liveDirectory } from "./find-database.js";
 import { type OfflineEnv, withStoppedMember } from "./stopped-member.js";
 
-/** Go's member names what it does not know in a data directory in its log: so the name has to say it all. */
+/** A Go member logs the names of unknown files in its data directory, so the name itself must carry the advice. */
 const noteName = "RUN_etcdutl_convert_BEFORE_GO_ETCD";
 const note = `This is the data directory of a member of etcd-ts. Go etcd starts from it after
 
@@ -86,7 +87,7 @@ export async function convertToGo(env: OfflineEnv, config: MemberConfig): Promis
   await disk.syncDirectory(config.dataDir);
 }
 
-/** Has the log begin where the database stands: members are then known as of there, which Go's up to 3.6 need. */
+/** Writes a snapshot record at the database's index. Go members up to 3.6 need the members as of that point. */
 async function markLog(env: OfflineEnv, directory: string, { index, term, confState }: ImageFacts): Promise<void> {
   const mark = await findLatestMark(env.disk, env.digest, directory);
   if (mark.index >= index) return;
@@ -98,7 +99,9 @@ async function markLog(env: OfflineEnv, directory: string, { index, term, confSt
   }
 }
 
-/** The mark as a file of its own, without which Go's members up to 3.6 read the log from its beginning. */
+/**
+ * Writes the snapshot record as a file of its own, without which Go members up to 3.6 read the log from its beginning.
+ */
 async function saveMark(
   { disk, digest }: OfflineEnv,
   directory: string,

@@ -26,7 +26,7 @@ const timeoutMs = 10_000;
 const bootstrapTimeoutMs = 1000;
 const responseBytesMax = 16 * 1024 * 1024;
 
-/** Asks the URLs in order; the first answer counts. Undefined when none answers. */
+/** Tries the URLs in order, and uses the first response. Undefined if none responds. */
 export async function fetchCluster(
   env: Env,
   urls: readonly string[],
@@ -68,8 +68,8 @@ export async function checkNotBootstrapped(env: Env, self: Member, cluster: Init
 }
 
 /**
- * Refuses to join as a voter that has served the cluster before: without its data it has forgotten what it voted for, so
- * that a leader could be elected who lacks what is committed. Throws `BootstrapError`.
+ * Refuses to join as a voter that has served the cluster before: without its data it has forgotten what it voted for,
+ * so that a leader could be elected that lacks committed entries. Throws `BootstrapError`.
  */
 export function checkForgotNothing(self: Member): void {
   if (self.isLearner || self.clientUrls.length === 0) return;
@@ -151,7 +151,7 @@ async function nameIn(env: Env, configured: InitialCluster, { id, peerUrls }: Me
 /** At least one of the others must say a cluster version that this member can run at, and none another. */
 async function isCompatible(env: Env, others: readonly Member[]): Promise<boolean> {
   const [, minorText = "0"] = serverVersion.split(".");
-  // While the cluster goes down by one, members of the version below join it, and no others.
+  // During a downgrade, only members of the target version may join.
   const urls = others.flatMap(({ peerUrls }) => peerUrls);
   const isGoingDown = (await askAny(env, urls, "/downgrade/enabled"))?.trim() === "true";
   const minor = Number(minorText) + (isGoingDown ? 1 : 0);
@@ -172,7 +172,7 @@ async function isCompatible(env: Env, others: readonly Member[]): Promise<boolea
   return isKnown;
 }
 
-/** Text of the first answer. */
+/** The text of the first response. */
 async function askAny(env: Env, urls: readonly string[], path: string): Promise<string | undefined> {
   for (const url of urls) {
     const response = await env.network

@@ -1,7 +1,6 @@
 /**
- * The write-ahead log of a member, opened or begun, and with it who the member is and which cluster it belongs to.
- *
- * Source: etcd server/etcdserver/bootstrap.go.
+ * The write-ahead log of a member, opened or begun, and with it the ids of the member and its cluster.
+ *  Source: etcd server/etcdserver/bootstrap.go.
  */
 
 import { encodeUtf8 } from "@etcd-ts/api";
@@ -162,9 +161,9 @@ async function resumeLog(
 }
 
 /**
- * A log whose first save a crash cut short: without its hard state nothing of it was ever said to anybody, so the
- * member begins as if it had none; what entries are there will be written over. If it is configured otherwise by now, it
- * is another member, with a log of its own.
+ * Handles a log whose first save was cut short by a crash. Without a hard state no message can have relied on it, so
+ * the member begins as if it had no log, and any entries are overwritten. If its configuration has changed since, it is
+ * another member and gets a new log.
  */
 async function beginAgain(
   env: Env,
@@ -182,7 +181,7 @@ async function beginAgain(
   return beginLog(env, directory, begun, options);
 }
 
-/** Who a member is whose log begins now. */
+/** The identity of a member whose log begins now. */
 type Beginning = Pick<OpenedLog, "memberId" | "clusterId" | "bootstrapPeers" | "members">;
 
 async function beginLog(env: Env, directory: string, begun: Beginning, options: WalOptions): Promise<OpenedLog> {

@@ -1,4 +1,4 @@
-/** The ways to say who one is, from `--auth-token` and the flags beside it. */
+/** The authentication methods, from `--auth-token` and the related flags. */
 
 import type { AssignedTokens } from "@etcd-ts/store";
 import type { LoginMeans } from "../auth/authentication.js";

@@ -85,9 +85,9 @@ export function refuseNewerData(backend: Backend, membership: Membership): void 
 }
 
 /**
- * Marks data of a newer version than the cluster's with that one, as a running member does within seconds: those of one
- * that was stopped before that would keep it from starting as the older version that the cluster goes down to. An older
- * mark stays, since `etcdutl migrate` has set it.
+ * Lowers the storage version to the cluster's, as a running member does within seconds. Otherwise a member that was
+ * stopped before that could not start as the older version to which the cluster is being downgraded. A lower storage
+ * version is kept, since `etcdutl migrate` has set it.
  */
 export function followClusterVersion(backend: Backend, { machine, membership }: MemberState): void {
   const version = membership.clusterVersion();

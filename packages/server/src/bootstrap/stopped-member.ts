@@ -1,7 +1,7 @@
 /**
- * The data of a member that does not run, whoever's it was, with all that its log knows to be committed: the last moments
- * of one that was killed are in its log only. The directory is only read, unless the caller is going to replace our
- * database.
+ * The data of a member that does not run, ours or Go etcd's, with all that its log knows to be committed: the last
+ * moments of one that was killed are in its log only. The directory is only read, unless the caller is going to replace
+ * our database.
  */
 
 import { emptyBytes, limits } from "@etcd-ts/api";
@@ -161,7 +161,7 @@ async function withDatabase<Result>(
     database,
     commitIntervalMs: limits.backendBatchIntervalMs,
     commitOperations: limits.backendBatchLimit,
-    // Who waits for the commit hears of it as well.
+    // The caller that awaits the commit gets the failure too.
     onFailure: () => undefined,
   });
   try {
@@ -197,7 +197,7 @@ async function applyLog(
   check(log);
   const { entries, hardState } = log;
   for (const entry of entries.filter(({ index }) => index > applied.index)) {
-    // What the only voter has written is committed, whether it came to say so or not.
+    // What the only voter has written is committed, whether or not its hard state says so yet.
     const voters = state.membership.members().filter(({ isLearner }) => !isLearner);
     if (entry.index > hardState.commit && voters.length !== 1) break;
     applyEntry(entry, backend, state);

@@ -21,7 +21,7 @@ export function parseAutoCompaction(mode: string, text: string): Parsed<AutoComp
   if (periodMs < 0) return refused(`--auto-compaction-retention must be >=0 (set to ${text})`);
   if (periodMs === 0) return accepted({ kind: "off" });
   if (mode === "periodic") return accepted({ kind: "periodic", periodMs });
-  // etcd takes a duration's nanoseconds for revisions and would never compact; nobody can have meant that.
+  // etcd takes a duration's nanoseconds for revisions and would never compact; that cannot be intended.
   if (count === undefined) return refused(`--auto-compaction-retention ${JSON.stringify(text)} must be a number`);
   return accepted({ kind: "revision", retention: count });
 }

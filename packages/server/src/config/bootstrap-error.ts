@@ -1,4 +1,4 @@
-/** The member cannot be started, for a reason the operator must see to. One line. */
+/** The member cannot start, for a reason that the operator must fix. The message is one line. */
 export class BootstrapError extends Error {
   override readonly name = "BootstrapError";
 }

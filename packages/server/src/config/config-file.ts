@@ -47,7 +47,7 @@ export function readConfigFile(content: string | Uint8Array, notes: Note[]): Par
   return accepted(values);
 }
 
-/** Has no flag either; whoever sets it relies on strangers being turned away. */
+/** This key has no flag either. An operator who sets it relies on other clients being refused. */
 const clientCommonNames = "client-transport-security.allowed-cn";
 
 /** What is wrong with a path that is no flag's: it lies above or below one that is, or must not be passed over. */

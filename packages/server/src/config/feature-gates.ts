@@ -23,8 +23,8 @@ export interface FeatureGateSpec {
 }
 
 /**
- * In byte order of their names, as etcd lists them. The two corruption checks are on by default, unlike etcd's:
- * nobody turns them on before they are needed.
+ * In byte order of their names, as etcd lists them. The two corruption checks are on by default, unlike etcd's, because
+ * operators rarely turn them on before they are needed.
  */
 export const featureGateTable: Readonly<Record<FeatureGate, FeatureGateSpec>> = {
   CompactHashCheck: { stage: "ALPHA", default: true, help: "the leader compares the members' hashes at compactions" },

@@ -18,7 +18,7 @@ export interface LoadInput {
   readonly host: HostFacts;
   /** The values in the configuration file, see `readConfigFile`; throws when it cannot be read. */
   readonly readFile: (path: string, notes: Note[]) => Parsed<FlagValues>;
-  /** The answer to `--version`. */
+  /** The output of `--version`. */
   readonly version: string;
 }
 
@@ -58,8 +58,8 @@ export function loadConfig(input: LoadInput): LoadResult {
 }
 
 /**
- * The configuration file that a start would read; empty when there is none. Whoever starts without needs no parser of
- * it.
+ * The configuration file that a start would read; empty when there is none. A start without one need not load the
+ * parser.
  */
 export function configFilePath({ argv, environment }: Pick<LoadInput, "argv" | "environment">): string {
   const commandLine = parseCommandLine(argv);

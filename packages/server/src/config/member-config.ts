@@ -199,7 +199,7 @@ export interface DiscoveryConfig {
   readonly cert: string;
   readonly key: string;
   readonly caCert: string;
-  /** "" = nobody. */
+  /** "" = no user. */
   readonly user: string;
   readonly password: string;
 }
@@ -218,7 +218,7 @@ export interface TlsFiles {
   readonly allowedCommonNames: readonly string[];
   readonly allowedHostnames: readonly string[];
   readonly skipClientSanVerification: boolean;
-  /** The certificates were made by the members themselves: nobody's can be verified. */
+  /** The members have generated their own certificates, so none can be verified. */
   readonly isSelfSigned: boolean;
   /** Name that the other side's certificates must be good for, instead of the host connected to; "" = that host. */
   readonly serverName: string;

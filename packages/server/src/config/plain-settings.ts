@@ -15,7 +15,7 @@ const raftTimeoutMsMin = 5_000;
 const walBytesMin = 320_000_000;
 const bcryptCostMin = 4;
 const bcryptCostMax = 31;
-/** Each is three series for whoever collects the metrics. */
+/** Each prefix adds three series to the metrics. */
 const largestPrefixesMax = 100;
 
 type PlainSettings = Omit<

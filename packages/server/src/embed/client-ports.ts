@@ -1,4 +1,4 @@
-/** What clients, and who scrapes metrics, connect to: the member's services over gRPC and HTTP, and its listeners. */
+/** The ports for clients and metrics scrapers: the member's services over gRPC and HTTP, and its listeners. */
 
 import { limits as apiLimits, errorSpecs } from "@etcd-ts/api";
 import type { ClusterReport } from "@etcd-ts/api/internal";
@@ -127,7 +127,7 @@ export class ClientPorts {
       gzip: nodeGzip,
       logger: env.logger,
     };
-    // The gateway would take who makes its connections for the user.
+    // Through the gateway, the common name would identify the gateway's connection and not the user.
     const refusesCommonName = (): boolean =>
       config.clientTls.clientCertAuth && config.enableGrpcGateway && member.auth.isEnabled;
     this.#server = clientServer(env, config, pressure, {
@@ -196,7 +196,7 @@ export class ClientPorts {
     for (const port of this.#ports.clients) this.#server.serve(port.port, this.#serviceOf(port));
   }
 
-  /** Who tells of each call. */
+  /** The listeners that report each call. */
   #listeners(member: Member, audit: AuditLog | undefined): readonly CallListener[] {
     const { tracing } = this.#config;
     return [
@@ -285,7 +285,7 @@ function httpHandler(
           env.logger,
         )
       : undefined,
-    // Without the gateway there is nothing that the page could ask.
+    // Without the gateway the console could make no requests.
     console:
       config.enableConsole && config.enableGrpcGateway
         ? scheduled(

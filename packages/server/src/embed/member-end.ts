@@ -1,11 +1,11 @@
-/** How a member ends that was not asked to: because it cannot go on, or because the cluster has removed it. */
+/** Handles an unrequested end of the member: a fatal failure, or its removal from the cluster. */
 
 import type { Env } from "../env.js";
 
 export interface MemberEndOptions {
-  /** Told instead of the process being ended. */
+  /** Called instead of ending the process. */
   readonly onFailure: ((error: Error) => void) | undefined;
-  /** Ends the member well. */
+  /** Shuts the member down cleanly. */
   close(): Promise<void>;
 }
 
@@ -39,8 +39,8 @@ export class MemberEnd {
   }
 
   /**
-   * Nothing is wrong: what starts it again learns the same. One that `rejoins` needs a restart for that, so its exit
-   * status is a failure. `reason` stands in for a plain removal. Source: etcd server.go run.
+   * A removal is not a failure, and a restart would learn the same. A member that `rejoins` needs a restart for that,
+   * so it exits with a failure status. `reason` replaces the message of a plain removal. Source: etcd server.go run.
    */
   removed(
     { rejoins, reason }: { readonly rejoins: boolean; readonly reason?: string | undefined } = { rejoins: false },

@@ -1,9 +1,8 @@
 /**
- * Who may call: host names of plain HTTP, pages that browsers show, and the old name of the gateway.
- *
- * A browser lets any page send requests to this machine. Those of foreign pages are refused unless `--cors` allows
- * them; etcd allows all. Requests that tell of no page come from other programs, or from pages of our own.
- * Source: etcd server/embed/serve.go accessController; fetch.spec.whatwg.org; w3.org/TR/fetch-metadata.
+ * The access rules for HTTP: host names of plain HTTP, pages that browsers show, and the old name of the gateway.
+ *  A browser lets any page send requests to this machine. Those of foreign pages are refused unless `--cors` allows
+ *  them; etcd allows all. Requests that name no page come from other programs, or from pages of our own. Source: etcd
+ *  server/embed/serve.go accessController; fetch.spec.whatwg.org; w3.org/TR/fetch-metadata.
  */
 
 import type { HttpExchange, HttpHeaders } from "@etcd-ts/grpc";
@@ -24,7 +23,7 @@ export interface AccessOptions {
 export function withAccess(handler: MemberHandler, { cors, hosts, refusesCommonName }: AccessOptions): MemberHandler {
   const allowsAll = cors.includes("*");
   return (exchange) => {
-    // Asks whether there is a server at all.
+    // `OPTIONS *` only checks that the server is there.
     if (exchange.method === "OPTIONS" && exchange.target === "*") return exchange.respond(200, {}, "");
     const { host = "", origin = "" } = exchange.headers;
     if (!exchange.peer.tls && !hosts(exchange)) return misdirected(hostName(host))(exchange);
@@ -54,7 +53,7 @@ To allow it, start the member with --cors and the origin of the page, e.g. --cor
 );
 
 /**
- * Whether a browser sends the request for a page that is not from here. Browsers say so by `Origin` wherever an answer
+ * Whether a browser sends the request for a page that is not from here. Browsers say so by `Origin` wherever a response
  * could be read or the request could change something, and by `Sec-Fetch-Site` also for images, scripts and frames.
  * What remains is a user who follows a link to us.
  */

@@ -1,4 +1,4 @@
-/** What a client listener, and a metrics listener, answer over HTTP. */
+/** The HTTP handlers of client listeners and metrics listeners. */
 
 import type { HttpHandler } from "@etcd-ts/grpc";
 import { shownCommandLine } from "../config/shown-values.js";
@@ -11,7 +11,7 @@ import { type HealthCounts, type HealthProbe, healthRoutes } from "./health.js";
 import { type HttpResponse, plainError, respondToGet, respondWith } from "./response.js";
 import { createRouter } from "./router.js";
 
-/** What the handlers ask the member. */
+/** What the handlers need from the member. */
 export interface MemberProbe extends HealthProbe {
   /** `major.minor.0`; undefined until the members have agreed on one. */
   clusterVersion(): string | undefined;
@@ -51,7 +51,7 @@ export interface ProcessFacts {
 
 export interface MetricsSource {
   readonly contentType: string;
-  /** Undefined when too many are asked for at once. */
+  /** Undefined if too many scrapes are waiting. */
   exposition(): Promise<string | undefined>;
 }
 
@@ -111,7 +111,7 @@ function metricsRoutes({
   ];
 }
 
-/** Also what `GET /version` of the peer port answers. */
+/** Also the response to `GET /version` on the peer port. */
 export function versionBody(probe: Pick<MemberProbe, "clusterVersion" | "storageVersion">): string {
   return JSON.stringify({
     etcdserver: serverVersion,

@@ -1,11 +1,10 @@
 /**
  * Serves the console, the page of `packages/console`. The page is made of a few files that the build puts beside the
- * member; it asks the gateway like any other client, so nothing here knows who asks. Beside the files are
- * `last-hour.json`, `cluster.json` and `revision-times.json`, which need no sign-in either: they hold what everybody can
- * collect from `/metrics` and `/debug/vars`.
- *
- * Whatever a value holds, the page cannot run it: scripts come from these files only, and text never becomes HTML.
- * Source: w3.org/TR/CSP3, w3.org/TR/trusted-types.
+ * member; it calls the gateway like any other client, so nothing here identifies the user. Beside the files are
+ * `last-hour.json`, `cluster.json` and `revision-times.json`, which need no sign-in either: they hold what everybody
+ * can collect from `/metrics` and `/debug/vars`.
+ *  Whatever a value holds, the page cannot run it: scripts come from these files only, and text never becomes HTML.
+ *  Source: w3.org/TR/CSP3, w3.org/TR/trusted-types.
  */
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
@@ -68,7 +67,7 @@ const methodNotAllowed = respondWith(() => plainError(405, "Method Not Allowed",
 export interface ConsoleParts {
   /** Each file is read when it is first asked for, and kept. */
   readonly read: ReadConsoleFile;
-  /** Answers for `last-hour.json`. */
+  /** Serves `last-hour.json`. */
   readonly lastHour: MemberHandler;
   /** Serves `cluster.json`. */
   readonly cluster: MemberHandler;

@@ -1,4 +1,4 @@
-/** Bodies of the gateway's requests: JSON becomes the bytes of messages, a little in each turn if it is long. */
+/** Converts the JSON bodies of gateway requests into encoded messages. A long body is converted in slices. */
 
 import { concatBytes, isJsonError, JsonReader } from "@etcd-ts/api";
 import { type HttpBodyReceiver, type Status, StatusCode, type StreamReceiver } from "@etcd-ts/grpc";
@@ -30,8 +30,9 @@ export class RequestReader {
   }
 
   /**
-   * Hands on a message's bytes, or what is wrong with its text: before it returns when the text is short, otherwise in a
-   * later turn. The text must not change until then. Nothing is handed on once the exchange has ended.
+   * Hands on a message's bytes, or what is wrong with its text: before it returns when the text is short, otherwise in
+   * a later event-loop iteration. The text must not change until then. Nothing is handed on once the exchange has
+   * ended.
    */
   read(json: Uint8Array, done: (request: Uint8Array | Status) => void): void {
     const { typeName, exchange, queue } = this.#options;

@@ -1,5 +1,5 @@
 /**
- * A call that came in over the JSON gateway, shown to its handler as a gRPC call. Answers become JSON: one object for
+ * A call that came in over the JSON gateway, shown to its handler as a gRPC call. Responses become JSON: one object for
  * a unary method, lines of `{"result":…}` and at most one `{"error":…}` for a streaming one.
  */
 
@@ -48,7 +48,7 @@ const responseHeaders = { ...json, "grpc-metadata-content-type": "application/gr
 
 export const deadlineExceeded: Status = { code: StatusCode.deadlineExceeded, message: "context deadline exceeded" };
 
-/** Longer timers overflow; nobody waits a month for an answer. */
+/** Longer timers overflow, and no client waits a month for a response. */
 const timerMsMax = 2 ** 31 - 1;
 
 /** A stream that sends again above this is given up, as over gRPC. One message may be larger. */
@@ -63,12 +63,12 @@ export interface GatewayCallOptions {
   readonly backlog: ConnectionBacklog | undefined;
   /** Monotonic milliseconds. */
   readonly arrivedMs: number;
-  /** Hears of the call once its handler gets it. */
+  /** Observes the call once its handler gets it. */
   readonly observer: CallObserver | undefined;
   readonly setTimer: (delayMs: number, callback: () => void) => Timer;
 }
 
-/** Answers a request that never became a call. */
+/** Responds to a request that never became a call. */
 export function refuseExchange(exchange: HttpExchange, { code, message }: Status): void {
   const headers = code === StatusCode.unauthenticated ? { ...json, "www-authenticate": message } : json;
   exchange.respond(httpStatuses[code], headers, JSON.stringify({ code, message }));
@@ -87,7 +87,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   readonly #backlog: ConnectionBacklog | undefined;
   readonly #setTimer: GatewayCallOptions["setTimer"];
   #observer: CallObserver | undefined;
-  /** What it knows the call by; undefined before it was told. */
+  /** The observer's handle for this call; undefined until the observer has been notified. */
   #known: number | undefined;
   #deadline: Timer | undefined;
   #receivingPaused = false;
@@ -266,7 +266,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.#onCancel(status);
   }
 
-  /** The client is gone: nothing can be answered. */
+  /** The client is gone, so no response can be sent. */
   #cancel(status: Status): void {
     // The response may still be leaving after the call has ended.
     this.#backlog?.hold(this, 0);

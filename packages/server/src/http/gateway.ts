@@ -1,9 +1,8 @@
 /**
  * The JSON gateway: `POST /v3/…` with the JSON of a request calls the same handlers as gRPC does. A bidirectional
- * method takes any number of JSON values, one behind the other or line by line, and answers while they come.
- *
- * Texts, statuses and headers are those of etcd's (grpc-gateway v2); unlike there, a stream whose input is not JSON is
- * answered with the error and ended instead of left open. Source: wire behaviour of etcd 3.7.3.
+ * method takes any number of JSON values, concatenated or line by line, and responds while they arrive.
+ *  Texts, statuses and headers are those of etcd's (grpc-gateway v2); unlike there, a stream whose input is not JSON
+ *  gets the error and is ended instead of left open. Source: wire behaviour of etcd 3.7.3.
  */
 
 import { type AnyMethod, type Base64Writer, methodsByHttpPath } from "@etcd-ts/api";
@@ -20,7 +19,7 @@ import { respondWith } from "./response.js";
 import { pathOf } from "./target.js";
 
 export interface GatewayOptions {
-  /** The handlers; a method that is not among them is answered Unimplemented, as over gRPC. */
+  /** The handlers; a method that is not among them gets Unimplemented, as over gRPC. */
   readonly services: ServiceTable;
   /** Largest request message, as for gRPC: `--max-request-bytes` and 512 KiB. */
   readonly requestBytesMax: number;

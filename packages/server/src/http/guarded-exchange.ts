@@ -1,6 +1,6 @@
 /**
  * An exchange as the member's handlers see it. What goes wrong in a handler ends this one request, with status 500 or,
- * when a part of another answer has left, with the connection, and one line in the log; never the process.
+ * when a part of the response has been sent, with the connection, and one line in the log; never the process.
  */
 
 import {
@@ -16,9 +16,9 @@ import type { Logger } from "../env.js";
 import { pathOf } from "./target.js";
 
 export interface MemberExchange extends HttpExchange {
-  /** Path and query. May be replaced by who hands the exchange on. */
+  /** Path and query. A handler that passes the exchange on may replace it. */
   target: string;
-  /** Added to those of the answer, whoever gives it. */
+  /** Added to the headers of the response, whichever handler sends it. */
   commonHeaders: HttpHeaders;
   /** Ends the exchange because of a fault of ours, which is logged. For work that is not done in a callback of it. */
   fail(error: unknown): void;

@@ -1,6 +1,6 @@
 /**
- * `/health`, `/livez` and `/readyz`: whether this member is fit to be asked.
- * Source: etcd server/etcdserver/api/etcdhttp/health.go.
+ * `/health`, `/livez` and `/readyz`: whether this member is fit to serve requests. Source: etcd
+ * server/etcdserver/api/etcdhttp/health.go.
  */
 
 import type { Logger } from "../env.js";
@@ -8,7 +8,7 @@ import type { LabelledNumbers } from "../observability/metrics/labelled.js";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { type HttpRequest, type HttpResponse, plainError, respondToGet } from "./response.js";
 
-/** What the checks ask the member. */
+/** What the checks need from the member. */
 export interface HealthProbe {
   /** Names of the alarms that are on, `NOSPACE` or `CORRUPT`, once for each member they are on at. */
   alarms(): readonly string[];
@@ -66,9 +66,9 @@ async function health({ query }: HttpRequest, { probe, counts, logger }: HealthP
 }
 
 interface HealthQuestion {
-  /** Alarms not to mind. */
+  /** Alarms to ignore. */
   readonly excluded: ReadonlySet<string>;
-  /** Whether this member alone is asked about. */
+  /** Whether only this member is checked, without a quorum. */
   readonly serializable: boolean;
 }
 

@@ -1,15 +1,15 @@
 /**
- * By which names plain HTTP may call the member. A page can have its own name point to this machine, and then counts as
- * ours in the browser's eyes (DNS rebinding): only the Host header tells. So a member that serves this machine alone
- * answers to local names only, unless it is told others; etcd answers to all. gRPC is not asked: browsers cannot
- * speak it.
+ * The host names under which plain HTTP may reach the member. A page can point its own name to this machine, and the
+ * browser then treats it as ours (DNS rebinding). Only the Host header reveals that. A member that serves only this
+ * machine therefore accepts only local names, unless others are configured; etcd accepts all. gRPC is not checked,
+ * because browsers cannot speak it.
  */
 
 import type { HttpExchange } from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
 import { isIpAddress } from "../config/member-url.js";
 
-/** Whether a request may be answered. */
+/** Whether a request may be served. */
 export type HostRule = (exchange: Pick<HttpExchange, "headers" | "peer">) => boolean;
 
 export interface HostRuleOptions {
@@ -28,7 +28,7 @@ export function hostRule({ whitelist, listenUrls, advertisedUrls }: HostRuleOpti
     // Browsers reach no unix sockets, and always name the host.
     if (host === undefined || !/:\d+$/.test(peer.address)) return true;
     const name = canonical(hostName(host));
-    // Nobody can have an address point elsewhere.
+    // An IP address cannot be rebound to another machine.
     return isLocalhost(name) || isIpAddress(name) || own.has(name);
   };
 }

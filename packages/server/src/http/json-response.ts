@@ -1,9 +1,8 @@
 /**
- * The answer of a gateway's call: messages become JSON piece by piece, no faster than the client takes them. Long
+ * The response of a gateway's call: messages become JSON piece by piece, no faster than the client takes them. Long
  * ones share the loop with all others.
- *
- * A message of a stream leaves as one HTTP chunk however long it is, as from Go's server: clients such as Python's etcd3gw
- * parse each chunk alone.
+ *  A message of a stream leaves as one HTTP chunk however long it is, as from Go's server: clients such as Python's
+ *  etcd3gw parse each chunk alone.
  */
 
 import { type Base64Writer, JsonStream } from "@etcd-ts/api";
@@ -12,14 +11,14 @@ import type { WorkQueue } from "../scheduler/scheduler.js";
 import type { MemberExchange } from "./guarded-exchange.js";
 import { scheduleStep } from "./scheduled.js";
 
-/** What all answers of a gateway share. */
+/** What all responses of a gateway share. */
 export interface ResponseTools {
   readonly queue: WorkQueue;
   readonly writeBase64: Base64Writer;
 }
 
 export interface ResponseListener {
-  /** There is room again after `send` returned false. */
+  /** Called when more can be sent after `send` returned false. */
   onDrain(): void;
   /** `heldBytes` are in memory now, and the client has taken `takenBytes` more. */
   onProgress(heldBytes: number, takenBytes: number): void;
@@ -28,7 +27,7 @@ export interface ResponseListener {
 export interface ResponseShape {
   /** Full name of the messages' type. */
   readonly typeName: string;
-  /** For the first byte of a good answer. */
+  /** The headers of a successful response. */
   readonly headers: HttpHeaders;
   /** True: any number of messages, each a line `{"result":…}`. False: one message and nothing else. */
   readonly streaming: boolean;
@@ -62,7 +61,7 @@ export class JsonResponse {
   #isStepDue = false;
   /** `send` has returned false, and `onDrain` has not been called since. */
   #owesDrain = false;
-  /** What comes behind the last message; undefined while there may be more. */
+  /** What follows the last message; undefined while there may be more. */
   #lastText: string | undefined;
   /** Bytes of the last write, while the exchange has not passed them on. */
   #chokedBytes = 0;
@@ -84,7 +83,7 @@ export class JsonResponse {
     });
   }
 
-  /** Begins the answer, unless it has begun. */
+  /** Begins the response, unless it has begun. */
   open(status: number, headers: HttpHeaders): void {
     if (this.#isOpen) return;
     this.#isOpen = true;
@@ -112,7 +111,7 @@ export class JsonResponse {
     return false;
   }
 
-  /** Ends the answer once the messages have left, with a text behind them. */
+  /** Ends the response once the messages have been sent, with a final text. */
   end(lastText: string): void {
     this.#lastText = lastText;
     this.#goOn();

@@ -1,13 +1,13 @@
 /**
- * Cuts a stream of bytes into the JSON values in it, which may stand on lines of their own or right behind one
- * another. Only brackets and quotes are looked at; whether a value is sound is for its parser to say.
+ * Cuts a stream of bytes into the JSON values in it, which may stand on lines of their own or directly after one
+ * another. Only brackets and quotes are examined; whether a value is sound is for its parser to say.
  */
 export class JsonValueSplitter {
   readonly #valueBytesMax: number;
-  /** What has come, from 0 to `#end`; the rest is room for more. */
+  /** The received bytes, from 0 to `#end`. The rest is free space. */
   #bytes: Uint8Array = new Uint8Array(0);
   #end = 0;
-  /** What of it has been looked at. */
+  /** How many of them have been scanned. */
   #scanned = 0;
   /** Where the value being read began; undefined between values. */
   #start: number | undefined;
@@ -25,7 +25,7 @@ export class JsonValueSplitter {
     const from = this.#start ?? this.#scanned;
     const kept = this.#end - from;
     if (kept + bytes.length > this.#valueBytesMax) return false;
-    // A stream that is quiet after a long value does not keep its room.
+    // A stream that is quiet after a long value does not keep its large buffer.
     if (kept === 0 || this.#end + bytes.length > this.#bytes.length) this.#makeRoom(from, kept + bytes.length);
     this.#bytes.set(bytes, this.#end);
     this.#end += bytes.length;

@@ -1,10 +1,10 @@
-/** Whole answers to HTTP requests, as values, and how they are sent. */
+/** Whole responses to HTTP requests, as values, and how they are sent. */
 
 import type { HttpHeaders } from "@etcd-ts/grpc";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { pathOf, queryOf } from "./target.js";
 
-/** What a handler of whole answers may know of a request. */
+/** What a handler of whole responses may know of a request. */
 export interface HttpRequest {
   readonly method: string;
   /** Without the query, as sent. */

@@ -21,7 +21,7 @@ export function createRouter(routes: Routes): MemberHandler {
     return handler ?? (routes.has(`${path}/`) ? redirecting(`${path}/`) : notFound);
   };
   return (exchange) => {
-    // The server as a whole, which there is nothing to ask about.
+    // The target `*` means the server as a whole, which has no handler.
     if (exchange.target === "*") exchange.respond(400, {}, "");
     else find(pathOf(exchange))(exchange);
   };

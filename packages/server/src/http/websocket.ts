@@ -15,7 +15,7 @@ export interface WebSocketPort {
   send(bytes: Uint8Array, options: { readonly isFinal: boolean }): boolean;
   pause(): void;
   resume(): void;
-  /** Closes it behind what was sent. */
+  /** Closes it after what was sent. */
   close(): void;
   destroy(): void;
 }

@@ -1,9 +1,8 @@
 /**
  * Defragments this member when most of its database has been free for a while. It is part of `--auto-maintenance`.
- *
- * Members take turns through a lease with a fixed id: granting it fails while it exists, it makes no revision, it works
- * under a Go leader, and it expires when its holder dies. Taking turns only spreads the load on disks, since a member
- * serves while it defragments; so a holder that loses the lease goes on.
+ *  Members defragment one at a time, coordinated by a lease with a fixed id: granting it fails while it exists, it
+ *  makes no revision, it works under a Go leader, and it expires when its holder dies. The coordination only spreads
+ *  the load on disks, since a member serves while it defragments; so a holder that loses the lease continues.
  */
 
 import type { Clock, Logger, Timer } from "../env.js";
@@ -36,7 +35,7 @@ const freeForMs = 600_000;
 const pauseMs = 3_600_000;
 const freeBytesMin = 100 << 20;
 const leaseTtlSeconds = 60;
-/** Room for WAL segments beside the copy. */
+/** Disk space for WAL segments beside the copy. */
 const diskReserveBytes = 256 << 20;
 
 export class AutoDefragmenter {

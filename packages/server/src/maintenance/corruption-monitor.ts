@@ -1,15 +1,16 @@
 /**
- * Compares this member's data with that of the other members. The majority of the voters decides who is wrong
+ * Compares this member's data with that of the other members. The majority of the voters decides which member is wrong
  * (hash-vote.ts), and hashes are compared only where both sides hashed the same range of revisions.
  *
- * - Every member checks itself before it starts. Without a verdict its data are unconfirmed: it starts, and checks again
+ * - Every member checks itself before it starts. Without a verdict its data are unconfirmed: it starts, and checks
+ *   again
  *   until there is one. So does a member that has received a copy of unconfirmed data. A member that is outvoted takes
  *   itself out of service; the others are not affected.
- * - The leader compares the hashes that compactions leave behind, and all data if configured. A member that is wrong
- *   is told to repair itself. For one that cannot, the leader raises the CORRUPT alarm as in etcd, and the cluster takes
+ * - The leader compares the hashes that compactions compute, and all data if configured. A member that is wrong
+ *   is told to repair itself. For one that cannot, the leader raises the CORRUPT alarm as in etcd, and the cluster
+ *   takes
  *   no writes until an operator has cleared it.
- *
- * Source: etcd server/etcdserver/corrupt.go.
+ *  Source: etcd server/etcdserver/corrupt.go.
  */
 
 import type { Reason } from "@etcd-ts/api";
@@ -77,7 +78,7 @@ export interface CorruptionMonitorOptions {
   readonly compactionsEveryMs: number;
 }
 
-/** An alarm's member when nobody can tell who is wrong. */
+/** The member id of an alarm when the wrong member cannot be identified. */
 const unknownMember = 0n;
 
 /** How long the leader waits for members that cannot be compared yet when the others have no majority. */
@@ -126,8 +127,8 @@ export class CorruptionMonitor {
   }
 
   /**
-   * To be called before the member serves anybody and applies entries: why its data is wrong, or undefined. The files may
-   * have changed while it was stopped, so an earlier confirmation lasts only if this check passes.
+   * To be called before the member serves clients and applies entries: why its data is wrong, or undefined. The files
+   * may have changed while it was stopped, so an earlier confirmation lasts only if this check passes.
    */
   async checkInitially(): Promise<string | undefined> {
     const { logger, memberId, mvcc, quarantine } = this.#member;
@@ -167,7 +168,7 @@ export class CorruptionMonitor {
     await this.#actOn(blamed, first.hashRevision);
   }
 
-  /** Compares the hashes that compactions left behind, newest first, down to what was compared before. */
+  /** Compares the hashes that compactions computed, newest first, down to what was compared before. */
   async checkCompactions(): Promise<void> {
     const { logger, mvcc } = this.#member;
     const hashes = mvcc.compactionHashes().filter(({ hashRevision }) => hashRevision > this.#checkedRevision);
@@ -296,7 +297,8 @@ export class CorruptionMonitor {
       ]);
       if (!digests.needsHashes || judge(agreeing, membership.members()).wrong !== undefined) return agreeing;
     }
-    // First theirs: when a whole cluster starts nobody responds, and hashing millions of keys in vain takes seconds.
+    // Fetch the peers' hashes first: when a whole cluster starts none responds, and hashing millions of keys in vain
+    // takes seconds.
     const peerHashes = await this.#options.peerHashes(revision, ids);
     const own = peerHashes.length === 0 || this.#stopped ? undefined : await this.#hash(revision);
     return own === undefined ? new Map() : this.#ballotsOf(own, peerHashes);
@@ -345,7 +347,7 @@ export class CorruptionMonitor {
     this.#member.logger.log("warn", "failed to check the members' hashes", { error: String(error) });
   }
 
-  /** A member that knows its own data to be wrong judges nobody. */
+  /** A member that knows its own data to be wrong judges no other member. */
   get #leads(): boolean {
     return !this.#stopped && this.#member.isLeader && this.#member.quarantine.may("vote");
   }

@@ -1,4 +1,4 @@
-/** Defragmentation as a member is asked for it: what is logged, measured and answered around it. */
+/** The logging, metrics and error handling around a requested defragmentation. */
 
 import { StatusCode } from "@etcd-ts/grpc";
 import type { Clock, Logger } from "../env.js";

@@ -7,7 +7,7 @@ import type { Member } from "../member/member.js";
 import { plainStatusOf } from "../refusal.js";
 import { migrationReserveBytes } from "../storage/snapshot/defragmentation.js";
 
-/** Values that do not compress take a little more room in blocks than in well-filled pages. */
+/** Values that do not compress take a little more space in blocks than in well-filled pages. */
 const growthMax = 1.15;
 
 type Migrating = Pick<Member, "backend" | "database" | "defragment" | "logger" | "quarantine">;

@@ -1,10 +1,9 @@
 /**
  * Compacts ahead of the retention when history would otherwise exhaust a quota, and disarms this member's NOSPACE alarm
- * once there is room again. It is part of `--auto-maintenance`.
- *
- * From 60% of a quota on, the leader keeps no more history than there is room left: when more than that was written since
- * the last compaction, it compacts all but the latest writes, which add up to half of the room. So the history shrinks
- * gradually as live data grows, and watchers keep as much of it as the quota allows.
+ * once there is free space again. It is part of `--auto-maintenance`.
+ *  From 60% of a quota on, the leader keeps no more history than there is free space: when more than that was written
+ *  since the last compaction, it compacts all but the latest writes, which add up to half of the free space. So the
+ *  history shrinks gradually as live data grows, and watchers keep as much of it as the quota allows.
  */
 
 import type { Clock, Logger, Timer } from "../env.js";
@@ -26,7 +25,7 @@ export interface HistoryLimiterPorts {
   revisions(): { readonly current: number; readonly compacted: number };
   /** This member leads, has old revisions, and is not removing any. */
   mayCompact(): boolean;
-  /** Whose NOSPACE alarm is on: this member's, only others', or nobody's. */
+  /** Which members have a NOSPACE alarm: this one, only others, or none. */
   alarm(): "own" | "other" | "none";
   compact(revision: number): Promise<void>;
   disarm(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
  * Keeps the metrics of the largest prefixes up to date: reads the database again and again, as long as it changes, in
- * steps so short and so far apart that nobody notices.
+ * steps so short and so far apart that clients do not notice.
  */
 
 import { bytesFromLatin1 } from "@etcd-ts/api";
@@ -21,10 +21,12 @@ export interface SurveyedMember {
 const depth = 2;
 /** Of one step: 250 rows, less than a millisecond. */
 const stepUnits = 4000;
-/** So many times as long as a step took, the next one waits: two percent of the loop's time at most. */
+/**
+ * The pause after a step is this many times the step's duration, so the survey takes at most 2 % of the loop's time.
+ */
 const pauseFactor = 50;
 const pauseMsMin = 5;
-/** After a reading the next one waits this long, and so many times as long as that one took. */
+/** After a survey the next one waits this long, and at least `restFactor` times as long as that one took. */
 const restMsMin = 10_000;
 const restFactor = 10;
 

@@ -63,7 +63,7 @@ export class VersionMonitor {
       });
   }
 
-  /** No answer of the others could change anything: the cluster's version never goes beyond this member's. */
+  /** Whether no response of the others could change anything: the cluster's version never exceeds this member's. */
   get #isSettled(): boolean {
     const { membership } = this.#member;
     return membership.clusterVersion() === clusterVersionOf(serverVersion) && !membership.downgrade().enabled;

@@ -158,8 +158,9 @@ export class DataStateKeeper {
   }
 
   /**
-   * Records the state of a copy in `directory`, before it can become the live database. `hasKeys`: the live database has
-   * held a key, so that it is a version of the data which a snapshot must not destroy on nobody's word.
+   * Records the state of a copy in `directory`, before it can become the live database. `hasKeys`: the live database
+   * has held a key, so that it is a version of the data which a snapshot must not destroy without a majority's
+   * confirmation.
    */
   recordCopy(directory: string, source: CopySource, { hasKeys }: { readonly hasKeys: boolean }): Promise<void> {
     const { state, sharesVoteWith, isDisputed, kept } = this.#record;

@@ -1,6 +1,6 @@
 /**
- * Work that is to be done once at the end of a loop turn, however often it was asked for during the turn: above all
- * sending what became ready on watch streams.
+ * Work that runs once at the end of an event-loop iteration, however often it was requested during it. This is mainly
+ * sending what has become ready on watch streams.
  */
 
 import type { Clock } from "../env.js";
@@ -11,7 +11,7 @@ export class FlushQueue {
   #callbacks: (() => void)[] = [];
   #scheduled = false;
 
-  /** `took`: told how long the work of a turn took. */
+  /** `took` receives the duration of each run. */
   constructor(clock: Clock, took: (ms: number) => void) {
     this.#clock = clock;
     this.#took = took;

@@ -1,10 +1,8 @@
 /**
- * Renewing and looking at leases, on whichever member the client asked: the leader answers from its lessor, others
+ * Lease renewals and TTL queries, on whichever member the client contacted: the leader responds from its lessor, others
  * forward to the leader's peer port.
- *
- * A renewal does not wait for apply, which may be seconds behind, unless apply could change its result.
- *
- * Source: etcd server/etcdserver/v3_server.go LeaseRenew, LeaseTimeToLive.
+ *  A renewal does not wait for apply, which may be seconds behind, unless apply could change its result.
+ *  Source: etcd server/etcdserver/v3_server.go LeaseRenew, LeaseTimeToLive.
  */
 
 import { compareKeys, type Lessor, sortTask, type TimeToLiveResult } from "@etcd-ts/store";
@@ -64,7 +62,7 @@ export class Leases {
     });
   }
 
-  /** As asked of the leader by another member: no forwarding. */
+  /** Handles a renewal that another member has forwarded, and does not forward it again. */
   renewHere(id: bigint, done: (result: RenewOutcome) => void): void {
     this.#renewAsLeader(id, done, () => done({ refusal: notPrimary }));
   }

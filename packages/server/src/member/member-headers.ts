@@ -1,5 +1,5 @@
 /**
- * The header of every answer: this member's ids and, between them, the revision and the term of what it has applied.
+ * The header of every response: this member's ids and, between them, the revision and the term of what it has applied.
  */
 
 import { messageBytes } from "@etcd-ts/api";
@@ -14,7 +14,7 @@ export interface MemberIds {
 export class MemberHeaders {
   readonly #ids: MemberIds;
   readonly #appliedTerm: () => number;
-  /** For watch answers. */
+  /** For watch responses. */
   readonly watch: ResponseHeaders;
   #partsTerm = -1;
   #parts: HeaderParts = { beforeRevision: new Uint8Array(0), afterRevision: new Uint8Array(0) };

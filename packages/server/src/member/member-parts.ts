@@ -38,7 +38,7 @@ export interface MemberSettings extends ConsensusSettings {
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompaction;
-  /** What takes longer is logged: applying an entry or reading, and answering a call. */
+  /** The thresholds above which an apply or a read, and a unary call, are logged as slow. */
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;
 }
@@ -46,7 +46,7 @@ export interface MemberSettings extends ConsensusSettings {
 /** A learner that is to vote. */
 export interface Promotion {
   readonly id: bigint;
-  /** Who asks for it, since a Go leader wants to know again. Undefined = he has no token. */
+  /** The caller's token, which a Go leader checks again; undefined if it has none. */
   readonly token: string | undefined;
 }
 
@@ -105,7 +105,7 @@ export interface MemberParts extends MemberState {
   readonly raft: RawNode;
   readonly log: MemoryStorage;
   readonly wal: Wal;
-  /** Index of the last mark in the WAL. */
+  /** Index of the last snapshot record in the WAL. */
   readonly markedIndex: number;
   readonly live: Live;
   /** The state of the data in `live`. */
@@ -126,7 +126,7 @@ export interface MemberParts extends MemberState {
   makeLive(database: Database): Live;
   readonly metrics: MemberMetrics;
   readonly transport: PeerTransport | undefined;
-  /** Sends the answers that are ready, without waiting for the end of the turn. */
+  /** Flushes pending responses without waiting for the end of the event-loop iteration. */
   flushResponses(): void;
   /** The member cannot go on; called once. */
   failed(error: Error): void;

@@ -37,7 +37,7 @@ export class OwnRequests {
     });
   }
 
-  /** Raises the CORRUPT alarm for a member; 0n = nobody can tell for which. */
+  /** Raises the CORRUPT alarm for a member; 0n means that the member is unknown. */
   raiseCorrupt(memberId: bigint, done: ProposalDone): void {
     this.#raise(memberId, AlarmType.CORRUPT, done);
   }

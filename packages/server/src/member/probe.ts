@@ -1,4 +1,4 @@
-/** What the HTTP endpoints ask of the member. */
+/** What the HTTP endpoints need from the member. */
 
 import { errorSpecs } from "@etcd-ts/api";
 import { RaftState } from "@etcd-ts/raft";

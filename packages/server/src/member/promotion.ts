@@ -12,7 +12,7 @@ import type { Promoted, Promotion } from "./member-parts.js";
 
 /** What the leader needs of itself to promote a learner. */
 export type PromotingMember = Pick<Member, "memberId" | "membership" | "metrics" | "proposeConfChange" | "raftStatus">;
-/** What any member needs that is asked to. */
+/** What any member needs to handle a promotion request. */
 export type AskedMember = PromotingMember & Pick<Member, "forwardPromotion" | "isLeader" | "waitApplied">;
 
 const appliedWaitMs = 1000;

@@ -1,9 +1,8 @@
 /**
  * A snapshot of another member takes the place of this one's state: the database received with it replaces the live
- * one, and everything that is kept in memory of it. Until the last step reads answer from the old state. The copy that
- * repairs a damaged database (repair/repairer.ts) is installed the same way, but leaves Raft's log as it is.
- *
- * Source: etcd server/etcdserver/server.go applySnapshot.
+ * one, and everything that is kept in memory of it. Until the last step reads see the old state. The copy that repairs
+ * a damaged database (repair/repairer.ts) is installed the same way, but leaves Raft's log as it is.
+ *  Source: etcd server/etcdserver/server.go applySnapshot.
  */
 
 import { assert } from "@etcd-ts/api";

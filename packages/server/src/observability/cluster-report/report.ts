@@ -1,9 +1,8 @@
 /**
  * `/console/cluster.json`: what every member says about itself, collected without consensus, so that it is available
  * during an outage. Members and `etcd console` both serve it. `api/src/diagnosis/cluster-state.ts` has its types.
- *
- * Nobody can sign in without a quorum, so the report needs no token. It holds only what each member's `/metrics` and
- * `/debug/vars` show to everyone; names and URLs are included only where the member list is open to the caller.
+ *  No user can sign in without a quorum, so the report needs no token. It holds only what each member's `/metrics` and
+ *  `/debug/vars` show to everyone; names and URLs are included only where the member list is open to the caller.
  */
 
 import { type ClusterReport, type Probe, waitingToJoin } from "@etcd-ts/api/internal";

@@ -81,7 +81,7 @@ class CallCounts implements CallObserver {
 
   ended(code: StatusCode, startedAt: number): void {
     const { handled, handlingSeconds, type } = this.#method;
-    // As grpc-ecosystem's collector has it, which counts an answer whether there is one or not.
+    // As grpc-ecosystem's collector has it, which counts a response whether there is one or not.
     if (type === "unary" && code !== 0) this.#method.messagesSent++;
     handled[code] = (handled[code] ?? 0) + 1;
     handlingSeconds?.observe((this.#now() - startedAt) / 1000);

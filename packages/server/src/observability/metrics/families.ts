@@ -154,7 +154,7 @@ const buildInfo: Family = {
 
 /** All families but those of the process, in order of their names. */
 export const families: readonly Family[] = [
-  // Who this is.
+  // Identity.
   fact("etcd_cluster_version", "cluster_version", "Version the cluster runs at.", (m) => m.clusterVersion),
   fact("etcd_server_version", "server_version", "Version of this member.", (m) => m.serverVersion),
   fact("etcd_server_go_version", "server_go_version", "What this member runs on.", (m) => m.runtimeVersion),

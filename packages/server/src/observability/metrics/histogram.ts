@@ -1,4 +1,4 @@
-/** A histogram that is counted in plain numbers and turned into Prometheus series only when somebody looks. */
+/** A histogram that is counted in plain numbers and turned into Prometheus series only at a scrape. */
 export class Histogram {
   /** Upper bounds of the buckets, inclusive, ascending. */
   readonly bounds: readonly number[];

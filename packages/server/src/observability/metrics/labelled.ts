@@ -5,7 +5,7 @@ import { Histogram } from "./histogram.js";
 /** Label values in the order of the family's label names. */
 export type LabelValues = readonly string[];
 
-/** A cell is `series.with(…)`, to be kept by whoever counts often. */
+/** A cell is `series.with(…)`, to be kept by code that counts often. */
 export interface Cell {
   readonly labels: LabelValues;
   value: number;

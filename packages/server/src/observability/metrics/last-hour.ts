@@ -1,7 +1,7 @@
 /**
- * What the member's figures were over the last hour, for the console to draw where nobody runs a Prometheus. Every ten
+ * What the member's figures were over the last hour, for the console to draw where there is no Prometheus. Every ten
  * seconds of ticks a sample is made from the metrics; the oldest gives way. It holds nothing that `/metrics` does not
- * tell everybody who asks.
+ * show to everyone.
  */
 
 import type { Histogram } from "./histogram.js";
@@ -20,12 +20,12 @@ export interface LastHourReport {
   readonly secondsAgo: readonly number[];
   /** Messages a second that clients sent, by `RequestKind`. */
   readonly requests: Readonly<Record<RequestKind, Figures>>;
-  /** Seconds that 99 of 100 took at most, null when there were none. */
+  /** The 99th percentile in seconds; null if there were no samples. */
   readonly logSync: Figures;
   readonly databaseCommit: Figures;
   /** The others, by id in decimal digits. */
   readonly peers: Readonly<Record<string, PeerReport>>;
-  /** Seconds by which the tick that was held up longest came late: as long nothing else could run. */
+  /** The longest delay of a tick in seconds, during which nothing else could run. */
   readonly loopDelay: Figures;
   readonly databaseBytes: Figures;
   readonly databaseBytesInUse: Figures;
@@ -213,7 +213,7 @@ class RecentValues {
   }
 
   /**
-   * What 99 of 100 were at most, null without any. Within a bucket values are taken as spread evenly, as Prometheus'
+   * The 99th percentile, null without any. Within a bucket values are taken as spread evenly, as Prometheus'
    * histogram_quantile does; above all buckets, as the last bound.
    */
   highest99(): number | null {

@@ -1,10 +1,9 @@
 /**
- * What a member counts, as plain fields: whoever does the work adds to a field, and a scrape reads them all. Fields
- * that mirror a state (`hasLeader`, sizes, revisions) may be set when they change or all at once before a scrape; see
- * `MetricsRegistry`.
- *
- * Names say the unit; switches are 0 or 1. Labels are given in byte order of their names, as etcd prints them. Families
- * of the exposition are in `families.ts`.
+ * What a member counts, as plain fields: the code that does the work adds to a field, and a scrape reads them all.
+ * Fields that mirror a state (`hasLeader`, sizes, revisions) may be set when they change or all at once before a
+ * scrape; see `MetricsRegistry`.
+ *  Names say the unit; switches are 0 or 1. Labels are given in byte order of their names, as etcd prints them.
+ *  Families of the exposition are in `families.ts`.
  */
 
 import { allMethods } from "@etcd-ts/api";
@@ -76,7 +75,7 @@ export interface MemberMetricsOptions {
 }
 
 export class MemberMetrics {
-  // Who this is.
+  // Identity.
   /** Lower-case hexadecimal; "" until known. */
   memberId = "";
   serverVersion = "";
@@ -215,7 +214,7 @@ export class MemberMetrics {
   leasesExpired = 0;
   readonly leaseTtlSeconds: Histogram = new Histogram(exponentialBounds(1, 2, 24));
 
-  /** How late each tick came: as long nothing else could run. */
+  /** The delay of each tick, during which nothing else could run. */
   readonly loopDelaySeconds: Histogram = new Histogram(diskBounds);
 
   // Disk.
@@ -237,7 +236,9 @@ export class MemberMetrics {
   readonly walFsyncSeconds: Histogram = new Histogram(diskBounds);
   readonly walWriteSeconds: Histogram = new Histogram(diskBounds);
   walWriteBytes = 0;
-  /** Bringing the database up to an index of the log, and marking it there: both, and the mark alone. */
+  /**
+   * Committing the database up to an index and writing the WAL snapshot record: both together, and the record alone.
+   */
   readonly snapMarshallingSeconds: Histogram = new Histogram(diskBounds);
   readonly snapSaveSeconds: Histogram = new Histogram(diskBounds);
   readonly snapFsyncSeconds: Histogram = new Histogram(diskBounds);

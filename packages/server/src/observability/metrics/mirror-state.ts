@@ -37,7 +37,7 @@ export function mirrorState(member: Member, metrics: MemberMetrics): void {
   metrics.dataConfirmed = member.quarantine.data.state === "confirmed" ? 1 : 0;
   metrics.dataDisputed = member.quarantine.data.isDisputed ? 1 : 0;
   metrics.checksumFailures = member.quarantine.checksumFailures;
-  // One is always open: that which requests are answered from.
+  // One is always open: the one that serves requests.
   metrics.dbOpenReadTransactions = member.openReads + 1;
   metrics.dbSizeBytes = backend.sizeBytes();
   metrics.dbSizeInUseBytes = backend.sizeInUseBytes();

@@ -1,6 +1,6 @@
 /**
- * Turns what a member counted into Prometheus' text format. What does that is loaded for the first scrape: a member that
- * nobody scrapes does without.
+ * Renders a member's counters in Prometheus' text format. The library is loaded at the first scrape, so a member that
+ * is never scraped does without it.
  */
 
 import type { Registry } from "prom-client";

@@ -1,8 +1,8 @@
 /**
- * How long watch responses take to be sent, in etcd's histograms. All that is sent in a turn is timed together, since
- * looking at the clock for each response would cost more than a small one does: each has the mean of its turn.
- *
- * Source: etcd server/etcdserver/api/v3rpc/watch.go sendLoop.
+ * How long watch responses take to be sent, in etcd's histograms. All that is sent in an event-loop iteration is timed
+ * together, since reading the clock for each response would cost more than a small one does: each gets the mean of its
+ * iteration.
+ *  Source: etcd server/etcdserver/api/v3rpc/watch.go sendLoop.
  */
 
 import type { MemberMetrics } from "./member-metrics.js";
@@ -17,7 +17,7 @@ export class WatchSendTimes {
     this.#metrics = metrics;
   }
 
-  /** A response was sent; `events` 0 = it answers a request, or tells of progress. */
+  /** A response was sent. `events` is 0 for a reply to a request or a progress notification. */
   sent(events: number): void {
     if (events === 0) this.#controls++;
     else {

@@ -1,13 +1,12 @@
 /**
- * Calls one by one, for who tells of each: the audit log, traces, slow calls. It hangs on the transports' observer, so
- * that a call costs what is done for it and nothing when nobody listens, and whatever way it comes: by gRPC or by the
- * gateway, answered or refused at admission.
+ * Reports each call to listeners: the audit log, traces and slow calls. It uses the transports' observer, so it costs
+ * nothing without listeners, and sees every call: over gRPC or the gateway, served or refused at admission.
  */
 
 import type { AnyMethod } from "@etcd-ts/api";
 import type { CallObserver, ServerCall, StatusCode } from "@etcd-ts/grpc";
 
-/** What is told of one call. */
+/** A listener's record of one call. */
 export interface CallRecord {
   /** A message arrived; a view that is valid during the call. */
   received(message: Uint8Array): void;
@@ -21,7 +20,7 @@ export interface CallListener {
   begin(call: ServerCall, method: AnyMethod): CallRecord | undefined;
 }
 
-/** A call and what `counts` knows it by. */
+/** A call and its handle in `counts`. */
 interface OpenCall {
   readonly counted: number;
   readonly records: readonly CallRecord[];
@@ -31,7 +30,7 @@ export class CallListeners implements CallObserver {
   readonly #counts: CallObserver;
   readonly #method: AnyMethod;
   readonly #listeners: readonly CallListener[];
-  /** By what the transport knows them by; a place is used again once its call has ended. */
+  /** Indexed by the handle that the transport holds. A slot is reused once its call has ended. */
   readonly #open: (OpenCall | undefined)[] = [];
   readonly #free: number[] = [];
 
@@ -41,7 +40,10 @@ export class CallListeners implements CallObserver {
     this.#listeners = listeners;
   }
 
-  /** A call that nobody records keeps the number that `counts` gave it, which is not negative; others get one below 0. */
+  /**
+   * A call that no listener records keeps the number that `counts` gave it, which is not negative; others get one below
+   * 0.
+   */
   started(call: ServerCall): number {
     let records: CallRecord[] | undefined;
     for (const listener of this.#listeners) {

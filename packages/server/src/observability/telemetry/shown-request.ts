@@ -34,7 +34,7 @@ export function shownMessage(typeName: string, message: object): Shown {
   return shownWithin({ items: Number.POSITIVE_INFINITY }, typeName, message);
 }
 
-/** The same for who needs only to recognise a request: of a very large one, the beginning. */
+/** The same for a reader that only needs to recognise a request: a very large one is truncated. */
 export function shownSummary(typeName: string, message: object): Shown {
   return shownWithin({ items: summaryItemsMax }, typeName, message);
 }
@@ -107,7 +107,7 @@ function shownField(room: Room, { kind, type = "" }: FieldDescriptor, value: unk
   }
 }
 
-/** A key as text; one that is none, in base64 behind `base64:`. What is long is cut, and says how long it is. */
+/** A key as text, or as `base64:` and base64 if it is not text. A long key is truncated, and its length is given. */
 export function keyText(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
   const shownEnd = Math.min(end, start + keyBytesMax);
   const text = decodeUtf8(bytes, start, shownEnd) ?? `base64:${encodeBase64(bytes.subarray(start, shownEnd))}`;

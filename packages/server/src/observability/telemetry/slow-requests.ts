@@ -27,7 +27,7 @@ export interface SlowRequestPorts {
   /** `--warning-apply-duration` and `--warning-unary-request-duration`. */
   readonly applyMsMax: number;
   readonly unaryMsMax: number;
-  /** When an entry of late was written and committed here. */
+  /** When a recent entry was written and committed here. */
   stagesOf(index: number): Stages;
 }
 
@@ -115,7 +115,7 @@ export class SlowRequests {
     this.call(call, ms, request);
   }
 
-  /** A unary call was answered after `ms`. */
+  /** A unary call got its response after `ms`. */
   call(call: SlowCall | undefined, ms: number, request: string | (() => string)): void {
     const { clock, logger, unaryMsMax } = this.#ports;
     if (call === undefined || ms <= unaryMsMax || !this.#mayLog("call")) return;

@@ -25,6 +25,6 @@ export interface Span {
   readonly endMs: number;
   readonly attributes: Attributes;
   readonly events: readonly SpanEvent[];
-  /** "" = it went well, or nobody can tell. */
+  /** "" if it succeeded, or the outcome is unknown. */
   readonly error: string;
 }
