@@ -275,7 +275,9 @@ export class EtcdError extends Error {
     this.reason = reasonOfMessage(status.message);
     const quota = quotaOfMessage(status.message);
     if (quota !== undefined) this.quota = quota;
-    const isRefused = quota !== undefined || (this.reason !== undefined && !openCodes.has(status.code));
+    // The write that exceeds the space quota is applied and then gets this error. Source: etcd apply/quota.go.
+    const isOpen = this.reason === undefined || this.reason === "noSpace" || openCodes.has(status.code);
+    const isRefused = quota !== undefined || !isOpen;
     this.outcome = status.outcome ?? (status.unprocessed === true || isRefused ? "notDone" : "unknown");
   }
 }

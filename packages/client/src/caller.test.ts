@@ -126,7 +126,8 @@ describe("a call", () => {
   });
 
   it.each<[string, { status: Status }, Outcome]>([
-    ["was refused", refusal("noSpace"), "notDone"],
+    ["was refused", refusal("permissionDenied"), "notDone"],
+    ["may have been the one that filled the database", refusal("noSpace"), "unknown"],
     ["names a lease that is gone", refusal("leaseNotFound"), "notDone"],
     ["lost its connection", unavailable, "unknown"],
     ["was given up by the server", refusal("timeout"), "unknown"],
