@@ -214,3 +214,34 @@ test("keys belong to their user", async () => {
   for (const client of [root!, other!, root!, other!]) expect(toText((await put(client)).prevKv!.value)).toBe("x");
   expect(await versionOf(root!, "mine")).toBe(4);
 });
+
+test("a write without a token that follows the end of authentication closely is applied once", async () => {
+  const client = clientOf(cluster.endpoints[0]!, { retryWrites: false });
+  const { token } = await client.auth.authenticate("root", "root");
+  const put = () => client.kv.put("anonymous", "x", keyed("anonymous"));
+  // The member takes the put while authentication is on, and applies it when it is off.
+  const [, first] = await Promise.all([client.auth.disable({ metadata: [["token", token]] }), put()]);
+  expect((await put()).header.revision).toBe(first.header.revision);
+});
+
+test("the write that fills the database is applied, so its error does not say that nothing was done", async () => {
+  const small = await Cluster.start({ kinds: ["ours"], flags: ["--quota-backend-bytes=4000000"] });
+  onTestFinished(() => small.close());
+  const client = clientOf(small.endpoints[0]!);
+  const outcomes = new Map<string, string>();
+  // With several writers, one passes the quota when it arrives and exceeds it when it is applied.
+  const fill = async (writer: number) => {
+    for (let count = 0, isFull = false; !isFull; count++) {
+      const key = `full/${writer}/${count}`;
+      await client.kv.put(key, new Uint8Array(50_000)).catch((error) => {
+        expect(error.reason).toBe("noSpace");
+        outcomes.set(key, error.outcome);
+        isFull = true;
+      });
+    }
+  };
+  await Promise.all(Array.from({ length: 16 }, (_, writer) => fill(writer)));
+  for (const [key, outcome] of outcomes) {
+    if ((await versionOf(client, key)) > 0) expect(outcome).toBe("unknown");
+  }
+});

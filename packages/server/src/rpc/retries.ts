@@ -72,8 +72,6 @@ export function withWriteIds(member: RetryMember, handlers: Handlers): Handlers 
 /** Gives the context its id, or ends the call. */
 function identify(member: RetryMember, context: Context, key: string, fingerprint: number): void {
   if (!validKey.test(key)) return context.refuse(badKey);
-  // A caller who is nobody must not get what was recorded while authentication was off. The write is refused later.
-  if (member.requests.refusalTo(context, "user") !== undefined) return;
   const repeat = (result: WriteResult): void => respondAgain(member, context, result);
   const position = positionIn(context.call.header(positionHeader), member.clusterId);
   if (position === "malformed") return context.refuse(badPosition);
@@ -104,7 +102,11 @@ function positionIn(text: string | undefined, clusterId: bigint): Position | "fo
   return { index: Number(index), revision: Math.min(Number(revision), Number.MAX_SAFE_INTEGER) };
 }
 
-function respondAgain({ headers }: RetryMember, context: Context, { revision, fields, refusal }: WriteResult): void {
+function respondAgain({ headers, requests }: RetryMember, context: Context, result: WriteResult): void {
+  const { revision, fields } = result;
+  // A caller who is nobody must not get what was recorded while authentication was off. Its write has an id all the same,
+  // because authentication may be off again when it is applied.
+  const refusal = result.refusal ?? requests.refusalTo(context, "user");
   if (refusal !== undefined) return context.refuse(refusal);
   const { parts } = headers;
   context.call.respond(sizeHeaderResponse(parts, revision) + fields.length, (target, offset) => {
