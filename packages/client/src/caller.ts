@@ -14,7 +14,7 @@ import { attemptsMax, mayRetry, retryDelayMs } from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
 import { Tokens } from "./tokens.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
-import { type Sending, WriteAttempts } from "./write-attempts.js";
+import { isFailureOfCopy, type Sending, WriteAttempts } from "./write-attempts.js";
 
 /** What every method of the client takes. */
 export interface CallOptions {
@@ -70,6 +70,8 @@ const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
 const renewalsMax = 3;
 /** Longer than the default PING interval and timeout together, so that a probe lets the transport find a dead connection. */
 const probeTimeoutMs = 20_000;
+/** The speed of a slow link. A copy of a write that is still being sent would take half of it. */
+const slowLinkBytesPerMs = 100;
 
 /** How a stream is opened. */
 export interface StreamOptions extends CallOptions {
@@ -208,8 +210,11 @@ export class Caller {
       }
     };
     if ((!repeatable && attempts === undefined) || untimed === true) return sendTo(first, first, options.timeoutMs);
-    const maySend = (): boolean => attempts?.maySend !== false;
-    return hedge(first, { health, clock, timeoutMs: options.timeoutMs, maySend, send: sendTo });
+    const request = { health, clock, timeoutMs: options.timeoutMs, send: sendTo };
+    if (attempts === undefined) return hedge(first, request);
+    const sentByMs = clock.now() + wire.sizeBytes / slowLinkBytesPerMs;
+    const maySend = (): boolean => attempts.maySend && clock.now() >= sentByMs;
+    return hedge(first, { ...request, maySend, isInconclusive: isFailureOfCopy });
   }
 
   /** A linearizable read, which a member cannot serve while it is cut off from the leader. */

@@ -20,6 +20,8 @@ export interface HedgedRequest<T> {
   readonly timeoutMs: number | undefined;
   /** Whether it may be sent once more right now. Default: always. */
   maySend?(): boolean;
+  /** Whether a copy's error says nothing about the response that the first member will give. */
+  isInconclusive?(error: GrpcError): boolean;
   /** Sends the request to `connection`, opening the call through `opener`. */
   send(connection: Connection, opener: Connection, timeoutMs: number | undefined): Promise<T>;
 }
@@ -60,7 +62,9 @@ export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<
         },
         (error: unknown) => {
           // A copy that no server has processed is no reason to give up the others.
-          if (--pending > 0 && error instanceof GrpcError && error.unprocessed) return;
+          if (--pending > 0 && error instanceof GrpcError) {
+            if (error.unprocessed || (connection !== first && request.isInconclusive?.(error) === true)) return;
+          }
           failure ??= { error };
           if (pending > 0) return;
           reject(failure.error);

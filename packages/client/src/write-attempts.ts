@@ -121,6 +121,12 @@ export class WriteAttempts {
   }
 }
 
+/** Whether a copy of a write has failed in a way in which the attempt that it copies need not. */
+export function isFailureOfCopy(error: GrpcError): boolean {
+  const { quota, reason } = new EtcdError(error);
+  return quota !== undefined || reason === "noSpace" || error.message.startsWith(notKeptText);
+}
+
 /** Whether this member cannot give the write's result, although another one might. */
 function isUnresolved({ code, message }: { readonly code: number; readonly message: string }): boolean {
   return code === Code.dataLoss || message.startsWith(forgottenText) || message.startsWith(notKeptText);
