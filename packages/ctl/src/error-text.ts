@@ -1,6 +1,6 @@
 /** The text of errors as etcdctl shows them. */
 
-import { errorSpecs, grpcCodeNames } from "@etcd-ts/api";
+import { EtcdError, errorSpecs, grpcCodeNames } from "@etcd-ts/api";
 import { textOf } from "@etcd-ts/cli";
 import { isEtcdError } from "@etcd-ts/client";
 
@@ -14,6 +14,12 @@ export function messageOf(error: unknown): string {
   const own = isOwn.exec(message)?.[1];
   if (own !== undefined) return own;
   return `rpc error: code = ${grpcCodeNames[code] ?? `Code(${code})`} desc = ${message}`;
+}
+
+/** What to add to a refusal that is true of the last attempt only; undefined for any other error. */
+export function noteOnEarlierAttempt({ code, message, outcome }: EtcdError): string | undefined {
+  if (outcome === "notDone" || new EtcdError({ code, message }).outcome === "unknown") return undefined;
+  return "An earlier attempt ended without a result. If this command writes, the write may have been applied.";
 }
 
 /** The client adds to its own texts what stood in the way. */

@@ -32,7 +32,7 @@ import { versionCommand } from "./commands/version.js";
 import { watchCommand } from "./commands/watch.js";
 import type { Command, Context } from "./context.js";
 import { type Io, toCurrentIo } from "./deprecated.js";
-import { messageOf } from "./error-text.js";
+import { messageOf, noteOnEarlierAttempt } from "./error-text.js";
 import { type Connection, connect, globalFlags } from "./globals.js";
 import { explainUnreachable, withCause } from "./unreachable.js";
 
@@ -111,6 +111,8 @@ async function execute(command: (context: Context) => Promise<void>, invocation:
     const error = open?.needsToken === true ? await withCause(thrown, open.anonymous) : thrown;
     if (!isEtcdError(error)) throw error;
     const isUnreachable = explainUnreachable(error, flags.strings("endpoints"), io);
+    const note = noteOnEarlierAttempt(error);
+    if (note !== undefined) io.error(`${note}\n`);
     // Without a token there is no connection to speak of.
     const hasNoToken = error.reason === "authFailed" || (isUnreachable && open?.needsToken === true);
     throw new ExitError(hasNoToken ? ExitCode.badConnection : ExitCode.error, messageOf(error));
