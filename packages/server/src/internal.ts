@@ -1,6 +1,7 @@
 /** Parts of the server for the repository's own tools and tests. Not promised to users. */
 
 export { ImageFormatError, ImageReader, layOutImage, type Row, writeImage } from "@etcd-ts/bbolt";
+export { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/internal/rows";
 export { JwtTokens } from "./auth/jwt-tokens.js";
 export { SimpleTokens } from "./auth/simple-tokens.js";
 export type { MemberLimits } from "./bootstrap/bootstrap.js";
@@ -95,12 +96,12 @@ export {
 } from "./storage/backend/database.js";
 export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./storage/backend/directory.js";
 export { LiveDatabase } from "./storage/backend/live-database.js";
-export { isTombstoneKey, readMain, readSub } from "./storage/backend/revision-key.js";
 export { openBlocks } from "./storage/blocks/block-database.js";
 export { openChecked } from "./storage/checksums/checked-database.js";
 export { isDamage } from "./storage/checksums/damage.js";
 export { acceptRecordedDamage, recordedDamage } from "./storage/data-record.js";
 export { MemoryDatabase } from "./storage/memory/memory-database.js";
+export { MemoryTables } from "./storage/memory/memory-tables.js";
 export { DatabaseImage } from "./storage/snapshot/database-image.js";
 export { Defragmentation } from "./storage/snapshot/defragmentation.js";
 export { bucketNamesOf, eachRow, imageHashKv, imageStatus } from "./storage/snapshot/image-status.js";

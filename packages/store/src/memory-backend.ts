@@ -1,14 +1,16 @@
 /**
- * The backend in memory: tests, simulation and `--memory`.
- *  It has an applied and a durable state. Writes change the applied one and leave an undo record; `commit` makes what
- *  is sealed durable by forgetting its undo records; `crash` undoes everything else, newest first. Thus there is one
- *  copy of the data, and a crash costs what was written since the last commit.
+ * The backend in memory, for tests and for tools that rebuild a small store.
+ *
+ * It has an applied and a durable state. Writes change the applied one and leave an undo record; `commit` makes what
+ * is sealed durable by forgetting its undo records; `crash` undoes everything else, newest first. Thus there is one
+ * copy of the data, and a crash costs what was written since the last commit.
  */
 
-import { assert, bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
+import { assert, latin1FromBytes } from "@etcd-ts/api";
 import { type Backend, type BucketName, bucketNames, type RecordVisitor, type RowVisitor } from "./backend.js";
-import { decodeRevisionKey, revisionKeySize, tombstoneKeySize, writeRevisionKey } from "./mvcc/revision-key.js";
+import { decodeRevisionKey, revisionKeySize, tombstoneKeySize } from "./mvcc/revision-key.js";
 import { RecordRows } from "./record-rows.js";
+import { PlainTable, RecordTable } from "./row-table.js";
 import { SortedRows } from "./sorted-rows.js";
 
 export interface MemoryBackendOptions {
@@ -109,29 +111,9 @@ export class MemoryBackend implements Backend {
   }
 
   scan(bucket: BucketName, lo: Uint8Array, hi: Uint8Array | undefined, visit: RowVisitor): void {
-    const loKey = latin1FromBytes(lo);
-    const hiKey = hi === undefined ? undefined : latin1FromBytes(hi);
-    if (bucket === "key") {
-      this.#scanRecordRows(loKey, hiKey, visit);
-      return;
-    }
     if (bucket === "meta") this.#storeApplied();
-    this.#rows(bucket).scan(loKey, hiKey, (key, value) => visit(bytesFromLatin1(key), value));
-  }
-
-  /**
-   * The bucket is scanned by key bytes only for hashing and copying, so it is acceptable that a lower bound skips rows
-   * one by one.
-   */
-  #scanRecordRows(lo: string, hi: string | undefined, visit: RowVisitor): void {
-    const bytes = new Uint8Array(tombstoneKeySize);
-    this.#records.scan(0, 0, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {
-      const key = bytes.subarray(0, writeRevisionKey(bytes, main, sub, tombstone));
-      const name = latin1FromBytes(key);
-      if (name < lo) return true;
-      if (hi !== undefined && name >= hi) return false;
-      return visit(key, value);
-    });
+    const table = bucket === "key" ? new RecordTable(this.#records) : new PlainTable(this.#rows(bucket));
+    table.scan(lo, hi, visit);
   }
 
   sealEntry(index: number, term: number): void {

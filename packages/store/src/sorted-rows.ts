@@ -1,13 +1,13 @@
 /**
  * Rows of one bucket in byte order of their keys (latin1 strings): a map, and the order as a sorted array that is made
- * when a scan needs it. Such buckets are written rarely and scanned rarely.
+ * when a scan needs it. Keys that are added in ascending order keep that array valid.
  */
 
 import { lowerBound } from "./lower-bound.js";
 
 export class SortedRows {
   readonly #values: Map<string, Uint8Array>;
-  /** All keys ascending; undefined after a key was added or removed. */
+  /** All keys ascending; undefined after a key was removed or added out of order. */
   #order: string[] | undefined = [];
 
   constructor(values: ReadonlyMap<string, Uint8Array> = new Map()) {
@@ -30,7 +30,10 @@ export class SortedRows {
       if (this.#values.delete(key)) this.#order = undefined;
       return;
     }
-    if (!this.#values.has(key)) this.#order = undefined;
+    if (this.#order !== undefined && !this.#values.has(key)) {
+      if (key > (this.#order.at(-1) ?? "")) this.#order.push(key);
+      else this.#order = undefined;
+    }
     this.#values.set(key, value);
   }
 
@@ -38,7 +41,7 @@ export class SortedRows {
   scan(lo: string, hi: string | undefined, visit: (key: string, value: Uint8Array) => boolean): void {
     this.#order ??= [...this.#values.keys()].sort();
     const order = this.#order;
-    for (let at = lowerBound(order, lo); at < order.length; at++) {
+    for (let at = lowerBound(order, lo), end = order.length; at < end; at++) {
       const key = order[at] as string;
       if (hi !== undefined && key >= hi) return;
       const value = this.#values.get(key);

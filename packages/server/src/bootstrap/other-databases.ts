@@ -5,6 +5,7 @@
  */
 
 import { bytesFromLatin1, compareBytes } from "@etcd-ts/api";
+import { readUint64 } from "@etcd-ts/store/internal/rows";
 import { type Disk, DiskError, type Env } from "../env.js";
 import { tableNames } from "../storage/backend/database.js";
 import {
@@ -16,7 +17,6 @@ import {
 } from "../storage/backend/directory.js";
 import { readOwner } from "../storage/backend/owner.js";
 import { knownDataRecord } from "../storage/data-record.js";
-import { readUint64 } from "../uint64.js";
 
 /** Two meta pages and the list of tables, in the smallest pages. */
 const emptyDatabaseBytes = 3 * 4096;

@@ -5,8 +5,7 @@ import { decodeUser, encodeRole, encodeUser, sizeRole, sizeUser } from "@etcd-ts
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import { encodeRevisionKey, leaseRowKey } from "@etcd-ts/store";
 import { decodeRecord } from "@etcd-ts/store/internal";
-import { readMain, readSub } from "../storage/backend/revision-key.js";
-import { writeUint64 } from "../uint64.js";
+import { readMain, readSub, writeUint64 } from "@etcd-ts/store/internal/rows";
 import { keyNamed, type Report } from "./findings.js";
 import { lastRevisionKey, type Rebuilt, type Survey, standInTtlSeconds } from "./rebuild.js";
 import type { SalvageEnv } from "./source.js";

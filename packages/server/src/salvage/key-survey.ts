@@ -10,7 +10,7 @@
 
 import { bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
 import { decodeRecord, encodeTombstone, KeyIndex, RecordHead, type StoredRecord } from "@etcd-ts/store/internal";
-import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "../storage/backend/revision-key.js";
+import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import type { Codec } from "../storage/blocks/block.js";
 import { keyNamed, type Report } from "./findings.js";
 import { type Gap, rowChecksum, type StoredRow } from "./stored-rows.js";

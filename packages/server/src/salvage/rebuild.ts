@@ -6,10 +6,10 @@
 import { bytesFromLatin1, compareBytes, emptyBytes, latin1FromBytes, limits, messageBytes } from "@etcd-ts/api";
 import { encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import { type BucketName, encodeLeaseRow, encodeRevisionKey, leaseRowKey, MemoryBackend } from "@etcd-ts/store";
+import { tombstoneKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { restoreState } from "../bootstrap/restore-state.js";
 import type { MemberState } from "../member/member-parts.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
-import { tombstoneKeyBytes, writeRevisionKey } from "../storage/backend/revision-key.js";
 import { readCheckpoint } from "../storage/checkpoint/load-checkpoint.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { importRows } from "../storage/snapshot/import-image.js";
@@ -125,7 +125,7 @@ export async function rebuild(
 
 /** Of an empty tombstone that keeps the current revision when the last row is left out. */
 export function lastRevisionKey({ last }: KeySurvey): Uint8Array {
-  const key = new Uint8Array(tombstoneKeyBytes);
+  const key = new Uint8Array(tombstoneKeySize);
   writeRevisionKey(key, Math.max(1, last.main), last.sub + 1, true);
   return key;
 }

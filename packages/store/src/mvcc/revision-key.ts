@@ -5,6 +5,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
+import { readUint64, writeUint64 } from "../uint64.js";
 
 export const revisionKeySize = 17;
 export const tombstoneKeySize = 18;
@@ -34,27 +35,28 @@ export function encodeRevisionKey(main: number, sub: number, tombstone = false):
   return bytes;
 }
 
+export function isRevisionKey(bytes: Uint8Array): boolean {
+  return (bytes.length === revisionKeySize || bytes.length === tombstoneKeySize) && bytes[8] === separator;
+}
+
 /** Throws unless `bytes` is a revision; an 18th byte other than `t` is ignored, as etcd does. */
 export function decodeRevisionKey(bytes: Uint8Array): RevisionKey {
   assert(bytes.length === revisionKeySize || bytes.length === tombstoneKeySize, "a revision has 17 or 18 bytes");
   assert(bytes[8] === separator, "a revision has its separator");
-  return { main: readUint64(bytes, 0), sub: readUint64(bytes, 9), tombstone: bytes[17] === tombstoneMark };
+  const [main, sub] = [readMain(bytes), readSub(bytes)];
+  assert(Number.isSafeInteger(main) && Number.isSafeInteger(sub), "a stored revision fits 53 bits");
+  return { main, sub, tombstone: isTombstoneKey(bytes) };
 }
 
-function writeUint64(target: Uint8Array, offset: number, value: number): void {
-  let high = Math.floor(value / 0x1_0000_0000);
-  let low = value >>> 0;
-  for (let at = 3; at >= 0; at--) {
-    target[offset + at] = high & 0xff;
-    target[offset + at + 4] = low & 0xff;
-    high >>>= 8;
-    low >>>= 8;
-  }
+/** Checks nothing, like the next two: they also read damaged keys, and allocate nothing. */
+export function readMain(key: Uint8Array): number {
+  return readUint64(key, 0);
 }
 
-function readUint64(bytes: Uint8Array, offset: number): number {
-  let value = 0;
-  for (let at = 0; at < 8; at++) value = value * 0x100 + (bytes[offset + at] as number);
-  assert(Number.isSafeInteger(value), "a stored revision fits 53 bits");
-  return value;
+export function readSub(key: Uint8Array): number {
+  return readUint64(key, 9);
+}
+
+export function isTombstoneKey(key: Uint8Array): boolean {
+  return key.length === tombstoneKeySize && key[17] === tombstoneMark;
 }

@@ -10,6 +10,7 @@ import {
 import { ImageFile } from "@etcd-ts/bbolt";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { decodeRecord } from "@etcd-ts/store/internal";
+import { isTombstoneKey } from "@etcd-ts/store/internal/rows";
 import { restoreState } from "../../bootstrap/restore-state.js";
 import { configFromFlags } from "../../config/load-config.js";
 import type { MemberConfig } from "../../config/member-config.js";
@@ -18,7 +19,6 @@ import { BufferedBackend } from "../../storage/backend/buffered-backend.js";
 import type { DataFormat } from "../../storage/backend/database.js";
 import { switchDatabase } from "../../storage/backend/directory.js";
 import { writeOwner } from "../../storage/backend/owner.js";
-import { isTombstoneKey } from "../../storage/backend/revision-key.js";
 import { eachRow } from "../../storage/snapshot/image-status.js";
 import { openImage } from "../../storage/snapshot/import-image.js";
 import { newLogMetadata } from "../../storage/wal/metadata.js";

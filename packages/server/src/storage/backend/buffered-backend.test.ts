@@ -1,12 +1,11 @@
-import { latin1FromBytes } from "@etcd-ts/api";
 import type { BucketName } from "@etcd-ts/store";
+import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Clock, Timer } from "../../env.js";
 import { nodeDigest } from "../../platform/digest.js";
 import { BufferedBackend } from "./buffered-backend.js";
 import { tableNames } from "./database.js";
-import { writeRevisionKey } from "./revision-key.js";
 import { FakeDatabase } from "./testing/fake-database.js";
 
 /** Timers fire when told. */
@@ -83,12 +82,11 @@ test("memory that a commit has left is used again, and nothing that is read or w
     committed = firstOfRound + recordsPerRound - 1;
     for (let at = 2; at <= main; at++) expectValue(backend.getRecord(at, 0), at);
   }
-  const keyTable = database.durable[tableNames.indexOf("key")];
-  expect(keyTable?.size).toBe(committed - 1);
+  const keyTable = tableNames.indexOf("key");
+  expect(database.durable.keys(keyTable)).toHaveLength(committed - 1);
   const key = new Uint8Array(18);
   for (let at = 2; at <= committed; at++) {
-    const text = latin1FromBytes(key.subarray(0, writeRevisionKey(key, at, 0, false)));
-    expectValue(keyTable?.get(text), at);
+    expectValue(database.durable.get(keyTable, key.subarray(0, writeRevisionKey(key, at, 0, false))), at);
   }
 });
 
@@ -230,7 +228,7 @@ describe("commits", () => {
     database.settle();
     await turn();
     expect(isFlushed).toBe(true);
-    expect(database.durable[tableNames.indexOf("key")]?.size).toBe(0);
+    expect(database.durable.keys(tableNames.indexOf("key"))).toEqual([]);
     await backend.flush();
     backend.put("auth", bytes("a"), bytes("1"));
     backend.sealEntry(2, 1);

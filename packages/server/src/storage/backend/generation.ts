@@ -8,11 +8,11 @@
  */
 
 import { latin1FromBytes } from "@etcd-ts/api";
+import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { type BatchPlace, BatchWriter, batchStart } from "./batch.js";
 import { BufferPool } from "./buffer-pool.js";
 import type { Batch } from "./database.js";
 import { deleted, type Page, RecordLane } from "./record-lane.js";
-import { writeRevisionKey } from "./revision-key.js";
 
 /** A row by key bytes; `value` undefined = deleted. Both arrays are owned by the generation. */
 export interface BufferedRow {

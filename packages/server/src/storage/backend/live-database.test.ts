@@ -1,11 +1,11 @@
 /** A live database that is moved while transactions go on: both sides end alike, and a failure leaves the old one. */
 
+import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { expect, test, vi } from "vitest";
 import { MemoryDatabase } from "../memory/memory-database.js";
 import { BatchWriter } from "./batch.js";
 import { type Batch, type Database, type DatabaseSize, tableNames } from "./database.js";
 import { LiveDatabase, type MoveOptions } from "./live-database.js";
-import { writeRevisionKey } from "./revision-key.js";
 
 const keyTable = tableNames.indexOf("key");
 const leaseTable = tableNames.indexOf("lease");

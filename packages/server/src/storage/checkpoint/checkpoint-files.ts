@@ -9,8 +9,8 @@
  */
 
 import { bytesFromLatin1, emptyBytes } from "@etcd-ts/api";
+import { readUint64, writeUint64 } from "@etcd-ts/store/internal/rows";
 import type { Digest, Disk, DiskFile } from "../../env.js";
-import { readUint64, writeUint64 } from "../../uint64.js";
 import { currentDatabase } from "../backend/directory.js";
 
 export const baseName = "keys";

@@ -1,9 +1,11 @@
 import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
+import type { RowTable } from "@etcd-ts/store/internal/rows";
+import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { describe, expect, test } from "vitest";
-import { BatchWriter, forEachOperation } from "../backend/batch.js";
-import { type Batch, checksumsTable, type Database, storedTableNames, tableNames } from "../backend/database.js";
+import { BatchWriter } from "../backend/batch.js";
+import { type Batch, checksumsTable, type Database, tableNames } from "../backend/database.js";
 import { LiveDatabase } from "../backend/live-database.js";
-import { writeRevisionKey } from "../backend/revision-key.js";
+import { MemoryTables } from "../memory/memory-tables.js";
 import { PinnedRows } from "../snapshot/pinned-rows.js";
 import { openChecked } from "./checked-database.js";
 import { RecordChecksums } from "./record-checksums.js";
@@ -12,18 +14,17 @@ const keyTable = tableNames.indexOf("key");
 const metaTable = tableNames.indexOf("meta");
 const usersTable = tableNames.indexOf("authUsers");
 
-type Tables = Map<string, Uint8Array>[];
-
 /** Tables that a test can damage. Like LMDB's, its reads may see a commit before the promise resolves. */
 class RawDatabase {
   readonly keySizeMax = 100;
-  tables: Tables = storedTableNames.map(() => new Map());
+  readonly tables = new MemoryTables();
   commits = 0;
   /** Called within a commit, before and after its rows are written. */
   during = (): void => {};
 
-  get = (table: number, key: Uint8Array) => this.tables[table]!.get(latin1FromBytes(key));
-  scan: Database["scan"] = (...args) => scanOf(this.tables, ...args);
+  get = (table: number, key: Uint8Array) => this.tables.get(table, key);
+  scan: Database["scan"] = (...args) => this.tables.scan(...args);
+  pin = () => this.tables.pin();
   lastCommitId = () => this.commits;
   refresh = () => {};
   size = () => ({ sizeBytes: 0, sizeInUseBytes: 0 });
@@ -31,29 +32,10 @@ class RawDatabase {
 
   async commit(batch: Batch) {
     this.during();
-    forEachOperation(batch, (table, key, value) => {
-      if (value === undefined) this.tables[table]!.delete(latin1FromBytes(key));
-      else this.tables[table]!.set(latin1FromBytes(key), value);
-    });
+    this.tables.apply(batch);
     this.commits++;
     this.during();
     return this.size();
-  }
-
-  pin(): ReturnType<Database["pin"]> {
-    const tables = this.tables.map((table) => new Map(table));
-    return {
-      get: (table, key) => tables[table]!.get(latin1FromBytes(key)),
-      scan: (...args) => scanOf(tables, ...args),
-      release: () => {},
-    };
-  }
-}
-
-function scanOf(tables: Tables, ...[table, lo, hi, visit]: Parameters<Database["scan"]>): void {
-  for (const key of [...tables[table]!.keys()].sort()) {
-    if (key < latin1FromBytes(lo) || (hi !== undefined && key >= latin1FromBytes(hi))) continue;
-    if (!visit(bytesFromLatin1(key), tables[table]!.get(key)!)) return;
   }
 }
 
@@ -114,23 +96,28 @@ describe.each([
   ["the last record", keyTable, revision(9), revision(10)],
   ["a user", usersTable, bytesFromLatin1("bob"), bytesFromLatin1("bod")],
 ] as const)("%s", (_name, table, key, otherKey) => {
-  const text = latin1FromBytes(key);
-  describe.each<[string, (rows: Map<string, Uint8Array>) => void]>([
+  describe.each<[string, (rows: RowTable) => void]>([
     [
       "has a flipped bit",
       (rows) =>
         rows.set(
-          text,
-          rows.get(text)!.map((byte, i) => (i === 0 ? byte ^ 4 : byte)),
+          key,
+          rows.get(key)!.map((byte, i) => (i === 0 ? byte ^ 4 : byte)),
         ),
     ],
-    ["is cut short", (rows) => rows.set(text, emptyBytes)],
-    ["is missing", (rows) => rows.delete(text)],
-    ["has another key", (rows) => rows.set(latin1FromBytes(otherKey), rows.get(text)!).delete(text)],
+    ["is cut short", (rows) => rows.set(key, emptyBytes)],
+    ["is missing", (rows) => rows.set(key, undefined)],
+    [
+      "has another key",
+      (rows) => {
+        rows.set(otherKey, rows.get(key));
+        rows.set(key, undefined);
+      },
+    ],
   ])("that %s", (_fault, damage) => {
     async function damaged() {
       const made = await filled();
-      damage(made.raw.tables[table]!);
+      damage(made.raw.tables.table(table));
       return made;
     }
 
@@ -144,7 +131,7 @@ describe.each([
         expect(read).toThrow("database file /data/data.mdb is damaged");
       }
       expect(reports).toHaveLength(3);
-      expect(seen.every((each) => each < text)).toBe(true);
+      expect(seen.every((each) => each < latin1FromBytes(key))).toBe(true);
       expect(database.get(keyTable, revision(4))).toEqual(bytesFromLatin1("value4"));
       await expect(open(raw)).rejects.toThrow(/is damaged.*etcdctl member replace/);
     });
@@ -164,14 +151,14 @@ describe.each([
 
 test("the only changed value is located", async () => {
   const { raw } = await filled();
-  raw.tables[keyTable]!.set(latin1FromBytes(revision(7)), bytesFromLatin1("other"));
+  raw.tables.table(keyTable).set(revision(7), bytesFromLatin1("other"));
   await expect(open(raw)).rejects.toThrow("the row of revision 7.0 does not match its checksum");
 });
 
 test("a row that has its former value again is damage", async () => {
   const { raw, database } = await filled();
   await database.commit(batchOf([usersTable, "bob", "new"]));
-  raw.tables[usersTable]!.set("bob", bytesFromLatin1("b"));
+  raw.tables.table(usersTable).set(bytesFromLatin1("bob"), bytesFromLatin1("b"));
   expect(() => database.get(usersTable, bytesFromLatin1("bob"))).toThrow("is damaged");
   await expect(open(raw)).rejects.toThrow('a row of table "authUsers" does not match');
 });
@@ -180,13 +167,13 @@ test("a defragmentation notices a missing row that no chunk can miss by itself",
   const raw = new RawDatabase();
   const database = await open(raw);
   await database.commit(batchOf(...Array.from({ length: 300 }, (_, i) => [usersTable, `user${i}`, "u"] as const)));
-  raw.tables[usersTable]!.delete("user299");
+  raw.tables.table(usersTable).set(bytesFromLatin1("user299"), undefined);
   await expect(moveToCopy(database)).rejects.toThrow('table "authUsers" has 299 rows, but 300 were written');
 });
 
 test("damage in the stored checksums is damage", async () => {
   const { raw } = await filled();
-  raw.tables[checksumsTable]!.get("tables")![3]! ^= 1;
+  raw.tables.get(checksumsTable, bytesFromLatin1("tables"))![3]! ^= 1;
   await expect(open(raw)).rejects.toThrow("the stored checksums are damaged");
 });
 
@@ -204,7 +191,7 @@ describe("after a release without checksums", () => {
     const database = await open(raw);
     readPinned(database);
     await database.commit(batchOf([usersTable, "carol", "c"]));
-    raw.tables[keyTable]!.delete(latin1FromBytes(revision(3)));
+    raw.tables.table(keyTable).set(revision(3), undefined);
     await expect(open(raw)).rejects.toThrow("is damaged");
   });
 
@@ -236,7 +223,7 @@ test("an intact database passes all checks, also during a commit", async () => {
     if (round % 20 === 0) database = await open(raw);
   }
   await moveToCopy(database);
-  expect(raw.tables[keyTable]!.size).toBeGreaterThan(50);
+  expect(raw.tables.keys(keyTable).length).toBeGreaterThan(50);
 });
 
 test.each([1, 2, 5])("the checksums of records behave as a sorted map, with pages of %i rows", (pageRows) => {
@@ -264,7 +251,7 @@ test.each([1, 2, 5])("the checksums of records behave as a sorted map, with page
 
 test("the stored form of the digests stays as released", async () => {
   const { raw } = await filled();
-  expect(Buffer.from(raw.tables[checksumsTable]!.get("tables")!).toString("hex")).toMatchInlineSnapshot(
+  expect(Buffer.from(raw.tables.get(checksumsTable, bytesFromLatin1("tables"))!).toString("hex")).toMatchInlineSnapshot(
     `"01000000000000000a0000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000002b5cdb9a3458f16d100000000000000000000000000000000000000000000000988c08d114b53939100000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000011952ff88c95b6f180000000000000000000000000000000000000000000000000000000000000000ba0cd5c1"`,
   );
 });

@@ -1,7 +1,7 @@
 /** The error for a database whose rows are not those that were written to it. */
 
+import { readMain, readSub } from "@etcd-ts/store/internal/rows";
 import { tableNames } from "../backend/database.js";
-import { readMain, readSub } from "../backend/revision-key.js";
 import { withAdvice } from "../recovery-advice.js";
 
 const recovery =

@@ -7,8 +7,7 @@
  */
 
 import { assert, compareBytes } from "@etcd-ts/api";
-import { readUint64 } from "../../uint64.js";
-import { revisionKeyBytes, tombstoneKeyBytes, writeRevisionKey } from "../backend/revision-key.js";
+import { readUint64, revisionKeySize, tombstoneKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import type { Expected, RowChecksums, ScanCheck } from "./row-checksums.js";
 
 const settled = 0;
@@ -106,7 +105,7 @@ export class RecordChecksums implements RowChecksums {
   #pages: Page[] = [];
   /** The pages that have `states`. */
   readonly #changed: Page[] = [];
-  readonly #key = new Uint8Array(tombstoneKeyBytes);
+  readonly #key = new Uint8Array(tombstoneKeySize);
 
   constructor(pageRows = 1024) {
     this.#pageRows = pageRows;
@@ -256,8 +255,8 @@ export class RecordChecksums implements RowChecksums {
 
 /** The order of the key in bytes[start, end); −1 when it is no revision, or its sub revision is 2^31 or more. */
 function orderOf(bytes: Uint8Array, start: number, end: number): number {
-  const isTombstone = end - start === tombstoneKeyBytes && bytes[end - 1] === letterT;
-  if ((!isTombstone && end - start !== revisionKeyBytes) || bytes[start + 8] !== underscore) return -1;
+  const isTombstone = end - start === tombstoneKeySize && bytes[end - 1] === letterT;
+  if ((!isTombstone && end - start !== revisionKeySize) || bytes[start + 8] !== underscore) return -1;
   const order = readUint64(bytes, start + 9) * 2 + (isTombstone ? 1 : 0);
   return order <= orderMax ? order : -1;
 }

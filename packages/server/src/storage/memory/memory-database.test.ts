@@ -1,5 +1,6 @@
 /** The database in memory does what the backend above it relies on. */
 
+import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { backendContract } from "@etcd-ts/store/testing";
 import { expect, test } from "vitest";
 import type { Clock } from "../../env.js";
@@ -7,7 +8,6 @@ import { nodeDigest } from "../../platform/digest.js";
 import { BatchWriter } from "../backend/batch.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { type Batch, tableNames } from "../backend/database.js";
-import { writeRevisionKey } from "../backend/revision-key.js";
 import { MemoryDatabase } from "./memory-database.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -3,8 +3,8 @@
  * outlives the process.
  */
 
-import { assert, bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
-import { RecordRows, SortedRows } from "@etcd-ts/store";
+import { assert } from "@etcd-ts/api";
+import { PlainTable, RecordTable } from "@etcd-ts/store/internal/rows";
 import { deletionFlag, operationHeaderBytes } from "../backend/batch.js";
 import {
   type Batch,
@@ -14,14 +14,7 @@ import {
   type PinnedDatabase,
   tableNames,
 } from "../backend/database.js";
-import {
-  isTombstoneKey,
-  readMain,
-  readSub,
-  revisionKeyBytes,
-  tombstoneKeyBytes,
-  writeRevisionKey,
-} from "../backend/revision-key.js";
+import { MemoryTables } from "./memory-tables.js";
 
 /** What a batch's header can say. */
 const keySizeMax = 0xffff;
@@ -30,84 +23,6 @@ const operationsPerPiece = 1000;
 /** What a row takes besides its bytes, roughly. */
 const rowOverheadBytes = 32;
 const keyTable = tableNames.indexOf("key");
-
-/** The rows of one table. */
-interface Table {
-  /** A view that is valid until the next write. */
-  get(key: Uint8Array): Uint8Array | undefined;
-  /** Copies the value; undefined deletes the row. */
-  set(key: Uint8Array, value: Uint8Array | undefined): void;
-  scan(lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
-  /** The rows as they are now, for good. */
-  snapshot(): Table;
-}
-
-/** Revisions: many, and mostly appended. */
-class RecordTable implements Table {
-  readonly #rows: RecordRows;
-
-  constructor(rows: RecordRows = new RecordRows()) {
-    this.#rows = rows;
-  }
-
-  get(key: Uint8Array): Uint8Array | undefined {
-    return this.#rows.get(readMain(key), readSub(key), isTombstoneKey(key));
-  }
-
-  set(key: Uint8Array, value: Uint8Array | undefined): void {
-    if (value === undefined) this.#rows.delete(readMain(key), readSub(key), isTombstoneKey(key));
-    else this.#rows.put(readMain(key), readSub(key), isTombstoneKey(key), value);
-  }
-
-  scan(lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
-    const from = revisionAt(lo);
-    const to = hi === undefined ? undefined : revisionAt(hi);
-    const key = new Uint8Array(tombstoneKeyBytes);
-    this.#rows.scan(from.main, from.sub, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {
-      const row = key.subarray(0, writeRevisionKey(key, main, sub, tombstone));
-      if (main === from.main && sub === from.sub && compareBytes(row, lo) < 0) return true;
-      if (hi !== undefined && to !== undefined && main >= to.main && compareBytes(row, hi) >= 0) return false;
-      return visit(row, value);
-    });
-  }
-
-  snapshot(): Table {
-    return new RecordTable(this.#rows.snapshot());
-  }
-}
-
-/** A whole key, or the beginning of one, which stands for the first revision that has it. */
-function revisionAt(key: Uint8Array): { readonly main: number; readonly sub: number } {
-  if (key.length >= revisionKeyBytes) return { main: readMain(key), sub: readSub(key) };
-  const padded = new Uint8Array(revisionKeyBytes);
-  padded.set(key);
-  return { main: readMain(padded), sub: 0 };
-}
-
-class PlainTable implements Table {
-  readonly #rows: SortedRows;
-
-  constructor(rows: SortedRows = new SortedRows()) {
-    this.#rows = rows;
-  }
-
-  get(key: Uint8Array): Uint8Array | undefined {
-    return this.#rows.get(latin1FromBytes(key));
-  }
-
-  set(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.#rows.set(latin1FromBytes(key), value?.slice());
-  }
-
-  scan(lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
-    const hiText = hi === undefined ? undefined : latin1FromBytes(hi);
-    this.#rows.scan(latin1FromBytes(lo), hiText, (key, value) => visit(bytesFromLatin1(key), value));
-  }
-
-  snapshot(): Table {
-    return new PlainTable(this.#rows.snapshot());
-  }
-}
 
 /** A transaction that is being carried out. */
 interface Running {
@@ -119,8 +34,8 @@ interface Running {
 export class MemoryDatabase implements Database {
   readonly keySizeMax: number = keySizeMax;
   readonly #pause: () => Promise<void>;
-  readonly #tables: readonly Table[] = tableNames.map((_, table) =>
-    table === keyTable ? new RecordTable() : new PlainTable(),
+  readonly #tables: MemoryTables = new MemoryTables(
+    tableNames.map((_, table) => (table === keyTable ? new RecordTable() : new PlainTable())),
   );
   #running: Running | undefined;
   #usedBytes = 0;
@@ -132,11 +47,11 @@ export class MemoryDatabase implements Database {
   }
 
   get(table: number, key: Uint8Array): Uint8Array | undefined {
-    return this.#table(table).get(key);
+    return this.#tables.get(table, key);
   }
 
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void {
-    this.#table(table).scan(lo, hi, visit);
+    this.#tables.scan(table, lo, hi, visit);
   }
 
   async commit(batch: Batch): Promise<DatabaseSize> {
@@ -155,13 +70,7 @@ export class MemoryDatabase implements Database {
   /** A commit under way is carried out to its end first: what is pinned are whole transactions. */
   pin(): PinnedDatabase {
     if (this.#running !== undefined) this.#carryOut(this.#running, Number.POSITIVE_INFINITY);
-    const tables = this.#tables.map((table) => table.snapshot());
-    const tableAt = (table: number): Table => tables[table] ?? new PlainTable();
-    return {
-      get: (table, key) => tableAt(table).get(key),
-      scan: (table, lo, hi, visit) => tableAt(table).scan(lo, hi, visit),
-      release: () => undefined,
-    };
+    return this.#tables.pin();
   }
 
   size(): DatabaseSize {
@@ -193,7 +102,7 @@ export class MemoryDatabase implements Database {
     const operation = header.getUint8(0);
     const keyEnd = at + operationHeaderBytes + header.getUint16(1, true);
     const end = keyEnd + header.getUint32(3, true);
-    const table = this.#table(operation & ~deletionFlag);
+    const table = this.#tables.table(operation & ~deletionFlag);
     const key = block.subarray(at + operationHeaderBytes, keyEnd);
     const before = table.get(key);
     if (before !== undefined) this.#usedBytes -= key.length + before.length + rowOverheadBytes;
@@ -203,11 +112,5 @@ export class MemoryDatabase implements Database {
       this.#usedBytes += key.length + (end - keyEnd) + rowOverheadBytes;
     }
     return end;
-  }
-
-  #table(number: number): Table {
-    const table = this.#tables[number];
-    assert(table !== undefined, `no table ${number}`);
-    return table;
   }
 }

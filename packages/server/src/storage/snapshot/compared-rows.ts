@@ -1,10 +1,10 @@
 /** A pinned database whose keys are compared with the key index, the first time that their table is read. */
 
 import type { Mvcc } from "@etcd-ts/store";
+import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/internal/rows";
 import type { Clock } from "../../env.js";
 import { unitSlices, whenDone } from "../../scheduler/slices.js";
 import { type PinnedDatabase, type TableCheck, tableNames } from "../backend/database.js";
-import { isTombstoneKey, readMain, readSub } from "../backend/revision-key.js";
 
 const keyTable = tableNames.indexOf("key");
 

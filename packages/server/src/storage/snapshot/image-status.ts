@@ -4,8 +4,8 @@ import { decodeUtf8, latin1FromBytes } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { ImageReader, Row } from "@etcd-ts/bbolt";
 import { type LeaseAttachments, MemoryBackend, Mvcc } from "@etcd-ts/store";
+import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/internal/rows";
 import type { Digest } from "../../env.js";
-import { isTombstoneKey, readMain, readSub } from "../backend/revision-key.js";
 import { type LoadableImage, openImage } from "./import-image.js";
 
 export interface ImageStatus {

@@ -6,20 +6,20 @@
 import { assert, bytesFromLatin1 } from "@etcd-ts/api";
 import { ImageFormatError, ImageReader, type Row } from "@etcd-ts/bbolt";
 import { type BucketName, bucketNames, type RestoringIndex } from "@etcd-ts/store";
-import type { Clock, Digest } from "../../env.js";
-import { Slices, unitSlices, whenDone } from "../../scheduler/slices.js";
-import { readUint64 } from "../../uint64.js";
-import { BatchWriter } from "../backend/batch.js";
-import { type Database, tableNames } from "../backend/database.js";
-import { encodeLongRow, overflowTable } from "../backend/long-rows.js";
 import {
   isTombstoneKey,
   readMain,
   readSub,
-  revisionKeyBytes,
-  tombstoneKeyBytes,
+  readUint64,
+  revisionKeySize,
+  tombstoneKeySize,
   writeRevisionKey,
-} from "../backend/revision-key.js";
+} from "@etcd-ts/store/internal/rows";
+import type { Clock, Digest } from "../../env.js";
+import { Slices, unitSlices, whenDone } from "../../scheduler/slices.js";
+import { BatchWriter } from "../backend/batch.js";
+import { type Database, tableNames } from "../backend/database.js";
+import { encodeLongRow, overflowTable } from "../backend/long-rows.js";
 import { type BodyReader, type RowStreamCodec, readRowStream } from "./row-stream.js";
 
 /** An image's bytes and what loads the missing ones. */
@@ -218,11 +218,11 @@ function storedIndex(value: Uint8Array): number {
   return index;
 }
 
-const scratch = new Uint8Array(tombstoneKeyBytes);
+const scratch = new Uint8Array(tombstoneKeySize);
 
 /** What is no revision would be found nowhere. */
 function checkRevisionKey(key: Uint8Array): void {
-  const isWhole = key.length >= revisionKeyBytes && key.length <= tombstoneKeyBytes;
+  const isWhole = key.length >= revisionKeySize && key.length <= tombstoneKeySize;
   const size = isWhole ? writeRevisionKey(scratch, readMain(key), readSub(key), isTombstoneKey(key)) : 0;
   let isSame = size === key.length;
   for (let i = 0; i < size; i++) isSame &&= key[i] === scratch[i];

@@ -20,15 +20,14 @@ import {
   stringifyConfState,
   stringifyMember,
 } from "@etcd-ts/store";
+import { readMain, writeUint64 } from "@etcd-ts/store/internal/rows";
 import { BootstrapError } from "../../config/bootstrap-error.js";
 import { checkedInitialCluster, type NewCluster, newCluster } from "../../config/initial-cluster.js";
 import type { DiskFile, Env } from "../../env.js";
-import { writeUint64 } from "../../uint64.js";
 import { BatchWriter } from "../backend/batch.js";
 import { type Database, tableNames } from "../backend/database.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
-import { readMain } from "../backend/revision-key.js";
 import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";
 import { newLogMetadata } from "../wal/metadata.js";
 import { Wal } from "../wal/wal.js";

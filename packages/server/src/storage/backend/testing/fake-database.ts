@@ -2,8 +2,7 @@
  * The database port in memory. Commits wait until the test lets them through; views are scribbled over when they end.
  */
 
-import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
-import { deletionFlag, operationHeaderBytes } from "../batch.js";
+import { MemoryTables } from "../../memory/memory-tables.js";
 import {
   type Batch,
   type Database,
@@ -13,12 +12,10 @@ import {
   tableNames,
 } from "../database.js";
 
-type Table = ReadonlyMap<string, Uint8Array>;
-
 export class FakeDatabase implements Database {
   readonly keySizeMax: number = 20;
   /** What is on disk. */
-  durable: readonly Table[] = tableNames.map(() => new Map());
+  durable: MemoryTables = new MemoryTables();
   /** What reads see. */
   #visible = this.durable;
   #pending:
@@ -53,25 +50,13 @@ export class FakeDatabase implements Database {
     };
   }
 
-  #get(tables: readonly Table[], table: number, key: Uint8Array): Uint8Array | undefined {
-    const value = tables[table]?.get(latin1FromBytes(key));
+  #get(tables: MemoryTables, table: number, key: Uint8Array): Uint8Array | undefined {
+    const value = tables.get(table, key);
     return value === undefined ? undefined : this.#lend(value);
   }
 
-  #scan(
-    tables: readonly Table[],
-    table: number,
-    lo: Uint8Array,
-    hi: Uint8Array | undefined,
-    visit: DatabaseRowVisitor,
-  ): void {
-    const loText = latin1FromBytes(lo);
-    const hiText = hi === undefined ? undefined : latin1FromBytes(hi);
-    for (const key of [...(tables[table]?.keys() ?? [])].sort()) {
-      if (key < loText || (hiText !== undefined && key >= hiText)) continue;
-      const value = tables[table]?.get(key) ?? new Uint8Array(0);
-      if (!visit(bytesFromLatin1(key), this.#lend(value))) return;
-    }
+  #scan(tables: MemoryTables, ...[table, lo, hi, visit]: Parameters<Database["scan"]>): void {
+    tables.scan(table, lo, hi, (key, value) => visit(key, this.#lend(value)));
   }
 
   commit(batch: Batch): Promise<DatabaseSize> {
@@ -87,9 +72,8 @@ export class FakeDatabase implements Database {
     this.#pending = undefined;
     if (pending === undefined) return;
     if (error !== undefined) return pending.reject(error);
-    const tables = this.durable.map((table) => new Map(table));
-    for (const block of pending.batch) carryOut(block, tables);
-    this.durable = tables;
+    this.durable = this.durable.copy();
+    this.durable.apply(pending.batch);
     pending.resolve(this.size());
   }
 
@@ -98,7 +82,7 @@ export class FakeDatabase implements Database {
   }
 
   size(): DatabaseSize {
-    const rows = this.durable.reduce((sum, table) => sum + table.size, 0);
+    const rows = tableNames.reduce((sum, _, table) => sum + this.durable.keys(table).length, 0);
     return { sizeBytes: rows * 100, sizeInUseBytes: rows * 50 };
   }
 
@@ -119,19 +103,5 @@ export class FakeDatabase implements Database {
     this.#lent?.fill(0xee);
     this.#lent = value.slice();
     return this.#lent;
-  }
-}
-
-function carryOut(block: Uint8Array, tables: readonly Map<string, Uint8Array>[]): void {
-  const header = new DataView(block.buffer, block.byteOffset, block.byteLength);
-  for (let at = 0; at < block.length; ) {
-    const operation = header.getUint8(at);
-    const keyEnd = at + operationHeaderBytes + header.getUint16(at + 1, true);
-    const valueEnd = keyEnd + header.getUint32(at + 3, true);
-    const table = tables[operation & ~deletionFlag];
-    const key = latin1FromBytes(block, at + operationHeaderBytes, keyEnd);
-    if ((operation & deletionFlag) === 0) table?.set(key, block.slice(keyEnd, valueEnd));
-    else table?.delete(key);
-    at = valueEnd;
   }
 }
