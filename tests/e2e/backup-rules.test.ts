@@ -185,14 +185,10 @@ describe("a history is continued only when data proves it", () => {
     expect(await backUp()).toMatchObject({ history, revision: 3 });
   });
 
-  test("a new history that is asked for continues nothing, and is begun once", async () => {
-    const ids = [(await put("a").then(() => backUp())).history];
-    ids.push((await backUp({ newHistory: "always" })).history);
-    const { ship, seen } = await shipperOf(subject, { newHistory: "always", listIntervalMs: 0 });
-    await ship();
-    ids.push(seen.history);
-    await subject.client.kv.put("b", "1").then(ship);
-    expect([await historyIds(), (await backUp()).history]).toEqual([ids, ids[2]]);
+  test("--new-history that is left in a timer continues a proven history", async () => {
+    const { history } = await put("a").then(() => backUp());
+    await put("b");
+    expect(await backUp({ newHistory: "unless-proven" })).toMatchObject({ history, revision: 3 });
   });
 
   test("twins with the same data part with their next write", async () => {

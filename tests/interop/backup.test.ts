@@ -38,6 +38,25 @@ test("an encrypted history goes on after a restart and a compaction, and not aft
   await expect(takeBackup(subject.client, backups, options)).rejects.toThrow("the keys at revision 3 differ");
 });
 
+test.each([
+  ["refuse", false],
+  ["unless-proven", true],
+] as const)(
+  "when only older keys are left within one term, %s begins a history: %s",
+  async (newHistory, isNewHistory) => {
+    const root = mkdtempSync(join(tmpdir(), "etcd-backup-"));
+    const subject = await Subject.start("go", join(root, "data"));
+    const backups = await Repository.open(join(root, "store"));
+    onTestFinished(() => Promise.all([subject.stop(), backups.close()]).then(() => rmSync(root, { recursive: true })));
+    const options = { fullIntervalMs: 1e12, keptMs: 0, newHistory };
+    for (const key of ["older", "last"]) await subject.client.kv.put(key, "1");
+    await takeBackup(subject.client, backups, options);
+    for (const value of "23") await subject.client.kv.put("last", value);
+    await subject.client.kv.compact(5, { physical: true });
+    expect(await takeBackup(subject.client, backups, options)).toMatchObject({ isNewHistory, revision: 5 });
+  },
+);
+
 test("a continuous backup goes on after a change of roles, and notices other data between two shipments", async () => {
   const root = mkdtempSync(join(tmpdir(), "etcd-backup-"));
   const cluster = await Cluster.start({ kinds: ["go"] });

@@ -19,7 +19,7 @@ import { withPart } from "./directory.js";
 import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
 import { copyIfRoom } from "./free-space.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
-import { placeAmong } from "./lineage.js";
+import { mayHaveRestarted, placeAmong } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
 import { extendedState, ProofBuilder } from "./proof.js";
@@ -31,9 +31,10 @@ import { type BackupContent, writeChanges, writeFull } from "./write-backup.js";
 
 /**
  * What happens when the member continues none of a directory's histories: the backup is refused, begins a new history
- * if the directory has backups of the same cluster id, or begins one in any case. With `always`, no history is continued.
+ * if the directory has backups of the same cluster id, or begins one in any case. `unless-proven` is `allow` for a member
+ * that may have been restored: keys from before a compaction are not enough to continue a history.
  */
-export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow" | "always";
+export type NewHistoryPolicy = "refuse" | "same-cluster" | "allow" | "unless-proven";
 
 /** A snapshot that the member's running process gave earlier. The file stays the caller's. */
 export interface SavedSnapshot {
@@ -110,7 +111,7 @@ export class BackupRun {
   readonly #targets = new Map<History, Target>();
 
   constructor(options: RunOptions) {
-    this.#options = options.newHistory === "always" ? { ...options, candidates: [] } : options;
+    this.#options = options;
   }
 
   async run(): Promise<ProvenResult> {
@@ -245,7 +246,10 @@ export class BackupRun {
     const placement = await placeAmong(candidates, async (candidate) => {
       const known = findings?.get(candidate.history.id) ?? silent;
       if (known.kind === "contradicts") return { kind: "differs", reason: known.reason };
-      return lineageOf(takenFor(candidate), candidate, (await this.#targetOf(candidate.history)).readable, known);
+      const capture = takenFor(candidate);
+      const lineage = await lineageOf(capture, candidate, (await this.#targetOf(candidate.history)).readable, known);
+      const isInDoubt = newHistory === "unless-proven" || mayHaveRestarted(capture, candidate);
+      return lineage.kind === "related" && !isInDoubt ? { kind: "continues" } : lineage;
     });
     if (placement.kind !== "new") {
       const { history, header } = placement.candidate;
@@ -258,9 +262,7 @@ export class BackupRun {
       throw new BackupError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
     }
     const isNewHistory = histories.length > 0;
-    const isRequested = isNewHistory ? newHistory === "always" : isFull;
-    const reason =
-      first?.reason ?? (isRequested ? "requested" : isNewHistory ? "the first of this cluster" : "the first");
+    const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
     const saved = await this.#saveFull(randomBytes(4).toString("hex"), earlier, undefined);
     return { ...saved, reason, isNewHistory, ...(first?.kind === "related" && { isRelated: true }) };
   }
@@ -336,7 +338,7 @@ export class BackupRun {
 
   #refuseOtherCluster(ownId: bigint): void {
     const { location, histories, newHistory } = this.#options;
-    if (newHistory === "allow" || newHistory === "always") return;
+    if (newHistory === "allow" || newHistory === "unless-proven") return;
     const others = [...new Set(histories.map(({ clusterId }) => clusterId?.toString(16)))].join(", ");
     const own = ownId.toString(16);
     throw new BackupError(`${location} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`);

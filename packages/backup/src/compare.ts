@@ -5,7 +5,7 @@ import { isLater } from "./backup-file.js";
 import type { Candidate } from "./candidates.js";
 import { lastFileOf } from "./catalogue.js";
 import { hashOf } from "./key-hash.js";
-import { checkPositions, isEmpty, type Lineage, lineageFrom, mayHaveRestarted } from "./lineage.js";
+import { checkPositions, isEmpty, type Lineage, lineageFrom } from "./lineage.js";
 import type { OpenChain } from "./open-chain.js";
 import { digestOfRow, extendedState, isUserOrRole, ProofBuilder, sum } from "./proof.js";
 import {
@@ -37,16 +37,6 @@ const noProof = "the last backup cannot be read, and has no digests to recognize
 
 /** `end` is undefined when nothing of the history can be read. `known` is what the caller has found out already. */
 export async function lineageOf(
-  capture: Capture,
-  candidate: Candidate,
-  end: ReadableChain | undefined,
-  known: Finding,
-): Promise<Lineage> {
-  const lineage = await compareWith(capture, candidate, end, known);
-  return lineage.kind === "related" && !mayHaveRestarted(capture, candidate) ? { kind: "continues" } : lineage;
-}
-
-async function compareWith(
   capture: Capture,
   candidate: Candidate,
   end: ReadableChain | undefined,

@@ -145,7 +145,7 @@ async function applyRetention(
   const after = await repository.histories(signal);
   const history = after.find(({ id }) => id === result.history);
   if (history === undefined) return { keptMs: undefined, removed: 0 };
-  const interrupted = options.newHistory === "always" ? undefined : interruptedBy(result, found);
+  const interrupted = options.newHistory === "unless-proven" ? undefined : interruptedBy(result, found);
   const own = before.find(({ id }) => id === result.history);
   const earlier = own ?? interrupted;
   const writer = {

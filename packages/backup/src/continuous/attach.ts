@@ -114,7 +114,7 @@ export class Attacher {
     }
     const buffer = own ?? (await this.#standby.take(position.revision)) ?? (await this.startBuffer(position.revision));
     await this.close();
-    if (this.#newHistory === "always") this.#newHistory = "allow";
+    if (this.#newHistory === "unless-proven") this.#newHistory = "allow";
     if (earlier?.history !== history || source.journalId !== earlier.source.journalId) {
       listener?.started?.(history, position.revision, result.isNewHistory ? result.reason : undefined);
     }
@@ -179,7 +179,7 @@ export class Attacher {
       journal.start.index <= position.index &&
       isRestorable(history);
     if (journal === undefined) await this.#standby.close();
-    for (const candidate of this.#newHistory === "always" ? [] : found.candidates) {
+    for (const candidate of found.candidates) {
       const { history, header, position } = candidate;
       if (journal === undefined || findings.has(history.id)) continue;
       const witness = {

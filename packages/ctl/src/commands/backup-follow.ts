@@ -27,7 +27,7 @@ export async function follow(
   const listener: ContinuousListener = {
     started: (history, revision, reason) => {
       // Another member continues the history that has been begun.
-      if (newHistory === "always") newHistory = "allow";
+      if (newHistory === "unless-proven") newHistory = "allow";
       io.out(`Following history ${history} from revision ${revision}\n`);
       if (reason !== undefined)
         io.error(`Warning: history ${history} is new, and the earlier ones are kept: ${reason}\n`);

@@ -59,7 +59,7 @@ All backup commands take s3://bucket/prefix or file:///path in place of the dire
     identityFlag,
     flag(
       "new-history",
-      "begin a new history beside those in the directory; needed once if they are of another cluster, or of this one before it lost data or was restored",
+      "if the directory has backups of another cluster, or of this one before it lost data or was restored, begin a history beside them",
     ),
     { name: "recipient", type: "strings", default: "", help: "public age key (age1...) to encrypt the files to" },
     {
@@ -93,7 +93,7 @@ async function backUp({ args, flags, connect, io }: Context): Promise<void> {
       fullIntervalMs: flags.durationMs("full-interval"),
       keptMs: flags.durationMs("retention"),
       isKeptMsDefault: !flags.has("retention"),
-      newHistory: flags.bool("new-history") ? "always" : "refuse",
+      newHistory: flags.bool("new-history") ? "unless-proven" : "refuse",
       copyCommand: flags.string("copy-command"),
       copyTimeoutMs: flags.durationMs("copy-timeout") || undefined,
       timeoutMs: flags.has("command-timeout") ? flags.durationMs("command-timeout") : undefined,
