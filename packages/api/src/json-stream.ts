@@ -25,7 +25,7 @@ interface Level {
   last: FieldText | undefined;
 }
 
-type LongValue = "none" | "bytes" | "string";
+type LongValue = "none" | "bytes" | "string" | "numbers";
 
 export class JsonStream {
   readonly #reader: PieceReader;
@@ -62,6 +62,7 @@ export class JsonStream {
     while (!this.ended && target.length - at >= jsonStepBytes) {
       if (this.#longValue === "bytes") at = this.#writeBytes(target, at);
       else if (this.#longValue === "string") at = this.#writeString(target, at);
+      else if (this.#longValue === "numbers") at = this.#writeListedNumber(target, at);
       else at = this.#writeField(target, at);
     }
     return at;
@@ -94,12 +95,22 @@ export class JsonStream {
     if (kind === "message") {
       this.#levels.push({ fields: fieldsOf(type), end, last: undefined });
       target[offset] = openBrace;
-    } else {
-      this.#longValue = kind === "string" ? "string" : "bytes";
-      this.#longEnd = end;
-      target[offset] = quote;
+      return offset + 1;
     }
+    this.#longValue = kind === "string" || kind === "bytes" ? kind : "numbers";
+    this.#longEnd = end;
+    if (this.#longValue === "numbers") return offset;
+    target[offset] = quote;
     return offset + 1;
+  }
+
+  /** An encoder packs a list of numbers into one value, and leaves an empty list out. */
+  #writeListedNumber(target: Uint8Array, offset: number): number {
+    const field = this.#levels.at(-1)?.last as FieldText;
+    let at = writeNumber(field, this.#reader.varint(), target, offset);
+    if (this.#reader.position === this.#longEnd) this.#longValue = "none";
+    else target[at++] = comma;
+    return at;
   }
 
   #endValue(target: Uint8Array, offset: number): number {
@@ -166,8 +177,7 @@ function fieldsOf(typeName: string): readonly (FieldText | undefined)[] {
   assert(descriptor !== undefined, "the message has a descriptor");
   const fields: (FieldText | undefined)[] = [];
   for (const { name, number, kind, repeated = false, presence = false, type = "" } of descriptor) {
-    const isLong = kind === "message" || kind === "bytes" || kind === "string";
-    assert(isLong || !repeated, "no response has lists of numbers");
+    const isLong = repeated || kind === "message" || kind === "bytes" || kind === "string";
     fields[number] = {
       name: bytesFromLatin1(`"${name}":${repeated ? "[" : ""}`),
       number,
