@@ -19,7 +19,7 @@ import { withPart } from "./directory.js";
 import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
 import { copyIfRoom } from "./free-space.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
-import { mayHaveRestarted, placeAmong } from "./lineage.js";
+import { placeAmong, unlessRestarted } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
 import { extendedState, ProofBuilder } from "./proof.js";
@@ -248,8 +248,7 @@ export class BackupRun {
       if (known.kind === "contradicts") return { kind: "differs", reason: known.reason };
       const capture = takenFor(candidate);
       const lineage = await lineageOf(capture, candidate, (await this.#targetOf(candidate.history)).readable, known);
-      const isInDoubt = newHistory === "unless-proven" || mayHaveRestarted(capture, candidate);
-      return lineage.kind === "related" && !isInDoubt ? { kind: "continues" } : lineage;
+      return newHistory === "unless-proven" ? lineage : unlessRestarted(lineage, capture, candidate);
     });
     if (placement.kind !== "new") {
       const { history, header } = placement.candidate;

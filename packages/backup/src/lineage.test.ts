@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { lineageOf, proofOfSnapshot } from "./compare.js";
-import { checkPositions, mayHaveRestarted, placeAmong } from "./lineage.js";
+import { checkPositions, mayHaveRestarted, placeAmong, unlessRestarted } from "./lineage.js";
 import { ProofBuilder } from "./proof.js";
 import { silent } from "./proof-check.js";
 import { ModelCluster } from "./testing/model.js";
@@ -147,7 +147,8 @@ test("a timer continues its history after a compaction that leaves only older ke
   cluster.compactRevision = cluster.revision;
   const kindIn = async (term) => {
     const capture = cluster.capture();
-    return (await lineageOf({ ...capture, position: { ...capture.position, term } }, history, undefined, silent)).kind;
+    capture.position.term = term;
+    return unlessRestarted(await lineageOf(capture, history, undefined, silent), capture, history).kind;
   };
   expect([await kindIn(2), await kindIn(3)]).toEqual(["continues", "related"]);
 });

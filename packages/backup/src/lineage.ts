@@ -64,6 +64,11 @@ export function canFollow(earlier: Position, later: Position): boolean {
   return revisions >= 0 && later.index - earlier.index >= revisions;
 }
 
+/** Older keys are enough to continue a history, unless the cluster may have been restored. */
+export function unlessRestarted(lineage: Lineage, member: MemberFacts, end: EndFacts): Lineage {
+  return lineage.kind === "related" && !mayHaveRestarted(member, end) ? { kind: "continues" } : lineage;
+}
+
 const onlyOlderKeys =
   "the end of the last backup is compacted and only older keys are left, as they would be after a restore";
 
