@@ -325,6 +325,7 @@ export class Cluster {
       inflightMessagesMax: options.inflightMessagesMax,
       applyUnitsPerTurn: options.applyUnitsPerTurn,
       commitBytes: options.commitBytes,
+      writeRecordBytes: options.writeRecordBytes,
       pacing: { heldMsMax: options.heldMsMax, quietAfterMs: options.heldMsMax > 10 ? 0 : 1000 },
       // Small, so that runs write several bases and most restarts load one.
       checkpoint: {

@@ -93,7 +93,7 @@ describe.each([1, 2, 3, 4, 5])("the leader dies with requests, seed %i", (seed) 
     const fates = new Map(
       [...answered].map(([path, outcome]) => [path, outcome.kind === "refused" ? outcome.message : outcome.kind]),
     );
-    expect(fates.get(kv.put.path)).toBe("etcdserver: request timed out, possibly due to previous leader failure");
+    expect(fates.get(kv.put.path)).toBe("ok");
     expect([...fates.values()]).not.toContain("lost");
   });
 });

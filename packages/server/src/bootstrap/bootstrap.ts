@@ -135,6 +135,7 @@ async function openUnderLock(
     member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
   const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop });
   const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
+  const writeRecordBytesMax = options.limits?.writeRecordBytes ?? plan.writeRecordBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   const fitted = { ...options, limits: { ...fitWalToDisk(env, config, walDirectory), ...options.limits } };
   env.disk.onSynced = syncedWrites(options.metrics);
@@ -174,11 +175,7 @@ async function openUnderLock(
     live,
     data: new DataStateKeeper(env, memberDirectory, recorded),
     makeLive,
-    settings: {
-      ...settingsOf(config, fitted.limits),
-      logMemoryBytesMax: plan.raftLogBytes,
-      writeRecordBytesMax: options.limits?.writeRecordBytes ?? plan.writeRecordBytes,
-    },
+    settings: { ...settingsOf(config, fitted.limits), logMemoryBytesMax: plan.raftLogBytes, writeRecordBytesMax },
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
     ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory),

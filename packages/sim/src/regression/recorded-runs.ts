@@ -13,6 +13,7 @@ export const regressionOverrides: Overrides = {
   walBytesMax: 1e9,
   rowStreams: false,
   walCatchUpBytesMax: 0,
+  retriers: 0,
 };
 
 const quiet: Overrides = {
