@@ -7,6 +7,7 @@ import * as authpb from "@etcd-ts/api/authpb";
 import * as backuppb from "@etcd-ts/api/backuppb";
 import * as etcdserverpb from "@etcd-ts/api/etcdserverpb";
 import * as healthpb from "@etcd-ts/api/healthpb";
+import * as retrypb from "@etcd-ts/api/internal/retrypb";
 import * as leasepb from "@etcd-ts/api/leasepb";
 import * as loadpb from "@etcd-ts/api/loadpb";
 import * as membershippb from "@etcd-ts/api/membershippb";
@@ -36,6 +37,7 @@ const modules: Readonly<Record<string, object>> = {
   membershippb,
   mvccpb,
   raftpb,
+  retrypb,
   snappb,
   loadpb,
   spacepb,

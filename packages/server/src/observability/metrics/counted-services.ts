@@ -1,6 +1,7 @@
 /** Counts the calls of a service table, as grpc-prometheus and etcd's own interceptors do. */
 
 import { methodsByPath } from "@etcd-ts/api";
+import { retries } from "@etcd-ts/api/internal/services";
 import type { CallObserver, MethodHandler, ServerCall, ServiceTable, StatusCode } from "@etcd-ts/grpc";
 import { type CallListener, CallListeners } from "../telemetry/call-listeners.js";
 import type { Cell } from "./labelled.js";
@@ -28,7 +29,8 @@ export function countCalls(
       continue;
     }
     const observer = new CallCounts(metrics, counts, now);
-    const listening = listeners.filter((listener) => listener.hears(method));
+    // The SDK asks for positions by itself, and no data is read or changed, so only the metrics show these calls.
+    const listening = path === retries.position.path ? [] : listeners.filter((listener) => listener.hears(method));
     const combined = listening.length === 0 ? observer : new CallListeners(observer, method, listening);
     counted.set(path, { ...handler, observer: combined });
   }
