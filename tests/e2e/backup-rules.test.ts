@@ -1,6 +1,6 @@
 /** A store never mixes histories, loses a good backup or passes for healthy when it is not. */
 
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -11,10 +11,11 @@ import {
   takeBackup,
   verifyBackups,
 } from "@etcd-ts/backup";
-import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from "age-encryption";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
 import { Subject } from "../../harness/backups/subject.js";
+import { removeProofs } from "../../harness/backups/without-proofs.js";
 import { until } from "../../harness/cluster/cluster.js";
 
 const day = 86_400_000;
@@ -45,6 +46,8 @@ const read = (use) => Repository.use(store, { identityFile: key.identityFile }, 
 const historyIds = () => read(async (backups) => (await backups.histories()).map(({ id }) => id));
 const restored = (history, revision) =>
   read((backups) => findRestorePoint(backups, revision, { history }).then(restoredStateOf));
+const firstTimestamp = () =>
+  until("timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
 const backUp = (options = {}, recipients = key.recipients) =>
   Repository.use(store, { recipients }, (backups) =>
     takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "refuse", ...options }),
@@ -88,18 +91,6 @@ async function startTwin() {
   const twin = await Subject.start("ours", join(root, "twin"));
   closers.push(() => twin.stop());
   return twin;
-}
-
-/** Leaves the store as release 85653a8c writes it: without proofs and without records. */
-async function removeProofs() {
-  const [decrypter, encrypter] = [new Decrypter(), new Encrypter()];
-  decrypter.addIdentity(readFileSync(key.identityFile, "utf8"));
-  encrypter.addRecipient(key.recipients[0]);
-  for (const path of readdirSync(store).map((name) => join(store, name))) {
-    if (path.endsWith(".age"))
-      writeFileSync(path, await encrypter.encrypt(await decrypter.decrypt(readFileSync(path))));
-    else rmSync(path);
-  }
 }
 
 /** Makes a method of a store fail for some objects, until the returned function is called. */
@@ -222,9 +213,9 @@ describe("a history is continued only when data proves it", () => {
 
   test("an earlier release's encrypted history is kept, and succeeded by a new one", async () => {
     await put("a");
-    await until("a timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
+    await firstTimestamp();
     const { history } = await backUp();
-    await removeProofs();
+    await removeProofs(store, key.identityFile);
     await put("b");
     const { ship, seen } = await shipperOf(subject, { keptMs: 1 });
     await ship();
@@ -233,8 +224,8 @@ describe("a history is continued only when data proves it", () => {
 
   test("a backup says whether its new history is the default of a restore", async () => {
     await put("a");
-    await until("a timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
-    await backUp().then(removeProofs);
+    await firstTimestamp();
+    await backUp().then(() => removeProofs(store, key.identityFile));
     expect(await backUp()).toMatchObject({ isNewHistory: true, isDefaultHistory: true });
     await subject.wipe();
     await subject.start();
@@ -427,69 +418,6 @@ describe("the store's record", () => {
     expect(await removedAfterDays(1, 10, 10, 15)).toEqual([0, 0, 0, 1]);
   });
 
-  test("a timer that is the only writer expires its encrypted files, but not behind a damaged one", async () => {
-    expect(await removedAfterDays(0, 1, 10)).toEqual([0, 0, 1]);
-    const path = join(
-      store,
-      readdirSync(store).findLast((name) => name.includes("-full-")),
-    );
-    writeFileSync(path, readFileSync(path).subarray(0, -1));
-    expect(await removedAfterDays(10, 10)).toEqual([0, 2]);
-  });
-
-  test("a manual backup beside an earlier release's encrypted history removes nothing until it is alone", async () => {
-    await put("a").then(() => backUp());
-    await removeProofs();
-    const last = readdirSync(store).find((name) => name.includes("-full-"));
-    const counts = [];
-    for (const count of [0, 1, 2, 3]) {
-      counts.push(...(await removedAfterDays(10)));
-      // The earlier release goes on in its own history. Only the name of its file matters.
-      const [index, revision] = [1000 + count, 3 + count];
-      const name = last.replace(/-\d+-full-\d+\.db/, `-${index}-${index + 1}-changes-${revision}-${revision}.pb`);
-      cpSync(join(store, last), join(store, name));
-    }
-    expect([counts, await removedAfterDays(10, 10)]).toEqual([
-      [0, 0, 0, 0],
-      [0, 4],
-    ]);
-  });
-
-  describe("of an earlier release's encrypted history", () => {
-    const fullCounts = () => read(async (backups) => (await backups.histories()).map(({ chains }) => chains.length));
-    async function writeDays(count, keptMs) {
-      vi.useFakeTimers({ toFake: ["Date"] });
-      for (let i = 0; i < count; i++) {
-        await put("a").then(() => backUp({ keptMs }));
-        vi.setSystemTime(Date.now() + day);
-      }
-      await removeProofs();
-    }
-
-    test("a timer goes on expiring it from its second run, down to the last backup", async () => {
-      await writeDays(10, 7 * day);
-      expect([await removedAfterDays(0, 1, 1), await fullCounts()]).toEqual([
-        [0, 2, 1],
-        [6, 3],
-      ]);
-      await removedAfterDays(30);
-      expect(await fullCounts()).toEqual([1, 2]);
-    });
-
-    test("a timer waits where the files show a longer retention", async () => {
-      await writeDays(10, 30 * day);
-      expect(await removedAfterDays(0, 1, 1)).toEqual([0, 0, 0]);
-    });
-
-    test("nothing is removed after a wipe", async () => {
-      await writeDays(3, 7 * day);
-      await subject.wipe().then(() => subject.start());
-      await backUp({ newHistory: "same-cluster", keptMs: 1 });
-      await removedAfterDays(30, 30);
-      expect((await fullCounts())[0]).toBe(3);
-    });
-  });
-
   test("no backup writes in clear into an encrypted store", async () => {
     await backUp();
     const names = readdirSync(store);
@@ -577,6 +505,8 @@ describe("claims of health and exactness", () => {
   });
 
   test("a time that the clock has shown twice names the revisions that it may mean", async () => {
+    // The member notes its first time at its first tick. After the clock is frozen, that would use up the second of the put.
+    await firstTimestamp();
     vi.useFakeTimers({ toFake: ["Date"] });
     const start = Date.now();
     const changeAt = async (minutes, change) => {

@@ -1,0 +1,111 @@
+/** What a timer removes from an encrypted store, day after day. */
+
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Repository, takeBackup } from "@etcd-ts/backup";
+import { generateIdentity, identityToRecipient } from "age-encryption";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { Subject } from "../../harness/backups/subject.js";
+import { removeProofs } from "../../harness/backups/without-proofs.js";
+
+const day = 86_400_000;
+let root: string;
+let store: string;
+let subject: Subject;
+let key: { identityFile: string; recipients: string[] };
+
+beforeEach(async () => {
+  root = mkdtempSync(join(tmpdir(), "etcd-backup-rules-"));
+  store = join(root, "store");
+  subject = await Subject.start("ours", join(root, "data"));
+  const identity = await generateIdentity();
+  key = { identityFile: join(root, "key"), recipients: [await identityToRecipient(identity)] };
+  writeFileSync(key.identityFile, identity);
+});
+
+afterEach(async () => {
+  vi.useRealTimers();
+  await subject.stop();
+  rmSync(root, { recursive: true });
+});
+
+const put = (name) => subject.client.kv.put(name, "1");
+const read = (use) => Repository.use(store, { identityFile: key.identityFile }, use);
+const backUp = (options = {}) =>
+  Repository.use(store, { recipients: key.recipients }, (backups) =>
+    takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "refuse", ...options }),
+  );
+const manual = { isFull: true, keptMs: 7 * day, isKeptMsDefault: true };
+async function removedAfterDays(...days) {
+  vi.useFakeTimers({ toFake: ["Date"] });
+  const counts = [];
+  for (const count of days) {
+    vi.setSystemTime(Date.now() + count * day);
+    counts.push((await put("a").then(() => backUp(manual))).removed);
+  }
+  return counts;
+}
+
+test("a timer that is the only writer expires its encrypted files, but not behind a damaged one", async () => {
+  expect(await removedAfterDays(0, 1, 10)).toEqual([0, 0, 1]);
+  const path = join(
+    store,
+    readdirSync(store).findLast((name) => name.includes("-full-")),
+  );
+  writeFileSync(path, readFileSync(path).subarray(0, -1));
+  expect(await removedAfterDays(10, 10)).toEqual([0, 2]);
+});
+
+test("a manual backup beside an earlier release's encrypted history removes nothing until it is alone", async () => {
+  await put("a").then(() => backUp());
+  await removeProofs(store, key.identityFile);
+  const last = readdirSync(store).find((name) => name.includes("-full-"));
+  const counts = [];
+  for (const count of [0, 1, 2, 3]) {
+    counts.push(...(await removedAfterDays(10)));
+    // The earlier release goes on in its own history. Only the name of its file matters.
+    const [index, revision] = [1000 + count, 3 + count];
+    const name = last.replace(/-\d+-full-\d+\.db/, `-${index}-${index + 1}-changes-${revision}-${revision}.pb`);
+    cpSync(join(store, last), join(store, name));
+  }
+  expect([counts, await removedAfterDays(10, 10)]).toEqual([
+    [0, 0, 0, 0],
+    [0, 4],
+  ]);
+});
+
+describe("of an earlier release's encrypted history", () => {
+  const fullCounts = () => read(async (backups) => (await backups.histories()).map(({ chains }) => chains.length));
+  async function writeDays(count, keptMs) {
+    vi.useFakeTimers({ toFake: ["Date"] });
+    for (let i = 0; i < count; i++) {
+      await put("a").then(() => backUp({ keptMs }));
+      vi.setSystemTime(Date.now() + day);
+    }
+    await removeProofs(store, key.identityFile);
+  }
+
+  test("a timer goes on expiring it from its second run, down to the last backup", async () => {
+    await writeDays(10, 7 * day);
+    expect([await removedAfterDays(0, 1, 1), await fullCounts()]).toEqual([
+      [0, 2, 1],
+      [6, 3],
+    ]);
+    await removedAfterDays(30);
+    expect(await fullCounts()).toEqual([1, 2]);
+  });
+
+  test("a timer waits where the files show a longer retention", async () => {
+    await writeDays(10, 30 * day);
+    expect(await removedAfterDays(0, 1, 1)).toEqual([0, 0, 0]);
+  });
+
+  test("nothing is removed after a wipe", async () => {
+    await writeDays(3, 7 * day);
+    await subject.wipe().then(() => subject.start());
+    await backUp({ newHistory: "same-cluster", keptMs: 1 });
+    await removedAfterDays(30, 30);
+    expect((await fullCounts())[0]).toBe(3);
+  });
+});
