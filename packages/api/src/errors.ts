@@ -244,7 +244,7 @@ export type Outcome = "notDone" | "unknown";
 const openCodes: ReadonlySet<number> = new Set([code.canceled, code.deadlineExceeded, code.unavailable, code.dataLoss]);
 
 /**
- * The status as thrown to users of a client or turned into an answer by a server. `reason` is undefined for statuses
+ * The status as thrown to users of a client or turned into a response by a server. `reason` is undefined for statuses
  * that are not etcd's own, e.g. of the transport.
  */
 export class EtcdError extends Error {

@@ -1,6 +1,6 @@
 /**
  * The protobuf JSON of an encoded message, made from its bytes without decoding it, as much at a time as there is room
- * for: an answer of any size costs a few levels of state and leaves at the pace its reader takes it.
+ * for: a response of any size costs a few levels of state and leaves at the pace its reader takes it.
  *
  * The text is that of `toJson(codec, codec.decode(bytes))`. The bytes must be an encoder's: fields in ascending order,
  * which is that of the .proto files, singular ones at most once.

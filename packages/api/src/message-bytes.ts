@@ -1,7 +1,7 @@
 import type { MessageCodec } from "./method.js";
 
 /**
- * A message's bytes, in a buffer of their own. Of a type that no method of a service has for request or answer, the
+ * A message's bytes, in a buffer of their own. For a type that is neither the request nor the response of a method, the
  * codec is `{ size: sizeM, encode: encodeM }`.
  */
 export function messageBytes<Init>(

@@ -1,6 +1,6 @@
 /**
  * Reads bytes that lie in several arrays as if they were one, once and forwards. An array is let go when its last byte
- * has been passed, so that a large answer takes less and less memory while it leaves.
+ * has been passed, so that a large response takes less and less memory while it leaves.
  */
 
 import { assert } from "./assert.js";

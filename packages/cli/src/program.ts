@@ -28,7 +28,7 @@ export const helpCommand = {
   run: async (): Promise<void> => {},
 } as const;
 
-/** Runs one command line, without the program's name; answers with the exit code. */
+/** Runs one command line, without the program's name; returns the exit code. */
 export async function runProgram<Context>(program: Program<Context>, argv: readonly string[], io: Io): Promise<number> {
   try {
     // Node would exit with 0 while a command waits only for background work, such as the lookup of a name.

@@ -43,7 +43,10 @@ export interface CallRules {
   readonly untimed?: boolean;
   /** It carries no token: it is the one that fetches it. */
   readonly anonymous?: boolean;
-  /** Told when each attempt leaves, on the client's clock, unless it may get the response of an earlier one. */
+  /**
+   * Called with the send time of each attempt, on the client's clock, unless it may get the response of an earlier
+   * attempt.
+   */
   readonly onSend?: (nowMs: number) => void;
 }
 
@@ -66,11 +69,13 @@ export interface CallerOptions {
 }
 
 const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
-/** Tokens that one call is made again for: permissions may change as it is under way, but not for ever. */
+/**
+ * The most token renewals for one call. Permissions may change while it is in flight, but it must not retry forever.
+ */
 const renewalsMax = 3;
 /** Longer than the default PING interval and timeout together, so that a probe lets the transport find a dead connection. */
 const probeTimeoutMs = 20_000;
-/** The speed of a slow link. A copy of a write that is still being sent would take half of it. */
+/** The speed of a slow link. A hedged copy of a write that is still being sent would take half of that bandwidth. */
 const slowLinkBytesPerMs = 100;
 
 /** How a stream is opened. */
@@ -87,7 +92,9 @@ export class Caller {
   readonly health: MemberHealth;
   readonly #options: CallerOptions;
   readonly #closing: AbortController = new AbortController();
-  /** Ends the pauses under way; a listener on `closing` for each would be more than Node takes without a warning. */
+  /**
+   * Ends the pauses in progress. A listener on `closing` for each would trigger Node's warning about leaked listeners.
+   */
   readonly #sleepers: Set<() => void> = new Set();
   readonly #tokens: Tokens;
   readonly #positions: RetryPositions | undefined;
@@ -127,7 +134,7 @@ export class Caller {
     this.transport.close();
   }
 
-  /** Something begins, or ends, that somebody waits for: the process lives for it. */
+  /** Counts the operations that a caller is waiting for. They keep the process alive. */
   setBusy(isBusy: boolean): void {
     this.#busyCount += isBusy ? 1 : -1;
     if (this.#busyCount === (isBusy ? 1 : 0)) this.clock.setBusy?.(isBusy);
@@ -254,8 +261,8 @@ export class Caller {
   }
 
   /**
-   * A call with one request and many answers, as an iterator. The server is held up while `waitingMax` answers wait.
-   * Leaving the loop cancels the call.
+   * A server-streaming call, as an iterator. Receiving pauses while `waitingMax` responses are queued. Leaving the loop
+   * cancels the call.
    */
   serverStream<Request, RequestInit, Response, ResponseInit>(
     method: Method<Request, RequestInit, Response, ResponseInit>,
@@ -307,7 +314,7 @@ export class Caller {
     return responses;
   }
 
-  /** Fetches a token in place of the one that was refused, once for all who ask at the same time. */
+  /** Replaces a token that was refused. Concurrent callers share one request. */
   authenticate(timeoutMs?: number): Promise<void> {
     if (timeoutMs === undefined) return this.#tokens.renew();
     return bounded(this.clock, { timeoutMs }, (bounds) => bounds.race(this.#tokens.renew()));
@@ -355,12 +362,13 @@ export class Caller {
     const { attempt, deadline, rules, signal, attempts } = state;
     if (error.outcome === "unknown") state.outcome = "unknown";
     const over = deadline !== undefined && this.clock.now() >= deadline;
-    // A write in doubt is worth its whole time, unless the program has limited the attempts.
+    // A write with an unknown outcome is retried until its deadline, unless the program has limited the attempts.
     const goesToDeadline =
       attempts?.isRepeat === true && Number.isFinite(deadline) && this.#options.attemptsMax === attemptsMax;
     const isExhausted = !goesToDeadline && attempt + 1 >= this.#options.attemptsMax;
     if (this.closing.aborted || signal?.aborted === true || isExhausted) throw error;
-    // Without time for a new token the call fails for its deadline, which passes, and not for its token.
+    // If no time is left for a new token, the call fails with a deadline error, which is transient, and not with a
+    // token error.
     if (this.curedByToken(error) && rules.anonymous !== true) {
       if (state.renewals++ >= renewalsMax) throw error;
       return this.#renewToken(state, carried);
@@ -434,14 +442,14 @@ function failureOf(thrown: unknown): Failure {
   return { error: new EtcdError({ code: Code.internal, message }, thrown), unprocessed: false };
 }
 
-/** What ended a call may be about its last attempt alone, or about a token it needed. */
+/** The error that ended a call may describe only its last attempt, or the request for its token. */
 function withOutcome(error: unknown, outcome: Outcome): unknown {
   if (!(error instanceof EtcdError) || error.outcome === outcome) return error;
   const { code, message, cause } = error;
   return new EtcdError({ code, message, outcome }, cause);
 }
 
-/** Source: the header is part of every response of etcd; protobuf alone cannot say so. */
+/** Every etcd response has a header, although the protobuf types cannot express that. */
 export function withHeader<T extends { readonly header: ResponseHeader | undefined }>(response: T): WithHeader<T> {
   return { ...response, header: response.header ?? createResponseHeader() };
 }

@@ -131,7 +131,7 @@ const clientRules: Readonly<Record<keyof EtcdClientOptions | keyof TransportClie
   attemptsMax: is.number,
 };
 
-/** A client of a cluster, with all services of etcd. `connect` is the short way to most of it. */
+/** A client of a cluster, with all services of etcd. `connect` offers a simpler API for most of them. */
 export class EtcdClient {
   readonly kv: KvClient;
   readonly lease: LeaseClient;

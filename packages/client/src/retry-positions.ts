@@ -22,7 +22,7 @@ export interface RetryGrant {
 interface Path {
   /** Undefined where writes cannot be retried. */
   grant: RetryGrant | undefined;
-  /** After this time a write has the grant renewed beside it, and after `usableUntilMs` before it. */
+  /** After this time a write renews the grant in the background. After `usableUntilMs` it waits for the renewal. */
   freshUntilMs: number;
   usableUntilMs: number;
   fetching: Promise<RetryGrant | undefined> | undefined;
@@ -67,13 +67,13 @@ export class RetryPositions {
       path.fetching = this.#fetch(connection, path, metadata).finally(() => {
         path.fetching = undefined;
       });
-      // Only a write that waits for it needs to hear of a failure.
+      // Only a write that waits for the grant needs to see a failure.
       path.fetching.catch(() => {});
     }
     return now < path.usableUntilMs ? path.grant : path.fetching;
   }
 
-  /** What is known of a connection is too old: its next write waits for a new grant. */
+  /** Discards a connection's outdated grant, so that its next write waits for a new one. */
   expire(connection: Connection): void {
     const path = this.#pathOf(connection);
     path.freshUntilMs = Number.NEGATIVE_INFINITY;
@@ -114,7 +114,7 @@ export class RetryPositions {
       if (hasCode(error, StatusCode.unimplemented)) keptMs = usableMs;
     }
     path.freshUntilMs = this.#clock.now() + keptMs;
-    // Without a grant, a write waits for the next answer, unless the server does not know the method.
+    // Without a grant, the next write waits for another response, unless the server does not implement the method.
     const staysUsable = path.grant !== undefined || keptMs === usableMs;
     path.usableUntilMs = path.freshUntilMs + (staysUsable ? usableMs - freshMs : 0);
     return path.grant;

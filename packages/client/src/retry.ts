@@ -73,7 +73,7 @@ export function isHalt({ code, reason }: EtcdError, endpointCount: number): bool
  */
 export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;
-  // The reason of an aborted signal passes for an EtcdError, under its own name.
+  // The reason of an aborted signal also satisfies `isEtcdError`, but keeps its own name.
   if (error instanceof DOMException) return false;
   const { code, reason, message } = error;
   if (reason !== undefined && refusedHere.has(reason)) return true;

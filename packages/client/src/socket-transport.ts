@@ -79,7 +79,7 @@ export class SocketTransport implements Transport {
   #serverIndex = 0;
   /** Whether a server has ever been reached. Calls then wait for one, because servers get restarted. */
   #wasReady = false;
-  /** When the current series of failed attempts began, which has not been reported to any call yet. */
+  /** When the current series of failed attempts began. No call has been told of these failures yet. */
   #downSinceMs: number | undefined;
   #closed = false;
 
@@ -382,7 +382,7 @@ function socketAuthority(path: string): string {
   return encodeURI(path.slice(path.lastIndexOf("/") + 1)) || "localhost";
 }
 
-/** What a user can do about it, where the system's words do not say so. */
+/** Advice for the user, where the system's error message gives none. */
 const advice: readonly { readonly sign: RegExp; readonly isSecure: boolean; readonly text: string }[] = [
   { sign: /signed by unknown authority/, isSecure: true, text: "give the authority that signed it as tls.ca" },
   {
@@ -419,7 +419,7 @@ function withoutOpensslPlaces(why: string): string {
   return why.replace(opensslPlaces, "$1");
 }
 
-/** OpenSSL puts numbers and places in its own source around its words. */
+/** OpenSSL surrounds its message with error codes and source locations. */
 const opensslPlaces = /[0-9A-F]+:error:[0-9A-F]+:[^:]*:[^:]*:([^:]+):[^:]*:\d+:.*\n?/;
 
 const closedConnection: Connection = {

@@ -34,7 +34,10 @@ export class WriteAttempts {
   /** The key and position of the attempts in doubt, or of the last one; undefined for attempts without. */
   #id: MetadataEntries | undefined;
   #inDoubt = 0;
-  /** Members that did not know. Another may, and a new position cures it while nothing is in doubt. */
+  /**
+   * How many more attempts may end with a member that cannot tell their outcome. Another member may know it, and while
+   * no attempt is in doubt a new position resolves the problem.
+   */
   #unresolvedLeft: number;
   #isOver = false;
 
@@ -121,7 +124,7 @@ export class WriteAttempts {
   }
 }
 
-/** Whether a copy of a write has failed in a way in which the attempt that it copies need not. */
+/** Whether the error of a hedged copy says nothing about the outcome of the original attempt. */
 export function isFailureOfCopy(error: GrpcError): boolean {
   const { quota, reason } = new EtcdError(error);
   return quota !== undefined || reason === "noSpace" || error.message.startsWith(notKeptText);

@@ -8,7 +8,7 @@ import { ExitCode, ExitError, hexEscaped, hexId, quote } from "@etcd-ts/cli";
 export const formats = ["fields", "json", "protobuf", "simple", "table"] as const;
 export type Format = (typeof formats)[number];
 
-/** An answer in the formats it can be printed in. */
+/** A response in the formats it can be printed in. */
 export interface Printable {
   readonly simple?: () => string | Uint8Array;
   readonly fields?: () => string;
@@ -41,7 +41,7 @@ export class Printer {
     this.#out(render());
   }
 
-  /** An answer that is plain protobuf: JSON and protobuf need no more than its codec. */
+  /** A response that is plain protobuf: JSON and protobuf need no more than its codec. */
   message<M extends object>(
     codec: PrintCodec<M>,
     message: M,
@@ -102,7 +102,7 @@ export function encoded<M>(codec: PrintCodec<M>, message: M): Uint8Array {
   return bytes;
 }
 
-/** The members of a header without the braces, for answers that Go's client flattens. */
+/** The members of a header without the braces, for responses that Go's client flattens. */
 export function headerMembers(codec: JsonCodec<ResponseHeader>, header: ResponseHeader): string {
   return toJson(codec, header, "go").slice(1, -1);
 }

@@ -90,7 +90,7 @@ const program: Program<Context> = {
   execute,
 };
 
-/** Runs one command line; answers with the exit code. */
+/** Runs one command line; returns the exit code. */
 export function run(argv: readonly string[], io: Io): Promise<number> {
   return runProgram(program, argv, toCurrentIo(io));
 }

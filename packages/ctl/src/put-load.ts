@@ -22,7 +22,7 @@ interface Load {
   readonly valueBytes: number;
 }
 
-/** `count` puts, as fast as the clients get answers. */
+/** `count` puts, as fast as the clients get responses. */
 export async function putAll(
   load: Load & { readonly count: number; readonly onPut: (done: number) => void },
 ): Promise<LoadReport> {

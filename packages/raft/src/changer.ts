@@ -124,7 +124,7 @@ export class Changer {
 
   #addProgress(draft: Draft, id: NodeId, { isLearner }: { readonly isLearner: boolean }): void {
     const progress = this.#tracker.newProgress(id, { next: Math.max(this.#lastIndex, 1), isLearner });
-    // A new node is taken for alive, lest a quorum check fail before it could ever answer.
+    // A new node counts as active, so that a quorum check cannot fail before it has had time to respond.
     progress.recentActive = true;
     draft.progress.set(id, progress);
   }

@@ -1,7 +1,7 @@
 /**
- * What can go wrong, in two kinds. A *refusal* is the expected answer to input that cannot be accepted: a value, not an
- * exception. A `RaftError` is thrown when the caller broke the contract or the storage lost what it promised to keep:
- * the node must stop.
+ * What can go wrong, in two kinds. A *refusal* is the expected response to input that cannot be accepted: a value, not
+ * an exception. A `RaftError` is thrown when the caller broke the contract or the storage lost what it promised to
+ * keep: the node must stop.
  */
 
 /** Why an input was not accepted. */
@@ -10,7 +10,7 @@ export type StepRefusalCode =
   | "proposal-dropped"
   /** A message that only a node may send to itself came from elsewhere. */
   | "local-message"
-  /** An answer from a node outside the configuration. */
+  /** A response from a node outside the configuration. */
   | "peer-not-found"
   /** The message breaks the protocol: no correct node sends it. */
   | "malformed"

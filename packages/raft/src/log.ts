@@ -242,7 +242,7 @@ function limited(entries: Entry[], maxSize: number): Entry[] {
   return entries;
 }
 
-/** The storage did not answer what it must be able to answer. */
+/** The storage lacks data that it must have. */
 function storageError(what: string, refusal: StorageRefusal): RaftError {
   return new RaftError("invalid-storage", `cannot read ${what}: ${storageRefusalText[refusal]}`);
 }

@@ -64,7 +64,7 @@ export function isLocalType(type: MessageType): boolean {
   return localTypes[type] === true;
 }
 
-/** Whether this type answers something, so that it must come from a node that was asked. */
+/** Whether this type is a response, which must come from a node that was sent a request. */
 export function isResponseType(type: MessageType): boolean {
   return responseTypes[type] === true;
 }

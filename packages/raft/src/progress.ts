@@ -26,7 +26,7 @@ export class Progress {
   state: ProgressState = "probe";
   pendingSnapshot = 0;
   recentActive = false;
-  /** In probe: an append is under way. In replicate: the inflight limit was reached. Ends with any answer. */
+  /** In probe: an append is under way. In replicate: the inflight limit was reached. Ends with any response. */
   flowPaused = false;
   isLearner: boolean;
   hold: Hold = "nothing";

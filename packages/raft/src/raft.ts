@@ -176,7 +176,7 @@ export class Raft {
     const prevIndex = to.next - 1;
     const prevTerm = this.log.term(prevIndex);
     if (typeof prevTerm !== "number") return maybeSendArchived(this, to) ?? this.#maybeSendSnapshot(to);
-    // With a full window only empty appends go, so that a follower that lost all of them still answers with a
+    // With a full window only empty appends go, so that a follower that lost all of them still responds with a
     // rejection.
     const mayCarry = to.state !== "replicate" || !to.inflights.full;
     const entries = mayCarry ? this.log.entriesFrom(to.next, this.config.maxSizePerMessage) : [];

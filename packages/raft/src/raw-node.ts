@@ -50,8 +50,8 @@ export let raftOf: (node: RawNode) => Raft;
 /**
  * One node of a Raft group. Not reentrant; every method is synchronous and none keeps an array it was given.
  *
- * Methods answer expected trouble with a `StepRefusal`. They throw `RaftError` when the application broke the contract of
- * `Ready` or the storage lost data; the node must not be used after that.
+ * Methods report expected failures with a `StepRefusal`. They throw `RaftError` when the application broke the contract
+ * of `Ready` or the storage lost data; the node must not be used after that.
  *
  * Source: etcd-io/raft rawnode.go.
  */
@@ -186,8 +186,8 @@ export class RawNode {
   }
 
   /**
-   * Asks for a read index: a `ReadState` with the same context answers when this node may serve a linearizable read.
-   * The answer may be lost with a leader or a message; retry with a new context.
+   * Asks for a read index: a `ReadState` with the same context arrives when this node may serve a linearizable read.
+   * The response may be lost with a leader or a message; retry with a new context.
    */
   readIndex(context: Uint8Array): void {
     const entry: Entry = { type: EntryType.normal, term: 0, index: 0, data: context };
@@ -314,7 +314,7 @@ export class RawNode {
     }
   }
 
-  /** Entries of an earlier Ready count too: its own answer is ignored if the term has changed meanwhile. */
+  /** Entries of an earlier Ready count too: its own response is ignored if the term has changed meanwhile. */
   #needsAppendResp(ready: Ready): boolean {
     return this.#raft.log.unstable.entries.length > 0 || ready.snapshot !== undefined;
   }
@@ -350,7 +350,7 @@ export class RawNode {
     this.#raft.step(createMessage({ type: MessageType.unreachable, from: id }));
   }
 
-  /** Reports how sending a snapshot to `id` ended. Without such a report nothing is sent to `id` until it answers. */
+  /** Reports how sending a snapshot to `id` ended. Without such a report nothing is sent to `id` until it responds. */
   reportSnapshot(id: NodeId, outcome: "finish" | "failure"): void {
     this.#raft.step(createMessage({ type: MessageType.snapStatus, from: id, reject: outcome === "failure" }));
   }

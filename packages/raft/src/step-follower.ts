@@ -37,7 +37,7 @@ export function stepFollower(raft: Raft, message: Message): StepRefusal | undefi
       return undefined;
     case MessageType.forgetLeader:
       if (raft.config.readOnlyOption === "lease-based") {
-        // Forgetting it could let another leader be elected while this one's lease still answers reads.
+        // Forgetting it could let another leader be elected while this one's lease still serves reads.
         logger.error("ignoring MsgForgetLeader due to ReadOnlyLeaseBased");
       } else if (lead !== none) {
         logger.info(`${name} forgetting leader ${describeId(lead)} at term ${term}`);

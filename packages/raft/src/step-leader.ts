@@ -215,7 +215,7 @@ function handleSnapStatus(raft: Raft, progress: Progress, { reject }: Message): 
     `${raft.name} snapshot ${reject ? "failed" : "succeeded"}, resumed sending replication messages ` +
       `to ${describeId(progress.id)} [${progress.describe()}]`,
   );
-  // After a success the answer to the snapshot is due; after a failure a heartbeat's answer tells when to try again.
+  // After a success the snapshot's response is due. After a failure, the next heartbeat response triggers a retry.
   progress.flowPaused = true;
 }
 
@@ -245,7 +245,7 @@ function confirmReads(raft: Raft, id: Progress["id"], position: number): void {
   }
 }
 
-/** Answers the reads that waited for the first commit of this term. */
+/** Confirms the reads that waited for the first commit of this term. */
 function releaseReads(raft: Raft): void {
   if (raft.readsBeforeFirstCommit.length === 0) return;
   if (!raft.committedInOwnTerm()) {

@@ -113,7 +113,7 @@ export class ProgressTracker {
     this.#votes.clear();
   }
 
-  /** Only the first answer of each node counts. */
+  /** Only the first response of each node counts. */
   recordVote(id: NodeId, granted: boolean): void {
     if (!this.#votes.has(id)) this.#votes.set(id, granted);
   }

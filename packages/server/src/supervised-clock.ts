@@ -1,6 +1,6 @@
 /**
- * The member's clock, which does not let an exception pass. What runs from a timer or was put off to a later turn works
- * on what is replicated: it may have stopped half-way, so the member must not go on.
+ * The member's clock, which does not let an exception pass. What runs from a timer or was deferred works on replicated
+ * state. After an exception it may have stopped half-way, so the member must not go on.
  */
 
 import type { Clock } from "./env.js";

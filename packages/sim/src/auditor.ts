@@ -1,8 +1,8 @@
 /**
  * Judges what clients saw by the committed log, while it happens:
  *
- * - strict serializability: the order is that of revisions; each answer is what the model holds at its revision, and a
- *   call that began after another had returned has a revision at least as high, or higher if it writes;
+ * - strict serializability: the order is that of revisions; each response is what the model holds at its revision, and
+ *   a call that began after another had returned has a revision at least as high, or higher if it writes;
  * - nothing is answered before it is committed, and what was definitely refused is never done;
  * - the properties of watches: see watch-auditor.ts;
  * - leases: nobody but its owner revokes a lease before its time, and none is renewed once clients could see that it is
@@ -23,7 +23,7 @@ interface OpenCall {
   /** Who asks; undefined in runs without users. */
   readonly user: string | undefined;
   readonly invokedAt: number;
-  /** Highest revision that any answer had shown when the call began. */
+  /** Highest revision that any response had shown when the call began. */
   readonly floor: number;
   /** What clients had been told is compacted. */
   readonly compacted: number;
@@ -55,7 +55,7 @@ export class Auditor {
   readonly #refusedValues = new Map<string, string>();
   /** Values that the log has put. */
   readonly #doneValues = new Set<string>();
-  /** Revisions that answers said to have made. */
+  /** Revisions that responses have claimed. */
   readonly #claimed = new Set<number>();
   #revisionSeen = 0;
   #compactedSeen = 0;
@@ -70,7 +70,7 @@ export class Auditor {
     });
   }
 
-  /** Highest revision that any answer has shown. */
+  /** Highest revision that any response has shown. */
   get revisionSeen(): number {
     return this.#revisionSeen;
   }

@@ -1,4 +1,4 @@
-/** A client's calls to members: each message takes its time, and an answer may never come. */
+/** A client's calls to members: each message takes its time, and a response may never come. */
 
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
 import { type InProcessConnection, StatusCode } from "@etcd-ts/grpc";

@@ -2,7 +2,7 @@
 
 import type { KeyRange } from "./model.js";
 
-/** A key and its value as an answer held it. */
+/** A key and its value as a response held it. */
 export interface SeenKey {
   readonly key: string;
   readonly value: string;
@@ -35,7 +35,7 @@ export type CallResult =
     }
   /** The server said no; `isDefinite` when that means that nothing was done. */
   | { readonly kind: "refused"; readonly code: number; readonly message: string; readonly isDefinite: boolean }
-  /** No answer came: it may have been done, or may be yet. */
+  /** No response came: it may have been done, or may be yet. */
   | { readonly kind: "lost" };
 
 /** What a watcher asked for and got. */

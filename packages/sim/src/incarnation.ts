@@ -5,7 +5,7 @@
 
 import type { Life, Scheduled, World } from "./world.js";
 
-/** A loop turn takes a little time. */
+/** An event-loop iteration takes a little time. */
 const loopIterationMs = 0.02;
 /** After a pause a loop first runs the timers that are due; what disks and the network have done it learns next. */
 const afterTimersMs = 0.01;
@@ -36,7 +36,7 @@ export class Incarnation implements Life {
     return this.#alive;
   }
 
-  /** The world's time as this life sees it: what goes on in a turn that was held up is later. */
+  /** The world's time as this life sees it: what goes on in an iteration that was held up is later. */
   get now(): number {
     return Math.max(this.world.now, this.#pausedUntil);
   }
@@ -70,7 +70,7 @@ export class Incarnation implements Life {
     return this.world.schedule(delayMs, callback, this.#timers);
   }
 
-  /** Runs `callback` in the next loop turn, with all that is deferred until then. */
+  /** Runs `callback` in the next event-loop iteration, with all that is deferred until then. */
   defer(callback: () => void): void {
     this.#deferred.push(callback);
     if (this.#deferred.length === 1) this.schedule(loopIterationMs, this.#runIteration);

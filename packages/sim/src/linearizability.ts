@@ -12,7 +12,7 @@ export interface Operation {
   /** What was read or written; undefined = no such key. */
   readonly value: string | undefined;
   readonly invokedAt: number;
-  /** Infinity when no answer came. */
+  /** Infinity when no response came. */
   readonly returnedAt: number;
 }
 

@@ -79,7 +79,10 @@ export interface SimOptions {
   readonly faultIntervalMs: number;
   readonly operations: readonly OperationKind[];
   readonly snapshotCount: number;
-  /** More than can be proposed at once: the auditor looks at the log after a turn, and must find what it committed. */
+  /**
+   * More than can be proposed at once: the auditor looks at the log after an iteration, and must find what it
+   * committed.
+   */
   readonly snapshotCatchupEntries: number;
   readonly segmentSizeBytes: number;
   readonly heartbeatMs: number;
@@ -116,7 +119,7 @@ export interface SimOptions {
   /** Limits of raft: bytes of entries in one message, and messages on the way to one follower. */
   readonly messageBytesMax: number;
   readonly inflightMessagesMax: number;
-  /** How much is applied in one loop turn: with little, entries go on over several. */
+  /** How much is applied in one event-loop iteration: with little, entries go on over several. */
   readonly applyUnitsPerTurn: number;
   /** Buffered bytes that start a commit: with few, such entries are staged in parts. */
   readonly commitBytes: number;

@@ -1,5 +1,5 @@
 /**
- * Watches the members themselves, after each of their loop turns:
+ * Watches the members themselves, after each of their event-loop iterations:
  *
  * - election safety: a term has one leader;
  * - log matching: the entry of an index and term is the same on every member that has it;
@@ -35,7 +35,7 @@ interface Seen {
   /** What the database held at the start: up to here, entries are not applied again. */
   readonly durableIndex: number;
   isLeader: boolean;
-  /** Raft's commit index at the end of a turn in which it led; 0 while it does not. */
+  /** Raft's commit index at the end of an iteration in which it led; 0 while it does not. */
   ledCommit: number;
   /** Terms of its log, by index. */
   readonly terms: Map<number, number>;
@@ -166,7 +166,10 @@ export class RaftAuditor {
     }
   }
 
-  /** A member may commit so much in one turn that it compacts a part of it at once. It had these entries on disk before. */
+  /**
+   * A member may commit so much in one iteration that it compacts a part of it at once. It had these entries on disk
+   * before.
+   */
   #compactedUnseen(seen: Seen, firstIndex: number): readonly Entry[] {
     const entries: Entry[] = [];
     for (let index = this.#committed.length; index < firstIndex; index++) {

@@ -220,7 +220,7 @@ export class DiskContent {
 export type StorageStep = "sync" | "rename" | "switch" | "commit";
 
 export interface SimDiskPorts {
-  /** Whether a write within a loop turn takes time. */
+  /** Whether a write on the event loop takes time. */
   readonly holdsUpLoop: boolean;
   began(step: StorageStep): void;
   /** Told of what was removed, for what lies there besides files. */
@@ -362,7 +362,7 @@ export class SimDisk implements Disk {
     return this.#incarnation.complete(this.#take(), operation);
   }
 
-  /** What is done within a loop turn takes as long as anything else, and nothing else happens meanwhile. */
+  /** What is done on the event loop takes as long as anything else, and nothing else happens meanwhile. */
   holdUpLoop(): void {
     if (this.#ports.holdsUpLoop) this.#incarnation.pause(this.#take());
   }

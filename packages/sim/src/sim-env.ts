@@ -59,7 +59,7 @@ export interface SimEnvOptions {
   readonly random: SimRandom;
   readonly fabric: SimNetworkFabric;
   readonly diskFaults: () => DiskFaults;
-  /** Whether a disk write within a loop turn takes time. */
+  /** Whether a disk write on the event loop takes time. */
   readonly holdsUpLoop: boolean;
   /** Whether the member sends and takes snapshots as row streams. */
   readonly rowStreams?: boolean;

@@ -275,7 +275,7 @@ export class SimNetworkFabric {
   }
 }
 
-/** A request that waits for its answer. */
+/** A request that waits for its response. */
 class Exchange<T> {
   readonly #caller: Incarnation;
   readonly #resolve: (value: T) => void;
@@ -316,7 +316,7 @@ interface StreamEnds {
   readonly receiver: Incarnation;
 }
 
-/** One answer body that stays open: bytes in order from the serving side to the dialling one. */
+/** One response body that stays open: bytes in order from the serving side to the dialling one. */
 class Stream {
   readonly #fabric: SimNetworkFabric;
   readonly #ends: StreamEnds;
@@ -350,7 +350,7 @@ class Stream {
     return this.#broken || this.#sendingEnded;
   }
 
-  /** Sends the head of the answer. */
+  /** Sends the head of the response. */
   begin(arrived: () => void): void {
     this.#deliver(() => this.#ends.receiver.run(arrived));
   }

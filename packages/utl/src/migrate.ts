@@ -20,7 +20,7 @@ import {
 } from "@etcd-ts/server/internal";
 import { DataDirectory } from "./data-directory.js";
 
-/** Minor versions of etcd 3 whose databases are known. The mark itself came with 3.6. */
+/** Minor versions of etcd 3 whose databases are known. The storage version itself came with 3.6. */
 const [oldest, firstMarked, newest] = [5, 6, 7] as const;
 
 export function migrateCommand(env: OfflineEnv): Command<Invocation> {
@@ -119,7 +119,10 @@ async function check(env: OfflineEnv, current: Version, target: Version, directo
   throw new Error(`cannot downgrade storage, WAL contains newer entries, as ${versions}`);
 }
 
-/** The minor version that can read all entries since the last mark: only a trial of a downgrade needs more than 3.5. */
+/**
+ * The minor version that can read all entries since the last snapshot record: only a trial of a downgrade needs more
+ * than 3.5.
+ */
 async function neededByLog({ disk, digest }: OfflineEnv, walDirectory: string): Promise<number> {
   const mark = await findLatestMark(disk, digest, walDirectory);
   const segments = segmentsFrom(walDirectory, await listSegments(disk, walDirectory), mark.index);

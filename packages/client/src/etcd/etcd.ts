@@ -1,5 +1,5 @@
 /**
- * What most programs need of etcd, in few words:
+ * The high-level API, which covers what most programs need:
  *
  *     await using etcd = connect("127.0.0.1:2379");
  *     const users = etcd.keyspace("users/", json<User>());

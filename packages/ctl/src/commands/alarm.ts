@@ -25,7 +25,7 @@ export const alarmCommand: Command = {
           const response = await service.alarmDisarm(memberId, name, timed);
           disarmed.push(...response.alarms);
         }
-        // Go's client makes one answer of them, without a header.
+        // Go's client merges them into one response, without a header.
         print({ header: undefined, alarms: disarmed }, printer);
       },
     },

@@ -147,7 +147,7 @@ interface CopyOptions {
   readonly onCopied: (keys: number) => void;
 }
 
-/** Copies what is there now; answers with the revision it was read at. */
+/** Copies what is there now; returns the revision it was read at. */
 async function copyAll(source: EtcdClient, target: EtcdClient, options: CopyOptions): Promise<number> {
   const { prefix, rename, onCopied } = options;
   let revision = 0;

@@ -106,10 +106,7 @@ class Replacement {
     return Promise.any(clients).catch(() => undefined);
   }
 
-  /**
-   * That a member does not answer here says something only if the others do. They are also those who have to be a
-   * majority without it.
-   */
+  /** A member's silence means something only if the others respond. They must also form a majority without it. */
   async #removeDead(old: Member, members: readonly Member[], begun: Member | undefined): Promise<void> {
     const others = members.filter((member) => member !== old && !member.isLearner);
     const responds = await Promise.all(others.map((member) => this.#responds(member)));
@@ -167,7 +164,7 @@ class Replacement {
       await client.cluster.memberPromote(id, timed);
       return true;
     } catch (error) {
-      // An earlier request may have done it without an answer.
+      // An earlier request may have succeeded without a response.
       if (hasReason(error, ["memberNotLearner"])) return true;
       if (hasReason(error, ["learnerNotReady", ...passing]) || isTimeout(error)) return false;
       throw error;
@@ -182,7 +179,7 @@ class Replacement {
         const leader = (await own?.maintenance.status(options))?.leader;
         if (leader === old.id) await own?.maintenance.moveLeader(newId, options);
       });
-      // One that is removed may never learn that it was done, and could not answer.
+      // The removed member may never learn of its removal, and so could not respond.
       const all = [...this.#connected.endpoints, ...(await this.#members()).flatMap(({ clientUrls }) => clientUrls)];
       const other = await this.#clientWhere(all, (id) => id !== old.id);
       await this.#remove(other ?? this.#connected.client, old);
@@ -195,12 +192,12 @@ class Replacement {
 
   async #remove({ cluster }: EtcdClient, { id }: Member): Promise<void> {
     await this.#done((options) => cluster.memberRemove(id, options)).catch((error: unknown) => {
-      // An earlier request has done it without an answer.
+      // An earlier request has succeeded without a response.
       if (!hasReason(error, ["memberNotFound"])) throw error;
     });
   }
 
-  /** As `#settled`, of what may be asked for twice: it is also repeated when no answer came in time. */
+  /** Like `#settled`, for an idempotent request, which is also repeated after a timeout. */
   #done<T>(ask: (options: Connected["timed"]) => Promise<T>): Promise<T> {
     return this.#settled(ask, (error) => hasReason(error, passing) || isTimeout(error));
   }

@@ -125,7 +125,7 @@ export function only(args: readonly string[], message: string): string {
   return first;
 }
 
-/** An answer that says no more than that it is done. */
+/** The output for a response that only confirms success. */
 export function done<M extends { readonly header: ResponseHeader | undefined }>(
   printer: Printer,
   codec: PrintCodec<M>,

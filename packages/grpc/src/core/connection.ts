@@ -449,7 +449,7 @@ export class Http2Connection {
   }
 
   #onFrameTooLarge(type: number, streamId: number): void {
-    // Whatever the stream, the frame cannot be skipped safely: its size is the peer's claim. Source: RFC 9113 §4.2.
+    // The frame cannot be skipped safely on any stream: its announced size is untrusted. Source: RFC 9113 §4.2.
     this.fail(ErrorCode.frameSizeError, `frame of type ${type} on stream ${streamId} is too large`);
   }
 

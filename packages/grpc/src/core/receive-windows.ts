@@ -1,4 +1,6 @@
-/** What the peer may still send: it is given back in steps of half a window. Source: RFC 9113 §5.2. */
+/**
+ * The flow-control windows for received data. They are replenished in steps of half a window. Source: RFC 9113 §5.2.
+ */
 import type { ControlFrames } from "./control-frames.js";
 import type { ConnectionLimits } from "./limits.js";
 import type { Http2Stream } from "./stream.js";

@@ -33,7 +33,7 @@ export interface SchedulerOwner {
 
 /** Counts the bytes that are held for the peers of all connections. */
 export interface OutputLoad {
-  /** So many more, or fewer when negative. */
+  /** Adds to the count. A negative number subtracts. */
   add(bytes: number): void;
 }
 
@@ -271,7 +271,7 @@ export class SendScheduler {
         stream.queue?.remove(stream);
         this.#writeShare(stream);
       }
-      // Sinks may send again from here, so the loop looks once more.
+      // Sinks may send more from this callback, so the loop runs once more.
     } while (this.#reportWritable() && this.framedBytes < this.#limits.socketBytesMax);
     if (!this.#socketGone) this.#hold(this.#output.sizeBytes);
     return this.#output.take();
@@ -350,7 +350,8 @@ export class SendScheduler {
   #reserveSegment(stream: Http2Stream, size: number): number {
     let segment = stream.segments.at(-1);
     if (segment === undefined || segment.bytes.length - segment.end < size) {
-      // Clients with many streams may let a small response wait on each: segments grow with what waits already.
+      // A client with many streams may leave a small response unread on each, so a segment's size follows the stream's
+      // backlog.
       const bytes = this.#pool.acquireSegment(Math.max(size, Math.min(stream.unsentBytes, segmentBytesUsual)));
       segment = { bytes, isPooled: true, start: 0, end: 0 };
       this.#push(stream, segment);

@@ -114,7 +114,7 @@ export class StreamFrames {
   #onDataWithoutStream(streamId: number, length: number): void {
     if (this.#table.isIdle(streamId)) return this.#owner.fail(ErrorCode.protocolError, "DATA on an idle stream");
     this.#windows.giveBack(length);
-    // What was sent before our reset reached the peer is not its fault.
+    // Frames that the peer sent before our reset reached it are not a protocol error.
     if (this.#table.wasReset(streamId) || streamId > this.#table.acceptsUpTo) return;
     // Only the latest resets are remembered, so this may be such a frame too.
     this.#owner.refuseStream(streamId, ErrorCode.streamClosed);
@@ -153,14 +153,14 @@ export class StreamFrames {
     this.#onBlock(streamId, block, 0, block.length, assembly.endStream);
   }
 
-  /** The rest cannot be decoded without it, so that the connection is over. */
+  /** Later header blocks cannot be decoded without this one, so the connection must end. */
   #onBlockTooLarge(): void {
     this.#owner.reportLimit("header-size");
     this.#owner.fail(ErrorCode.enhanceYourCalm, "header block too large");
   }
 
   #onBlock(streamId: number, bytes: Uint8Array, start: number, end: number, endStream: boolean): void {
-    // The block is decoded whatever becomes of it: the table must follow the peer's.
+    // Even a block that is discarded must be decoded, to keep the dynamic table in sync with the peer's.
     const block = this.#decoder.decode(bytes, start, end);
     if (block === undefined) return this.#owner.fail(ErrorCode.compressionError, "bad header block");
     const known = this.#table.get(streamId);

@@ -18,11 +18,14 @@ export const nodeChunkPool: ChunkPool = new ChunkPool((size) => Buffer.allocUnsa
 /** How long a peer may take to close its side after we have said that it is over. */
 const goodbyeMs = 1000;
 /**
- * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. The socket waits for the next
- * event-loop iteration after a large chunk with so many frames that took so long.
+ * Node reads up to 32 chunks of a socket in a row, which may hold thousands of requests. After a chunk that reaches all
+ * three of these limits, reading pauses until the next event-loop iteration.
  */
 const heavyChunk = { bytes: 32 * 1024, frames: 256, ms: 1 } as const;
-/** Chunks with few frames are read for this long in a row. One per iteration would be four puts of a Kubernetes object. */
+/**
+ * Chunks with few frames are read for this long in a row. One chunk per iteration would allow only four puts of a
+ * Kubernetes object.
+ */
 const largeChunksMsMax = 20;
 
 export class SocketDriver {
@@ -114,7 +117,7 @@ export class SocketDriver {
     }
   }
 
-  /** The state of the connection may be half changed: nothing more is sent of it. */
+  /** The connection's state may be inconsistent after an exception, so nothing more is sent. */
   #onBroken(error: unknown): void {
     this.#ending = true;
     this.#socket.destroy();

@@ -1,6 +1,6 @@
 /**
  * `etcd grpc-proxy start`: stands before a cluster for many clients. Watches of the same range become one, keys may lie
- * under a prefix, answers need not go back in time; all other calls are passed on.
+ * under a prefix, responses can be kept from going back in time; all other calls are passed on.
  *
  * Source: etcd server/etcdmain/grpc_proxy.go.
  */

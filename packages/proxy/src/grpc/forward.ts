@@ -20,7 +20,7 @@ import { type RevisionOrder, staleText } from "./revision-order.js";
 
 export interface ForwardOptions {
   readonly transport: Transport;
-  /** Undefined: answers may be older than those before. */
+  /** Undefined: responses may be older than those before. */
   readonly order: RevisionOrder | undefined;
   /** Without it every response is passed on at once. */
   readonly pacer?: RangePacer;
@@ -171,7 +171,7 @@ function sendLast(call: ConnectionCall, request: Uint8Array, refuse: (error: unk
   }
 }
 
-/** The answers of a member, sent on as fast as the caller takes them. */
+/** The responses of a member, sent on as fast as the caller takes them. */
 class Pipe {
   opened: ConnectionCall | undefined;
   readonly #call: ServerCall;

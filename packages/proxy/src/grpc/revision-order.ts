@@ -1,15 +1,15 @@
 /**
- * `--experimental-serializable-ordering`: no answer is older than one that this proxy has given before, whichever member
- * it comes from.
+ * `--experimental-serializable-ordering`: no response is older than one that this proxy has given before, whichever
+ * member it comes from.
  *
- * Source: etcd client/v3/ordering. Etcd's proxy has the flag, but its answers pass the check by.
+ * Source: etcd client/v3/ordering. Etcd's proxy has the flag, but its responses bypass the check.
  */
 
 import { kv } from "@etcd-ts/api";
 import type { ResponseHeader } from "@etcd-ts/api/etcdserverpb";
 import { isReadOnlyTxn } from "@etcd-ts/store";
 
-/** Rounds in which all members are asked before an answer is given up. */
+/** How often all members are tried before the request fails. */
 const roundsMax = 5;
 /** A member that is behind is given time to catch up. */
 const pauseMs = 20;
@@ -21,7 +21,7 @@ const decoders: ReadonlyMap<string, (message: Uint8Array) => { readonly header: 
 );
 
 export class RevisionOrder {
-  /** The highest one that an answer was of. */
+  /** The highest revision of any response so far. */
   revision = 0;
 
   /**

@@ -28,7 +28,7 @@ import { cutResponse, responseSizes, revisionOf } from "./watch-responses.js";
 
 /** As many as a member bears on one stream. */
 const watchesMax = 100_000;
-/** The id in an answer that refuses a watch, or is about all of the stream. */
+/** The id in a response that refuses a watch, or is about all of the stream. */
 const noWatchId = -1n;
 const tokenNames: ReadonlySet<string> = new Set(["authorization", "token"]);
 /** After so many rounds a progress request is left without a response, as a member may leave it. */

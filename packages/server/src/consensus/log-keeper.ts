@@ -232,7 +232,7 @@ export class LogKeeper {
   }
 
   #cut(index: number, confState: ConfState): void {
-    // Before the first cut there may be entries that were applied before this process began.
+    // Before the first compaction there may be entries that were applied before this process began.
     const bytes = this.#stretches.length === 0 ? this.#weigh(index) : this.#bytesSinceCut;
     this.#stretches.push({ end: index, bytes });
     this.#cutIndex = index;
@@ -243,7 +243,8 @@ export class LogKeeper {
     const to = Math.max(this.isHeld ? 0 : index - catchupEntries, this.#indexAboveMemoryLimit());
     if (to < log.firstIndex()) return;
     this.#options.beforeCut();
-    // A follower that needs what is cut gets it from the WAL, or gets the database, which holds everything applied.
+    // A follower that needs the dropped entries gets them from the WAL, or gets the database, which holds everything
+    // applied.
     log.createSnapshot(index, undefined, confState);
     log.compact(to);
   }

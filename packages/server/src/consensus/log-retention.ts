@@ -19,7 +19,7 @@ export class LogRetention {
     const { clock, logger, raft, wal, log, metrics, settings, markedIndex } = parts;
     const limit = settings.walCatchUpBytesMax;
     const bytesMax = (): number => {
-      // After a second snapshot the follower would be as far behind as after the first.
+      // A second snapshot would leave the follower as far behind as the first one did.
       if (this.keeper.isHeld && limit !== 0) return Number.POSITIVE_INFINITY;
       return limit ?? catchUpBytesMax(ports.backend().sizeInUseBytes());
     };

@@ -43,14 +43,14 @@ export interface ConsensusParts {
   readonly raft: RawNode;
   readonly log: MemoryStorage;
   readonly wal: Wal;
-  /** Index of the last mark in the WAL. */
+  /** The index of the last snapshot record in the WAL. */
   readonly markedIndex: number;
   readonly machine: StateMachine;
   readonly membership: Membership;
   readonly lessor: Lessor;
 }
 
-/** What the agreement needs of the member around it, and tells it. */
+/** The calls that consensus makes to the rest of the member. */
 export interface ConsensusPorts {
   /** The live database; a received snapshot replaces it. */
   backend(): AppliedBackend;
@@ -75,9 +75,9 @@ export interface ConsensusPorts {
   termBegan(): void;
   /** The leader's snapshot is in the log and must replace the member's state. */
   install(snapshot: Snapshot, installed: () => void): void;
-  /** A turn has ended: what it made ready for clients leaves now. */
+  /** An iteration has ended. Sends the responses that have become ready. */
   afterIteration(): void;
-  /** What is ready for clients is not to wait for the rest of the turn. */
+  /** Sends the pending responses now, without waiting for the end of the iteration. */
   flushResponses(): void;
   ticked(now: number): void;
   /** Watch events since the start, one for each watcher that got it. */

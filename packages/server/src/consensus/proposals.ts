@@ -98,7 +98,7 @@ export class Proposals {
   readonly #ports: ProposalPorts;
   readonly #waiting = new Waiters<ProposalOutcome, Proposal>(waitLimits.proposals);
   readonly #confChanges = new Waiters<ConfChangeOutcome, AwaitedConfChange>(waitLimits.confChanges);
-  /** Those of `#confChanges` that raft has not seen. */
+  /** The members of `#confChanges` that Raft has not seen yet. */
   #pendingConfChanges: PendingConfChange[] = [];
   /** The proposals in `#waiting` that have a write id, by the name of that id. */
   readonly #named = new Map<string, Proposal[]>();

@@ -1,4 +1,7 @@
-/** Calls at a fixed interval of the monotonic clock. Ticks missed while the loop was busy are not made up for. */
+/**
+ * Calls back at a fixed interval of the monotonic clock. Ticks that are missed while the event loop is busy are
+ * skipped.
+ */
 
 import type { Clock, Timer } from "../env.js";
 

@@ -50,7 +50,7 @@ export interface Etcd {
 export interface StartOptions {
   /** @deprecated It is an inner part of the server. Without a network, one is made from the member's certificates. @hidden */
   readonly env?: GivenEnv;
-  /** The member could not go on; it answers nothing any more. By default the process exits. */
+  /** The member could not go on; it serves no more requests. By default the process exits. */
   readonly onFailure?: (error: Error) => void;
   /** @internal Called when the member's data are open, before it joins its peers. */
   readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;

@@ -42,7 +42,7 @@ const anyPort = "http://127.0.0.1:0";
 const peerFlags = ["listen-peer-urls", "initial-advertise-peer-urls", "initial-cluster", "discovery", "discovery-srv"];
 const clientFlags = ["listen-client-urls", "advertise-client-urls"];
 
-/** Starts a member and answers when it is ready. Rejects with `BootstrapError` when the options are not valid. */
+/** Starts a member and resolves when it is ready. Rejects with `BootstrapError` when the options are not valid. */
 export async function startEtcd(options: EmbedOptions, startOptions: StartOptions = {}): Promise<EmbeddedEtcd> {
   const { config, etcd } = await startOnFreePorts(portChoices(options), startOptions);
   const client = connect(etcd.clientUrls);

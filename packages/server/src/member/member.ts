@@ -227,7 +227,7 @@ export class Member {
 
   // Lifecycle.
 
-  /** Votes, applies and answers from now on. */
+  /** Votes, applies and serves from now on. */
   start(): void {
     this.#memoryQuota?.update();
     this.#consensus.start();
@@ -503,7 +503,7 @@ export class Member {
     return this.#consensus.holdLog();
   }
 
-  /** A message to this member was lost; it is sent less at once until it answers. */
+  /** A message to this member was lost. Raft sends it one append at a time until it responds. */
   reportUnreachable(id: bigint): void {
     this.#consensus.reportUnreachable(id);
   }

@@ -10,7 +10,7 @@ export interface BodyLimits {
 
 /**
  * The whole body of a request. Rejects with RangeError when it is longer than `bytesMax`, and with `SilenceError`; the
- * rest is not read then, so that the answer should close the connection. Both are counted and logged.
+ * rest is not read then, so the response should close the connection. Both are counted and logged.
  */
 export async function readBody(
   request: ServedRequest,

@@ -1,10 +1,10 @@
-/** Requests that only the leader can answer, sent to its peer port. */
+/** Requests that only the leader can serve, sent to its peer port. */
 
 import { DecodeError } from "@etcd-ts/api";
 import type { Clock, Network, PostResponse } from "../env.js";
 import type { Refusal } from "../refusal.js";
 
-/** The answer may list all keys of a lease. Source: etcd leasehttp. */
+/** The response may list all keys of a lease. Source: etcd leasehttp. */
 const responseBytesMax = 100 * 1024 * 1024;
 /** How often a request that waits for an election looks whether there is a leader. */
 const leaderPollMs = 50;

@@ -17,7 +17,7 @@ export interface PeerHashPorts {
   readonly timeoutMs: number;
   /** This member's. */
   standing(): Standing;
-  /** Told why a member's answer is missing. */
+  /** Called with the reason why a member's response is missing. */
   failed(id: bigint, reason: string): void;
 }
 
@@ -52,7 +52,7 @@ export function corruptionOptions(
 const connectTimeoutMs = 1000;
 const responseBytesMax = 64 * 1024;
 
-/** The answers of those members that could be asked for their hash at `revision`. */
+/** The responses of those members that could be asked for their hash at `revision`. */
 export async function askPeerHashes(
   ports: PeerHashPorts,
   peers: readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[],

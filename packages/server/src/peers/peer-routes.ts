@@ -1,5 +1,5 @@
 /**
- * What the peer port answers besides raft: the member table, versions, lease requests forwarded by other members.
+ * What the peer port serves besides raft: the member table, versions, lease requests forwarded by other members.
  *
  * Source: etcd server/etcdserver/api/etcdhttp/peer.go, server/lease/leasehttp/http.go.
  */
@@ -54,7 +54,7 @@ export class PeerRoutes {
     this.#view = trackMemberView(member);
   }
 
-  /** Answers a request if its path is one of these; false when it is not. */
+  /** Serves a request if its path is one of these; false when it is not. */
   handle(request: ServedRequest): boolean {
     const path = request.target.split("?")[0] ?? "";
     switch (path) {

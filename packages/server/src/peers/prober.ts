@@ -1,11 +1,11 @@
 /**
- * Asks a peer for its time every four seconds, for the round trip and for clocks that drift apart; every sixteen while
- * nothing is written and all is well, as the asking takes a quarter of an idle member's CPU time. Members of ours also
- * say what they have applied, so that each member can tell who is behind, and not the leader alone. Nothing depends on
- * the answer: it is there for logs, metrics and the console.
+ * Requests a peer's time every four seconds, to measure the round trip and clock drift. An idle, healthy member does so
+ * every sixteen seconds, because probing takes a quarter of its CPU time. etcd-ts members also report their applied
+ * index, so that every member can tell who lags, and not only the leader.
  *
- * What is observed is smoothed, as by etcd, whose alerts look at the hundredth part: a single round trip may say more of
- * how busy this process was than of the peer, and the first one has the making of the connection in it.
+ * The results serve only logs, metrics and the console. They are smoothed as in etcd, whose alerts use the 99th
+ * percentile: a single round trip may reflect the load of this process more than the peer, and the first one includes
+ * connecting.
  *
  * Source: etcd server/etcdserver/api/rafthttp/probing_status.go, peer.go proberInterval.
  */
@@ -128,7 +128,7 @@ function readResponse(body: Uint8Array): ProbeResponse {
   };
 }
 
-/** The answer to a probe: JSON. Go's prober leaves `Applied` unread. */
+/** The response to a probe: JSON. Go's prober leaves `Applied` unread. */
 export function probeResponse(wallTimeMs: number, appliedIndex: number): string {
   return `{"OK":true,"Now":"${new Date(wallTimeMs).toISOString()}","Applied":${appliedIndex}}`;
 }

@@ -152,7 +152,7 @@ export class RaftTransport {
     this.#remotes.clear();
   }
 
-  /** Answers a request if its path is the transport's; false when it is not. */
+  /** Serves a request if its path is the transport's; false when it is not. */
   handle(request: ServedRequest): boolean {
     const path = request.target.split("?")[0] ?? "";
     if (path === "/raft/probing") {

@@ -71,7 +71,7 @@ export interface PatienceLimits {
 
 /**
  * Gives up a request with a long body when its receiver is silent: while it takes nothing of the body, and from the end
- * of that until it answers.
+ * of that until it responds.
  */
 export class Patience {
   readonly #clock: Clock;

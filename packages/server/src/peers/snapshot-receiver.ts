@@ -35,7 +35,7 @@ export interface ReceivingPorts {
 }
 
 /**
- * Answers `GET /raft/snapshot` as etcd does, and adds which bodies a POST may have. False for any other request.
+ * Serves `GET /raft/snapshot` as etcd does, and adds which bodies a POST may have. False for any other request.
  *
  * Source: W3C Linked Data Platform 1.0 §7.1 Accept-Post.
  */

@@ -42,8 +42,8 @@ export type SendingMember = Pick<
 >;
 
 /**
- * A receiver that shows no signs of life answers once all is on its disk: this much is allowed for each byte, besides
- * what any answer may take.
+ * A receiver that reports no progress responds only once everything is on its disk. This much time is allowed for each
+ * byte, on top of the usual timeout.
  */
 const bytesPerMsMin = 1000;
 const imageType = "application/octet-stream";

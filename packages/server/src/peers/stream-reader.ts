@@ -38,7 +38,7 @@ export class StreamReader {
   #stream: PeerStream | undefined;
   #timer: Timer | undefined;
   #lastHeardAt = 0;
-  /** Status of the last answer, if it was a refusal: it is logged when it changes, not ten times a second. */
+  /** Status of the last response, if it was a refusal: it is logged when it changes, not ten times a second. */
   #refusedWith: number | undefined;
   #stopped = false;
 

@@ -1,5 +1,5 @@
 /**
- * The sending end of a stream: the body of the answer to a peer that dialled us. It holds at most one connection; a
+ * The sending end of a stream: the body of the response to a peer that dialled us. It holds at most one connection; a
  * newer one replaces it. Messages leave together when `flush` is called, and at most `waitLimits.peerStreamMessages` wait while the peer is
  * slow.
  *

@@ -5,7 +5,10 @@ import { flushResponsesAfter } from "@etcd-ts/grpc";
 import { setImmediate, setLongTimeout } from "@etcd-ts/grpc/internal";
 import type { Clock, Timer } from "../env.js";
 
-/** What has been put off to the next turn. One `setImmediate` for all of it: each costs as much as many a callback. */
+/**
+ * The callbacks deferred to the next event-loop iteration. They share one `setImmediate`, which costs as much as many
+ * callbacks.
+ */
 let deferred: (() => void)[] = [];
 /** Within `asOwnIteration`, whose end does what an immediate would. */
 let isIterationOpen = false;
@@ -28,8 +31,9 @@ export const nodeClock: Clock = {
 };
 
 /**
- * Handles an event as if it were the last of the loop's turn: what `handle` puts off runs right behind it, which spares an
- * immediate. When something has been put off already, all waits for that one's immediate, so that a busy member gathers.
+ * Handles an event as if it were the last of its event-loop iteration: what `handle` defers runs right after it, which
+ * saves an immediate. If callbacks are already deferred, all wait for their immediate, so that a busy member batches
+ * its work.
  */
 export function asOwnIteration<Event>(handle: (event: Event) => void, event: Event): void {
   if (deferred.length > 0) return handle(event);
@@ -49,7 +53,7 @@ function runIteration(): void {
   flushResponsesAfter(runDeferred);
 }
 
-/** What is put off meanwhile waits for the turn after. */
+/** What these callbacks defer runs in the following iteration. */
 function runDeferred(): void {
   const callbacks = deferred;
   deferred = [];

@@ -95,7 +95,7 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** A parent that was there before may be unreadable; whoever made it has to answer for its name. */
+  /** An existing parent may be unreadable. Its creator is responsible for syncing its directory entry. */
   async #syncParent(path: string, { mustSync }: { readonly mustSync: boolean }): Promise<void> {
     try {
       await this.syncDirectory(path);

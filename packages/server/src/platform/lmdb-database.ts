@@ -4,8 +4,8 @@
  * thread. Only where the loop may block (`mayBlockLoop`) does it commit by itself, and only until a commit would hold it up
  * for long: the thread takes 8 MB, and to start as much CPU time as a hundred puts.
  *
- * lmdb-js keeps the read transaction until a timer turn; `refresh` resets it, so that what was just committed is seen.
- * No iterator outlives `scan`, as an open one would keep its own.
+ * lmdb-js keeps the read transaction until its next timer fires; `refresh` resets it, so that what was just committed
+ * is seen. No iterator outlives `scan`, as an open one would keep its own.
  */
 
 import { constants, unlink, writeFile } from "node:fs";
@@ -303,7 +303,7 @@ class LmdbDatabase implements RawLmdb {
     const copies: Uint8Array[] = [];
     let copiedBytes = 0;
     for (const block of batch) {
-      // Those of a large entry together would take too long for one turn of the loop.
+      // Those of a large entry together would take too long for one event-loop iteration.
       if (copiedBytes > copiedBytesPerIteration) {
         await setImmediate();
         copiedBytes = 0;

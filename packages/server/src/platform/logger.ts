@@ -68,7 +68,7 @@ function callerOf(callee: Logger["log"]): string {
   return place;
 }
 
-/** Keeps a crowd of failing or slow requests from costing more by their lines than by themselves. */
+/** Samples log lines, so that logging a burst of failing or slow requests does not cost more than serving them. */
 class LogSampler {
   readonly #counts = new Map<string, number>();
   #second = 0;

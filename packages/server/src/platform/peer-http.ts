@@ -122,8 +122,8 @@ function request(options: Pick<PostRequest, "url" | "method" | "headers">, agent
   const outgoing = isSecure
     ? tlsRequest(url, { ...common, ...socket, agent: agents.https })
     : http.request(url, { ...common, ...socket, agent: agents.http });
-  // A connection reset during the answer is an error of the request too, when nobody waits for it any more: the answer
-  // itself ends with an error then.
+  // A connection reset during the response also emits an error on the request, which nobody awaits by then. The
+  // response itself ends with an error.
   outgoing.on("error", () => {});
   return outgoing;
 }
@@ -201,7 +201,7 @@ function drained(outgoing: http.ClientRequest): Promise<void> {
 
 /**
  * Writes a piece of a body in HTTP/1.1's chunked encoding; false when the socket wants no more for now. Node writes length,
- * bytes and end apart, a turn later, which takes longer than all else that a heartbeat costs.
+ * bytes and end separately and later, which costs more than the rest of a heartbeat.
  */
 function writeChunk(socket: Socket, bytes: Uint8Array): boolean {
   const length = bytes.length.toString(16);
@@ -322,7 +322,7 @@ function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
 async function exchange(outgoing: http.ClientRequest, options: PostRequest): Promise<PostResponse> {
   const letGo = limited(outgoing, options);
   if (options.connectTimeoutMs !== undefined) limitConnecting(outgoing, options.connectTimeoutMs);
-  // Behind an early answer the connection may break while the body is still being sent.
+  // After an early response the connection may break while the body is still being sent.
   outgoing.on("error", () => outgoing.destroy());
   if (options.onSign !== undefined) outgoing.on("information", options.onSign);
   // Read at once: Node discards an unread response when the request is destroyed.

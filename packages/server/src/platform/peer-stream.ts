@@ -1,9 +1,9 @@
 /**
- * The receiving end of a stream between members: a GET whose answer goes on, over a connection of its own.
+ * The receiving end of a stream between members: a GET with an endless response, over a connection of its own.
  *
- * The answer is read here and not by Node's HTTP client, which passes each piece through a stream of its own: for the few
- * bytes of a heartbeat or an acknowledgement that costs more than all that raft does with them. Nor do the bytes pass
- * through the socket's own stream: they are read into a buffer that stays, and copied out of it.
+ * The response is read here and not by Node's HTTP client, which passes each piece through a stream of its own: for the
+ * few bytes of a heartbeat or an acknowledgement that costs more than all that raft does with them. Nor do the bytes
+ * pass through the socket's own stream: they are read into a buffer that stays, and copied out of it.
  *
  * Source: RFC 9112, 6 and 7.1.
  */
@@ -65,7 +65,7 @@ export function connectTo({ url, tls, socketPath }: StreamPlace): PeerConnection
   return connection;
 }
 
-/** Sends the request and resolves when the head of its answer is here. Whoever gives up destroys the socket. */
+/** Sends the request and resolves when the head of its response is here. Whoever gives up destroys the socket. */
 export function openStream(
   connection: PeerConnection,
   { url, tls }: StreamPlace,
@@ -101,13 +101,13 @@ export function openStream(
       }
     };
     socket.resume();
-    // Stays: a reset after the answer harms nobody who does not listen.
+    // The listener stays, so that a reset after the response is not an unhandled error.
     socket.on("error", fail);
     socket.on("close", fail);
   });
 }
 
-/** The head of an answer and its size in bytes; undefined while it is not all here. Throws when it is none. */
+/** The head of a response and its size in bytes; undefined while it is not all here. Throws when it is none. */
 export function readHead(bytes: Buffer): (StreamHead & { readonly size: number }) | undefined {
   const end = bytes.indexOf("\r\n\r\n");
   const [first = "", ...lines] = bytes.toString("latin1", 0, end < 0 ? bytes.length : end).split("\r\n");

@@ -1,7 +1,7 @@
 /**
  * Admission: every call passes it, whether it came by gRPC, the JSON gateway or from this process. It counts the call,
- * refuses what this member does not answer now (rules.ts), finds out who asks, and hands the call on with a context. An
- * exception in a handler ends that call only.
+ * refuses what this member does not serve now (rules.ts), identifies the caller, and hands the call on with a context.
+ * An exception in a handler ends that call only.
  *
  * Source: etcd server/etcdserver/api/v3rpc/interceptor.go.
  */
@@ -46,7 +46,7 @@ export class Admission {
   readonly #listeners: readonly CallListener[];
 
   /**
-   * `room`: where there are clients that may leave answers unread. `listeners` hear of each call.
+   * `room`: where there are clients that may leave responses unread. `listeners` hear of each call.
    */
   constructor(member: AdmittingMember, room?: ResponseBudget, listeners: readonly CallListener[] = []) {
     this.#member = member;

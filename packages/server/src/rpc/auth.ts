@@ -62,7 +62,7 @@ function proposing<RequestInit, Request extends RequestInit, Response, ResponseI
   return unary(method, (context, _request, _respond, bytes) => propose(member, context, field, bytes));
 }
 
-/** The answer is what apply has made, behind the header. */
+/** The response is the header, followed by the bytes that apply has encoded. */
 function propose(member: AuthMember, context: Context, field: InternalField, bytes: Uint8Array): void {
   const write = { field, bytes, costBytes: 0, refusal: undefined, result: "auth" } as const;
   member.requests.write(context, write, ({ response, revision }) => {

@@ -15,11 +15,11 @@ import { internalError, statusOf } from "./status.js";
 export interface ContextMember {
   readonly authentication: Pick<Authentication, "callerOf" | "permissions">;
   readonly logger: Logger;
-  /** Absent where nobody can leave answers unread. */
+  /** Absent where nobody can leave responses unread. */
   readonly room?: ResponseBudget | undefined;
 }
 
-/** What is left for answers beside those that clients have not taken yet. */
+/** The response budget that is left beside the responses that clients have not read yet. */
 export interface ResponseBudget {
   hasRoomFor(call: ServerCall): boolean;
   /** Calls `goOn` once there is room, or `refuse`; neither when the call has ended by then. */
@@ -51,8 +51,8 @@ export class Context implements RequestContext {
   }
 
   /**
-   * Finds out who asks, and keeps it until users or roles change: for calls that end with their answer. False when it takes
-   * time to tell.
+   * Identifies the caller of a unary call, and caches the result until users or roles change. Returns false if that
+   * cannot be done synchronously.
    */
   identify(): boolean {
     const { authentication } = this.#member;

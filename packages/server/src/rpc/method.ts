@@ -1,6 +1,6 @@
 /**
- * Turns typed functions into handlers: decodes the request, answers bytes that are not one as Go's gRPC does, encodes
- * the answer straight into the connection's buffer.
+ * Turns typed functions into handlers: decodes the request, refuses malformed bytes as Go's gRPC does, and encodes the
+ * response straight into the connection's buffer.
  */
 
 import { decodeForLog, type LoggableRequest, type MessageCodec, type Method } from "@etcd-ts/api";
@@ -20,7 +20,7 @@ export interface RequestHandler {
 /** Handlers by path. */
 export type Handlers = ReadonlyMap<string, Handler>;
 
-/** Sends the only answer of a call. */
+/** Sends the only response of a call. */
 export type Respond<ResponseInit> = (response: ResponseInit) => void;
 
 export function respondWith<M, Init>(call: ServerCall, codec: MessageCodec<M, Init>, response: Init): void {

@@ -1,5 +1,5 @@
 /**
- * Answers with the result of a range, deletion or transaction. What is large in it is handed on in pieces, not copied.
+ * Responds with the result of a range, deletion or transaction. What is large in it is handed on in pieces, not copied.
  */
 
 import type { ServerCall } from "@etcd-ts/grpc";

@@ -9,8 +9,8 @@ import { retries } from "@etcd-ts/api/internal/services";
 
 export interface Rule {
   /**
-   * Whether a learner answers it: it has no vote and may be far behind, so it speaks for itself only. "serializable" =
-   * when the request says that the member's own data will do.
+   * Whether a learner serves it. A learner has no vote and may be far behind, so it serves only requests about its own
+   * state. "serializable" means only when the request accepts the member's local data.
    */
   readonly learner: "serves" | "refuses" | "serializable";
   /**

@@ -69,8 +69,9 @@ export function revokeRole(rows: AuthRows, request: AuthUserRevokeRoleRequest): 
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
 /**
- * The bcrypt hash that the proposer made; undefined when it is not base64, which a client can bring about. A password in clear, which only members
- * before 3.5 proposed, cannot be hashed alike on all members: the user has none until it is set again.
+ * The bcrypt hash that the proposer made. Undefined when it is not base64, which a client can cause. Members before 3.5
+ * proposed plain passwords, whose salted hashes would differ between members, so such a user has no password until it
+ * is set again.
  */
 function hashOf(request: { readonly hashedPassword: string }): Uint8Array | undefined {
   const digits = request.hashedPassword.replace(/[\r\n]/g, "");

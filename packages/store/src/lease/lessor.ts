@@ -388,7 +388,7 @@ export class Lessor {
   }
 
   /**
-   * Whether the lease is still to be revoked: what was expired once may have been renewed, or extended by a promotion.
+   * Whether the lease must still be revoked. An expired lease may since have been renewed, or extended by a promotion.
    */
   isExpired(id: bigint, nowMs: number): boolean {
     const lease = this.#leases.get(id);

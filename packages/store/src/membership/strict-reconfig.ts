@@ -25,7 +25,7 @@ export function refuseAdd(
 ): Reason | undefined {
   const voters = members.filter((member) => !member.isLearner);
   const started = voters.filter(isStarted).length;
-  // A cluster of one could not grow otherwise: until the second member starts, only one of two is started.
+  // Otherwise a cluster of one could never grow, because only one of two members is started until the new one is.
   const isFirstAdd = started === 1 && voters.length === 1;
   if (!isLearner && !isFirstAdd && started < quorum(voters.length + 1)) return "memberNotEnoughStarted";
   if (voters.length !== 1 && countHealthy(voters, connections) < quorum(voters.length + 1)) return "unhealthy";
@@ -38,7 +38,7 @@ export function refuseRemove(members: readonly Member[], id: bigint, connections
   const voters = members.filter((member) => !member.isLearner);
   const others = voters.filter((member) => member.id !== id);
   if (others.filter(isStarted).length < quorum(others.length)) return "memberNotEnoughStarted";
-  // A member that is down is not part of the active quorum: its removal takes nothing from it.
+  // A member that is down is not part of the active quorum, so removing it does not reduce that.
   if (id !== connections.self && !connections.isActive(id)) return undefined;
   const healthy = countHealthy(voters, connections);
   return healthy - 1 < 1 + Math.floor((voters.length - 1) / 2) ? "unhealthy" : undefined;

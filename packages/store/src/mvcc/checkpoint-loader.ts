@@ -47,7 +47,7 @@ export class CheckpointLoader {
   addChanges({ fromRevision, toRevision, bytes }: Changes): void {
     if (fromRevision !== this.#revision) throw new Error(`its changes do not continue revision ${this.#revision}`);
     this.#endBase();
-    // Now and not only at the end, so that loading takes no more memory than the member had.
+    // Compact now and not only at the end, so that loading takes no more memory than the running member used.
     this.#forgetCompacted();
     const index = this.#index;
     visitChanges(bytes, (key, main, sub, tombstone, lease) => {

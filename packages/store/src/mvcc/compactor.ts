@@ -1,7 +1,7 @@
 /**
  * The physical work of compactions, after they were accepted: a first-in first-out queue of jobs, each done in slices
- * between entries. The index knows which revisions die, so a job costs what it removes. Only a job that is to leave etcd's
- * hash behind reads all rows, before it deletes any. Source: server/storage/mvcc/kvstore_compaction.go.
+ * between entries. The index knows which revisions die, so a job costs what it removes. Only a job that must record
+ * etcd's compaction hash reads all rows, before it deletes any. Source: server/storage/mvcc/kvstore_compaction.go.
  *
  * A crash or `abort` leaves the job unfinished: `meta/finishedCompactRev` is not written, and boot runs it again.
  */
@@ -20,7 +20,7 @@ export const scheduledCompactKey: Uint8Array = bytesFromLatin1("scheduledCompact
 /** Row of `meta`: the last finished compaction. */
 export const finishedCompactKey: Uint8Array = bytesFromLatin1("finishedCompactRev");
 
-/** Tells when queued work has ended, also by being aborted. */
+/** Signals that queued work has finished or was aborted. */
 export class Completion {
   #done = false;
   #callbacks: (() => void)[] = [];
@@ -44,7 +44,7 @@ export class Completion {
   }
 }
 
-/** One compaction; without a `work` part only a place in the queue. */
+/** One compaction. Without `work`, it only waits for the jobs ahead of it. */
 interface Job {
   readonly completion: Completion;
   readonly work: Work | undefined;
@@ -81,7 +81,7 @@ export class Compactor {
     this.#ports = ports;
   }
 
-  /** Queues the work of a compaction. With `hashedFrom`, the compact revision before it, it leaves a hash behind. */
+  /** Queues the work of a compaction. With `hashedFrom`, the previous compact revision, it also records a hash. */
   add(revision: number, hashedFrom: number | undefined): Completion {
     const completion = new Completion();
     const hashing = hashedFrom === undefined ? undefined : this.#hashTask(hashedFrom, revision);
@@ -94,7 +94,7 @@ export class Compactor {
     for (const { work } of this.#jobs) if (work !== undefined) work.hashing = undefined;
   }
 
-  /** Queues nothing: completes after all that is queued now. */
+  /** Returns a completion for all the work that is queued now, and adds no work. */
   addBarrier(): Completion {
     const completion = new Completion();
     this.#jobs.push({ completion, work: undefined });
@@ -124,7 +124,7 @@ export class Compactor {
     return this.#jobs.length > 0;
   }
 
-  /** What the jobs that have ended wrote is sealed: tells those who wait for them. */
+  /** To be called once the writes of the finished jobs are sealed. Notifies their waiters. */
   complete(): void {
     const ended = this.#ended;
     if (ended.length === 0) return;
@@ -153,7 +153,8 @@ export class Compactor {
       work.hash = step.value;
       return false;
     }
-    // etcd reports the pauses of a job's first step and of its later ones as two metrics, so there are always both.
+    // etcd reports the pauses of a job's first step and of its later steps as two metrics, so every job has at least
+    // two steps.
     if (this.#deleteRows(work.revision, rowsMax) || isFirstStep) return false;
     backend.put("meta", finishedCompactKey, encodeRevisionKey(work.revision, 0));
     if (work.hash !== undefined) hashes.add(work.hash);

@@ -11,27 +11,30 @@ import type { KeyIndex } from "./key-index.js";
 import { revisionKeySize, tombstoneKeySize } from "./revision-key.js";
 
 export interface PrefixUsage {
-  /** A character for each byte; empty for keys without a prefix, and for what could not be told apart. */
+  /** A latin1 string. It is empty for keys without a prefix, and for small prefixes that were merged up to the root. */
   readonly prefix: string;
-  /** That live, and the bytes of their rows. */
+  /** The number of live keys, and the bytes of their rows. */
   readonly keys: number;
   readonly liveBytes: number;
-  /** Overwritten or deleted, the deletions too, and the bytes of their rows. */
+  /** The number of superseded revisions and tombstones, and the bytes of their rows. */
   readonly revisions: number;
   readonly historyBytes: number;
 }
 
-/** Prefixes that are told apart at a time. */
+/** The most prefixes that are tracked separately. */
 const prefixesMax = 2000;
-/** Of a longer one only the parts above count: metrics and answers show them. */
+/** A longer prefix counts towards its parent, because metrics and responses include prefixes. */
 const prefixBytesMax = 256;
-/** Four times what a row takes, so that slices are short: nobody is in a hurry for the result, and others wait for each. */
+/**
+ * Four times the real cost of a row. This keeps slices short, since the result is not urgent and each slice delays
+ * requests.
+ */
 const rowUnits = 16;
 const bytesPerUnit = 1024;
 
 type Counts = { -readonly [Name in keyof PrefixUsage]: PrefixUsage[Name] };
 
-/** Where there are too many prefixes, the smallest are counted with those above them. */
+/** Usage by prefix. When there are too many prefixes, the smallest are merged into their parents. */
 export class PrefixUsages {
   readonly #depth: number;
   readonly #usages = new Map<string, Counts>();
@@ -40,7 +43,7 @@ export class PrefixUsages {
     this.#depth = depth;
   }
 
-  /** Counts a row. `isLive`: it is what a get of the key finds. */
+  /** Counts a row. `isLive` means that it is the key's current revision. */
   add(key: string, bytes: number, isLive: boolean): void {
     const usage = this.#of(keyPrefix(key, this.#depth));
     if (isLive) {
@@ -65,7 +68,7 @@ export class PrefixUsages {
     if (this.#usages.size >= prefixesMax) this.#foldSmallest();
     let usage = this.#usages.get(prefix);
     if (usage === undefined) {
-      // Made anew: as a part of the key it would keep all of it in memory.
+      // Copy the prefix, because a substring would keep the whole key in memory.
       const own = latin1FromBytes(bytesFromLatin1(prefix));
       usage = { prefix: own, keys: 0, liveBytes: 0, revisions: 0, historyBytes: 0 };
       this.#usages.set(own, usage);
@@ -73,7 +76,10 @@ export class PrefixUsages {
     return usage;
   }
 
-  /** Until there is room for as many again. Each round shortens all but the empty prefix, which may stay as one too many. */
+  /**
+   * Merges prefixes until half the table is free. Each round shortens all but the empty prefix, so the limit allows one
+   * extra entry.
+   */
   #foldSmallest(): void {
     while (this.#usages.size > prefixesMax / 2 + 1) {
       for (const small of this.largestFirst().slice(prefixesMax / 2)) {

@@ -26,8 +26,8 @@ export interface Restored {
 const rowUnits = 4;
 
 /**
- * The index of a database while it is made from the rows, which come in their order: from the database itself, or while
- * one that is to replace it is written.
+ * Builds the index of a database from its rows, in order. They come from the database itself, or from a replacement
+ * while that is being written.
  */
 export class RestoringIndex {
   readonly index: KeyIndex;

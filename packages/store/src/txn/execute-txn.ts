@@ -23,7 +23,9 @@ import type { OpResult, Refused, TxnResult } from "./outcome.js";
  * refused as too large. Source: etcd v3rpc maxSendBytes.
  */
 export const answerBytesMax: number = 2 ** 31 - 1;
-/** From this size on a range's records are not copied into the transaction's answer, which may have thousands of them. */
+/**
+ * From this size on a range's records are not copied into the transaction's response, which may have thousands of them.
+ */
 const ownPieceBytesMin = 16 * 1024;
 
 /** What a put costs beyond another operation: its record, and its place in the index. */
@@ -35,7 +37,7 @@ export interface TxnPorts {
   readonly leases: LeaseLookup;
   /** Opens the write transaction once all checks have passed; undefined when the request only reads. */
   readonly begin: (() => WriteTxn) | undefined;
-  /** False when nobody waits for the answer: ranges are then checked but not read. */
+  /** False when no caller waits for the response: ranges are then checked but not read. */
   readonly wantsResult: boolean;
   /** @internal With `wantsResult`: ranges are read only until this is spent. The result is whole if it is not spent then. */
   readonly rangeBudget?: Budget | undefined;
@@ -45,14 +47,14 @@ export interface TxnPorts {
 }
 
 /**
- * Whether a transaction only reads, so that it need not be proposed: all its operations are ranges, those of nested
- * transactions too. Etcd proposes the latter, and all writes wait while every member reads.
+ * Whether a transaction only reads, so that it need not be proposed: all its operations are ranges, including those of
+ * nested transactions. etcd proposes nested reads, which makes all writes wait while every member reads.
  */
 export function isReadOnlyTxn(request: TxnRequest): boolean {
   return allOps(request, (op) => op.request?.kind === "requestRange");
 }
 
-/** Whether a read-only transaction may be answered from this member's own state. */
+/** Whether a read-only transaction may be served from this member's own state. */
 export function isSerializableTxn(request: TxnRequest): boolean {
   return allOps(request, (op) => op.request?.kind === "requestRange" && op.request.value.serializable);
 }
@@ -72,7 +74,7 @@ export function* txnTask(
   const chosen = yield* chooseTask(request, ports);
   const reason = refuseOps(chosen, ports, new DeletedKeys());
   const txn = reason === undefined ? ports.begin?.() : undefined;
-  // What only reads reads all of it together.
+  // The ranges of a read-only transaction are counted together with its comparisons.
   const isRead = reason === undefined && txn === undefined;
   ports.counts?.read(checksOf(chosen) + (isRead ? chosen.ops.length : 0));
   if (reason !== undefined) return { kind: "refused", reason };
@@ -85,9 +87,9 @@ export function* txnTask(
 const fewOps = 8;
 
 /**
- * Runs a transaction on few single keys at once, with the result that `txnTask` has; undefined when it is not one, and
- * nothing has been done then. Most are: a comparison, a put or delete, and a get if the comparison fails. The
- * generators of a task would cost as much as all the rest of such a transaction.
+ * A fast path for a transaction on a few single keys, with the same result as `txnTask`. Returns undefined, and does
+ * nothing, for any other. Most transactions qualify: a comparison, a put or delete, and a get if the comparison fails.
+ * For these, the generators of a task would double the cost.
  */
 export function runSmallTxn(request: TxnRequest, ports: TxnPorts): TxnResult | Refused | undefined {
   if (!isSmall(request)) return undefined;
@@ -240,7 +242,7 @@ function refuseRange(before: ReadView, request: RangeRequest): Reason | undefine
 }
 
 interface Execution extends TxnPorts {
-  /** What ranges may still gather. */
+  /** The bytes that ranges may still add to the response. */
   bytesLeft: number;
 }
 
@@ -303,7 +305,7 @@ function rangeWithin(view: ReadView, request: RangeRequest, limit: Budget, budge
   return unread(view);
 }
 
-/** What stands for the result of a range that nobody waits for. */
+/** The placeholder for a range whose result no caller waits for. */
 function unread({ currentRevision: revision }: ReadView): OpResult {
   return { kind: "range", revision, count: 0, more: false, kvs: emptyBytes, kvCount: 0, lastKey: undefined };
 }

@@ -314,7 +314,7 @@ export class WatchStream {
       this.#queuedBytes -= message.eventBytes;
     } else if (message.purpose === "reply") this.#queuedReplies--;
     else if (message.purpose === "progress") this.#queuedEvents--;
-    // Watchers that fell behind come back in bulk, not one for each message taken.
+    // Watchers that fell behind resume together, and not one for each message that is taken.
     const isHalfEmpty = this.#queuedEvents * 2 <= this.#eventsMax && this.#queuedBytes * 2 <= this.#bytesMax;
     if (isHalfEmpty && (this.victims.size > 0 || this.parked.size > 0)) this.#owner.drained(this);
   }

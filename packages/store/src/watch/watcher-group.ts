@@ -1,5 +1,5 @@
 /**
- * An index of watchers by what they watch: which of them want to hear of a key. Watchers of one key are found in a map,
+ * An index of watchers by what they watch: it finds the watchers of a key. Watchers of one key are found in a map,
  * watchers of ranges in a tree, so that an event costs what it matches and not what is being watched.
  */
 

@@ -1,7 +1,7 @@
 /**
- * How long reads take, in etcd's histograms. Gets of one key are done by the dozen in a turn, and looking at the clock
- * twice for each would add a twentieth to its cost: so the first of those that arrived together is timed, and stands for
- * the others.
+ * How long reads take, in etcd's histograms. Gets of one key are done by the dozen in an event-loop iteration, and
+ * looking at the clock twice for each would add a twentieth to its cost: so the first of those that arrived together is
+ * timed, and stands for the others.
  *
  * Source: etcd server/etcdserver/v3_server.go Range, Txn, server/etcdserver/txn/range.go Range.
  */

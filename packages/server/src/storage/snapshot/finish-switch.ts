@@ -6,8 +6,8 @@ import { findLatestMark } from "../wal/log-reader.js";
 import { Wal } from "../wal/wal.js";
 
 /**
- * A crash may have come between raft's word that a received database is the state and the switch to it: then the log's
- * last mark is that database's.
+ * A crash may have come after Raft accepted a received database and before the switch to it. The WAL's last snapshot
+ * record is then that database's.
  */
 export async function finishSwitch(
   env: Pick<Env, "disk" | "digest" | "logger">,

@@ -1,11 +1,11 @@
 /**
- * Databases that other members send to this one: saved, checked and built beside the live database while that serves,
- * then put in its place when raft says so.
+ * Databases that other members send to this one. Each is saved, checked and built beside the live database, which keeps
+ * serving, and replaces it when Raft accepts the snapshot.
  *
- * A crash at any moment leaves one of two states, and boot tells them apart: the log's last mark is the received
- * database's index, then that one is complete and goes on; or it is not, and the received one is thrown away. So the
- * received database is made durable before raft hears of it, and switched to after raft's mark is in the log. From the
- * moment that raft takes it until it is switched to, no other is received: raft's word is for that one.
+ * A crash leaves one of two states, which a start tells apart. If the WAL's last snapshot record has the received
+ * database's index, that database is complete and is used. Otherwise it is deleted. The received database is therefore
+ * made durable before Raft is offered it, and the switch follows the snapshot record. Between Raft's acceptance and the
+ * switch no other database is received, because the acceptance applies to this one.
  *
  * Source: etcd server/etcdserver/api/snap/db.go, server.go applySnapshot (which keeps the image instead).
  */

@@ -1,5 +1,5 @@
 /**
- * What the records of a log add up to: metadata, the last hard state, and the entries after a snapshot record. Newer
+ * Folds the records of a log into its metadata, the last hard state, and the entries after a snapshot record. Newer
  * entries replace older ones from their index on.
  *  A record's type is not covered by its checksum. So beyond what etcd checks, each record must be one that raft can
  *  have written at that place: indexes without gap, terms and commit that never decrease, committed entries never

@@ -1,5 +1,5 @@
 /**
- * Judges the place where a log can no longer be read: is it the end, a write that a crash tore, or damage?
+ * Classifies the place where a log can no longer be read as its end, a torn write, or damage.
  *
  * etcd takes a damaged length field, or a zero sector in the last record, for the torn end and cuts there, even if
  * acknowledged records follow. We cut only what cannot have been acknowledged. What makes that decidable: each batch

@@ -98,7 +98,7 @@ export class Wal {
   readonly #older: { readonly name: SegmentName; readonly lock: DiskLock; readonly sizeBytes?: number }[];
   #segment: SegmentWriter;
   #hardState: HardState;
-  /** Whether `#hardState` is not framed yet; if it needs no sync, it waits for something that does. */
+  /** Whether `#hardState` has not been framed yet. If it needs no sync, it is written with the next batch that does. */
   #stateWaits = false;
   #lastIndex: number;
   /** Index of the last snapshot that another member sent; 0 when none was received since the log was opened. */
@@ -517,8 +517,7 @@ export class Wal {
   }
 
   #preallocateSegment(): void {
-    // Once this segment is half full, preallocate three bytes for each byte written, so that the next one is ready in
-    // good time.
+    // Once this segment is half full, fill the next one three times as fast as the log grows, to be ready in time.
     const behindHalf = this.#segment.offset - this.#segmentSizeBytes / 2;
     if (behindHalf > 0) this.#preallocator.prepare(this.#segment.hasLargeBatches ? 0 : behindHalf * 3);
   }
