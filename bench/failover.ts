@@ -3,12 +3,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { EtcdClient } from "@etcd-ts/client";
 import { Load } from "../harness/cluster/load.js";
-import { Trio } from "../harness/trio.js";
+import { Trio, type TrioOptions } from "../harness/trio.js";
+import { type Commands, columnsOf, inTurns, mapServers } from "./servers.js";
 import { type Line, median } from "./table.js";
 
 export interface FailoverOptions {
-  readonly ours: readonly string[];
-  readonly peer: readonly string[];
+  readonly servers: Commands;
   readonly runs: number;
   readonly directory: string;
 }
@@ -20,23 +20,16 @@ const writers = 40;
 const settleMs = 500;
 
 export async function measureFailover(options: FailoverOptions): Promise<Line[]> {
-  const gaps = { ours: [] as number[], peer: [] as number[] };
-  for (let kill = 0; kill < options.runs * killsPerRun; kill++) {
-    for (const name of ["ours", "peer"] as const) gaps[name].push(await gapMs(name, options));
-  }
-  const line = (what: string, figure: (values: readonly number[]) => number, target: number): Line => {
-    const [ours, peer] = [figure(gaps.ours), figure(gaps.peer)];
-    const name = `3 members: write gap after kill -9 of the leader, ${what}`;
-    return {
-      name,
-      unit: "ms",
-      ours: { value: ours },
-      peer: { value: peer },
-      ratio: ours / peer,
-      target,
-      lessIsBetter: true,
-    };
-  };
+  const gaps = await inTurns(options.servers, options.runs * killsPerRun, (command, name) =>
+    gapMs({ name, command, directory: options.directory }),
+  );
+  const line = (what: string, figure: (values: readonly number[]) => number, target: number): Line => ({
+    name: `3 members: write gap after kill -9 of the leader, ${what}`,
+    unit: "ms",
+    ...columnsOf(mapServers(gaps, (values) => ({ value: figure(values) }))),
+    target,
+    lessIsBetter: true,
+  });
   return [line("median", median, 0.15), line("p99", p99, 0.3)];
 }
 
@@ -44,8 +37,8 @@ function p99(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.ceil(values.length * 0.99) - 1] ?? Number.NaN;
 }
 
-async function gapMs(name: "ours" | "peer", options: FailoverOptions): Promise<number> {
-  const trio = await Trio.start({ name, command: options[name], directory: options.directory });
+async function gapMs(options: TrioOptions): Promise<number> {
+  const trio = await Trio.start(options);
   const clients = trio.followers.map(({ endpoint }) => new EtcdClient({ endpoints: [endpoint], waitForReady: true }));
   // Short and different timeouts let some writer try at any time, so that the gap ends as soon as writes are possible.
   const timeoutMs = (writer: number): number => 100 + 10 * writer;

@@ -3,31 +3,39 @@
  *
  *   --peer CMD       the other server; Go etcd built by tests/interop/build.sh when absent
  *   --ours CMD       our server, `node bin/etcd` when absent
- *   --only TEXT      only rows whose name or group contains the text; may be repeated
+ *   --previous CMD   an earlier release, measured as a third server in all rows but "fairness"
+ *   --no-peer        leaves out the peer
+ *   --alone          leaves out the peer and the earlier release
+ *   --only TEXT      only rows whose name or group contains the text, in which x matches ×; may be repeated.
+ *                    These select one measurement each: 100x10, first-writes, start-cpu, idle-memory, tls
  *   --runs N         alternating runs of each row, whose medians are shown (5)
  *   --processes N    how often the servers are started anew, each time for all runs; medians are those of all together (1).
  *                    V8 optimises each process in its own way, which is worth up to a third: small differences take several
  *   --seconds N      length of a run (3)
  *   --keys N         keys of the rows "new keys", RSS and boot (1 000 000)
  *   --directory DIR  where the data directories are made; must be on the disk to be measured
+ *   --read-delay-ms N  puts them on a disk that adds so long to each read; needs root, gcc, FUSE and a loop device
  *   --json           prints JSON instead of the table
  *   --check          exits with 1 if a target is missed
- *   --no-peer        measures only our side of the rows "fairness", each of which runs once
- *   --greedy-scale F multiplies the callers, keys, watchers and waiters of those rows (1)
+ *   --greedy-scale F multiplies the callers, keys, watchers and waiters of the rows "fairness", which run once (1)
  *   --no-ceiling     leaves out the generator's own rate against the null server
  *
  * `--only large` measures large databases through etcd's Go client, once; it needs Go.
  *
  *   --only large:ROW  one member: size, load, memory, restart, compaction, with the data pods or random; several
  *                     members: catch-up, new-member; many small keys: keys. For example large:pods,restart
- *   --size GB         of keys and values (1)
+ *                     A million values of 2 kB, which are written once for all of: list (200 000 keys in pages), cached
+ *                     (the mixed load of large/driver.ts), cold (that load after a restart, with the file not cached).
+ *                     cold-15k: cold with 600 000 values of 15 kB. cold-cluster: cold on three members, with elections
+ *                     and late heartbeats. cluster: restarts, a kill, a new member, defragmentation and a backup
+ *   --size GB         of keys and values (1, or as given above)
  *   --history         half of that size is history
- *   --alone           without the other server
  *   --seconds N       a tenth of the time under load
  */
 
 import { spawn } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
+import { getPriority, setPriority } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -38,15 +46,26 @@ import { Trio } from "../harness/trio.js";
 import { measureFailover } from "./failover.js";
 import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
 import { isLarge, measureLarge } from "./large/measure.js";
+import { mountSlowDisk } from "./large/slow-disk.js";
 import { measureQuiet } from "./quiet.js";
 import { type Group, groups, type Row } from "./rows.js";
 import { measureSdk, sdkRowNames } from "./sdk.js";
+import {
+  type Commands,
+  columnsOf,
+  entriesOf,
+  inTurns,
+  mapServers,
+  type PerServer,
+  printFigure,
+  type ServerName,
+} from "./servers.js";
 import { type Figures, isCalm, isMet, type Line, median, renderTable } from "./table.js";
+import { measureTls, tlsRowName } from "./tls.js";
 import { measureTokens } from "./tokens.js";
 
 interface Options {
-  readonly ours: readonly string[];
-  readonly peer: readonly string[];
+  readonly servers: Commands;
   readonly only: readonly string[];
   readonly runs: number;
   readonly processes: number;
@@ -54,11 +73,6 @@ interface Options {
   readonly keys: number;
   readonly directory: string;
   readonly ceiling: boolean;
-}
-
-interface Pair {
-  readonly ours: Side;
-  readonly peer: Side;
 }
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
@@ -69,35 +83,46 @@ const { values } = parseArgs({
   options: {
     ours: { type: "string", default: `${process.execPath} ${join(root, "bin/etcd")}` },
     peer: { type: "string", default: join(root, "tests/interop/bin/etcd") },
+    previous: { type: "string" },
     only: { type: "string", multiple: true, default: [] },
     runs: { type: "string", default: "5" },
     processes: { type: "string", default: "1" },
     seconds: { type: "string", default: "3" },
     keys: { type: "string", default: "1000000" },
     directory: { type: "string", default: join(root, "build", "bench-data") },
+    "read-delay-ms": { type: "string" },
     json: { type: "boolean", default: false },
     check: { type: "boolean", default: false },
     "greedy-scale": { type: "string", default: "1" },
     "no-peer": { type: "boolean", default: false },
-    size: { type: "string", default: "1" },
+    size: { type: "string" },
     history: { type: "boolean", default: false },
     alone: { type: "boolean", default: false },
     "no-ceiling": { type: "boolean", default: false },
   },
 });
 
+mkdirSync(values.directory, { recursive: true });
+const readDelayMs = Number(values["read-delay-ms"] ?? 0);
+if (!(readDelayMs >= 0)) throw new Error("--read-delay-ms must be a number of milliseconds");
+
 const options: Options = {
-  ours: splitCommand(values.ours),
-  peer: splitCommand(values.peer),
+  servers: {
+    ours: splitCommand(values.ours),
+    peer: values.alone || values["no-peer"] ? undefined : splitCommand(values.peer),
+    previous: values.alone || values.previous === undefined ? undefined : splitCommand(values.previous),
+  },
   only: values.only,
   runs: Number(values.runs),
   processes: Number(values.processes),
   seconds: Number(values.seconds),
   keys: Number(values.keys),
-  directory: values.directory,
+  directory: readDelayMs > 0 ? mountSlowDisk(values.directory, readDelayMs) : values.directory,
   ceiling: !values["no-ceiling"],
 };
-mkdirSync(options.directory, { recursive: true });
+// The release b0a6836 raises its priority and shortens its time slices unless it starts below the default priority.
+// All servers and generators inherit this one.
+if (options.servers.previous !== undefined && getPriority() < 1) setPriority(1);
 
 const catchUpEntries = 100_000;
 /** A follower is ready only when it has caught up. */
@@ -114,10 +139,9 @@ const catchUps = [
 const lines: Line[] = [];
 const large = options.only.filter(isLarge);
 if (large.length > 0) {
-  const size = { gigabytes: Number(values.size), history: values.history, loadSeconds: options.seconds * 10 };
-  lines.push(
-    ...(await measureLarge({ ...options, ...size, only: large, peer: values.alone ? undefined : options.peer })),
-  );
+  const gigabytes = values.size === undefined ? undefined : Number(values.size);
+  const size = { gigabytes, history: values.history, loadSeconds: options.seconds * 10 };
+  lines.push(...(await measureLarge({ ...options, ...size, only: large })));
 }
 for (const group of groups) {
   const rows = group.rows.filter((row) => isWanted(row.name, group.name));
@@ -132,22 +156,23 @@ for (const { name, flags } of catchUps) {
 for (const tokens of ["simple", "jwt"] as const) {
   if (!isWanted(`${tokens} token beside none`, "authentication")) continue;
   progress(`${tokens} token beside none`);
-  add(await measureTokens(tokens, { ...options, flags: memberFlags }));
+  add(await measureTokens(tokens, { ...options, ...options.servers, flags: memberFlags }));
 }
 if (isWanted("3 members: write gap after kill -9 of the leader", "failover")) add(await measureFailover(options));
-await measureQuiet(options, (name) => isWanted(name, "quiet"), add);
+await measureQuiet(options, isWanted, add);
+if (isWanted(tlsRowName, "tls")) add([await measureTls(options)]);
 for (const name of sdkRowNames) {
   if (!isWanted(name, "sdk")) continue;
   progress(name);
-  add(await measureSdk(name, { ...options, command: options.ours, flags: memberFlags }));
+  add(await measureSdk(name, { ...options, command: options.servers.ours, flags: memberFlags }));
 }
 const fairness: FairnessRow[] = [];
 for (const load of fairnessLoads) {
   if (!isWanted(`fairness: ${load}`, "fairness")) continue;
   progress(`fairness: ${load}`);
-  const peer = values["no-peer"] ? undefined : options.peer;
+  const { ours, peer } = options.servers;
   fairness.push(
-    await measureFairness(load, { ...options, peer, flags: memberFlags, scale: Number(values["greedy-scale"]) }),
+    await measureFairness(load, { ...options, ours, peer, flags: memberFlags, scale: Number(values["greedy-scale"]) }),
   );
 }
 if (values.json) console.log(JSON.stringify({ options, lines, fairness }, undefined, 2));
@@ -159,52 +184,65 @@ const isFair = fairness.every((row) => missedTargets(row).length === 0);
 if (values.check && !(isFair && lines.every((line) => isMet(line) && isCalm(line)))) process.exitCode = 1;
 
 function isWanted(name: string, group: string): boolean {
+  const texts = [name, name.replaceAll("×", "x"), group];
   return (
     options.only.length === 0 ||
-    options.only.some((text) => !isLarge(text) && (name.includes(text) || group.includes(text)))
+    options.only.some((only) => !isLarge(only) && texts.some((text) => text.includes(only)))
   );
 }
 
 /** Tells the ratios at once: the table comes at the end, and a long run may not reach it. */
 function add(measured: readonly Line[]): void {
   lines.push(...measured);
-  for (const { name, ratio } of measured) progress(`  ${name}: ${ratio.toFixed(2)}`);
+  for (const { name, ratio, previous } of measured) {
+    if (!Number.isNaN(ratio)) progress(`  ${name}: ${ratio.toFixed(2)}`);
+    if (previous !== undefined) progress(`  ${name}, to the previous release: ${previous.ratio.toFixed(2)}`);
+  }
 }
 
 async function measureGroup(group: Group, rows: readonly Row[]): Promise<void> {
-  const measured = rows.map((row) => ({ row, ours: [] as Run[], peer: [] as Run[], stallsMs: [] as number[] }));
+  const measured = rows.map((row) => ({
+    row,
+    runs: mapServers(options.servers, (): Run[] => []),
+    stallsMs: [] as number[],
+  }));
   for (let i = 0; i < options.processes; i++) {
-    const backups = join(options.directory, `backups-${process.pid}`);
-    const ourFlags = group.backsUp ? ["--backup-url", backups] : [];
-    const pair = await startPair(group.members ?? 1, group.flags?.(options.directory) ?? [], ourFlags);
-    try {
-      await group.prepare(pair.ours);
-      await group.prepare(pair.peer);
-      for (const { row, ours, peer, stallsMs } of measured) {
-        progress(row.name);
-        await measureRow(row, pair, { ours, peer });
-        stallsMs.push(...(await stallsOf(serverOf(pair.ours))));
+    await withSides(group, async (sides) => {
+      for (const { row, runs, stallsMs } of measured) {
+        await inTurns(sides, options.runs, async (side, name) => {
+          const run = await measureRun(row, side);
+          runs[name]?.push(run);
+          printFigure(name, { name: row.name, unit: "/s", value: run.value });
+        });
+        stallsMs.push(...(await stallsOf(serverOf(sides.ours))));
       }
-    } finally {
-      await closePair(pair);
-      rmSync(backups, { recursive: true, force: true });
-    }
+    });
   }
   const ceilings = options.ceiling ? await measureCeilings(group, rows) : undefined;
-  for (const { row, ours, peer, stallsMs } of measured) {
+  for (const { row, runs, stallsMs } of measured) {
     const stallMs = stallsMs.length === 0 ? {} : { stallMs: Math.max(...stallsMs) };
-    const line = { ...lineOf(row, summarize(ours), summarize(peer), ceilings?.get(row)), ...stallMs };
-    add(row.name === "put 256 B, 100 k keys, 10×10" ? [line, cpuLine(line)] : [line]);
+    const summaries = mapServers(runs, summarize);
+    const line = { ...lineOf(row, summaries, ceilings?.get(row)), ...stallMs };
+    add(row.name === "put 256 B, 100 k keys, 10×10" ? [line, cpuLine(summaries)] : [line]);
   }
 }
 
-async function measureRow(row: Row, pair: Pair, { ours, peer }: { ours: Run[]; peer: Run[] }): Promise<void> {
-  for (let run = 0; run < options.runs; run++) {
-    // The order changes with each run, so that neither is always the one that meets the disk's backlog.
-    const order = run % 2 === 0 ? ([ours, peer] as const) : ([peer, ours] as const);
-    for (const runs of order) {
-      runs.push(await measureRun(row, runs === ours ? pair.ours : pair.peer));
+/** Starts and prepares all servers of a group, and closes them afterwards. */
+async function withSides(group: Group, use: (sides: PerServer<Side>) => Promise<void>): Promise<void> {
+  const backups = join(options.directory, `backups-${process.pid}`);
+  const started = new Map<ServerName, Side>();
+  try {
+    for (const [name, command] of entriesOf(options.servers)) {
+      const backupFlags = group.backsUp && name === "ours" ? ["--backup-url", backups] : [];
+      const flags = [...memberFlags, ...(group.flags?.(options.directory) ?? []), ...backupFlags];
+      const server = { name, command, flags, directory: options.directory };
+      started.set(name, new Side(await (group.members === 3 ? Trio.start(server) : Member.start(server))));
     }
+    for (const side of started.values()) await group.prepare(side);
+    await use(mapServers(options.servers, (_, name) => started.get(name) as Side));
+  } finally {
+    for (const side of started.values()) await serverOf(side).close();
+    rmSync(backups, { recursive: true, force: true });
   }
 }
 
@@ -265,59 +303,35 @@ function generatorCpu(runs: readonly Run[]): Pick<Run, "generatorCpuUs"> {
   return known.length === 0 ? {} : { generatorCpuUs: median(known) };
 }
 
-function lineOf(row: Row, ours: Run, peer: Run, ceiling: LoopResult | undefined): Line {
+function lineOf(row: Row, runs: PerServer<Run>, ceiling: LoopResult | undefined): Line {
   const isLatency = row.compared === "p50";
   return {
     name: row.name,
     unit: "/s",
-    ours,
-    peer,
-    ratio: isLatency ? ours.p50Ms / peer.p50Ms : ours.value / peer.value,
+    ...columnsOf(runs, isLatency ? "p50Ms" : "value"),
     target: row.target,
     lessIsBetter: isLatency,
     ...(ceiling === undefined ? {} : { ceiling: ceiling.calls / ceiling.seconds }),
   };
 }
 
-function cpuLine(line: Line): Line {
-  const ours = line.ours.cpuSecondsPer100k ?? 0;
-  const peer = line.peer.cpuSecondsPer100k ?? 0;
-  return {
-    name: "CPU seconds per 100 k puts",
-    unit: "s",
-    ours: { value: ours },
-    peer: { value: peer },
-    ratio: ours / peer,
-    target: 0.25,
-    lessIsBetter: true,
-  };
+function cpuLine(runs: PerServer<Run>): Line {
+  const columns = columnsOf(mapServers(runs, (run) => ({ value: run.cpuSecondsPer100k })));
+  return { name: "CPU seconds per 100 k puts", unit: "s", ...columns, target: 0.25, lessIsBetter: true };
 }
 
 /** A member is away while the others take 100 000 puts: from its start until it has applied them. */
 async function measureCatchUp(name: string, flags: readonly string[]): Promise<Line> {
-  const ours: number[] = [];
-  const peer: number[] = [];
-  for (let run = 0; run < options.runs; run++) {
-    progress(`${name}, run ${run + 1}`);
-    ours.push(await catchUpRun("ours", flags));
-    peer.push(await catchUpRun("peer", flags));
-  }
-  const [value, peerValue] = [median(ours), median(peer)];
-  return {
-    name,
-    unit: "ms",
-    ours: { value },
-    peer: { value: peerValue },
-    ratio: value / peerValue,
-    target: 1,
-    lessIsBetter: true,
-  };
+  progress(name);
+  const runs = await inTurns(options.servers, options.runs, (command, server) => catchUpRun(command, server, flags));
+  const columns = columnsOf(mapServers(runs, (values) => ({ value: median(values) })));
+  return { name, unit: "ms", ...columns, target: 1, lessIsBetter: true };
 }
 
-async function catchUpRun(name: "ours" | "peer", flags: readonly string[]): Promise<number> {
+async function catchUpRun(command: readonly string[], name: string, flags: readonly string[]): Promise<number> {
   const trio = await Trio.start({
     name,
-    command: options[name],
+    command,
     flags: [...memberFlags, ...flags],
     directory: options.directory,
     readyTimeoutMs: catchUpMaxMs,
@@ -348,67 +362,31 @@ interface MillionRun {
  * Puts over new keys only, then the memory they take and the time to boot with them, to the first linearizable read.
  */
 async function measureMillion(): Promise<Line[]> {
-  const ours: MillionRun[] = [];
-  const peer: MillionRun[] = [];
-  for (let run = 0; run < options.runs; run++) {
-    progress(`${options.keys} new keys, run ${run + 1}`);
-    ours.push(await millionRun("ours", options.ours));
-    peer.push(await millionRun("peer", options.peer));
-  }
-  const putOurs = summarize(ours.map((run) => run.put));
-  const putPeer = summarize(peer.map((run) => run.put));
-  const bootOurs = median(ours.map((run) => run.bootMs));
-  const bootPeer = median(peer.map((run) => run.bootMs));
-  const cpuOurs = median(ours.map((run) => run.bootCpuSeconds));
-  const cpuPeer = median(peer.map((run) => run.bootCpuSeconds));
-  const stalls = ours.flatMap(({ stallsMs }) => stallsMs);
-  const megabytes = (run: Run): number => run.rssBytes / 2 ** 20;
+  progress(`${options.keys} new keys`);
+  const runs = await inTurns(options.servers, options.runs, millionRun);
+  const medians = (figure: (run: MillionRun) => number): ReturnType<typeof columnsOf> =>
+    columnsOf(mapServers(runs, (each) => ({ value: median(each.map(figure)) })));
+  const puts = columnsOf(mapServers(runs, (each) => summarize(each.map((run) => run.put))));
+  const stalls = runs.ours.flatMap(({ stallsMs }) => stallsMs);
+  const stallMs = stalls.length === 0 ? {} : { stallMs: Math.max(...stalls) };
   const keys = `${options.keys.toLocaleString("en-US").replaceAll(",", " ")} keys`;
+  const boot = { target: 0.4, lessIsBetter: true };
   return [
+    { name: `put 256 B, ${keys}, all new, 10×10`, unit: "/s", ...puts, target: 4, lessIsBetter: false },
     {
-      name: `put 256 B, ${keys}, all new, 10×10`,
-      unit: "/s",
-      ours: putOurs,
-      peer: putPeer,
-      ratio: putOurs.value / putPeer.value,
-      target: 4,
-      lessIsBetter: false,
-    },
-    {
-      ...{
-        name: `RSS with ${keys}`,
-        unit: "MB",
-        ours: { value: megabytes(putOurs) },
-        peer: { value: megabytes(putPeer) },
-      },
-      ratio: putOurs.rssBytes / putPeer.rssBytes,
+      name: `RSS with ${keys}`,
+      unit: "MB",
+      ...medians((run) => run.put.rssBytes / 2 ** 20),
       target: 1,
       lessIsBetter: true,
     },
-    {
-      name: `boot with ${keys}`,
-      unit: "ms",
-      ours: { value: bootOurs },
-      peer: { value: bootPeer },
-      ratio: bootOurs / bootPeer,
-      target: 0.4,
-      lessIsBetter: true,
-      ...(stalls.length === 0 ? {} : { stallMs: Math.max(...stalls) }),
-    },
-    {
-      // On a busy machine this says more than the time.
-      name: `boot with ${keys}, CPU seconds`,
-      unit: "s",
-      ours: { value: cpuOurs },
-      peer: { value: cpuPeer },
-      ratio: cpuOurs / cpuPeer,
-      target: 0.4,
-      lessIsBetter: true,
-    },
+    { name: `boot with ${keys}`, unit: "ms", ...medians((run) => run.bootMs), ...boot, ...stallMs },
+    // On a busy machine this says more than the time.
+    { name: `boot with ${keys}, CPU seconds`, unit: "s", ...medians((run) => run.bootCpuSeconds), ...boot },
   ];
 }
 
-async function millionRun(name: string, command: readonly string[]): Promise<MillionRun> {
+async function millionRun(command: readonly string[], name: string): Promise<MillionRun> {
   const member = await Member.start({ name, command, flags: memberFlags, directory: options.directory });
   try {
     const side = new Side(member);
@@ -429,26 +407,6 @@ async function millionRun(name: string, command: readonly string[]): Promise<Mil
 async function sampleGets(side: Side): Promise<void> {
   const reads = groups.flatMap((group) => group.rows).find((row) => row.name.startsWith("get, linearizable"));
   await reads?.run(side, Math.min(1, options.seconds));
-}
-
-async function startPair(members: 1 | 3, flags: readonly string[], ourFlags: readonly string[] = []): Promise<Pair> {
-  const ours = await startServer("ours", members, [...flags, ...ourFlags]);
-  try {
-    return { ours: new Side(ours), peer: new Side(await startServer("peer", members, flags)) };
-  } catch (error) {
-    await ours.close();
-    throw error;
-  }
-}
-
-function startServer(name: "ours" | "peer", members: 1 | 3, flags: readonly string[]): Promise<Server> {
-  const server = { name, command: options[name], flags: [...memberFlags, ...flags], directory: options.directory };
-  return members === 1 ? Member.start(server) : Trio.start(server);
-}
-
-async function closePair(pair: Pair): Promise<void> {
-  await serverOf(pair.ours).close();
-  await serverOf(pair.peer).close();
 }
 
 function serverOf(side: Side): Server {

@@ -3,20 +3,22 @@
  * of the benchmark, and each row covers a whole run from a fresh start.
  */
 
+import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
+import { basename } from "node:path";
 import { startBusy, stopBusy } from "../harness/busy.js";
 import { runClosedLoop } from "../harness/generator/closed-loop.js";
 import { benchmarkKeys } from "../harness/generator/key-space.js";
 import { PutWork, Steps } from "../harness/generator/kv-work.js";
-import { Member } from "../harness/member.js";
+import { Member, memberEnvironment } from "../harness/member.js";
 import { Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
+import { type Commands, columnsOf, inTurns, mapServers, printFigure } from "./servers.js";
 import { type Line, median } from "./table.js";
 
 export interface QuietOptions {
-  readonly ours: readonly string[];
-  readonly peer: readonly string[];
+  readonly servers: Commands;
   readonly runs: number;
   readonly seconds: number;
   readonly directory: string;
@@ -26,6 +28,8 @@ type Run = (start: { name: string; command: readonly string[]; directory: string
 
 /** Figures that one run gives together, with their targets: ours over the peer's. */
 interface Measure {
+  /** A short name that selects these rows and no others. */
+  readonly key?: string;
   readonly rows: readonly Pick<Line, "name" | "unit" | "target">[];
   readonly busyProcesses: number;
   readonly run: Run;
@@ -40,24 +44,30 @@ const paced = { connections: 10, streams: 1, everyMs: 200 };
 const readyTimeoutMs = 300_000;
 /** An idle cluster is left alone for so long, for each second of a run, and then measured for as long again. */
 const idleMs = 10_000;
+/** V8 returns the memory of the start some 8 s after it. */
+const idleMemoryMs = 12_000;
 /** Between the last write and a power cut. */
 const restMs = 1000;
 
 const measures: readonly Measure[] = [
   {
+    key: "start-cpu",
     rows: [
       { name: "start to ready, CPU", unit: "ms" },
+      { name: "start to ready, CPU beyond that of an empty Node program", unit: "ms" },
       { name: "start to ready and the first /health, CPU", unit: "ms" },
     ],
     busyProcesses: 0,
     run: startCpu,
   },
+  { key: "idle-memory", rows: [{ name: "one member, idle: RSS", unit: "MB" }], busyProcesses: 0, run: idleMemory },
   ...[0, 16, 40].map((busyProcesses) => ({
     rows: [{ name: "start to ready, empty directory", unit: "ms" } as const],
     busyProcesses,
     run: startToReady,
   })),
   ...[0, 16].map((busyProcesses) => ({
+    ...(busyProcesses === 0 ? { key: "first-writes" } : {}),
     rows: [
       {
         name: `3 members: first ${sequentialPutCount} sequential puts, mean`,
@@ -104,16 +114,17 @@ const measures: readonly Measure[] = [
 
 let secondsPerRun = 3;
 
-/** Measures row by row, ours and the peer in turn; of rows that are measured together, all or none. */
+/** Measures row by row, the servers in turn; of rows that are measured together, all or none. */
 export async function measureQuiet(
   options: QuietOptions,
-  isWanted: (name: string) => boolean,
+  isWanted: (name: string, group: string) => boolean,
   add: (lines: readonly Line[]) => void,
 ): Promise<void> {
   secondsPerRun = options.seconds;
   for (const measure of measures) {
     const state = besides(measure.busyProcesses);
-    if (measure.rows.some(({ name }) => isWanted(`${name} (${state})`))) add(await measureOne(measure, options));
+    const group = `quiet ${measure.key ?? ""}`;
+    if (measure.rows.some(({ name }) => isWanted(`${name} (${state})`, group))) add(await measureOne(measure, options));
   }
 }
 
@@ -122,24 +133,16 @@ function besides(busyProcesses: number): string {
 }
 
 async function measureOne({ rows, busyProcesses, run }: Measure, options: QuietOptions): Promise<readonly Line[]> {
-  const figures = { ours: [] as (readonly number[])[], peer: [] as (readonly number[])[] };
-  const load = loadavg()[0] ?? 0;
+  const state = `${besides(busyProcesses)}, load before ${(loadavg()[0] ?? 0).toFixed(1)}`;
   const busy = startBusy(busyProcesses);
-  try {
-    for (let i = 0; i < options.runs; i++) {
-      for (const name of i % 2 === 0 ? (["ours", "peer"] as const) : (["peer", "ours"] as const)) {
-        figures[name].push(await run({ name, command: options[name], directory: options.directory }));
-      }
-    }
-  } finally {
-    stopBusy(busy);
-  }
-  const state = `${besides(busyProcesses)}, load before ${load.toFixed(1)}`;
+  const figures = await inTurns(options.servers, options.runs, async (command, name) => {
+    const values = await run({ name, command, directory: options.directory });
+    for (const [column, row] of rows.entries()) printFigure(name, { ...row, value: values[column] ?? Number.NaN });
+    return values;
+  }).finally(() => stopBusy(busy));
   return rows.map((row, column) => {
-    const value = median(figures.ours.map((each) => each[column] ?? Number.NaN));
-    const peer = median(figures.peer.map((each) => each[column] ?? Number.NaN));
-    const shown = { ours: { value }, peer: { value: peer }, ratio: value / peer, lessIsBetter: true };
-    return { ...row, ...shown, name: `${row.name} (${state})` };
+    const medians = mapServers(figures, (runs) => ({ value: median(runs.map((each) => each[column] ?? Number.NaN)) }));
+    return { ...row, ...columnsOf(medians), lessIsBetter: true, name: `${row.name} (${state})` };
   });
 }
 
@@ -162,7 +165,24 @@ async function startCpu(options: Parameters<Run>[0]): Promise<readonly number[]>
   const member = await Member.start({ ...options, flags: ["--log-level", "info"], onLog });
   const respondedMs = threadsCpuMs(member.pid);
   await member.close();
-  return [readyMs, respondedMs];
+  return [readyMs, readyMs - emptyNodeCpuMs(options.command), respondedMs];
+}
+
+/** What `node -e 0` takes up to its last statement, or 0 if the command is not Node. */
+function emptyNodeCpuMs([program = ""]: readonly string[]): number {
+  if (!basename(program).startsWith("node")) return 0;
+  const script = 'const { user, system } = process.cpuUsage(); require("fs").writeSync(1, String(user + system))';
+  return Number(execFileSync(program, ["-e", script], { env: memberEnvironment, encoding: "utf8" })) / 1000;
+}
+
+async function idleMemory(options: Parameters<Run>[0]): Promise<readonly number[]> {
+  const member = await Member.start(options);
+  try {
+    await delay(idleMemoryMs);
+    return [member.rssBytes() / 2 ** 20];
+  } finally {
+    await member.close();
+  }
 }
 
 /** Of the threads that live; finer than `Member.cpuSeconds`, which counts in hundredths. */

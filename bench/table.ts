@@ -16,7 +16,10 @@ export interface Line {
   readonly unit: "/s" | "ms" | "MB" | "s" | "%" | "B" | "";
   readonly ours: Figures;
   readonly peer: Figures;
+  /** Not a number if the peer was not measured. */
   readonly ratio: number;
+  /** An earlier release, and ours divided by it. */
+  readonly previous?: Figures & { readonly ratio: number };
   readonly target?: number;
   /** Whether a lower ratio is the better one. */
   readonly lessIsBetter: boolean;
@@ -36,7 +39,8 @@ export function isCalm({ stallMs }: Line): boolean {
 
 /** Whether the target is met, if there is one. */
 export function isMet(line: Line): boolean {
-  if (line.target === undefined) return true;
+  const isUncompared = Number.isNaN(line.ratio) && Number.isNaN(line.peer.value);
+  if (line.target === undefined || isUncompared) return true;
   return line.lessIsBetter ? line.ratio <= line.target : line.ratio >= line.target;
 }
 
@@ -56,6 +60,8 @@ const titles = [
     "ratio",
     "target",
     "",
+    "previous",
+    "ratio",
     "CPU s/100 k",
     "",
     "p50 ms",
@@ -69,7 +75,7 @@ const titles = [
     "loop late",
   ],
   [
-    ...["", "", "", "", "", "", "ours", "peer", "ours", "peer", "ours", "peer", "ours", "peer"],
+    ...["", "", "", "", "", "", "", "", "ours", "peer", "ours", "peer", "ours", "peer", "ours", "peer"],
     ...["CPU µs", "÷ fastest", "p99.9 ms"],
   ],
 ];
@@ -85,8 +91,8 @@ export function renderTable(lines: readonly Line[]): string {
 }
 
 function cells(line: Line): string[] {
-  const { ours, peer } = line;
-  const headroom = line.ceiling === undefined ? undefined : line.ceiling / Math.max(ours.value, peer.value);
+  const { ours, peer, previous } = line;
+  const headroom = line.ceiling === undefined ? undefined : line.ceiling / Math.max(ours.value, peer.value || 0);
   return [
     line.name,
     `${figure(ours.value)} ${line.unit}`,
@@ -94,6 +100,8 @@ function cells(line: Line): string[] {
     Number.isNaN(line.ratio) ? "" : line.ratio.toFixed(2),
     line.target === undefined ? "" : `${line.lessIsBetter ? "≤" : "≥"} ${line.target}`,
     isMet(line) ? "" : "missed",
+    previous === undefined ? "" : `${figure(previous.value)} ${line.unit}`,
+    Number.isFinite(previous?.ratio) ? optional(previous?.ratio, 2) : "",
     ...[ours.cpuSecondsPer100k, peer.cpuSecondsPer100k].map((value) => optional(value, 2)),
     ...[ours.p50Ms, peer.p50Ms].map((value) => optional(value, 2)),
     ...[ours.p99Ms, peer.p99Ms].map((value) => optional(value, 2)),

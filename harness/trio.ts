@@ -9,11 +9,11 @@ const pollMs = 10;
 const waitMaxMs = 120_000;
 
 export class Trio {
-  readonly members: readonly Member[];
+  #members: readonly Member[];
   #leader: Member;
 
   private constructor(members: readonly Member[], leader: Member) {
-    this.members = members;
+    this.#members = members;
     this.#leader = leader;
   }
 
@@ -39,6 +39,11 @@ export class Trio {
     }
   }
 
+  get members(): readonly Member[] {
+    return this.#members;
+  }
+
+  /** As of the start or the last `findLeader`. */
   get leader(): Member {
     return this.#leader;
   }
@@ -67,6 +72,31 @@ export class Trio {
     return this.#leader.get(path);
   }
 
+  /** Waits until a member leads, which `leader` is from then on. */
+  async findLeader(): Promise<Member> {
+    this.#leader = await leaderOf(this.members);
+    return this.#leader;
+  }
+
+  async term(): Promise<number> {
+    return until("a term", async () => (await statusOf(await this.findLeader())).term);
+  }
+
+  idOf(member: Member): Promise<bigint> {
+    return until(`the id of ${member.name}`, async () => (await statusOf(member)).id);
+  }
+
+  /** Closes a follower for good. The caller removes it from the cluster. */
+  async drop(member: Member): Promise<void> {
+    this.#members = this.#members.filter((other) => other !== member);
+    await member.close();
+  }
+
+  /** Takes over a member that has joined the cluster. */
+  adopt(member: Member): void {
+    this.#members = [...this.#members, member];
+  }
+
   /** Waits until a member has applied all that the leader has now. */
   async caughtUp(member: Member): Promise<void> {
     const goal = (await statusOf(this.#leader)).appliedIndex;
@@ -87,16 +117,30 @@ function leaderOf(members: readonly Member[]): Promise<Member> {
   });
 }
 
+interface Status {
+  readonly isLeader: boolean;
+  readonly appliedIndex: number;
+  /** This and the term are absent if the member did not respond. */
+  readonly id?: bigint;
+  readonly term?: number;
+}
+
 /** By a call as clients make it: what looking costs is part of what is measured next. */
-async function statusOf(member: Member): Promise<{ readonly isLeader: boolean; readonly appliedIndex: number }> {
+async function statusOf(member: Member): Promise<Status> {
   const response = await member.post("/v3/maintenance/status", "{}");
   if (response?.status !== 200) return { isLeader: false, appliedIndex: 0 };
-  const { header, leader, raftAppliedIndex } = JSON.parse(response.body) as {
+  const { header, leader, raftAppliedIndex, raftTerm } = JSON.parse(response.body) as {
     readonly header: { readonly member_id: string };
     readonly leader?: string;
     readonly raftAppliedIndex?: string;
+    readonly raftTerm?: string;
   };
-  return { isLeader: leader === header.member_id, appliedIndex: Number(raftAppliedIndex ?? 0) };
+  return {
+    isLeader: leader === header.member_id,
+    appliedIndex: Number(raftAppliedIndex ?? 0),
+    id: BigInt(header.member_id),
+    term: Number(raftTerm ?? 0),
+  };
 }
 
 async function until<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {

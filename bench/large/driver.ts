@@ -1,14 +1,12 @@
 /** Runs etcd's own Go client (tests/interop/go/largeload) and feeds it the same generated records for either server. */
 
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createCipheriv } from "node:crypto";
 import { once } from "node:events";
-import { join } from "node:path";
 import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
-import { promisify } from "node:util";
-import { repository } from "../../harness/repository.js";
+import { goProgram } from "../go-program.js";
 import { type Pod, pod, podPrefix } from "./pods.js";
 
 export interface Dataset {
@@ -59,20 +57,15 @@ function randomDataset(name: string, prefix: string, valueBytes: number): Datase
   };
 }
 
-const program = join(repository, "build", "largeload");
-
-/** Needs Go. */
-export async function buildDriver(): Promise<void> {
-  const options = { cwd: join(repository, "tests/interop/go"), env: { ...process.env, CGO_ENABLED: "0" } };
-  await promisify(execFile)("go", ["build", "-mod=readonly", "-trimpath", "-o", program, "./largeload"], options);
-}
+/** Go keeps up to 15,000 entries in memory and in its WAL, so larger transactions would exhaust the machine. */
+const largeTxnPuts = 4;
 
 /** Writes records 0 to `count`, `versions` times over. */
 export function fill(
   endpoint: string,
   data: Dataset,
   count: number,
-  { versions = 1, txnPuts = 100 } = {},
+  { versions = 1, txnPuts = data === largeValues ? largeTxnPuts : 100 } = {},
 ): Promise<Driven> {
   function* records(): Generator<Pod> {
     for (let version = 0; version < versions; version++) {
@@ -138,6 +131,14 @@ export function mixedLoad(endpoints: string, data: Dataset, { count, share, goes
   return drive([endpoints, "mixed", data.prefix, String(2 * rate), String(listKeys)], records());
 }
 
+/** 100 gets a second of four keys. Their first reads, which may be cold, are less than 1 % of 5 s or more. */
+export function hotGets(endpoints: string, data: Dataset, seconds: number): Promise<Driven> {
+  const rate = 100;
+  const hot = [0, 1, 2, 3].map((number) => ({ key: data.record(number, 1).key, value: Buffer.alloc(0) }));
+  const gets = Array.from({ length: Math.ceil((seconds * rate) / hot.length) }, () => hot).flat();
+  return drive([endpoints, "send", String(rate)], gets);
+}
+
 /** Reads the first keys in pages of 500. */
 export function list(endpoint: string, data: Dataset, keys: number): Promise<Driven> {
   return drive([endpoint, "list", data.prefix, String(keys)], []);
@@ -150,7 +151,7 @@ export async function compact(endpoint: string): Promise<number> {
 }
 
 async function drive(args: readonly string[], records: Iterable<Pod>): Promise<Driven> {
-  const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn(goProgram("largeload"), args, { stdio: ["pipe", "pipe", "inherit"] });
   const input = pipeline(Readable.from(framed(records), { highWaterMark: 1 }), child.stdin);
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "close"), input]);
   if (code !== 0) throw new Error(`largeload ${args.join(" ")} exited with ${code}`);

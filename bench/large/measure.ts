@@ -1,28 +1,46 @@
 /** The rows of `npm run bench -- --only large`; bench/main.ts lists the options. */
 
 import { statfsSync } from "node:fs";
+import { buildGoProgram } from "../go-program.js";
+import { type Commands, columnsOf, inTurns, mapServers, type PerServer, printFigure } from "../servers.js";
 import type { Line } from "../table.js";
-import { buildDriver, pods, randomValues } from "./driver.js";
+import { largeValues, pods, randomValues } from "./driver.js";
+import { clusterOperations } from "./operations.js";
+import { coldCluster, coldLargeValues, smallValueReads } from "./reads.js";
 import { type Figure, manyKeys, newMember, oneMember, type Run, threeMembers } from "./scenarios.js";
 
 export interface LargeOptions {
-  readonly ours: readonly string[];
-  /** Undefined: ours alone. */
-  readonly peer: readonly string[] | undefined;
+  readonly servers: Commands;
   /** `large`, or `large:` and a row or a dataset. */
   readonly only: readonly string[];
-  readonly gigabytes: number;
+  /** Undefined: the size that each row is meant for. */
+  readonly gigabytes: number | undefined;
   readonly history: boolean;
   readonly loadSeconds: number;
   readonly directory: string;
 }
 
+interface Scenario {
+  readonly rows: readonly string[];
+  /** How many databases exist at one time, temporary copies included. */
+  readonly copies: number;
+  /** Without `--size`; 1 GB when absent. */
+  readonly bytes?: number;
+  /** The disk space of Go's database and WAL, divided by the size of the keys and values. */
+  readonly peerFactor?: number;
+  measure(run: Run): Promise<void>;
+}
+
 const datasets = { pods, random: randomValues };
 const oneMemberRows = ["size", "load", "memory", "restart", "compaction"];
-const otherRows = [
-  { row: "catch-up", members: 3, measure: threeMembers },
-  { row: "new-member", members: 4, measure: newMember },
-  { row: "keys", members: 1, measure: manyKeys },
+const otherScenarios: readonly Scenario[] = [
+  { rows: ["catch-up"], copies: 3, measure: threeMembers },
+  { rows: ["new-member"], copies: 4, measure: newMember },
+  { rows: ["keys"], copies: 1, measure: manyKeys },
+  { rows: ["list", "cached", "cold"], copies: 1, bytes: 1e6 * randomValues.meanBytes, measure: smallValueReads },
+  { rows: ["cold-15k"], copies: 1, bytes: 6e5 * largeValues.meanBytes, peerFactor: 1.3, measure: coldLargeValues },
+  { rows: ["cold-cluster"], copies: 3, measure: coldCluster },
+  { rows: ["cluster"], copies: 4.5, peerFactor: 1.3, measure: clusterOperations },
 ];
 const readyTimeoutMs = 3_600_000;
 
@@ -31,42 +49,38 @@ export function isLarge(only: string): boolean {
 }
 
 export async function measureLarge(options: LargeOptions): Promise<readonly Line[]> {
-  if (!(options.gigabytes > 0)) throw new Error("--size must be a number of gigabytes above 0");
-  const { scenarios, wants } = select(options.only);
-  checkFreeDisk(options, Math.max(...scenarios.map(({ members }) => members)));
-  await buildDriver();
-  const bytes = options.gigabytes * 1e9;
-  const flags = ["--quota-backend-bytes", String(Math.ceil(4 * bytes + 8e9))];
+  const { gigabytes, servers, directory, loadSeconds } = options;
+  if (gigabytes !== undefined && !(gigabytes > 0)) throw new Error("--size must be a number of gigabytes above 0");
+  const bytesOf = ({ bytes = 1e9 }: Scenario): number => (gigabytes === undefined ? bytes : gigabytes * 1e9);
+  const selected = select(options.only);
+  for (const { scenario } of selected) checkFreeDisk(options, scenario, bytesOf(scenario));
+  await buildGoProgram("largeload");
   const lines: Line[] = [];
-  for (const { measure } of scenarios) {
-    const figures = { ours: [] as Figure[], peer: [] as Figure[] };
-    for (const name of ["ours", "peer"] as const) {
-      const command = options[name];
-      if (command === undefined) continue;
+  for (const { scenario, wants } of selected) {
+    const bytes = bytesOf(scenario);
+    const flags = ["--quota-backend-bytes", String(Math.ceil(4 * bytes + 8e9))];
+    const figures = mapServers(servers, (): Figure[] => []);
+    await inTurns(servers, 1, async (command, name) => {
       const report = (figure: Figure): void => {
-        figures[name].push(figure);
-        console.error(`${name}, ${figure.name}: ${figure.value.toFixed(2)} ${figure.unit}`);
+        figures[name]?.push(figure);
+        printFigure(name, figure);
       };
-      const server = { name, command, flags, directory: options.directory, readyTimeoutMs };
-      const run = { server, bytes, versions: options.history ? 2 : 1, loadSeconds: options.loadSeconds, wants, report };
+      const server = { name, command, flags, directory, readyTimeoutMs };
+      const run = { server, bytes, versions: options.history ? 2 : 1, loadSeconds, wants, report };
       // What was measured until then is kept: at these sizes a server may well fail.
-      await measure(run).catch((error: unknown) => {
+      await scenario.measure(run).catch((error: unknown) => {
         console.error(`${name} did not finish: ${String(error)}`);
         process.exitCode = 1;
       });
-    }
-    const peerValues = new Map(figures.peer.map(({ name, value }) => [name, value]));
-    lines.push(...figures.ours.map((figure) => lineOf(figure, peerValues.get(figure.name) ?? Number.NaN)));
+    });
+    lines.push(...figures.ours.map((figure) => lineOf(figure, figures)));
   }
   return lines;
 }
 
-function select(only: readonly string[]): {
-  readonly scenarios: readonly { readonly members: number; measure(run: Run): Promise<void> }[];
-  wants(row: string): boolean;
-} {
+function select(only: readonly string[]): readonly { readonly scenario: Scenario; wants(row: string): boolean }[] {
   const words = only.flatMap((text) => text.split(/[:,]/).slice(1));
-  const known = [...Object.keys(datasets), ...oneMemberRows, ...otherRows.map(({ row }) => row)];
+  const known = [...Object.keys(datasets), ...oneMemberRows, ...otherScenarios.flatMap(({ rows }) => rows)];
   const unknown = words.find((word) => !known.includes(word));
   if (unknown !== undefined) throw new Error(`no row large:${unknown}; there are ${known.join(", ")}`);
   const namesDataset = words.some((word) => word in datasets);
@@ -74,27 +88,36 @@ function select(only: readonly string[]): {
   const chosen = Object.entries(datasets).filter(([name]) =>
     namesDataset ? words.includes(name) : namesRow || words.length === 0,
   );
-  const scenarios = [
-    ...chosen.map(([, data]) => ({ members: 1, measure: (run: Run) => oneMember(data, run) })),
-    ...otherRows.filter(({ row }) => words.length === 0 || words.includes(row)),
+  const isNamed = (row: string): boolean => words.length === 0 || words.includes(row);
+  return [
+    ...chosen.map(([, data]) => ({
+      scenario: { rows: oneMemberRows, copies: 1, measure: (run: Run) => oneMember(data, run) },
+      wants: (row: string) => !namesRow || words.includes(row),
+    })),
+    ...otherScenarios.filter(({ rows }) => rows.some(isNamed)).map((scenario) => ({ scenario, wants: isNamed })),
   ];
-  return { scenarios, wants: (row) => !namesRow || words.includes(row) };
 }
 
 /** Go's database takes twice the size of 2 kB values, and its WAL the size once more. */
-function checkFreeDisk({ directory, gigabytes, peer }: LargeOptions, members: number): void {
+function checkFreeDisk(
+  { directory, servers }: LargeOptions,
+  { copies, peerFactor = 3.2 }: Scenario,
+  bytes: number,
+): void {
   const { bavail, bsize } = statfsSync(directory);
   const free = (bavail * bsize) / 1e9;
-  const needed = members * (gigabytes * (peer === undefined ? 1.3 : 3.2) + 1);
+  const needed = copies * ((bytes / 1e9) * ((servers.peer ?? servers.previous) === undefined ? 1.3 : peerFactor) + 1);
   if (free < needed)
     throw new Error(`${directory} has ${free.toFixed(1)} GB free; these rows need ${needed.toFixed(1)}`);
 }
 
 /** A row with a limit of its own shows the ratio to that limit, and one with a limit of 0 its count. */
-function lineOf({ name, unit, value, ratioMax, valueMax }: Figure, peer: number): Line {
-  const line = { name, unit, ours: { value }, peer: { value: peer }, ratio: value / peer, lessIsBetter: true };
-  if (valueMax === undefined)
-    return ratioMax === undefined || Number.isNaN(peer) ? line : { ...line, target: ratioMax };
+function lineOf({ name, unit, value, ratioMax, valueMax }: Figure, all: PerServer<readonly Figure[]>): Line {
+  const values = mapServers(all, (figures) => ({
+    value: figures.find((figure) => figure.name === name)?.value ?? Number.NaN,
+  }));
+  const line = { name, unit, ...columnsOf(values), lessIsBetter: true };
+  if (valueMax === undefined) return ratioMax === undefined ? line : { ...line, target: ratioMax };
   const limited = { ...line, name: `${name} (at most ${valueMax})` };
   return valueMax === 0 ? { ...limited, ratio: value, target: 0 } : { ...limited, ratio: value / valueMax, target: 1 };
 }

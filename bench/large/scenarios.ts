@@ -44,6 +44,11 @@ export interface Run {
   report(figure: Figure): void;
 }
 
+export type Report = (name: string, figure: Omit<Figure, "name">) => void;
+
+/** The part of the mixed load that three members on one machine get. */
+export const clusterShare = 0.25;
+
 const missedWrites = 30_000;
 /** Updates a second where four members share the machine, each of which stores them all. */
 const sharedRate = 250;
@@ -51,9 +56,8 @@ const sharedRate = 250;
 const settleMs = 2000;
 
 export async function oneMember(data: Dataset, run: Run): Promise<void> {
-  const count = Math.ceil(run.bytes / run.versions / data.meanBytes);
-  const report = (name: string, figure: Omit<Figure, "name">): void =>
-    run.report({ name: `${data.name}: ${name}`, ...figure });
+  const count = countOf(run, data);
+  const report = reporter(run, data.name);
   const member = await Member.start(run.server);
   const wal = join(member.dataDirectory, "member", "wal");
   const peak = { walBytes: 0, memoryBytes: 0 };
@@ -99,8 +103,7 @@ export async function oneMember(data: Dataset, run: Run): Promise<void> {
 /** One key for each 200 bytes of the size: 50 million at 10 GB. Only a server that runs on Node reports its stalls. */
 export async function manyKeys(run: Run): Promise<void> {
   const count = Math.ceil(run.bytes / 200);
-  const report = (name: string, figure: Omit<Figure, "name">): void =>
-    run.report({ name: `${count.toLocaleString("en-US")} keys of 45 bytes: ${name}`, ...figure });
+  const report = reporter(run, `${count.toLocaleString("en-US")} keys of 45 bytes`);
   const loopFile = join(run.server.directory ?? tmpdir(), `loop-${process.pid}.json`);
   const reportStall = async (name: string, work: () => Promise<unknown>): Promise<void> => {
     const from = wallMs();
@@ -139,7 +142,7 @@ export async function manyKeys(run: Run): Promise<void> {
 }
 
 export async function threeMembers(run: Run): Promise<void> {
-  const count = Math.ceil(run.bytes / run.versions / randomValues.meanBytes);
+  const count = countOf(run, randomValues);
   await withTrio(run, randomValues, count, async (trio) => {
     const [follower] = trio.followers;
     if (follower === undefined) throw new Error("three members have two followers");
@@ -165,7 +168,7 @@ export async function threeMembers(run: Run): Promise<void> {
 }
 
 export async function newMember(run: Run): Promise<void> {
-  const count = Math.ceil(run.bytes / run.versions / pods.meanBytes);
+  const count = countOf(run, pods);
   await withTrio(run, pods, count, async (trio) => {
     const { endpoint } = trio.leader;
     // Enough entries for both servers to cut their logs, so that the new member gets a snapshot.
@@ -196,18 +199,33 @@ export async function newMember(run: Run): Promise<void> {
   });
 }
 
-async function withTrio(run: Run, data: Dataset, count: number, use: (trio: Trio) => Promise<void>): Promise<void> {
+/** How many keys the run has. */
+export function countOf({ bytes, versions }: Run, data: Dataset): number {
+  return Math.ceil(bytes / versions / data.meanBytes);
+}
+
+export function reporter(run: Run, title: string): Report {
+  return (name, figure) => run.report({ name: `${title}: ${name}`, ...figure });
+}
+
+export async function withTrio(
+  run: Run,
+  data: Dataset,
+  count: number,
+  use: (trio: Trio) => Promise<void>,
+): Promise<void> {
   const trio = await Trio.start(run.server);
   try {
     failures(await fill(trio.leader.endpoint, data, count, run));
     await use(trio);
   } finally {
+    await Promise.all(trio.members.map((member) => member.stop({ force: true })));
     await trio.close();
   }
 }
 
 /** Returns what the new member is started with. */
-async function addMember(trio: Trio, server: MemberOptions): Promise<MemberOptions> {
+export async function addMember(trio: Trio, server: MemberOptions): Promise<MemberOptions> {
   const joining = { name: `${server.name}-new`, peerPort: await freePort() };
   const url = ({ peerPort }: { readonly peerPort: number }): string => `http://127.0.0.1:${peerPort}`;
   // A cluster takes a member only when all have been connected for five seconds.
@@ -224,16 +242,25 @@ async function addMember(trio: Trio, server: MemberOptions): Promise<MemberOptio
   throw new Error("the cluster did not take a new member");
 }
 
-function failures({ failed, firstError }: Driven): number {
+export function failures({ failed, firstError }: Driven): number {
   if (failed > 0) console.error(`  ${failed} calls failed, the first with: ${firstError}`);
   return failed;
 }
 
-async function sentBytes(member: Member): Promise<number> {
-  const answer = await member.get("/metrics");
-  if (answer?.status !== 200) throw new Error(`${member.name} gave no metrics`);
-  const series = answer.body.matchAll(/^etcd_network_peer_sent_bytes_total\{.*\} (\S+)$/gm);
-  return [...series].reduce((sum, [, value]) => sum + Number(value), 0);
+function sentBytes(member: Member): Promise<number> {
+  return sumOf([member], "etcd_network_peer_sent_bytes_total");
+}
+
+/** The sum of all series of a metric. */
+export async function sumOf(members: readonly Member[], metric: string): Promise<number> {
+  let sum = 0;
+  for (const member of members) {
+    const response = await member.get("/metrics");
+    if (response?.status !== 200) throw new Error(`${member.name} gave no metrics`);
+    const series = response.body.matchAll(new RegExp(`^${metric}(?:\\{.*\\})? (\\S+)$`, "gm"));
+    for (const [, value] of series) sum += Number(value);
+  }
+  return sum;
 }
 
 function anonymousBytes({ pid }: Member): number {

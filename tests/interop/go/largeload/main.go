@@ -2,6 +2,7 @@
 //
 //	largeload ENDPOINT fill PUTS         writes the records in transactions of up to PUTS puts
 //	largeload ENDPOINT load PREFIX RATE  RATE records a second as updates or gets, paged lists and a watch of PREFIX
+//	largeload ENDPOINT send RATE         the same without the lists and the watch
 //	largeload ENDPOINT compact           compacts physically at the current revision
 //	largeload ENDPOINT list PREFIX KEYS  reads the first KEYS keys of PREFIX in pages
 //	largeload ENDPOINT mixed PREFIX RATE KEYS  as load, with whole lists of KEYS keys and with compactions
@@ -214,8 +215,8 @@ func number(text string) int {
 }
 
 func main() {
-	if len(os.Args) < 3 || len(os.Args) != map[string]int{"fill": 4, "load": 5, "compact": 3, "list": 5, "mixed": 6}[os.Args[2]] {
-		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX RATE | compact | list PREFIX KEYS | mixed PREFIX RATE KEYS")
+	if len(os.Args) < 3 || len(os.Args) != map[string]int{"fill": 4, "load": 5, "send": 4, "compact": 3, "list": 5, "mixed": 6}[os.Args[2]] {
+		log.Fatal("usage: largeload ENDPOINT fill PUTS | load PREFIX RATE | send RATE | compact | list PREFIX KEYS | mixed PREFIX RATE KEYS")
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), Logger: zap.NewNop()})
 	must(err)
@@ -228,6 +229,10 @@ func main() {
 		fill(client, number(os.Args[3]), r)
 	case "load":
 		load(client, os.Args[3], number(os.Args[4]), r)
+	case "send":
+		var calls sync.WaitGroup
+		send(client, number(os.Args[3]), &calls, r)
+		calls.Wait()
 	case "list":
 		list(client, os.Args[3], number(os.Args[4]), r)
 	case "mixed":

@@ -1,0 +1,122 @@
+/** The row `large:cluster`: what an operator does to three members, while clients of all three go on working. */
+
+import { execFile } from "node:child_process";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
+import { Member } from "../../harness/member.js";
+import { repository } from "../../harness/repository.js";
+import type { Trio } from "../../harness/trio.js";
+import { largeValues, mixedLoad } from "./driver.js";
+import { addMember, clusterShare, countOf, failures, type Report, type Run, reporter, withTrio } from "./scenarios.js";
+
+interface Context {
+  readonly trio: Trio;
+  readonly run: Run;
+  readonly report: Report;
+  /** When a member was killed, by the wall clock. */
+  killedMs?: number;
+}
+
+const steps: Readonly<Record<string, (context: Context) => Promise<void>>> = {
+  "restart in turn": restartInTurn,
+  "kill the leader": killLeader,
+  "replace a member": replaceMember,
+  defragment,
+  "take a backup": takeBackup,
+};
+
+/** The load runs for so long before and after each step. */
+const marginMs = 2000;
+
+/** The values cannot be compressed, so that each server's database has the full size. */
+export function clusterOperations(run: Run): Promise<void> {
+  return withTrio(run, largeValues, countOf(run, largeValues), async (trio) => {
+    for (const [name, step] of Object.entries(steps)) {
+      await trio.findLeader();
+      for (const follower of trio.followers) await trio.caughtUp(follower);
+      await underLoad(step, { trio, run, report: reporter(run, `3 members of ${run.bytes / 1e9} GB, ${name}`) });
+    }
+  });
+}
+
+/** Each step has a load of its own, so that every failure belongs to one step. */
+async function underLoad(step: (context: Context) => Promise<void>, context: Context): Promise<void> {
+  const { trio, run, report } = context;
+  let isStepping = true;
+  const stepping = delay(marginMs)
+    .then(() => step(context))
+    .then(() => delay(marginMs))
+    .finally(() => {
+      isStepping = false;
+    });
+  // By default even a short step lasts until the load's first compaction.
+  const goesOn = (seconds: number): boolean => isStepping || seconds < run.loadSeconds / 2;
+  const endpoints = trio.members.map(({ endpoint }) => endpoint).join();
+  const load = mixedLoad(endpoints, largeValues, { count: countOf(run, largeValues), share: clusterShare, goesOn });
+  const [loaded] = await Promise.all([load, stepping]);
+  // The client does not say which member had a call, so this includes calls that a follower had forwarded.
+  const inFlight = loaded.failedBeganMs.filter((ms) => ms <= (context.killedMs ?? 0)).length;
+  if (context.killedMs !== undefined) report("failed calls in flight at the kill", { unit: "", value: inFlight });
+  report("failed calls", { unit: "", value: failures(loaded) - inFlight, valueMax: 0 });
+  report("update p99", { unit: "ms", value: loaded.p99Ms });
+}
+
+async function restartInTurn({ trio, report }: Context): Promise<void> {
+  const bootsMs: number[] = [];
+  for (const member of [...trio.followers, trio.leader]) {
+    await member.stop();
+    bootsMs.push(await member.boot());
+    await trio.findLeader();
+    await trio.caughtUp(member);
+  }
+  report("longest start until ready", { unit: "s", value: Math.max(...bootsMs) / 1000 });
+}
+
+async function killLeader(context: Context): Promise<void> {
+  const { trio, report } = context;
+  const killed = await trio.findLeader();
+  await killed.stop({ force: true });
+  context.killedMs = Date.now();
+  await trio.findLeader();
+  report("start until ready", { unit: "s", value: (await killed.boot()) / 1000 });
+}
+
+/** The new member gets the old one's client port, so that the clients use it. */
+async function replaceMember({ trio, run, report }: Context): Promise<void> {
+  const [old] = trio.followers;
+  if (old === undefined) throw new Error("three members have two followers");
+  const id = await trio.idOf(old);
+  await trio.drop(old);
+  await etcdctl(trio.leader, "member", "remove", id.toString(16));
+  const joining = await addMember(trio, run.server);
+  const startedMs = performance.now();
+  const member = await Member.start({ ...joining, clientPort: old.port });
+  trio.adopt(member);
+  report("new member, start until ready", { unit: "s", value: (performance.now() - startedMs) / 1000, ratioMax: 1 });
+}
+
+async function defragment({ trio, report }: Context): Promise<void> {
+  const timesMs: number[] = [];
+  for (const member of [...trio.followers, trio.leader]) {
+    timesMs.push(await etcdctl(member, "defrag"));
+    await trio.findLeader();
+    await trio.caughtUp(member);
+  }
+  report("longest of the three", { unit: "s", value: Math.max(...timesMs) / 1000 });
+}
+
+async function takeBackup({ trio, report }: Context): Promise<void> {
+  const file = join(trio.leader.directory, "backup.db");
+  report("snapshot save", { unit: "s", value: (await etcdctl(trio.leader, "snapshot", "save", file)) / 1000 });
+  rmSync(file);
+}
+
+/** Runs Go's etcdctl, whichever server is measured. Returns the milliseconds that it took. */
+async function etcdctl({ endpoint }: Member, ...args: readonly string[]): Promise<number> {
+  const startedMs = performance.now();
+  const flags = ["--endpoints", endpoint, "--dial-timeout", "1m", "--command-timeout", "1h"];
+  await promisify(execFile)(join(repository, "tests/interop/bin/etcdctl"), [...flags, ...args]);
+  return performance.now() - startedMs;
+}
