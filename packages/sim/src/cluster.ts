@@ -309,6 +309,7 @@ export class Cluster {
       diskFaults: () => node.diskFaults,
       holdsUpLoop: this.#options.holdsUpLoop,
       rowStreams: this.#options.rowStreams,
+      coldDisk: this.#options.coldDisk,
       readsFromDisk: this.#options.faults.includes("damage") || this.#events.launch !== undefined,
       logger,
       exited: () => {},

@@ -125,6 +125,8 @@ export interface SimOptions {
   readonly commitBytes: number;
   /** Whether a WAL write on the event loop, which only a member without peers makes, takes virtual time. */
   readonly holdsUpLoop: boolean;
+  /** Whether the database is often not in memory, so that readers wait for fetches. */
+  readonly coldDisk: boolean;
   /** Milliseconds for which a leader may hold back appends; 0 = never, above 10 also while clients wait at followers. */
   readonly heldMsMax: number;
   /** Events that a watch stream holds before its watchers fall behind. */
@@ -199,6 +201,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     applyUnitsPerTurn: pick("applyUnits", [4, 3000, 3000]),
     commitBytes: pick("applyUnits", [pick("commitBytes", [50, 1 << 23]), 1 << 23, 1 << 23]),
     holdsUpLoop: draw("holdsUpLoop").chance(0.4),
+    coldDisk: draw("coldDisk").chance(0.3),
     heldMsMax: pick("noticeHeld", [10, 10, 50, 200]),
     watchEventsMax: pick("watchEvents", [1, 8, 16_384, 16_384]),
     watchSyncRevisions: pick("watchSyncRevisions", [1, 10, 1000]),

@@ -13,6 +13,7 @@ import {
   forEachOperation,
   MemoryTables,
   type PinnedDatabase,
+  type Prefetcher,
   storedTableNames,
 } from "@etcd-ts/server/internal";
 import type { Incarnation } from "./incarnation.js";
@@ -116,6 +117,7 @@ export interface SimDatabasePorts {
 
 export class SimDatabase implements Database {
   readonly keySizeMax: number = keySizeMax;
+  prefetcher: Prefetcher | undefined;
   readonly #content: DatabaseContent;
   readonly #incarnation: Incarnation;
   readonly #random: SimRandom;
@@ -126,6 +128,14 @@ export class SimDatabase implements Database {
     this.#incarnation = incarnation;
     this.#random = random;
     this.#ports = ports;
+  }
+
+  makeCold(): void {
+    this.prefetcher = {
+      threads: 3,
+      isCold: () => this.#incarnation.world.now % 3000 < 2000,
+      prefetch: () => this.#incarnation.complete(this.#random.exponential(2), () => {}),
+    };
   }
 
   get(table: number, key: Uint8Array): Uint8Array | undefined {

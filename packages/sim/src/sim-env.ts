@@ -65,6 +65,8 @@ export interface SimEnvOptions {
   readonly rowStreams?: boolean;
   /** Whether blocks are never cached, so that reads meet damage. */
   readonly readsFromDisk?: boolean;
+  /** Whether blocks are never cached, and are fetched in two seconds out of three. */
+  readonly coldDisk?: boolean;
   readonly logger: Logger;
   exited(code: number): void;
 }
@@ -127,7 +129,9 @@ export function createSimEnv(options: SimEnvOptions): Env {
       });
       if (content.format === 1)
         return openChecked(database, { path: directory, crc32c, pause: () => incarnation.complete(0, () => {}) });
-      return openBlocks(database, { path: directory, crc32c, ...(options.readsFromDisk ? { cacheBytes: 0 } : {}) });
+      if (options.coldDisk) database.makeCold();
+      const cacheBytes = options.readsFromDisk || options.coldDisk ? 0 : undefined;
+      return openBlocks(database, { path: directory, crc32c, cacheBytes });
     },
     network: fabric.connect(machine.host, incarnation),
     dns: names,

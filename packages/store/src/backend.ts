@@ -12,6 +12,8 @@
  * Implementations: `MemoryBackend` here (tests, simulation, `--memory`), LMDB in the server package.
  */
 
+import type { Fetches } from "./fetches.js";
+
 export type BucketName =
   | "alarm"
   | "auth"
@@ -74,8 +76,12 @@ export interface Backend {
   sizeInUseBytes(): number;
   /** What rows take; 0 or little for an empty database. Default: `sizeInUseBytes`. */
   dataBytes?(): number;
-  /** How many blocks `getRecord` has read and decoded so far, each of which may have waited for the disk. */
+  /** How many blocks `getRecord` has checked and decoded so far. */
   blockReads?(): number;
+  /** @internal Whether some rows may not be in memory, so that reading them would wait for a disk. */
+  isCold?(): boolean;
+  /** @internal Adds to `fetches` what is not in memory of `count` rows from (main, sub) on. Never throws. */
+  fetchRecords?(main: number, sub: number, count: number, fetches: Fetches): void;
   /** @internal Reports a row that contradicts the index, and returns the error to throw. `finding` names no key. */
   damaged?(finding: string): Error;
 }

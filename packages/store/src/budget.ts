@@ -3,6 +3,8 @@
  * the budget, or goes away and comes back later. One unit is about one key touched: 0.2 to 2 µs.
  */
 
+import type { Fetches } from "./fetches.js";
+
 /** How many bytes of records cost as much as one key. */
 const bytesPerUnit = 2048;
 
@@ -11,6 +13,8 @@ export class Budget {
   left: number;
   /** What the task holds for its result, if it counts that. */
   keptBytes = 0;
+  /** @internal Present if the task's driver waits for them: the task fetches rows, and yields before it reads them. */
+  fetches: Fetches | undefined = undefined;
 
   constructor(units: number) {
     this.left = units;

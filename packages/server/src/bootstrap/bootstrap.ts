@@ -133,7 +133,7 @@ async function openUnderLock(
   let member: Member | undefined;
   const mayBlockLoop = (): boolean =>
     member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
-  const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop });
+  const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop, warms: true });
   const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
   const writeRecordBytesMax = options.limits?.writeRecordBytes ?? plan.writeRecordBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;

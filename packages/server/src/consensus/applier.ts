@@ -20,8 +20,10 @@ import {
   type StateMachine,
   storeConfState,
 } from "@etcd-ts/store";
+import { Fetches } from "@etcd-ts/store/internal";
 import type { Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
+import { waitLimits } from "../scheduler/limits.js";
 
 /** What became of a configuration change. */
 export type ConfChangeOutcome =
@@ -82,6 +84,9 @@ export class Applier {
   /** One object for all entries: `shouldApply` is an entry's, `nowMs` of the turn. */
   readonly #options: { -readonly [Key in keyof ApplyOptions]: ApplyOptions[Key] };
   readonly #batches: CommittedEntries[] = [];
+  /** Those of the entry under way, and those for which nobody waits yet. */
+  readonly #fetches = new Fetches({ isUrgent: true });
+  readonly #fetchesAhead = new Fetches({ isUrgent: true });
   #index: number;
   #term: number;
   #confState: ConfState;
@@ -103,6 +108,7 @@ export class Applier {
       shouldApply: true,
       wantsResult: (id) => ports.wantsResult(id),
       keptRangeBudget: undefined,
+      fetches: this.#fetches,
       nowMs: 0,
     };
     this.#index = start.index;
@@ -137,6 +143,15 @@ export class Applier {
   enqueue(entries: readonly Entry[], applied: () => void): void {
     this.#batches.push({ entries, next: 0, applied });
     if (this.#batches.length === 1 && !this.#scheduled) this.#run();
+  }
+
+  /** @internal The entries are being appended to the log. The rows that they need are read while they replicate. */
+  expect(entries: readonly Entry[]): void {
+    if (this.#paused || this.#ports.backend().isCold?.() !== true) return;
+    for (const entry of entries) {
+      if (this.#fetchesAhead.pending >= waitLimits.fetchesAhead) return;
+      if (entry.type === EntryType.normal) this.#ports.machine.fetchAhead(entry, this.#fetchesAhead);
+    }
   }
 
   /** The state was replaced by a snapshot. */
@@ -186,10 +201,11 @@ export class Applier {
   #schedule(): void {
     if (this.#scheduled || this.#stopped || this.#batches.length === 0) return;
     this.#scheduled = true;
-    this.#ports.clock.defer(() => {
+    const run = (): void => {
       this.#scheduled = false;
       this.#run();
-    });
+    };
+    this.#fetches.whenDone(() => this.#ports.clock.defer(run));
   }
 
   #run(): void {

@@ -274,6 +274,7 @@ export class Consensus {
       events: {
         softStateChanged: (state) => this.leadership.softStateChanged(state),
         readConfirmed: (context, index) => this.#reads.confirmed(context, index),
+        writing: (entries) => this.applier.expect(entries),
         written: (entries, beganMs, endedMs) => {
           const last = entries.at(-1);
           if (last !== undefined) this.#timeline.written(last.index, beganMs, endedMs);

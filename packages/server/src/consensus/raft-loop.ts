@@ -78,6 +78,8 @@ export interface RaftLoopEvents {
   /** A snapshot received from the leader is persisted in the WAL and must replace the state machine's state. */
   snapshotPersisted(snapshot: Snapshot, installed: () => void): void;
   send(messages: readonly Message[]): void;
+  /** @internal Entries are about to be written to the log. */
+  writing?(entries: readonly Entry[]): void;
   /** Entries are durable in the log; the times are monotonic milliseconds. */
   written(entries: readonly Entry[], beganMs: number, endedMs: number): void;
   /** Raft refused a proposal, or never saw it, since nobody leads and this member's disk hangs. */
@@ -412,12 +414,17 @@ export class RaftLoop {
     for (const read of ready.readStates) this.#events.readConfirmed(read.requestContext, read.index);
     const toPeers: Message[] = [];
     for (const message of ready.messages) {
-      if (message.to === localAppendThread) this.#appendWork.push(message);
+      if (message.to === localAppendThread) this.#append(message);
       else if (message.to !== localApplyThread) toPeers.push(this.#withSign(message));
       else if ((this.isLeader || this.hasClients) && this.#applyWork.length === 0) this.#apply(message);
       else this.#applyWork.push(message);
     }
     if (toPeers.length > 0) this.#send(toPeers);
+  }
+
+  #append(message: Message): void {
+    this.#appendWork.push(message);
+    this.#events.writing?.(message.entries);
   }
 
   #withSign(message: Message): Message {

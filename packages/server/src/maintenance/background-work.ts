@@ -1,10 +1,10 @@
 /** What a member does in steps between other work: catching watchers up, compacting, giving leases their expiries. */
 
 import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
+import { Fetches } from "@etcd-ts/store/internal";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
-import { schedulerOf } from "../scheduler/scheduler.js";
-import { runSlices } from "../scheduler/slices.js";
+import { queueOf, runSlices } from "../scheduler/slices.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface BackgroundParts {
@@ -25,6 +25,7 @@ export interface BackgroundParts {
 
 export class BackgroundWork {
   readonly #parts: BackgroundParts;
+  readonly #watchFetches = new Fetches();
   #syncing = false;
   #compacting = false;
   /** When the compaction under way began, and the rows removed before; undefined without one. */
@@ -33,6 +34,7 @@ export class BackgroundWork {
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
+    parts.watchHub.fetchWith(this.#watchFetches);
   }
 
   stop(): void {
@@ -44,10 +46,11 @@ export class BackgroundWork {
     if (this.#syncing || this.#stopped) return;
     this.#syncing = true;
     const { clock } = this.#parts;
-    (schedulerOf(clock)?.queues["watch-sync"] ?? clock).defer(() => {
+    const step = (): void => {
       this.#syncing = false;
       if (!this.#stopped && untilDamage(() => this.#parts.watchHub.syncStep()) === true) this.syncWatchers();
-    });
+    };
+    this.#watchFetches.whenDone(() => queueOf(clock, "watch-sync").defer(step));
   }
 
   /** A compaction was accepted. */

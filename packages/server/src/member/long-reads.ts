@@ -8,6 +8,7 @@
 
 import { StatusCode } from "@etcd-ts/grpc";
 import type { SlicedRead } from "@etcd-ts/store";
+import { Fetches } from "@etcd-ts/store/internal";
 import type { LimitStatus } from "../refusal.js";
 import { type FairQueue, type Flow, memberFlow } from "../scheduler/fair-queue.js";
 import { longReads, quantumMs } from "../scheduler/limits.js";
@@ -74,7 +75,8 @@ export class LongReads {
     flow: Flow = memberFlow,
     keptBytes = 0,
   ): () => void {
-    const first = stepOf(read, this.#waiting.depthOf(flow) === 0 ? sliceUnits : contendedUnits);
+    const fetches = new Fetches();
+    const first = stepOf(read, this.#waiting.depthOf(flow) === 0 ? sliceUnits : contendedUnits, fetches);
     if (first !== undefined || this.#waiting.rejects(flow)) {
       if (first === undefined) read.cancel();
       done(first);
@@ -83,7 +85,8 @@ export class LongReads {
     let isOver = false;
     const step = (): void => {
       if (isOver) return this.#end(flow, read);
-      const result = stepOf(read, sliceUnits);
+      if (fetches.pending > 0) return fetches.whenDone(() => this.#slices.defer(step, flow));
+      const result = stepOf(read, sliceUnits, fetches);
       this.#waiting.charge(flow, quantumMs);
       if (result === undefined) {
         const { sharedBytesMax, aloneBytesMax } = this.#memory;
@@ -158,9 +161,9 @@ export class LongReads {
 }
 
 /** A read changes nothing, so damage ends the read and not the member. */
-function stepOf<Result>(read: SlicedRead<Result>, units: number): Result | "corrupt" | undefined {
+function stepOf<Result>(read: SlicedRead<Result>, units: number, fetches: Fetches): Result | "corrupt" | undefined {
   try {
-    return read.step(units);
+    return read.step(units, fetches);
   } catch (error) {
     if (!isDamage(error)) throw error;
     read.cancel();

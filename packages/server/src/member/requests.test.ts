@@ -52,6 +52,7 @@ let requests: Requests;
 let reads: WorkQueue;
 let nowMs: number;
 let blockReads: number;
+let isCold: boolean;
 let deferred: (() => void)[];
 
 beforeEach(() => {
@@ -62,6 +63,7 @@ beforeEach(() => {
   auth = { ...noAuth };
   nowMs = 0;
   blockReads = 0;
+  isCold = false;
   deferred = [];
   const clock = { now: () => nowMs, defer: (callback: () => void) => void deferred.push(callback) } as Clock;
   const scheduler = new Scheduler(clock);
@@ -69,7 +71,7 @@ beforeEach(() => {
   const ports: RequestPorts = {
     auth,
     quota: { allows: () => hasRoom } as unknown as Quota,
-    backend: () => ({ blockReads: () => blockReads }) as never,
+    backend: () => ({ blockReads: () => blockReads, isCold: () => isCold }) as never,
     clock,
     scheduler,
     ...unseen(clock),
@@ -133,15 +135,14 @@ describe("write", () => {
   });
 });
 
+const anyGet = { isSerializable: true, keptBytes: 1, refusal: () => undefined, describe: () => "" };
+
 test.each([
   ["from memory run at once", 0, 10],
-  ["that read blocks share the budget of an iteration", 1, 3],
+  ["that decode many blocks share the budget of an iteration", 32, 4],
 ])("gets %s", (_name, blocks, atOnce) => {
   const get = {
-    isSerializable: true,
-    keptBytes: 1,
-    refusal: () => undefined,
-    describe: () => "",
+    ...anyGet,
     read: () => {
       nowMs += 10;
       blockReads += blocks;
@@ -155,15 +156,26 @@ test.each([
   expect(requester.told).toEqual(Array(10).fill("answered"));
 });
 
-test("a get is refused when 100,000 wait for the database's file", () => {
-  const about = { isSerializable: true, keptBytes: 1, refusal: () => undefined, describe: () => "" };
-  reads.run(() => {
-    nowMs += 10;
+test("a get waits for its row on the disk, and holds up no other", () => {
+  isCold = true;
+  const answer = (value) => void requester.told.push(value);
+  const fetched = [];
+  requests.read(requester, {
+    ...anyGet,
+    fetch: (fetches) => fetched.push(fetches.begin()),
+    read: () => "cold",
+    answer,
   });
-  for (let count = 0; count <= 100_000; count++) {
-    blockReads++;
-    requests.read(requester, { ...about, read: () => "value", answer: expect.unreachable });
-  }
+  requests.read(requester, { ...anyGet, fetch: () => {}, read: () => "cached", answer });
+  expect(requester.told).toEqual(["cached"]);
+  fetched[0]();
+  expect(requester.told).toEqual(["cached", "cold"]);
+});
+
+test("a get is refused when 100,000 wait for the disk", () => {
+  isCold = true;
+  const get = { ...anyGet, fetch: (fetches) => fetches.begin(), read: expect.unreachable, answer: expect.unreachable };
+  for (let count = 0; count <= 100_000; count++) requests.read(requester, get);
   expect(requester.told).toEqual(["requestTooManyRequests"]);
 });
 

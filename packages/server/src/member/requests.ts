@@ -22,6 +22,7 @@ import type {
   SlicedRead,
   Task,
 } from "@etcd-ts/store";
+import { Fetches } from "@etcd-ts/store/internal";
 import type { ProposalDone, ProposalOutcome, Writer } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock } from "../env.js";
@@ -29,7 +30,7 @@ import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
 import type { ReadTimes, ReadType } from "../observability/metrics/read-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
-import { writes as writeLimits } from "../scheduler/limits.js";
+import { getBlocksPerIteration, waitLimits, writes as writeLimits } from "../scheduler/limits.js";
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import type { WriteQueue, WriteTicket } from "../scheduler/write-queue.js";
@@ -79,6 +80,8 @@ export interface Read {
  * closure for each of its parts.
  */
 export interface ShortRead<Result> extends Read {
+  /** @internal Fetches the rows that `read` needs. */
+  fetch?(fetches: Fetches): void;
   read(): Result | Refused;
   answer(result: Result): void;
 }
@@ -128,14 +131,12 @@ export interface RequestPorts {
   readonly quarantine?: { readonly refusesReads: boolean };
 }
 
-/** After a block of the database had to be read, so many gets are scheduled. */
-const scheduledGetsAfterBlockRead = 1000;
-
 export class Requests {
   readonly #ports: RequestPorts;
   readonly #longReads: LongReads;
-  #blockReads = 0;
-  #getsToSchedule = 0;
+  /** Blocks that gets have decoded in this event-loop iteration. */
+  #decodedBlocks = 0;
+  #fetchingGets = 0;
 
   constructor(ports: RequestPorts) {
     this.#ports = ports;
@@ -382,13 +383,41 @@ export class Requests {
     requester.refuse(refusal);
   }
 
-  /** Gets from memory run at once. A thousand that each wait for the disk would stop the event loop for a second. */
+  /** Gets run at once, unless their row is on the disk or those of this iteration have decoded many blocks. */
   #readSoon<Result>(requester: RequestContext, read: ShortRead<Result>): void {
-    const blockReads = this.#ports.backend().blockReads?.() ?? 0;
-    if (blockReads !== this.#blockReads) this.#getsToSchedule = scheduledGetsAfterBlockRead;
-    this.#blockReads = blockReads;
-    if (this.#getsToSchedule === 0) return this.#readNow(requester, read);
-    this.#getsToSchedule--;
+    const backend = this.#ports.backend();
+    if (backend.isCold?.() === true && this.#waitsForDisk(requester, read)) return;
+    if (this.#decodedBlocks >= getBlocksPerIteration) return this.#scheduleGet(requester, read);
+    const before = backend.blockReads?.() ?? 0;
+    this.#readNow(requester, read);
+    const blocks = (backend.blockReads?.() ?? 0) - before;
+    if (blocks > 0 && this.#decodedBlocks === 0) this.#ports.clock.defer(this.#forgetDecodedBlocks);
+    if (blocks > 0) this.#decodedBlocks += blocks;
+  }
+
+  readonly #forgetDecodedBlocks = (): void => {
+    this.#decodedBlocks = 0;
+  };
+
+  #waitsForDisk<Result>(requester: RequestContext, read: ShortRead<Result>): boolean {
+    // A caller without permission must not make the disk work.
+    if (this.refusal(requester, read) !== undefined) return false;
+    const fetches = new Fetches();
+    read.fetch?.(fetches);
+    if (fetches.pending === 0) return false;
+    if (this.#fetchingGets >= waitLimits.fetchingGets) {
+      requester.refuse("requestTooManyRequests");
+      return true;
+    }
+    this.#fetchingGets++;
+    fetches.whenDone(() => {
+      this.#fetchingGets--;
+      this.#scheduleGet(requester, read);
+    });
+    return true;
+  }
+
+  #scheduleGet<Result>(requester: RequestContext, read: ShortRead<Result>): void {
     this.#schedule(this.#ports.scheduler.queues.gets, requester, read.keptBytes, () => this.#readNow(requester, read));
   }
 

@@ -28,6 +28,7 @@ import {
   storedTableNames,
 } from "../storage/backend/database.js";
 import type { BlockStore, StageOption } from "../storage/blocks/block-database.js";
+import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
 import { blockTableNames, type Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
@@ -39,6 +40,7 @@ import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-
 import { databaseError } from "./lmdb-errors.js";
 import { checkLmdbFiles, dataFile } from "./lmdb-files.js";
 import { availableAddressSpace, checkAddressSpace, initialMapSize } from "./lmdb-map-size.js";
+import { PageCache } from "./page-cache.js";
 import { TruncationGuard } from "./truncation-guard.js";
 
 /** lmdb-js's limit for 4 KiB pages. */
@@ -62,6 +64,8 @@ const loopScrubBytesMax = 4 << 20;
 const loopShareMax = 0.02;
 /** After so many in a row that took more, the worker does the next ones. A few may follow each other at a start. */
 const greedyCommitsMax = 4;
+/** lmdb-js keeps 20 read transactions for them. */
+const prefetchThreadsMax = 16;
 const probeFile = "probe";
 /** More than the first pages of a database take. */
 const probeBytes = 256 * 1024;
@@ -137,7 +141,15 @@ export async function openLmdbDatabase(directory: string, options: LmdbOptions =
       tableNamesOf(format).map((name) => root.openDB<Uint8Array, Uint8Array>(name, tableOptions)),
     );
     await syncFile(join(directory, dataFile));
-    return new LmdbDatabase(directory, format, limits, { root, tables }, { thread, startThread, mayBlockLoop });
+    const database = new LmdbDatabase(
+      directory,
+      format,
+      limits,
+      { root, tables },
+      { thread, startThread, mayBlockLoop },
+    );
+    if (options.warms === true && format === 2) database.keepWarm();
+    return database;
   } catch (error) {
     await thread?.close();
     throw databaseError("open", directory, await reasonOf(directory, error));
@@ -208,12 +220,14 @@ interface Threading {
 class LmdbDatabase implements RawLmdb {
   readonly format: DataFormat;
   readonly keySizeMax: number = keySizeMax;
+  prefetcher: Prefetcher | undefined;
   readonly #directory: string;
   readonly #limits: Limits;
   readonly #hasAddressLimit = Number.isFinite(availableAddressSpace());
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables: readonly LmdbTable<Uint8Array, Uint8Array>[];
   readonly #guard: TruncationGuard;
+  #pageCache: PageCache | undefined;
   readonly #threading: Threading;
   /** Started by the first commit that is not for the loop. */
   #thread: CommitThread | undefined;
@@ -245,10 +259,27 @@ class LmdbDatabase implements RawLmdb {
     this.#tables = tables;
   }
 
+  /** Begins to read the file into the page cache, and offers to fetch what is not there. */
+  keepWarm(): void {
+    const pageCache = new PageCache(join(this.#directory, dataFile), () => this.#guard.fileBytes);
+    this.#pageCache = pageCache;
+    this.prefetcher = {
+      // Other work needs Node's thread pool too.
+      threads: Math.max(1, Math.min(prefetchThreadsMax, (Number(process.env["UV_THREADPOOL_SIZE"]) || 4) - 1)),
+      isCold: () => pageCache.isCold,
+      prefetch: async (table, keys) => {
+        this.#guard.check();
+        await this.#table(table).prefetch([...keys]);
+      },
+    };
+    pageCache.check();
+  }
+
   get(table: number, key: Uint8Array): Uint8Array | undefined {
     const store = this.#table(table);
     try {
       this.#guard.check();
+      this.#pageCache?.check();
       // The buffer is lmdb-js's own and longer than the value; `length` on it is what was set last.
       const shared = store.getBinaryFast(key);
       return shared === undefined ? undefined : view(shared, shared.length);
@@ -401,6 +432,7 @@ class LmdbDatabase implements RawLmdb {
     return {
       get: (table, key) => {
         this.#guard.check();
+        this.#pageCache?.check();
         const shared = (this.#table(table) as PinnableTable).getBinaryFast(key, { transaction });
         return shared === undefined ? undefined : view(shared, shared.length);
       },
@@ -426,6 +458,7 @@ class LmdbDatabase implements RawLmdb {
 
   /** The last thread that closes a database syncs it, so the loop goes first. */
   async close(): Promise<void> {
+    await this.#pageCache?.close();
     const closed = closing.then(() => this.#root.close()).finally(() => this.#thread?.close());
     closing = Promise.allSettled([closed]).then(() => undefined);
     await closed;

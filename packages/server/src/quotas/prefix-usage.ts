@@ -7,7 +7,10 @@ import { latin1FromBytes } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import type { Budget, Mvcc, ReadView, SlicedRead, Task } from "@etcd-ts/store";
 
-export type UsageStore = Pick<Mvcc, "compactRevision" | "currentRevision" | "recordAt" | "scanRecords" | "startRead">;
+export type UsageStore = Pick<
+  Mvcc,
+  "compactRevision" | "currentRevision" | "observePrevious" | "recordAt" | "scanRecords" | "startRead"
+>;
 
 export interface Amount {
   keys: number;
@@ -53,6 +56,7 @@ export class PrefixUsage {
   constructor(store: UsageStore, onCounted?: UsageListener) {
     this.#store = store;
     this.#onCounted = onCounted;
+    store.observePrevious((key) => this.prefixesOf(key).length > 0);
   }
 
   /** Prefixes are latin1 strings. Those that were tracked before keep their counts. */

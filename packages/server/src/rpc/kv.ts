@@ -61,7 +61,7 @@ export interface KvServiceOptions {
 /** What the services of keys need of the member. */
 export interface KvMember {
   readonly clock: Clock;
-  readonly mvcc: Pick<Mvcc, "counts" | "currentRevision" | "get" | "range" | "startRange" | "startRead">;
+  readonly mvcc: Pick<Mvcc, "counts" | "currentRevision" | "fetch" | "get" | "range" | "startRange" | "startRead">;
   readonly headers: Pick<MemberHeaders, "parts">;
   readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices">;
   readonly backend: Pick<BufferedBackend, "flush">;

@@ -15,6 +15,7 @@ import {
   sizeRangeResponse,
   wantsWholeRecords,
 } from "@etcd-ts/store";
+import type { Fetches } from "@etcd-ts/store/internal";
 import type { Caller } from "../member/request-context.js";
 import type { LongRead, ShortRead } from "../member/requests.js";
 import { keyText, shownMessage, shownText } from "../observability/telemetry/shown-request.js";
@@ -80,6 +81,10 @@ class Get implements ShortRead<RangeResult> {
 
   refusal(auth: AuthPort, caller: Caller): Reason | undefined {
     return auth.refuseRange(caller, this.#key, "");
+  }
+
+  fetch(fetches: Fetches): void {
+    this.#member.mvcc.fetch(this.#key, this.#revision, fetches);
   }
 
   read(): RangeResult | Refused {

@@ -17,6 +17,9 @@ export const quantumMs = 0.25;
 /** Units of the store's work, about a microsecond each, in one slice of a long task. */
 export const sliceUnits = 4000;
 
+/** Once the gets of an iteration have decoded so many blocks, which takes some milliseconds, further ones are queued. */
+export const getBlocksPerIteration = 64;
+
 export interface QueueLimits {
   /** Waiting requests at which the queue is full. */
   readonly depthMax?: number;
@@ -76,6 +79,10 @@ export type QueueName = WorkQueueName | "long-reads" | "writes" | "passwords";
 export const waitLimits = {
   /** For a quorum's confirmation, or for apply. Refused. */
   linearizableReads: 100_000,
+  /** Gets, for their row to be read from the disk. Refused. */
+  fetchingGets: 100_000,
+  /** Rows that are fetched for entries that are not committed yet. Apply fetches the others. */
+  fetchesAhead: 4096,
   /** For their result. Refused. */
   proposals: 20_000,
   confChanges: 16,

@@ -14,6 +14,7 @@ export const regressionOverrides: Overrides = {
   rowStreams: false,
   walCatchUpBytesMax: 0,
   retriers: 0,
+  coldDisk: false,
 };
 
 const quiet: Overrides = {

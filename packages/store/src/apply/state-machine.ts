@@ -41,6 +41,7 @@ import {
 } from "@etcd-ts/api/membershippb";
 import type { Backend } from "../backend.js";
 import { Budget, compareKeys, sortTask, type Task } from "../budget.js";
+import type { Fetches } from "../fetches.js";
 import type { Mvcc } from "../mvcc/mvcc.js";
 import { intervalOf } from "../mvcc/range.js";
 import type { RestoringIndex } from "../mvcc/restore.js";
@@ -51,6 +52,7 @@ import { decodeTxnTask, smallTxnBytesMax } from "../txn/large-txn.js";
 import type { Refused, TxnResult } from "../txn/outcome.js";
 import { type Applied, readApplied } from "./applied.js";
 import { type RequestAuthPort, toAuthPort } from "./deprecated.js";
+import { fetchForEntry } from "./fetch-entry.js";
 import type { DoneOutcome, Outcome } from "./outcome.js";
 import type { AlarmTable, AuthPort, LeaseTable, MembershipTable, Operation } from "./ports.js";
 import { costOfKeyValue, costOfLeaseGrant, costOfTxn, type Quota } from "./quota.js";
@@ -72,6 +74,8 @@ export interface ApplyOptions {
   readonly wantsResult: (id: bigint) => boolean;
   /** @internal If nobody waits: the result is kept for later, and the ranges of a transaction may cost this much. */
   readonly keptRangeBudget?: Budget | undefined;
+  /** @internal If the caller waits for these before it calls `resume`, an entry fetches the rows that it reads. */
+  readonly fetches?: Fetches | undefined;
   /** Monotonic milliseconds; only local lease expiry sees it. */
   readonly nowMs: number;
 }
@@ -196,7 +200,10 @@ export class StateMachine {
     if (data.length === 0) return this.#finish(entry.index, entry.term, empty);
     scanInternalRequest(data, 0, data.length, this.#span);
     assert(this.#span.id !== 0n, "an entry carries the id of its request");
-    const dispatched = this.#dispatch(data, entry.index, options);
+    this.#budget.fetches = options.fetches;
+    const dispatched = this.#mayFetch()
+      ? this.#fetchingTask(data, entry.index, options)
+      : this.#dispatch(data, entry.index, options);
     if ("kind" in dispatched) return this.#finish(entry.index, entry.term, dispatched);
     this.#running = { index: entry.index, term: entry.term, task: dispatched };
     return this.resume(budget);
@@ -211,6 +218,11 @@ export class StateMachine {
     if (step.done !== true) return undefined;
     this.#running = undefined;
     return this.#finish(running.index, running.term, step.value);
+  }
+
+  /** @internal Fetches the rows that an entry will probably read when it is applied. */
+  fetchAhead(entry: AppliedEntry, fetches: Fetches): void {
+    if (entry.data !== undefined) fetchForEntry(this.#mvcc, entry.data, fetches);
   }
 
   /** Records an entry that was applied elsewhere (a configuration change) or has no effect. */
@@ -258,6 +270,28 @@ export class StateMachine {
 
   #done(kind: DoneOutcome["kind"]): Outcome {
     return { kind, revision: this.#mvcc.currentRevision() };
+  }
+
+  #mayFetch(): boolean {
+    return this.#budget.fetches !== undefined && this.#mvcc.isCold() && changesKeys.has(this.#span.field);
+  }
+
+  *#fetchingTask(data: Uint8Array, index: number, options: ApplyOptions): Task<Outcome> {
+    const fetches = options.fetches as Fetches;
+    fetchForEntry(this.#mvcc, data, fetches);
+    if (fetches.pending > 0) yield;
+    const dispatched = this.#dispatch(data, index, options);
+    const outcome = "kind" in dispatched ? dispatched : yield* dispatched;
+    yield* this.#fetchForObservers();
+    return outcome;
+  }
+
+  /** Watchers read the previous records in the step that publishes the changes. */
+  *#fetchForObservers(): Task<void> {
+    const { fetches } = this.#budget;
+    if (fetches === undefined || !this.#mvcc.isCold()) return;
+    for (const { key } of this.#txn?.changes ?? []) this.#mvcc.fetchForObservers(key, fetches);
+    if (fetches.pending > 0) yield;
   }
 
   #dispatch(data: Uint8Array, index: number, options: ApplyOptions): Outcome | Task<Outcome> {
@@ -422,6 +456,8 @@ export class StateMachine {
       this.#budget.left -= revokeUnits;
       if (this.#budget.spent) yield;
     }
+    // The lease must disappear in the same step as its keys.
+    yield* this.#fetchForObservers();
     this.#leases.remove(id);
     return { kind: "leaseRevoke", revision: txn.currentRevision };
   }
@@ -478,6 +514,13 @@ const corruptRefuses: ReadonlySet<InternalField> = new Set([
   InternalField.compaction,
   InternalField.leaseGrant,
   InternalField.leaseRevoke,
+]);
+
+/** Requests that fetch rows before and after they are executed. A revocation does that by itself. */
+const changesKeys: ReadonlySet<InternalField | undefined> = new Set([
+  InternalField.put,
+  InternalField.deleteRange,
+  InternalField.txn,
 ]);
 
 /** Auth requests that only read, so that nobody but who waits needs them. */

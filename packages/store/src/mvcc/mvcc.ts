@@ -9,6 +9,7 @@
 import { assert } from "@etcd-ts/api";
 import type { Backend, RecordVisitor } from "../backend.js";
 import { Budget, runToEnd, type Task } from "../budget.js";
+import type { Fetches } from "../fetches.js";
 import type { Change, WatchSource } from "../watch/source.js";
 import { ByteArena } from "./byte-arena.js";
 import { ChangeLog } from "./change-log.js";
@@ -93,6 +94,7 @@ export class Mvcc implements WatchSource {
   #generation = 0;
   #txn: WriteTxn | undefined;
   #listener: PublishedListener | undefined;
+  readonly #observers: ((key: string) => boolean)[] = [];
 
   /** An empty store over an empty database; call `restore` before use when there may be something in it. */
   constructor(options: MvccOptions) {
@@ -376,6 +378,33 @@ export class Mvcc implements WatchSource {
     const slot = this.#index.slotOf(key);
     if (slot < 0 || !this.#index.locate(slot, revision)) return undefined;
     return this.#records.record(this.#index.located);
+  }
+
+  // --- fetching: see fetches.ts ---
+
+  /** @internal See `Backend.isCold`. */
+  isCold(): boolean {
+    return this.#backend.isCold?.() === true;
+  }
+
+  /** @internal Fetches the record of `key` at `revision`; ≤ 0 = the current one. */
+  fetch(key: string, revision: number, fetches: Fetches): void {
+    this.view().fetch(key, revision, fetches);
+  }
+
+  /** @internal See `Backend.fetchRecords`. */
+  fetchRecords(main: number, sub: number, count: number, fetches: Fetches): void {
+    this.#backend.fetchRecords?.(main, sub, count, fetches);
+  }
+
+  /** @internal Adds one who reads a key's previous record when the key has changed. `reads` says of which keys. */
+  observePrevious(reads: (key: string) => boolean): void {
+    this.#observers.push(reads);
+  }
+
+  /** @internal Fetches the current record of a key that is about to change, if an observer will read it. */
+  fetchForObservers(key: string, fetches: Fetches): void {
+    if (this.#observers.some((reads) => reads(key))) this.fetch(key, 0, fetches);
   }
 
   // --- writing ---

@@ -227,17 +227,54 @@ export function* visitLive(
   }
 }
 
+/** How many records a range fetches at once. Other readers' fetches wait behind them. */
+const fetchedAhead = 64;
+
+/** As `visitLive`, for a visitor that reads the records of at most `count` keys. They are fetched before it gets them. */
+export function* visitRecords(
+  {
+    index,
+    records,
+    interval,
+    atRevision,
+    budget,
+  }: Pick<Read, "index" | "records" | "interval" | "atRevision" | "budget">,
+  count: number,
+  onLive: (slot: number) => boolean,
+): Task<void> {
+  let left = count;
+  for (let lo: string | undefined = interval.lo; lo !== undefined && left > 0; left -= fetchedAhead) {
+    const fetches = records.fetchesOf(budget);
+    if (fetches === undefined) return yield* visitLive(index, { ...interval, lo }, atRevision, budget, onLive);
+    let next: string | undefined;
+    let ahead = Math.min(left, fetchedAhead);
+    yield* visitLive(index, { ...interval, lo }, atRevision, budget, (slot) => {
+      if (ahead-- > 0) records.fetch(index.located, fetches);
+      else next = index.keyOf(slot);
+      return next === undefined;
+    });
+    if (fetches.pending > 0) yield;
+    yield* visitLive(index, { ...interval, lo, hi: next ?? interval.hi }, atRevision, budget, (slot) => {
+      if (onLive(slot)) return true;
+      next = undefined;
+      return false;
+    });
+    lo = next;
+  }
+}
+
 function* readInKeyOrder(read: Read): Task<RangeResult> {
   const { index, records, request, atRevision, interval, budget, arena } = read;
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   let kvCount = 0;
   let lastSlot = -1;
-  yield* visitLive(index, interval, atRevision, budget, (slot) => {
+  const append = (slot: number): boolean => {
     if (request.keysOnly) appendKeyOnly(read, slot, index.located);
     else budget.keep(records.append(index.located, arena, recordChunkTag, budget));
     lastSlot = slot;
     return ++kvCount < limit;
-  });
+  };
+  yield* request.keysOnly ? visitLive(index, interval, atRevision, budget, append) : visitRecords(read, limit, append);
   // A key that was live at the revision keeps its slot while the bounds hold.
   const lastKey = lastSlot < 0 ? undefined : index.keyOf(lastSlot);
   let count = kvCount;
@@ -274,7 +311,7 @@ function* readSelected(read: Read): Task<RangeResult> {
   const compare = comparison(request, budget);
   // Each waiter of a lock asks for the oldest or newest key of its queue. One key beyond the limit shows that there are more.
   const bestMax = !byValue && request.limit > 0 && request.limit <= fewBest ? request.limit + 1 : 0;
-  yield* visitLive(index, interval, atRevision, budget, (slot) => {
+  const select = (slot: number): boolean => {
     count++;
     lastSlot = slot;
     const { main, sub, created, version, position } = index.located;
@@ -290,7 +327,8 @@ function* readSelected(read: Read): Task<RangeResult> {
       budget.keptBytes += selectedBytes;
     }
     return selected.length < selectedMax;
-  });
+  };
+  yield* byValue ? visitRecords(read, selectedMax, select) : visitLive(index, interval, atRevision, budget, select);
   if (selected.length === selectedMax) {
     count += yield* index.countTask(keyAfter(index.keyOf(lastSlot)), interval.hi, atRevision, budget);
   }
@@ -298,7 +336,21 @@ function* readSelected(read: Read): Task<RangeResult> {
   if (compare === undefined && request.sortOrder === sortOrder.descend) sorted.reverse();
   const more = request.limit > 0 && sorted.length > request.limit;
   if (more) sorted.length = request.limit;
-  for (const entry of sorted) {
+  yield* appendSelected(read, sorted);
+  const last = sorted.at(-1);
+  const lastKey = last === undefined ? undefined : index.keyOf(last.slot);
+  return { kind: "range", revision: read.revision, count, more, kvs: arena.view(), kvCount: sorted.length, lastKey };
+}
+
+function* appendSelected(read: Read, sorted: readonly Selected[]): Task<void> {
+  const { records, request, budget, arena } = read;
+  for (const [at, entry] of sorted.entries()) {
+    const isFetchDue = at % fetchedAhead === 0 && !request.keysOnly && entry.chunk === undefined;
+    const fetches = isFetchDue ? records.fetchesOf(budget) : undefined;
+    if (fetches !== undefined) {
+      for (const ahead of sorted.slice(at, at + fetchedAhead)) records.fetch(ahead, fetches);
+      if (fetches.pending > 0) yield;
+    }
     if (request.keysOnly) appendKeyOnly(read, entry.slot, entry);
     else if (entry.chunk === undefined) budget.keep(records.append(entry, arena, recordChunkTag, budget));
     else {
@@ -308,9 +360,6 @@ function* readSelected(read: Read): Task<RangeResult> {
     budget.left--;
     if (budget.spent) yield;
   }
-  const last = sorted.at(-1);
-  const lastKey = last === undefined ? undefined : index.keyOf(last.slot);
-  return { kind: "range", revision: read.revision, count, more, kvs: arena.view(), kvCount: sorted.length, lastKey };
 }
 
 /** Up to this limit, the first keys of an order are picked without sorting the others. */

@@ -4,6 +4,7 @@
 
 import { latin1FromBytes } from "@etcd-ts/api";
 import type { Budget, Task } from "../budget.js";
+import type { Fetches } from "../fetches.js";
 import { recordChunkTag } from "../records/record.js";
 import { ByteArena } from "./byte-arena.js";
 import type { KeyIndex, Located } from "./key-index.js";
@@ -60,6 +61,18 @@ export class ReadView implements ReadBounds {
   /** The KeyValue bytes of what `locate` or a visitor was given; a view that is valid until the next call. */
   record(at: Located): Uint8Array {
     return this.#records.record(at);
+  }
+
+  /** @internal See `RecordStore.fetchesOf`. */
+  fetchesOf(budget: Budget): Fetches | undefined {
+    return this.#records.fetchesOf(budget);
+  }
+
+  /** @internal Fetches the record of `key` at `revision`; ≤ 0 = that of the view. */
+  fetch(key: string, revision: number, fetches: Fetches): void {
+    const slot = this.#index.slotOf(key);
+    if (slot < 0 || !this.#index.locate(slot, revision <= 0 ? this.currentRevision : revision)) return;
+    this.#records.fetch(this.#index.located, fetches);
   }
 
   /** Calls `onLive` for each live key of the interval in order, until it returns false. */

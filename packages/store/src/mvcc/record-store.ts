@@ -6,6 +6,7 @@
 import { assert, emptyBytes, sizeNumber, writeNumber } from "@etcd-ts/api";
 import type { Backend } from "../backend.js";
 import type { Budget } from "../budget.js";
+import type { Fetches } from "../fetches.js";
 import { copyBytes } from "../records/copy-bytes.js";
 import {
   encodeChunk,
@@ -64,6 +65,16 @@ export class RecordStore {
     if (size > this.#tombstone.length) this.#tombstone = new Uint8Array(size * 2);
     writeRecord(key, emptyBytes, noMeta, this.#tombstone, 0);
     this.backend.putRecord(main, sub, true, this.#tombstone.subarray(0, size));
+  }
+
+  /** @internal The fetches of a task's budget, while there may be something to fetch. */
+  fetchesOf(budget: Budget): Fetches | undefined {
+    return budget.fetches !== undefined && this.backend.isCold?.() === true ? budget.fetches : undefined;
+  }
+
+  /** @internal */
+  fetch(at: Located, fetches: Fetches): void {
+    if (!this.#ring.holds(at.position)) this.backend.fetchRecords?.(at.main, at.sub, 1, fetches);
   }
 
   /**

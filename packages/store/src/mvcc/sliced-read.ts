@@ -5,6 +5,7 @@
 
 import { assert } from "@etcd-ts/api";
 import { Budget, type Task } from "../budget.js";
+import type { Fetches } from "../fetches.js";
 
 /** What a read holds while it runs. */
 export interface ReadHold<Result> {
@@ -31,8 +32,11 @@ export class SlicedRead<Result> {
     return this.#budget.keptBytes;
   }
 
-  /** Works for about `units` keys; the result, once there is one. Must not be called after that, nor after `cancel`. */
-  step(units: number): Result | undefined {
+  /**
+   * Works for about `units` keys; the result, once there is one. Must not be called after that, nor after `cancel`. With
+   * `fetches`, a step may leave some pending, and the next one should wait for them.
+   */
+  step(units: number, fetches?: Fetches): Result | undefined {
     assert(this.#hold !== undefined, "the read is still running");
     if (this.#hold.isStale()) this.suspend();
     if (this.#task === undefined) {
@@ -40,6 +44,7 @@ export class SlicedRead<Result> {
       this.#task = this.#hold.makeTask(this.#budget);
     }
     this.#budget.left = units;
+    this.#budget.fetches = fetches;
     const step = this.#task.next();
     if (step.done !== true) return undefined;
     this.cancel();

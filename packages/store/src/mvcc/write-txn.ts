@@ -12,7 +12,7 @@ import type { Change } from "../watch/source.js";
 import { ByteArena } from "./byte-arena.js";
 import type { KeyIndex } from "./key-index.js";
 import type { OperationCounts } from "./operation-counts.js";
-import { type KeyInterval, type ReadBounds, visitLive } from "./range.js";
+import { type KeyInterval, type ReadBounds, visitLive, visitRecords } from "./range.js";
 import { ReadView } from "./read-view.js";
 import type { RecordStore } from "./record-store.js";
 
@@ -203,7 +203,9 @@ export class WriteTxn {
       deleted++;
       return true;
     };
-    yield* visitLive(this.#index, interval, readRevision, budget, deleteOne);
+    const read = { index: this.#index, records: this.#records, interval, atRevision: readRevision, budget };
+    if (options.prevKv) yield* visitRecords(read, Number.POSITIVE_INFINITY, deleteOne);
+    else yield* visitLive(this.#index, interval, readRevision, budget, deleteOne);
     return { kind: "deleteRange", revision: this.currentRevision, deleted, prevKvs: prevKvs.view() };
   }
 

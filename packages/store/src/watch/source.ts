@@ -4,6 +4,7 @@
  */
 
 import type { RecordVisitor } from "../backend.js";
+import type { Fetches } from "../fetches.js";
 
 export interface WatchSource {
   /** The last published revision. */
@@ -23,6 +24,12 @@ export interface WatchSource {
    * undefined when the key did not exist then.
    */
   recordAt(key: string, revision: number): Uint8Array | undefined;
+  /** @internal See these three methods of `Mvcc`. */
+  isCold?(): boolean;
+  /** @internal */
+  fetch?(key: string, revision: number, fetches: Fetches): void;
+  /** @internal */
+  fetchRecords?(main: number, sub: number, count: number, fetches: Fetches): void;
 }
 
 /** One change of a key within a published revision, in the order of execution. */
@@ -46,4 +53,6 @@ export interface Change {
 export interface Publisher {
   /** `changes` are undefined when they are too many for one step. */
   setListener(listener: (revision: number, changes: readonly Change[] | undefined) => void): void;
+  /** @internal See `Mvcc.observePrevious`. */
+  observePrevious?(reads: (key: string) => boolean): void;
 }

@@ -21,6 +21,8 @@
 
 import { assert } from "@etcd-ts/api";
 import { DeadlineHeap } from "../deadline-heap.js";
+import type { Fetches } from "../fetches.js";
+import { CatchUpFetcher, wantsPrevious } from "./catch-up-fetcher.js";
 import { CatchUpQueue } from "./catch-up-queue.js";
 import { EventSlab } from "./event-slab.js";
 import {
@@ -73,6 +75,7 @@ export class WatchHub {
   #watcherCount = 0;
   #eventsTotal = 0;
   #slab = new EventSlab();
+  #fetcher: CatchUpFetcher | undefined;
 
   constructor(source: WatchSource, options?: WatchHubOptions) {
     this.#source = source;
@@ -88,6 +91,7 @@ export class WatchHub {
   /** Hears of every revision that the store publishes from now on. */
   follow(store: Publisher): void {
     store.setListener((revision, changes) => this.published(revision, changes));
+    store.observePrevious?.((key) => wantsPrevious(this.#synced, key) || wantsPrevious(this.#near.group, key));
   }
 
   // Streams and watchers.
@@ -235,15 +239,21 @@ export class WatchHub {
 
   // Driven by the server.
 
+  /** @internal From now on a step may only begin fetches, and the next one should wait for them. */
+  fetchWith(fetches: Fetches): void {
+    this.#fetcher = new CatchUpFetcher(this.#source, fetches, this.#syncBytesMax);
+  }
+
   /**
    * One bounded step of catching up. Returns whether there is more to do; if not, `onWork` tells when there is again.
    * `rowsMax`: how many rows of history to read.
    */
   syncStep(rowsMax: number = syncRowsMax): boolean {
     const other = this.#queue === this.#near ? this.#far : this.#near;
-    if (!other.isEmpty) this.#queue = other;
+    if (!other.isEmpty && this.#fetcher?.hasBegun !== true) this.#queue = other;
     this.#queue.fillRound(this.#syncWatchersMax);
     const lo = this.#sortOutRound();
+    if (this.#fetcher?.fetchFor(this.#queue, lo, rowsMax) === true) return true;
     if (lo !== undefined) this.#catchUp(lo, rowsMax);
     return !this.#near.isEmpty || !this.#far.isEmpty;
   }

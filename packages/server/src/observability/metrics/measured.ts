@@ -32,6 +32,8 @@ export function measuredDatabase(database: Database, metrics: MemberMetrics): Da
       return database.stage;
     },
     blockReads: () => database.blockReads?.() ?? 0,
+    isCold: () => database.isCold?.() === true,
+    fetch: (table, key, wanted) => database.fetch?.(table, key, wanted),
     damaged: (finding) => database.damaged?.(finding),
     refresh: () => database.refresh(),
     pin: () => database.pin(),

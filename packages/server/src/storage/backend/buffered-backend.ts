@@ -20,6 +20,7 @@
 
 import { assert, bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
 import type { Backend, BucketName, RecordVisitor, RowVisitor } from "@etcd-ts/store";
+import type { Fetches } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import type { Clock, Digest, Timer } from "../../env.js";
 import { readUint64, writeUint64 } from "../../uint64.js";
@@ -173,6 +174,17 @@ export class BufferedBackend implements Backend {
 
   blockReads(): number {
     return this.#database.blockReads?.() ?? 0;
+  }
+
+  /** @internal */
+  isCold(): boolean {
+    return this.#database.isCold?.() === true;
+  }
+
+  /** @internal */
+  fetchRecords(main: number, sub: number, count: number, fetches: Fetches): void {
+    const key = this.#scratch.subarray(0, writeRevisionKey(this.#scratch, main, sub, false));
+    void this.#database.fetch?.(keyTable, key, { rows: count, isUrgent: fetches.isUrgent })?.then(fetches.begin());
   }
 
   damaged(finding: string): Error {

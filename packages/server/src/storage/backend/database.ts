@@ -121,6 +121,12 @@ export interface DatabaseIntegrity {
   scrub?(from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubStep>;
 }
 
+/** @internal */
+export interface WantedRows {
+  readonly rows: number;
+  readonly isUrgent: boolean;
+}
+
 export interface Database {
   /** Absent where nothing is stored. */
   readonly format?: DataFormat | undefined;
@@ -155,6 +161,13 @@ export interface Database {
   size(): DatabaseSize;
   /** See `Backend.blockReads`. */
   blockReads?(): number;
+  /** @internal See `Backend.isCold`. */
+  isCold?(): boolean;
+  /**
+   * @internal Brings `rows` rows from `key` on into memory, off the event loop. Undefined when they are there. It neither throws
+   * nor rejects, and does not keep `key`.
+   */
+  fetch?(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined;
   /** Reports damage that a reader has found in rows that match their checksums, and returns the error to throw. */
   damaged?(finding: string): Error | undefined;
   /** Free bytes on the database's disk; undefined where that is unknown. */
@@ -177,6 +190,8 @@ export interface DatabaseOptions {
   readonly freeBytesMin?: number;
   /** Bytes of decoded blocks that are kept in memory at most. */
   readonly cacheBytes?: number;
+  /** @internal Whether the file is read into the page cache in the background. */
+  readonly warms?: boolean;
   /** Whether the event loop may wait for a sync now. Default: always. */
   readonly mayBlockLoop?: () => boolean;
 }

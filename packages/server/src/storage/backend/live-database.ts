@@ -25,6 +25,7 @@ import {
   type ScrubPosition,
   type ScrubStep,
   tableNames,
+  type WantedRows,
 } from "./database.js";
 
 /** Tells when long work has to let other work of the loop come in between. */
@@ -149,6 +150,14 @@ export class LiveDatabase implements Database {
 
   blockReads(): number {
     return this.#place.database.blockReads?.() ?? 0;
+  }
+
+  isCold(): boolean {
+    return this.#place.database.isCold?.() === true;
+  }
+
+  fetch(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined {
+    return this.#place.database.fetch?.(table, key, wanted);
   }
 
   damaged(finding: string): Error | undefined {

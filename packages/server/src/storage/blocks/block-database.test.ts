@@ -309,3 +309,70 @@ test("random reads do not displace the branches", async () => {
   for (const [key] of rows) lookUp(database, key);
   expect(store.reads).toBe(rows.length);
 });
+
+/** A database whose blocks are all on the disk. `blocked` counts the reads of those that were not fetched. */
+async function coldDatabase(rows: number) {
+  const store = new Store();
+  await commit(
+    await open(store),
+    Array.from({ length: rows }, (_, number) => [keyOf(number), `value ${number}`] as const),
+  );
+  const disk = { fetched: new Set<string>(), blocked: 0, batches: [] as (() => void)[] };
+  const prefetcher = {
+    threads: 2,
+    isCold: () => true,
+    prefetch: async (_table, keys) => {
+      await new Promise<void>((resolve) => disk.batches.push(resolve));
+      for (const key of keys) disk.fetched.add(latin1FromBytes(key));
+    },
+  };
+  const database = await open(Object.assign(store, { prefetcher }));
+  const get = store.get.bind(store);
+  store.get = (number, key, tables) => {
+    if (!disk.fetched.has(latin1FromBytes(key))) disk.blocked++;
+    return get(number, key, tables);
+  };
+  const fetch = (number: number, wanted = {}) =>
+    database.fetch(table, bytesFromLatin1(keyOf(number)), { rows: 1, isUrgent: false, ...wanted });
+  /** Lets the disk do one batch after the other until `fetched` has resolved. Returns how many that were. */
+  const until = async (fetched: Promise<unknown> | undefined) => {
+    let isDone = false;
+    void fetched?.then(() => (isDone = true));
+    for (let batches = 0; ; batches++) {
+      await new Promise(setImmediate);
+      if (isDone || fetched === undefined) return batches;
+      expect(disk.batches.length).toBeLessThanOrEqual(2);
+      disk.batches.shift()!();
+    }
+  };
+  return { database, disk, fetch, until };
+}
+
+test("after a fetch, reading the rows does not wait for the disk", async () => {
+  const { database, disk, fetch, until } = await coldDatabase(400);
+  await until(fetch(123));
+  expect(latin1FromBytes(database.get(table, bytesFromLatin1(keyOf(123)))!)).toBe("value 123");
+  expect(fetch(123)).toBeUndefined();
+  await until(fetch(207, { rows: 100 }));
+  let rows = 0;
+  database.scan(table, bytesFromLatin1(keyOf(207)), undefined, () => ++rows < 100);
+  expect([rows, disk.blocked]).toEqual([100, 0]);
+  database.get(table, bytesFromLatin1(keyOf(399)));
+  expect(disk.blocked).toBeGreaterThan(0);
+});
+
+test("what was written since the opening needs no fetch", async () => {
+  const { database, fetch } = await coldDatabase(400);
+  await commit(database, [[keyOf(400), "new"]]);
+  expect(fetch(400)).toBeUndefined();
+});
+
+test("an urgent fetch overtakes the others, and closing ends all", async () => {
+  const { database, fetch, until } = await coldDatabase(2000);
+  // A digest caches the branches, and no leaf.
+  for (let number = 0; number < 2000; number += 8) database.digest(table, bytesFromLatin1(keyOf(number)), undefined);
+  const others = Promise.all(Array.from({ length: 240 }, (_, number) => fetch(8 * number)));
+  await until(undefined);
+  expect(await until(fetch(1990, { isUrgent: true }))).toBeLessThanOrEqual(3);
+  expect(await until(Promise.all([others, database.close()]))).toBeLessThanOrEqual(2);
+});

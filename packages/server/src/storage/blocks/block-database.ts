@@ -24,11 +24,13 @@ import {
   type ScrubPosition,
   type ScrubStep,
   tableNames,
+  type WantedRows,
 } from "../backend/database.js";
 import { DatabaseDamagedError, isDamage, isStructureError } from "../checksums/damage.js";
 import { describeCopyDifference, TableDigest } from "../checksums/table-digest.js";
 import { BlockDamage, type Codec } from "./block.js";
 import { TreeCache } from "./block-cache.js";
+import { BlockFetcher, type Prefetcher } from "./block-fetcher.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { portableLz4 } from "./lz4.js";
 import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, rootTable } from "./root.js";
@@ -48,6 +50,8 @@ export interface BlockStore extends Database {
     batch: Batch,
     options?: StageOption,
   ): Promise<Committed & { readonly root: Root }> | undefined;
+  /** @internal Absent where there is no disk. */
+  readonly prefetcher?: Prefetcher | undefined;
   /** `scrubBlocks`. */
   scrubOffLoop?(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined;
 }
@@ -70,6 +74,10 @@ const defaultCacheBytes = 32 << 20;
 /** What an empty database of Go etcd takes. */
 const emptyBytesInUse = 16 << 10;
 const pageBytes = 4096;
+/** Fetched blocks count as being in memory up to 16 times the size of the cache, which is a quarter of a memory limit. */
+const cacheBytesPerFetchedBlock = 4 << 10;
+/** A fetch has a round for each branch that it meets on the disk. */
+const fetchRoundsMax = 16;
 
 /** Takes over `store`. Closes it and rejects with `DatabaseDamagedError` when the root or the top of a tree is damaged. */
 export async function openBlocks(store: BlockStore, options: BlockDatabaseOptions): Promise<BlockDatabase> {
@@ -100,6 +108,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   readonly #source: BlockSource;
   readonly #options: BlockDatabaseOptions;
   readonly #cache = new TreeCache();
+  readonly #fetcher: BlockFetcher | undefined;
   /** The stored one. */
   #root: Root;
   /** The same with the staged batches; `#reader` reads this one. */
@@ -124,6 +133,8 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     this.#root = root;
     this.#latestRoot = root;
     this.#reader = this.#readerOf(root);
+    const rememberedMax = (options.cacheBytes ?? defaultCacheBytes) / cacheBytesPerFetchedBlock;
+    this.#fetcher = store.prefetcher && new BlockFetcher(store.prefetcher, { nextId: root.nextId, rememberedMax });
   }
 
   get integrity(): DatabaseIntegrity {
@@ -180,6 +191,33 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     return this.#cache.misses;
   }
 
+  /** @internal */
+  isCold(): boolean {
+    return this.#store.prefetcher?.isCold() === true;
+  }
+
+  /** @internal */
+  fetch(
+    table: number,
+    key: Uint8Array,
+    wanted: WantedRows,
+    rounds: number = fetchRoundsMax,
+  ): Promise<void> | undefined {
+    const fetcher = this.#fetcher;
+    if (fetcher === undefined || this.#isClosed || rounds === 0) return undefined;
+    try {
+      const { ids, isComplete } = this.#reader.missingBlocks(table, key, wanted.rows, (id) => fetcher.isInMemory(id));
+      const [first, ...others] = ids.map((id) => fetcher.fetch(id, wanted.isUrgent));
+      const fetched = others.length === 0 ? first : Promise.all([first, ...others]).then(() => {});
+      if (isComplete) return fetched;
+      const kept = key.slice();
+      return fetched?.then(() => this.fetch(table, kept, wanted, rounds - 1));
+    } catch {
+      // The read meets the same error, and reports it.
+      return undefined;
+    }
+  }
+
   damaged(finding: string): Error {
     return this.#reported(new BlockDamage(finding)) as Error;
   }
@@ -193,8 +231,9 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   }
 
   close(): Promise<void> {
-    return this.#enqueue(() => {
+    return this.#enqueue(async () => {
       this.#isClosed = true;
+      if (this.#fetcher !== undefined) await this.#fetcher.close();
       // A failed commit leaves its pin.
       this.#endCommit();
       return this.#store.close();
@@ -242,6 +281,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
       this.#store.refresh();
       if (options.isStaged !== true) this.#root = root;
       this.#latestRoot = root;
+      this.#fetcher?.committed(root.nextId);
       this.#reader = this.#readerOf(root);
       return { ...committed, ...this.#sizeOf(committed) };
     } catch (error) {

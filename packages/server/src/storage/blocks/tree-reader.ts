@@ -97,6 +97,40 @@ export class TreeReader {
     return reference;
   }
 
+  /**
+   * The blocks that reading `rows` rows from `key` on needs first, and that are neither cached nor `isInMemory`. The
+   * search ends at such a branch, so `isComplete` says whether there are no others.
+   */
+  missingBlocks(
+    table: number,
+    key: Uint8Array,
+    rows: number,
+    isInMemory: (id: number) => boolean,
+  ): { readonly ids: number[]; readonly isComplete: boolean } {
+    const tree = this.#root.trees[table];
+    const ids: number[] = [];
+    let from: Uint8Array | undefined = key;
+    for (let left = rows; tree !== undefined && from !== undefined && left > 0; ) {
+      let reference = tree.top;
+      let next: Uint8Array | undefined;
+      for (let height = tree.height; height > 1; height--) {
+        const isMissing = this.#cache.branches.get(reference.id) === undefined && !isInMemory(reference.id);
+        if (isMissing) return { ids: [...ids, reference.id], isComplete: false };
+        const branch = this.#branch(table, reference);
+        const position = branch.childFor(from);
+        if (rows > 1 && position + 1 < branch.count) next = branch.key(position + 1).slice();
+        reference = branch.reference(position);
+      }
+      // Scans do not use the cache.
+      const isCached = rows === 1 && this.#cache.leaves.get(reference.id) !== undefined;
+      if (!isCached && !isInMemory(reference.id)) ids.push(reference.id);
+      // The first row may be the last of its leaf.
+      left -= from === key ? 1 : Math.max(1, reference.rows);
+      from = next;
+    }
+    return { ids, isComplete: true };
+  }
+
   #digestBelow(table: number, tree: Tree, key: Uint8Array): RowDigest {
     const digest = new TableDigest();
     let reference = tree.top;

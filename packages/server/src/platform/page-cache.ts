@@ -1,0 +1,91 @@
+/**
+ * Knows whether a mapped file is wholly in the page cache, and reads it in if it fits. One sequential pass costs far less
+ * than the random reads that it saves. Node cannot ask the kernel which pages it holds, so the file counts as cached from
+ * the end of a pass until the process has major page faults.
+ */
+
+import { open } from "node:fs/promises";
+import { freemem } from "node:os";
+import { memoryBytes } from "./host.js";
+
+/** Read-ahead brings a file of this size in with a few reads. */
+const smallFileBytes = 8 << 20;
+const chunkBytes = 1 << 20;
+/** Of the memory that is available. The rest is for the WAL and for growth. */
+const memoryShare = 0.75;
+/** While rows are read, the page faults are counted at this interval, and so many between two counts end the cached state. */
+const countIntervalMs = 5;
+const faultsMax = 2;
+/** Faults over a longer time say nothing about the reads of this file. */
+const countAgeMsMax = 100;
+/** After a pass, the next one waits this many times as long as that took, and at least `pauseMsMin`. */
+const pauseFactor = 20;
+const pauseMsMin = 5000;
+
+export class PageCache {
+  readonly #path: string;
+  readonly #fileBytes: () => number;
+  #isCold: boolean;
+  #pass: Promise<void> | undefined;
+  #nextPassMs = 0;
+  #faults = 0;
+  #countedAtMs = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
+
+  /** `fileBytes` must be cheap. */
+  constructor(path: string, fileBytes: () => number) {
+    this.#path = path;
+    this.#fileBytes = fileBytes;
+    this.#isCold = fileBytes() > smallFileBytes;
+  }
+
+  get isCold(): boolean {
+    return this.#isCold;
+  }
+
+  /** To be called before each read through the map, and once to begin. */
+  check(): void {
+    if (this.#pass !== undefined || this.#fileBytes() <= smallFileBytes) return;
+    const nowMs = performance.now();
+    if (!this.#isCold) this.#countFaults(nowMs);
+    else if (nowMs >= this.#nextPassMs && !this.#isClosed) this.#pass = this.#warm(nowMs);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#pass;
+  }
+
+  #countFaults(nowMs: number): void {
+    const ageMs = nowMs - this.#countedAtMs;
+    if (ageMs < countIntervalMs) return;
+    const faults = process.resourceUsage().majorPageFault;
+    this.#isCold = ageMs <= countAgeMsMax && faults - this.#faults >= faultsMax;
+    this.#faults = faults;
+    this.#countedAtMs = nowMs;
+  }
+
+  async #warm(beganMs: number): Promise<void> {
+    // If the file cannot be read, the read of a row reports that.
+    this.#isCold = !(await this.#readAll().catch(() => false));
+    const nowMs = performance.now();
+    this.#nextPassMs = nowMs + Math.max(pauseMsMin, pauseFactor * (nowMs - beganMs));
+    this.#countedAtMs = Number.NEGATIVE_INFINITY;
+    this.#pass = undefined;
+  }
+
+  /** False if the file does not fit. What is appended meanwhile has just been written. */
+  async #readAll(): Promise<boolean> {
+    const fileBytes = this.#fileBytes();
+    // `freemem` counts the page cache as free.
+    if (fileBytes > memoryShare * Math.min(freemem(), memoryBytes() - process.memoryUsage().heapTotal)) return false;
+    const file = await open(this.#path, "r");
+    try {
+      const chunk = new Uint8Array(chunkBytes);
+      for (let at = 0; at < fileBytes && !this.#isClosed; at += chunkBytes) await file.read(chunk, 0, chunkBytes, at);
+      return true;
+    } finally {
+      await file.close();
+    }
+  }
+}

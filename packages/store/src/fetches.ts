@@ -1,0 +1,35 @@
+/**
+ * Reads from the disk that one reader waits for. Reading a row that is not in memory would block the event loop. So a
+ * reader first asks the backend to fetch the rows that it needs, and goes on when none of its fetches is pending.
+ *
+ * A fetch only saves time: every read gives the same result without it.
+ */
+
+export class Fetches {
+  /** Whether these go before the fetches of other readers. */
+  readonly isUrgent: boolean;
+  #pending = 0;
+  #callbacks: (() => void)[] = [];
+
+  constructor({ isUrgent = false }: { readonly isUrgent?: boolean } = {}) {
+    this.isUrgent = isUrgent;
+  }
+
+  get pending(): number {
+    return this.#pending;
+  }
+
+  /** Counts one more fetch. The backend calls the result once, when that has ended in any way. */
+  begin(): () => void {
+    this.#pending++;
+    return () => {
+      if (--this.#pending === 0) for (const callback of this.#callbacks.splice(0)) callback();
+    };
+  }
+
+  /** Calls back when none is pending; at once if that is so now. */
+  whenDone(callback: () => void): void {
+    if (this.#pending === 0) callback();
+    else this.#callbacks.push(callback);
+  }
+}
