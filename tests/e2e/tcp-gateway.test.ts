@@ -65,6 +65,17 @@ it("offers a connection that one member refuses to the next, and passes the refu
   for (let i = 0; i < 3; i++) await new GrpcChannel({ target }).connect();
 });
 
+it("does not wait for the retry delay when no other member is left", async () => {
+  const [port = 0, behind = 0] = await freePorts(2);
+  await startGateway(port, `--endpoints=127.0.0.1:${behind}`, "--retry-delay=1h");
+  const target = { host: "127.0.0.1", port };
+  await expect(new GrpcChannel({ target }).connect()).rejects.toThrow();
+  const server = new GrpcServer({ services: new Map() });
+  closers.push(() => server.close(0));
+  await server.listen({ host: "127.0.0.1", port: behind });
+  await new GrpcChannel({ target }).connect();
+});
+
 it("says what is wrong with its addresses", async () => {
   const port = await freePort();
   const refused = (...flags: string[]) => {

@@ -61,18 +61,19 @@ export class TcpProxy {
   async #serve(client: Socket): Promise<void> {
     this.#keep(client);
     const opening: Buffer[] = [];
-    const refusing: Remote[] = [];
+    const tried: Remote[] = [];
     let refusal: Buffer | undefined;
-    for (let remote = this.#remotes.pick(); remote !== undefined; remote = this.#remotes.pick(refusing)) {
+    for (let remote = this.#remotes.pick(); remote !== undefined; remote = this.#remotes.pick(tried)) {
+      tried.push(remote);
       try {
         const member = await this.#connect(remote);
+        this.#activate(remote);
         if (client.destroyed) return void member.destroy();
         refusal = await join(client, member, opening);
         if (refusal === undefined) return;
-        refusing.push(remote);
       } catch (error) {
-        this.#remotes.setActive(remote, false);
-        this.#warn("deactivated endpoint", remote, error);
+        if (this.#remotes.setActive(remote, false)) this.#warn("deactivated endpoint", remote, error);
+        if (client.destroyed) return;
       }
     }
     if (refusal === undefined) return void client.destroy();
@@ -85,13 +86,17 @@ export class TcpProxy {
       this.#remotes.inactive.map(async (remote) => {
         try {
           (await this.#connect(remote)).destroy();
-          this.#remotes.setActive(remote, true);
-          this.#options.logger.log("info", "activated", { address: remoteText(remote) });
+          this.#activate(remote);
         } catch (error) {
           this.#warn("failed to activate endpoint (stay inactive for another interval)", remote, error);
         }
       }),
     );
+  }
+
+  #activate(remote: Remote): void {
+    if (!this.#remotes.setActive(remote, true)) return;
+    this.#options.logger.log("info", "activated", { address: remoteText(remote) });
   }
 
   #connect({ host, port }: Remote): Promise<Socket> {

@@ -16,7 +16,8 @@ describe("the next connection goes to", () => {
     expect(remotes.inactive).toEqual([second]);
     expect(new Set(ports(remotes, 4))).toEqual(new Set([1, 3]));
     for (const each of [first, third]) remotes.setActive(each, false);
-    expect(remotes.pick()).toBeUndefined();
+    expect(remotes.pick([first, third])).toBe(second);
+    expect(remotes.pick([first, second, third])).toBeUndefined();
     remotes.setActive(third, true);
     expect(remotes.pick()).toBe(third);
   });

@@ -1,6 +1,7 @@
 /**
  * The members behind the gateway, and which one the next connection goes to: one of those with the best priority, by
- * weight, or in turn when they have none. One that cannot be reached is left out until it is found to be back.
+ * weight, or in turn when they have none. One that cannot be reached is left out until it is found to be back, or no other
+ * is left.
  *
  * Source: RFC 2782; etcd server/proxy/tcpproxy/userspace.go, by what it does.
  */
@@ -32,16 +33,22 @@ export class Remotes {
     return [...this.#inactive];
   }
 
-  setActive(remote: Remote, active: boolean): void {
+  /** Returns whether that is a change. */
+  setActive(remote: Remote, active: boolean): boolean {
+    const wasActive = !this.#inactive.has(remote);
     if (active) this.#inactive.delete(remote);
     else this.#inactive.add(remote);
+    return active !== wasActive;
   }
 
-  /** Undefined when none can be reached but those in `except`. */
+  /** Undefined when all are in `except`. */
   pick(except: readonly Remote[] = []): Remote | undefined {
-    const active = this.#remotes.filter((remote) => !this.#inactive.has(remote) && !except.includes(remote));
-    const priority = Math.min(...active.map((remote) => remote.priority));
-    const best = active.filter((remote) => remote.priority === priority);
+    const left = this.#remotes.filter((remote) => !except.includes(remote));
+    const active = left.filter((remote) => !this.#inactive.has(remote));
+    // After a rolling restart every member may have been left out, although all are back.
+    const candidates = active.length > 0 ? active : left;
+    const priority = Math.min(...candidates.map((remote) => remote.priority));
+    const best = candidates.filter((remote) => remote.priority === priority);
     const weighted = best.filter(({ weight }) => weight > 0);
     const others = best.filter(({ weight }) => weight === 0);
     if (weighted.length === 0 || (others.length > 0 && this.#random() < weightlessShare)) {
