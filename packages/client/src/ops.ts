@@ -125,7 +125,7 @@ export const putRules: Rules = { ...deleteRules, ttl: 'grant a lease and pass it
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */
 function listWith(field: string, expected: string): Rule {
   const hasField = (item: unknown): boolean => typeof item === "object" && item !== null && field in item;
-  return { expected, accepts: (value) => Array.isArray(value) && value.every(hasField) };
+  return { ...is.array, expected, accepts: (value) => Array.isArray(value) && value.every(hasField) };
 }
 
 export const compareList: Rule = listWith("key", "an array of conditions made by compare");

@@ -134,6 +134,8 @@ export function check<T>(what: string, value: T, rule: Rule): T {
  * alone, because programs pass their own settings objects.
  */
 export function checkOptions<T>(method: string, options: T, rules: Rules): T {
+  // This is what `condition && { ttl }` gives.
+  if (options === false || options === 0) return {} as T;
   if (!isObject(options) || Array.isArray(options) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }

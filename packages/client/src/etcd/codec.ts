@@ -46,6 +46,8 @@ export const bytes: Codec<Uint8Array> = { encode: toBytes, decode: (stored) => s
  * Without it, values are not checked.
  */
 export function json<T>(validate?: (value: unknown) => T): Codec<T> {
+  // Plain JavaScript callers may pass null for no validator.
+  validate ??= undefined;
   if (validate !== undefined) check("the argument of json, such as schema.parse,", validate, is.function);
   return {
     encode: (value) => {

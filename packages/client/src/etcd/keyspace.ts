@@ -218,6 +218,7 @@ export class Keyspace<T> {
 
   /** Deletes every key of the keyspace, or of a part of it, at one revision. Resolves with their number. */
   async deleteAll(options: PrefixOptions = {}): Promise<number> {
+    check("the options of deleteAll", options, is.object);
     const { prefix = "", signal, timeoutMs, ...others } = checkOptions("deleteAll", options, prefixRules);
     // Neither a missing variable nor an option that was meant to narrow the deletion may delete everything.
     if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
