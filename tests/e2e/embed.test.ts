@@ -83,6 +83,12 @@ describe("a suite with etcd", () => {
     expect(await colors.put("sky", "blue", { ifRevision: 0 })).toBeDefined();
   });
 
+  test.each([1, 2])("forgets the idempotency keys of earlier tests", async () => {
+    const { kv } = etcd.client.client;
+    await kv.put("order", "tea", { metadata: [["idempotency-key", "order-1"]] });
+    expect(await kv.getText("order")).toBe("tea");
+  });
+
   test.each([1, 2])("ends what a test leaves running, and forgets its history", async () => {
     const hosts = etcd.client.keyspace("hosts/");
     expect(await hosts.history("a").next()).toEqual({ done: true, value: undefined });

@@ -33,7 +33,10 @@ export interface EmbeddedEtcd extends Etcd, AsyncDisposable {
   readonly endpoints: readonly string[];
   /** Connected to the member; closed with it. */
   readonly client: EtcdConnection;
-  /** Deletes all keys, leases, users and roles, disarms alarms and turns authentication off. Revisions go on. */
+  /**
+   * Deletes all keys, leases, users and roles, forgets idempotency keys, disarms alarms and turns authentication off. Revisions
+   * go on.
+   */
   reset(): Promise<void>;
 }
 
@@ -58,7 +61,10 @@ export async function startEtcd(options: EmbedOptions, startOptions: StartOption
     client,
     close,
     [Symbol.asyncDispose]: close,
-    reset: () => deleteAll(owner),
+    reset: async () => {
+      await deleteAll(owner);
+      etcd.member.retries.forgetChosenKeys();
+    },
   };
 }
 

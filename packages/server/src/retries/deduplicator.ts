@@ -115,6 +115,11 @@ export class Deduplicator {
     this.skippedTo(this.#ports.appliedIndex());
   }
 
+  /** The keys that programs have chosen count as new again. The SDK's own are never used twice. */
+  forgetChosenKeys(): void {
+    this.#records.dropWithoutPosition();
+  }
+
   tick(nowMs: number): void {
     const { log, counts, hasPeerWithoutSupport } = this.#ports;
     this.#records.expire(nowMs);

@@ -92,6 +92,11 @@ export class Retries {
     this.#deduplicator.forgetAll();
   }
 
+  /** See `Deduplicator.forgetChosenKeys`. */
+  forgetChosenKeys(): void {
+    this.#deduplicator.forgetChosenKeys();
+  }
+
   tick(nowMs: number): void {
     this.#deduplicator.tick(nowMs);
   }

@@ -108,6 +108,10 @@ export class WriteRecords {
     }
   }
 
+  dropWithoutPosition(): void {
+    for (const record of this.#records.values()) if (!record.hasPosition) this.#drop(record);
+  }
+
   #flowOf(hash: number): FlowRecords {
     let flow = this.#flows.get(hash);
     if (flow === undefined) {
