@@ -7,6 +7,7 @@ import type { CallOptions, WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import type { ExpiringOp, Op, Txn } from "../ops.js";
 import { checkOptions, type Rules } from "../options.js";
+import { keyHeader } from "../retry-positions.js";
 
 /** When a written key is deleted. At most one of the two; by default never. */
 export interface ExpiryOptions extends Wait {
@@ -35,14 +36,15 @@ export async function expiringTxn(
   const ttls = ttlsOf([...success, ...failure]);
   if (ttls.size === 0) return { response: await client.kv.txn({ compare, success, failure }, options), leases };
   return bounded(client.clock, options, async ({ signal }) => {
-    const call = { signal, metadata: options.metadata };
+    // The program's idempotency key names the transaction, and a lease call would use it up.
+    const call = { signal, metadata: options.metadata?.filter(([name]) => name.toLowerCase() !== keyHeader) };
     // Until the transaction is sent, no key is attached to any of them.
     let used: ReadonlySet<number> = new Set();
     try {
       for (const ttl of ttls) leases.set(ttl, (await client.lease.grant(ttl, call)).id);
       const txn = { compare, success: withLeases(success, leases), failure: withLeases(failure, leases) };
       used = ttls;
-      const response = await client.kv.txn(txn, call);
+      const response = await client.kv.txn(txn, { signal, metadata: options.metadata });
       used = ttlsOf(response.succeeded ? success : failure);
       return { response, leases };
     } catch (error) {

@@ -42,10 +42,11 @@ export function decodeMetadata(fields: readonly HeaderField[]): MetadataEntries 
   return entries;
 }
 
-/** Header fields of metadata; names that belong to the transport are left out, as grpc-go does. */
+/** Header fields of metadata. As in grpc-go, names are sent in lower case, and those of the transport are left out. */
 export function encodeMetadata(entries: MetadataEntries): HeaderField[] {
   const fields: HeaderField[] = [];
-  for (const [name, value] of entries) {
+  for (const [given, value] of entries) {
+    const name = given.toLowerCase();
     if (reservedNames.has(name) || name.startsWith(":") || name === "user-agent") continue;
     fields.push({ name, value: typeof value === "string" ? value : base64Encode(value) });
   }
