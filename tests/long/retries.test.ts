@@ -116,6 +116,18 @@ test("the HTTP header is the same key", async () => {
   expect(await response.json()).toMatchObject({ header: { revision: String(header.revision) } });
 });
 
+test("the name of the metadata may be spelt as the HTTP header is", async () => {
+  const put = () => direct.kv.put("spelling", "x", { metadata: [["Idempotency-Key", "spelling"]] });
+  expect((await put()).header.revision).toBe((await put()).header.revision);
+});
+
+test("the lease of a put with a ttl does not use up the put's key", async () => {
+  const put = () => new Etcd(direct).keyspace("").put("expiring", "x", { ttl: 600, ...keyed("expiring") });
+  await put();
+  await expect(put()).rejects.toThrow("used for another request");
+  expect(await versionOf(direct, "expiring")).toBe(1);
+});
+
 test("a restarted member gets the response from the leader", async () => {
   const follower = await cluster.follower();
   const first = await follower.client.kv.put("restart", "x", keyed("restart"));
@@ -213,6 +225,30 @@ test("keys belong to their user", async () => {
   );
   for (const client of [root!, other!, root!, other!]) expect(toText((await put(client)).prevKv!.value)).toBe("x");
   expect(await versionOf(root!, "mine")).toBe(4);
+});
+
+test("a response is repeated only to a user who may read what the first sender could", async () => {
+  const as = (username: string) => clientOf(cluster.endpoints[1]!, { credentials: { username, password: username } });
+  const { auth, kv } = as("root");
+  await auth.roleAdd("reader");
+  await auth.roleGrantPermission("reader", { type: "READWRITE", key: "theirs" });
+  await auth.userAdd("ada", "ada");
+  await auth.userGrantRole("ada", "reader");
+  await kv.put("theirs", "secret");
+  const put = () => as("ada").kv.put("theirs", "x", { prevKv: true, ...keyed("theirs") });
+  await put();
+  await auth.userAdd("unrelated", "unrelated");
+  expect(toText((await put()).prevKv!.value)).toBe("secret");
+  await auth.userRevokeRole("ada", "reader");
+  await expect(put()).rejects.toMatchObject({ code: 6, outcome: "unknown" });
+  await auth.userDelete("ada");
+  await auth.userAdd("ada", "ada");
+  await expect(put()).rejects.toMatchObject({ code: 6, outcome: "unknown" });
+  expect((await kv.get("theirs")).kvs[0]?.version).toBe(2);
+});
+
+test("a caller without a token cannot tell whether a request is the one that was recorded", async () => {
+  await expect(direct.kv.put("mine", "a guess", keyed("mine"))).rejects.toMatchObject({ reason: "userEmpty" });
 });
 
 test("a write without a token that follows the end of authentication closely is applied once", async () => {

@@ -198,7 +198,7 @@ export function encodePositionResponse(message: PositionResponseInit, target: Ui
 export interface WriteId {
   /** The client's key. Without a position, a line feed and the user follow. */
   readonly name: string;
-  /** Who sent the write; set only with a position. */
+  /** With a position, who sent the write. Without one, a digest of the keys that the sender may read. */
   readonly user: string;
   /** CRC-32C of the method and the request as the client sent it. */
   readonly fingerprint: number;

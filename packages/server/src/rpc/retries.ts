@@ -20,7 +20,7 @@ const positionHeader = "retry-position";
 
 type RetryMember = Pick<
   Member,
-  "clusterId" | "digest" | "headerFields" | "headers" | "metrics" | "mvcc" | "random" | "requests" | "retries"
+  "auth" | "clusterId" | "digest" | "headerFields" | "headers" | "metrics" | "mvcc" | "random" | "requests" | "retries"
 >;
 
 /** The methods that take an id. Each has a number, which goes into the fingerprint of its requests. */
@@ -79,7 +79,7 @@ function identify(member: RetryMember, context: Context, key: string, fingerprin
   const user = context.clientName;
   const id: WriteId = {
     name: position === noPosition ? `${key}\n${user}` : key,
-    user: position === noPosition ? "" : user,
+    user: position === noPosition ? readDigestOf(member, context) : user,
     fingerprint,
     flow: hashText(context.flow),
     positionIndex: position.index,
@@ -94,6 +94,14 @@ function identify(member: RetryMember, context: Context, key: string, fingerprin
   }
 }
 
+/**
+ * A key that a program has chosen can be guessed, and can outlast its user or a role. The response may hold values, so it is
+ * repeated only while the user may read the same keys. A caller who is nobody is refused in `respondAgain`.
+ */
+function readDigestOf({ auth }: RetryMember, { caller }: Context): string {
+  return caller === undefined || caller.username === "" ? "" : auth.readDigest(caller.username);
+}
+
 function positionIn(text: string | undefined, clusterId: bigint): Position | "foreign" | "malformed" {
   if (text === undefined) return noPosition;
   const [, cluster, index, revision] = validPosition.exec(text) ?? [];
@@ -104,9 +112,9 @@ function positionIn(text: string | undefined, clusterId: bigint): Position | "fo
 
 function respondAgain({ headers, requests }: RetryMember, context: Context, result: WriteResult): void {
   const { revision, fields } = result;
-  // A caller who is nobody must not get what was recorded while authentication was off. Its write has an id all the same,
-  // because authentication may be off again when it is applied.
-  const refusal = result.refusal ?? requests.refusalTo(context, "user");
+  // A caller who is nobody must learn nothing of what was recorded while authentication was off. Its write has an id all the
+  // same, because authentication may be off again when it is applied.
+  const refusal = requests.refusalTo(context, "user") ?? result.refusal;
   if (refusal !== undefined) return context.refuse(refusal);
   const { parts } = headers;
   context.call.respond(sizeHeaderResponse(parts, revision) + fields.length, (target, offset) => {

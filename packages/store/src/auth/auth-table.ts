@@ -122,6 +122,14 @@ export class AuthTable implements AuthPort {
     return user?.options?.noPassword ? "none" : user?.password;
   }
 
+  /** @internal Changes with the keys that a user may read. Empty for root, and while authentication is off. */
+  readDigest(username: string): string {
+    if (!this.#isEnabled) return "";
+    const grants = this.#grantsOf(username);
+    if (grants === undefined) return "unknown user";
+    return grants.isRoot ? "" : grants.read.digest;
+  }
+
   refuse(sender: Sender, operation: Operation, leases: LeaseKeys): Reason | undefined {
     if (!this.#isEnabled) return undefined;
     return refuseOperation(

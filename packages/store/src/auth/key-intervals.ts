@@ -13,6 +13,7 @@ export class KeyIntervals {
   readonly #given: readonly Latin1Range[];
   /** Built on first use. */
   #tree: GrantTree | undefined;
+  #digest: string | undefined;
 
   /** In the order in which they were granted. */
   constructor(intervals: readonly Latin1Range[]) {
@@ -50,6 +51,17 @@ export class KeyIntervals {
     if (at < 0) return false;
     const end = this.#his[at];
     return end === undefined || key < end;
+  }
+
+  /** @internal A short text that is the same for equal sets: the FNV-1a hash of the merged intervals. */
+  get digest(): string {
+    if (this.#digest === undefined) {
+      const text = JSON.stringify([this.#los, this.#his]);
+      let hash = 0x811c9dc5;
+      for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+      this.#digest = (hash >>> 0).toString(36);
+    }
+    return this.#digest;
   }
 
   /** Index of the last interval that begins at `key` or before it; -1 when there is none. */
