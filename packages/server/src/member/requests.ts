@@ -9,7 +9,7 @@
  * Source: etcd server/etcdserver/v3_server.go doSerialize, processInternalRaftRequestOnce; api/v3rpc/quota.go.
  */
 
-import type { InternalField, Reason } from "@etcd-ts/api";
+import type { Reason } from "@etcd-ts/api";
 import type {
   Access,
   AuthPort,
@@ -23,45 +23,21 @@ import type {
   Task,
 } from "@etcd-ts/store";
 import { Fetches } from "@etcd-ts/store/internal";
-import type { ProposalDone, ProposalOutcome, Writer } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
+import { SlabAllocator } from "../consensus/slab.js";
 import type { Clock } from "../env.js";
 import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
 import type { ReadTimes, ReadType } from "../observability/metrics/read-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
-import { getBlocksPerIteration, waitLimits, writes as writeLimits } from "../scheduler/limits.js";
+import { getBlocksPerIteration, waitLimits } from "../scheduler/limits.js";
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
-import type { WriteQueue, WriteTicket } from "../scheduler/write-queue.js";
 import { LongReads, type ReadMemory, responseTooLarge } from "./long-reads.js";
+import { type OutcomeOf, PendingWrite, type Write, type WritePorts } from "./pending-write.js";
 import type { Caller, RequestContext } from "./request-context.js";
 
-/** The outcome of that kind; several kinds may share a type. */
-type OutcomeOf<Kind, Each = Outcome> = Each extends { readonly kind: infer Kinds }
-  ? Kind extends Kinds
-    ? Each
-    : never
-  : never;
-
-/** A request that is put into the log. */
-export interface Write<Kind extends Outcome["kind"]> {
-  readonly field: InternalField;
-  /** What applying it results in, unless it is refused. */
-  readonly result: Kind;
-  /** The request as Go's encoder would write it, since Go members must be able to read it; copied before it is proposed. */
-  readonly bytes: Uint8Array;
-  /** Bytes by which it may let the database grow; 0 = the quota is not asked. */
-  readonly costBytes: number;
-  /** What is wrong with it. The quota is asked first, as by etcd. */
-  readonly refusal: Reason | undefined;
-  /** Its answer may be much larger than itself: it waits until there is room for one, as reads do. */
-  readonly returnsKeys?: boolean;
-  /** What applying it is expected to cost beyond its size; see `writes` in scheduler/limits.ts. */
-  readonly workBytes?: number;
-  /** When it had been checked, if that was long after it arrived. */
-  readonly checkedMs?: number | undefined;
-}
+export type { Write };
 
 /** A read of keys. */
 export interface Read {
@@ -98,42 +74,32 @@ export type LeasedKeys =
   | { readonly lease: bigint }
   | { readonly leases: (budget: Budget) => Task<readonly bigint[]> };
 
-export interface RequestPorts {
+export interface RequestPorts extends WritePorts {
   readonly auth: AuthPort;
   readonly quota: Quota;
   backend(): Backend;
-  /** `arrivedMs`: when the request came. */
-  propose(
-    field: InternalField,
-    request: Uint8Array,
-    sender: Caller,
-    done: ProposalDone,
-    arrivedMs: number,
-    writer: Writer,
-  ): void;
-  /** When the entry applied last was. */
-  appliedAtMs(): number;
   readonly times: ReadTimes;
   readonly slow: Pick<SlowRequests, "msMax" | "read" | "write">;
   linearizableRead(done: ReadDone): void;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly metrics?: QueueMetrics;
-  readonly writes: WriteQueue;
   /** See `MemoryPlan.queueBytes`. */
   readonly queueBytesMax?: number;
   readonly readMemory?: ReadMemory | undefined;
-  /** How long applying the last entry took. */
-  applyMs(): number;
   readonly lessor: Pick<Lessor, "keysTask">;
   /** Tells the cluster that this member's database is full; `done` when all know it. */
   raiseNoSpace(done: () => void): void;
   readonly quarantine?: { readonly refusesReads: boolean };
 }
 
+/** Small, because one write that waits for long keeps its whole slab. */
+const waitingSlabBytes = 16 << 10;
+
 export class Requests {
   readonly #ports: RequestPorts;
   readonly #longReads: LongReads;
+  readonly #waitingWrites = new SlabAllocator(waitingSlabBytes);
   /** Blocks that gets have decoded in this event-loop iteration. */
   #decodedBlocks = 0;
   #fetchingGets = 0;
@@ -174,57 +140,12 @@ export class Requests {
     if (requester.caller === undefined) return requester.refuse("invalidAuthToken");
     // Every client's write passes here with its flow and its cost, before anything is queued or proposed.
     const flow = requester.flow ?? memberFlow;
-    const cost = write.bytes.length + writeLimits.entryBytes + (write.workBytes ?? 0);
-    const ticket = writes.admit(flow, cost, write.checkedMs ?? requester.arrivedMs);
-    if (ticket === undefined) this.#queueWrite(requester, { ...write, bytes: write.bytes.slice() }, cost, done);
-    else this.#propose(requester, write, ticket, done);
-  }
-
-  #queueWrite<Kind extends Outcome["kind"]>(
-    requester: RequestContext,
-    write: Write<Kind>,
-    cost: number,
-    done: (outcome: OutcomeOf<Kind>) => void,
-  ): void {
-    const waiting = {
-      bytes: cost,
-      arrivedMs: requester.arrivedMs,
-      isAbandoned: () => requester.ended,
-      propose: (ticket: WriteTicket) => this.#propose(requester, write, ticket, done),
-      refuse: requester.refuse.bind(requester),
-    };
-    if (!this.#ports.writes.wait(requester.flow ?? memberFlow, waiting, write.bytes.length)) {
-      requester.refuse("requestTooManyRequests");
-    }
-  }
-
-  #propose<Kind extends Outcome["kind"]>(
-    requester: RequestContext,
-    { field, result, bytes }: Write<Kind>,
-    ticket: WriteTicket,
-    done: (outcome: OutcomeOf<Kind>) => void,
-  ): void {
-    const { propose, appliedAtMs, applyMs, slow, writes } = this.#ports;
-    const { arrivedMs, caller } = requester;
-    requester.isProposed = true;
-    const respond: ProposalDone = (outcome) => {
-      requester.isProposed = false;
-      // A repeat has got the response of an earlier attempt.
-      if (outcome.kind === "skipped") return writes.finished(ticket, undefined, 0);
-      try {
-        const ms = appliedAtMs() - arrivedMs;
-        if (ms > slow.msMax && outcome.kind !== "failed") slow.write(requester.call, ms);
-        if (outcome.kind === result) done(outcome as OutcomeOf<Kind>);
-        else refuse(requester, outcome);
-      } catch (error) {
-        requester.failed(error);
-      }
-      if (outcome.kind === "failed") writes.finished(ticket, undefined, 0);
-      else writes.finished(ticket, appliedAtMs(), applyMs());
-    };
-    // The token may have been revoked while the write waited.
-    if (caller === undefined) respond({ kind: "failed", refusal: "invalidAuthToken" });
-    else propose(field, bytes, caller, respond, ticket.timeoutFromMs, requester);
+    const pending = new PendingWrite(this.#ports, requester, write, done);
+    const ticket = writes.admit(flow, pending.bytes, write.checkedMs ?? requester.arrivedMs);
+    if (ticket !== undefined) return pending.propose(ticket);
+    pending.request = this.#waitingWrites.allocate(write.bytes.length);
+    pending.request.set(write.bytes);
+    if (!writes.wait(flow, pending, write.bytes.length)) requester.refuse("requestTooManyRequests");
   }
 
   /** `answer` is called at once, or when the read is confirmed; the requester hears of refusals. */
@@ -494,15 +415,6 @@ export class Requests {
     const operation = type === "Range" ? "range" : "transaction";
     slow.read(requester.call, { operation, request: () => read.describe(), arrivedMs, beganMs, ms });
   }
-}
-
-function refuse(requester: RequestContext, outcome: ProposalOutcome): void {
-  if (outcome.kind === "failed") return requester.refuse(outcome.refusal);
-  // Ids are unique: whoever waits is given the outcome of its own request.
-  if (outcome.kind !== "refused") throw new Error(`assertion failed: the outcome is that of a ${outcome.kind}`);
-  const { reason, completion } = outcome;
-  if (completion === undefined) requester.refuse(reason);
-  else completion.onDone(() => requester.refuse(reason));
 }
 
 function isRefused(result: unknown): result is Refused {
