@@ -30,7 +30,7 @@ import { Ticker } from "./ticker.js";
 import { type Stages, Timeline } from "./timeline.js";
 import { isAlone } from "./write-place.js";
 
-/** Watch events that take the loop as long as a read. */
+/** Delivering this many watch events costs about as much as one read. */
 const eventsPerRead = 20;
 /** Source: etcd readIndexRetryTime. */
 const readRetryMs = 500;
@@ -89,7 +89,7 @@ export class Consensus {
     this.#loop.poke();
   }
 
-  /** Whoever waits for something gets "server stopped". */
+  /** All pending requests fail with "server stopped". */
   stop(): void {
     this.#ticker.stop();
     this.#campaigns.failover.stop();
@@ -101,7 +101,7 @@ export class Consensus {
     this.#proposals.stop();
   }
 
-  // What is known.
+  // State.
 
   get committedIndex(): number {
     return this.#committedIndex;
@@ -122,7 +122,7 @@ export class Consensus {
     return this.#proposals.count;
   }
 
-  /** When an entry of late was written and committed here. */
+  /** When a recent entry was written and committed on this member. */
   stagesOf(index: number): Stages {
     return this.#timeline.stagesOf(index);
   }
@@ -149,12 +149,15 @@ export class Consensus {
     this.#proposals.propose(field, request, sender, done, startedAt, writer);
   }
 
-  /** Proposes a configuration change and waits until it is in force, or for good: returns a function that gives up. */
+  /**
+   * Proposes a configuration change and waits, without a timeout, until it takes effect. Returns a function that
+   * cancels the wait.
+   */
   proposeConfChange(change: Omit<ConfChange, "id">, done: (outcome: ConfChangeOutcome) => void): () => void {
     return this.#proposals.proposeConfChange(change, done);
   }
 
-  /** Hands the result of an entry to whoever proposed it here. */
+  /** Delivers the result of an entry, if it was proposed on this member. */
   settle(id: bigint, outcome: Outcome): void {
     this.#proposals.settle(id, outcome);
   }
@@ -168,8 +171,8 @@ export class Consensus {
 
   /** Waits until what is committed now is applied; false when that takes longer. */
   waitApplied(timeoutMs: number, done: (reached: boolean) => void): void {
-    // Raft's own commit index: a leader whose disk is slower than a quorum's tells followers of entries that it may not
-    // apply yet, and a follower's client may ask about them here.
+    // Use Raft's own commit index. A leader whose disk is slower than a quorum's announces commits that it cannot apply
+    // yet, and a follower's client may already refer to them in a request to the leader.
     this.waitForIndex(this.#parts.raft.basicStatus().hardState.commit, timeoutMs, done);
   }
 
@@ -184,7 +187,7 @@ export class Consensus {
   receive(message: Message): void {
     if (message.type === boundProposalType) return this.#loop.step(asProposal(message));
     if (message.type === repeatType) return this.retries.repeatReceived(message);
-    // Raft would take it for an answer of this member's own storage.
+    // Raft would mistake a message from a local target for a response of this member's own storage.
     if (isLocalTarget(message.from) || !this.#campaigns.failover.admits(message)) return;
     if (message.type === MessageType.heartbeatResp) this.leadership.followerResponded(message);
     else if (message.type === MessageType.prop) this.leadership.proposalForwarded();
@@ -202,7 +205,7 @@ export class Consensus {
     this.#campaigns.peerDisconnected(id);
   }
 
-  /** Offers raft a snapshot whose database is here; false when it does not want it. */
+  /** Offers Raft a snapshot whose database has been received. Returns false if Raft rejects it. */
   offerSnapshot(message: Message): boolean {
     return this.#loop.offerSnapshot(message);
   }
@@ -232,8 +235,8 @@ export class Consensus {
   }
 
   /**
-   * Whether the durable log has the entry that another member has applied, for good. Only a leader of an earlier term
-   * than that member's could replace it.
+   * Whether the durable log has the entry that another member has applied, and can no longer lose it. Only a leader of
+   * an earlier term than that member's could replace it.
    */
   holdsForGood(applied: { readonly index: number; readonly term: number; readonly senderTerm: number }): boolean {
     const { log } = this.#parts;
@@ -251,7 +254,7 @@ export class Consensus {
     this.#lookForPeers();
     this.applier.jumpTo(this.applier.index, this.applier.term, confState);
     this.retries.databaseRepaired();
-    // A skipped entry has no result, so whoever waits for one times out now. The first call notes the term.
+    // A skipped entry has no result, so the pending proposals time out now. The first call records the term.
     this.#proposals.tick(this.#parts.clock.now());
     this.#proposals.tick(Number.POSITIVE_INFINITY);
   }
@@ -302,7 +305,7 @@ export class Consensus {
     });
   }
 
-  /** Since it was asked last. */
+  /** The number of watch events since the last call. */
   #newEvents(): number {
     const total = this.#ports.eventsTotal();
     const count = total - this.#eventsBefore;
@@ -432,11 +435,11 @@ export class Consensus {
     });
   }
 
-  // Inside.
+  // Helpers.
 
   #tick(idleMs: number): void {
     this.leadership.ticked(idleMs);
-    // Before the loop's, which has the next readers' round asked for when this one's time is over.
+    // Reads tick first: if their round has timed out, the loop's tick then starts the next one.
     this.#reads.tick();
     this.#loop.tick();
     this.#campaigns.headStart.ticked();
@@ -451,8 +454,8 @@ export class Consensus {
   }
 
   /**
-   * A new leader takes none before it has applied what came before its term: raft puts an empty entry in place of it,
-   * and its client would wait in vain.
+   * A new leader accepts no configuration change until it has applied the entries of earlier terms. Raft would replace
+   * the change with an empty entry, and its client would never get a result.
    */
   get #takesConfChanges(): boolean {
     const { softState, hardState } = this.#parts.raft.basicStatus();

@@ -1,18 +1,18 @@
 /**
- * The node loop: the only caller of this member's `RawNode`. It gathers what arrived during a loop turn, lets raft
- * decide on all of it at once, and carries out what raft returns: messages to peers at once, log writes through the
- * WAL, committed entries to the applier.
+ * The Raft loop: the only caller of this member's `RawNode`. It collects the input of one event-loop iteration, passes
+ * it to Raft together, and carries out what Raft returns: it sends messages to peers at once, writes entries to the
+ * WAL, and passes committed entries to the applier.
  *
- * Raft runs with asynchronous storage writes: what must be durable before it is said (votes, append answers, this
- * member's own acknowledgement) travels as the `responses` of a write and is delivered when that write is synced, while
- * heartbeats and appends to followers go out meanwhile. One write is under way at a time; what comes in during it
- * becomes the next one, up to a limit. So a slow disk makes batches larger and never delays a tick; what happens when
- * it hangs is told in disk-stall.ts.
+ * Raft runs with asynchronous storage writes. Messages that require durable state (votes, append responses, this
+ * member's own acknowledgement) are attached to a write as its `responses`, and are delivered when that write is
+ * synced. Heartbeats and appends to followers are sent meanwhile. One write is in progress at a time, and whatever
+ * arrives during it forms the next one, up to a limit. A slow disk therefore makes batches larger and never delays a
+ * tick. disk-stall.ts handles a disk that hangs.
  *
- * Nothing here decides; order is what it guarantees:
- * 1. a batch's entries are in the WAL, synced, and in `log` before its responses are delivered;
- * 2. a change of leader is announced before any read confirmed in the same Ready;
- * 3. committed entries reach the applier in order, once.
+ * The loop makes no consensus decisions. It guarantees this order:
+ * 1. A batch's entries are synced to the WAL and added to `log` before its responses are delivered.
+ * 2. A change of leader is announced before any read that the same Ready confirms.
+ * 3. Committed entries reach the applier once, in order.
  */
 
 import { assert } from "@etcd-ts/api";
@@ -56,15 +56,15 @@ export interface DurableLog {
 /** The write-ahead log. */
 export interface LogWriter {
   /**
-   * Persists entries, then the hard state; resolves when what needs it is synced, to false when nothing did. Rejects
-   * once, for good.
+   * Persists the entries, then the hard state. Resolves to true once they are synced, or to false if nothing needed a
+   * sync. A rejection is final.
    */
   save(hardState: HardState | undefined, entries: readonly Entry[]): Promise<boolean>;
-  /** Takes note of a hard state whose commit index alone is new: it needs no write of its own. False if it does. */
+  /** Records a hard state in which only the commit index is new, without a write. Returns false if it needs one. */
   note(hardState: HardState): boolean;
   /** Whether `saveNow` may be called. */
   readonly canSaveNow: boolean;
-  /** The same within the loop turn, for at most `inLoopBytesMax`. */
+  /** Like `save`, but blocks the event loop. Takes at most `inLoopBytesMax`. */
   saveNow(hardState: HardState | undefined, entries: readonly Entry[]): boolean;
   saveReceivedSnapshot(mark: SnapshotMetadata): Promise<void>;
 }
@@ -73,7 +73,7 @@ export interface RaftLoopEvents {
   /** Leader or role changed. Called before the reads and entries of the same Ready. */
   softStateChanged(state: SoftState): void;
   readConfirmed(context: Uint8Array, index: number): void;
-  /** Entries to apply, after those of the call before; `applied` must be called once when all of them are. */
+  /** The next entries to apply. `applied` must be called once, when all of them have been applied. */
   committed(entries: readonly Entry[], applied: () => void): void;
   /** A snapshot received from the leader is persisted in the WAL and must replace the state machine's state. */
   snapshotPersisted(snapshot: Snapshot, installed: () => void): void;
@@ -82,29 +82,29 @@ export interface RaftLoopEvents {
   writing?(entries: readonly Entry[]): void;
   /** Entries are durable in the log; the times are monotonic milliseconds. */
   written(entries: readonly Entry[], beganMs: number, endedMs: number): void;
-  /** Raft refused a proposal, or never saw it, since nobody leads and this member's disk hangs. */
+  /** Raft refused a proposal, or never saw it because there is no leader and this member's disk hangs. */
   proposalDropped(key: number, reason: "by raft" | "no leader"): void;
   /** Whether the leader has confirmed that it takes proposals that are bound to a term. */
   bindsProposals?(leader: NodeId): boolean;
-  /** Proposals are about to go to a leader that does not; returns those that may. */
+  /** Called before proposals are forwarded to a leader without that support. Returns those that may be forwarded. */
   forwarding?(proposals: readonly PendingProposal[]): readonly PendingProposal[];
   /** This member leads, and is about to append these proposals of a member; returns those that it should. */
   appending?<Proposal extends Pick<Entry, "data">>(from: NodeId, proposals: readonly Proposal[]): readonly Proposal[];
-  /** The member cannot go on: its log could not be written, or is not what the cluster relies on. */
+  /** The member must stop: its log could not be written, or lacks entries that it has acknowledged. */
   failed(error: Error): void;
   /** Whether proposals should wait although a leader is known. `poke` must follow when that ends. */
   holdsProposals?(): boolean;
-  /** Before each turn's decisions: reads that wait for a round ask for it here; returns how many. */
+  /** Called first in each iteration, so that waiting reads can start a ReadIndex round. Returns their number. */
   beforeIteration(): number;
-  /** Whether reads wait for a round that could be asked for now. */
+  /** Whether reads are waiting for a round that could start now. */
   wantsIteration(): boolean;
-  /** What else the loop did for clients since it was asked last, counted in reads. */
+  /** The other work done for clients since the last call, as an equivalent number of reads. */
   otherWork(): number;
-  /** Whether the member writes a large file, for whose syncs a sync of the log may have to wait. */
+  /** Whether the member is writing a large file, whose syncs may delay a sync of the log. */
   isDiskBusy?(): boolean;
-  /** After them: what the turn made ready for clients leaves now. */
+  /** Called last in each iteration, to send the responses that have become ready. */
   afterIteration(): void;
-  /** What is ready for clients is to leave now, and not wait for the rest of the turn. */
+  /** Sends the pending responses to clients now, without waiting for the end of the iteration. */
   flushResponses(): void;
 }
 
@@ -121,7 +121,7 @@ export interface RaftLoopOptions {
   readonly proposalBatchBytesMax: number;
 }
 
-/** A proposal on its way to the log; without a leader it waits. The loop fills in how it left. */
+/** A proposal that waits to be appended or forwarded, which needs a leader. The loop sets `term` and `isBound`. */
 export interface PendingProposal {
   /** Must not change. */
   readonly data: Uint8Array;
@@ -145,19 +145,19 @@ export class RaftLoop {
   readonly #forwardedHoldMs: number;
   #isTransferring = false;
   #appendWork: Message[] = [];
-  /** What a follower applies once it has acknowledged what it was sent. */
+  /** Committed entries that a follower applies only after it has started to write the entries that it received. */
   #applyWork: Message[] = [];
   #writing = false;
-  /** A turn is to come, or is still deciding. */
+  /** Whether an iteration is scheduled, or is still processing Raft's output. */
   #isIterationPending = false;
-  /** Something waits for a leader that may be there now. */
+  /** Whether proposals are waiting that a leader may be able to accept now. */
   #hasNewProposals = false;
   #stopped = false;
   #softState: SoftState = { lead: none, raftState: RaftState.follower };
   readonly #stall: DiskStall;
   readonly #pacing: Pacing;
   readonly #place = new WritePlace();
-  /** Reads that have joined this turn. */
+  /** The reads whose round began in this iteration. */
   #reads = 0;
   /** Whether other members wait for this one. */
   hasPeers = true;
@@ -185,7 +185,7 @@ export class RaftLoop {
     return this.#softState.raftState === RaftState.leader;
   }
 
-  /** Of this member, which is the leader's if it knows one. */
+  /** This member's term, which is also the leader's if it knows one. */
   get term(): number {
     return this.#raft.term;
   }
@@ -194,12 +194,12 @@ export class RaftLoop {
     return this.#proposals.length;
   }
 
-  /** The disk hangs and nobody leads: what is proposed now would only wait. */
+  /** Whether the disk hangs and there is no leader, so that a new proposal could only wait. */
   get isSuspended(): boolean {
     return this.#stall.isSuspended;
   }
 
-  /** Whether this member has asked another to take over, which has not yet. Proposals wait meanwhile. */
+  /** Whether a leadership transfer from this member is in progress. Proposals wait meanwhile. */
   get isTransferring(): boolean {
     this.#isTransferring &&= this.#raft.basicStatus().leadTransferee !== none;
     return this.#isTransferring || this.#stall.isHandingOver;
@@ -257,9 +257,7 @@ export class RaftLoop {
     this.#pokeIfNeeded();
   }
 
-  /**
-   * Hands raft a snapshot of the leader whose database is here; true when raft takes it, and will have it installed.
-   */
+  /** Passes a leader's snapshot to Raft once its database has been received. Returns true if Raft will install it. */
   offerSnapshot(message: Message): boolean {
     assert(!this.#raft.hasPendingSnapshot, "one snapshot at a time");
     this.step(message);
@@ -272,8 +270,8 @@ export class RaftLoop {
   }
 
   /**
-   * Hands an entry's data to raft as soon as a leader is known; `proposalDropped` is called with the key when raft
-   * refuses it. The caller bounds how many it has under way, and withdraws what it gives up.
+   * Passes a proposal to Raft as soon as a leader is known. `proposalDropped` is called with its key if Raft refuses
+   * it. The caller limits the number of pending proposals, and withdraws those that it abandons.
    */
   propose(proposal: PendingProposal): void {
     this.#proposals.push(proposal);
@@ -281,7 +279,7 @@ export class RaftLoop {
     this.poke();
   }
 
-  /** Takes a proposal back that raft has not seen; false when raft has it. */
+  /** Withdraws a proposal. Returns false if Raft has already seen it. */
   withdraw(key: number): boolean {
     const at = this.#proposals.findIndex((proposal) => proposal.key === key);
     if (at >= 0) this.#proposals.splice(at, 1);
@@ -295,7 +293,7 @@ export class RaftLoop {
   }
 
   applyConfChange(change: ConfChange): ConfState {
-    // The next quorum may need a spare.
+    // The next quorum may need a paced follower.
     this.#pacing.release();
     const state = this.#raft.applyConfChange(change);
     this.poke();
@@ -304,7 +302,7 @@ export class RaftLoop {
 
   transferLeader(to: NodeId): void {
     this.#pacing.release();
-    // What was proposed before, such as the revocation of an expired lease, was decided by this leader.
+    // Earlier proposals, such as the revocation of an expired lease, are this leader's decisions, so they go first.
     this.#flushProposals();
     this.#raft.transferLeader(to);
     this.#isTransferring = true;
@@ -321,14 +319,14 @@ export class RaftLoop {
     this.poke();
   }
 
-  /** Makes sure that a turn runs after the events of this loop turn. */
+  /** Schedules an iteration, which runs after the events that the event loop is handling now. */
   poke(): void {
     if (this.#isIterationPending || this.#stopped) return;
     this.#isIterationPending = true;
     this.#clock.defer(() => this.#iterate());
   }
 
-  /** Most ticks, and most acknowledgements beyond a quorum's, leave nothing to decide. */
+  /** Most ticks, and most acknowledgements beyond a quorum's, give Raft nothing to do and need no iteration. */
   #pokeIfNeeded(): void {
     if (this.#isIterationPending) return;
     if (
@@ -340,7 +338,7 @@ export class RaftLoop {
       this.poke();
   }
 
-  /** No turn runs after this; a write under way ends without effect. */
+  /** No iteration runs afterwards, and the completion of a write in progress is ignored. */
   stop(): void {
     this.#stopped = true;
     this.#pacing.end();
@@ -355,7 +353,7 @@ export class RaftLoop {
       do {
         while (this.#raft.hasReady()) this.#handle(this.#raft.ready());
       } while (this.#noteCommit() || this.#writeInLoop() || this.#applyNext());
-      // What raft was told meanwhile has been decided on.
+      // The loop above has also processed whatever Raft was given during this iteration.
       this.#isIterationPending = false;
       if (this.#hasNewProposals || this.#events.wantsIteration()) this.poke();
       this.#startWrite();
@@ -399,7 +397,7 @@ export class RaftLoop {
     for (const { key } of taken) events.proposalDropped(key, "by raft");
   }
 
-  /** By raft's own word: the last Ready may speak of a leader that a tick or a message of this turn has ended. */
+  /** Reads Raft's current state, because a tick or a message may have deposed the leader since the last Ready. */
   get #takesProposals(): boolean {
     return this.#raft.lead !== none && !this.isTransferring && this.#events.holdsProposals?.() !== true;
   }
@@ -431,14 +429,15 @@ export class RaftLoop {
     return message.type === MessageType.heartbeatResp && !this.hasClients ? quietResponse(message) : message;
   }
 
-  /** A suspended leader says nothing, so that the others look for another one. */
+  /** A suspended leader sends nothing, so that the other members elect a new one. */
   #send(messages: readonly Message[]): void {
     if (!this.isLeader || !this.isSuspended) this.#events.send(messages);
   }
 
   /**
-   * A leader's clients wait for it to apply; what waits for a follower is its acknowledgement. So a follower without clients
-   * applies what is committed after its write, or while another thread does that. True when there was something.
+   * Applies the next deferred entries, and returns false if there are none. A leader's clients wait for it to apply. Of
+   * a follower without clients, only the acknowledgement is awaited, so it starts its write first and applies while
+   * another thread performs it.
    */
   #applyNext(): boolean {
     const message = this.#applyWork.shift();
@@ -450,7 +449,7 @@ export class RaftLoop {
 
   #apply(message: Message): void {
     this.#events.committed(message.entries, () => {
-      // A lone writer is on its way with the next write while raft does its books.
+      // Flush the response before Raft's bookkeeping, so that a sequential client can send its next write sooner.
       if (this.hasPeers && message.entries.length === 1) this.#events.flushResponses();
       this.#deliver(message.responses);
     });
@@ -461,12 +460,12 @@ export class RaftLoop {
     const toPeers: Message[] = [];
     const self = this.#raft.id;
     for (const response of responses) if (response.to !== self) toPeers.push(response);
-    // These first: a leader waits for them.
+    // Send to peers first, because a leader is waiting for these responses.
     if (toPeers.length > 0) this.#events.send(toPeers);
     for (const response of responses) if (response.to === self) this.step(response);
   }
 
-  /** The commit index alone waits in the log for the next write; true when that was all there was to write. */
+  /** Leaves a new commit index to the WAL's next write. Returns true if nothing else had to be written. */
   #noteCommit(): boolean {
     const message = this.#appendWork[0];
     if (message === undefined || this.#writing || this.#appendWork.length > 1) return false;
@@ -475,12 +474,12 @@ export class RaftLoop {
     return true;
   }
 
-  /** Writes what waits within this turn, if that is allowed; true when something was written. */
+  /** Performs the pending write on the event loop, if that is allowed. Returns whether it did. */
   #writeInLoop(): boolean {
     if (this.#writing || this.#appendWork.length === 0 || this.hasPeers) return false;
     if (!this.#writer.canSaveNow || !this.#isLoopTheBetterPlace()) return false;
     const work = takeAppendWork(this.#appendWork);
-    // Reads above all should not wait for the disk.
+    // Responses that are ready, above all those of reads, should not wait for the disk.
     this.#events.flushResponses();
     const startedAt = this.#clock.now();
     const synced = this.#writer.saveNow(work.hardState, work.entries);

@@ -70,9 +70,11 @@ export interface AppliedEntry {
 export interface ApplyOptions {
   /** False when the entry's effects are in the backend already: its index is not above the backend's. */
   readonly shouldApply: boolean;
-  /** Whether someone here waits for the result of the request with this id. */
+  /** Whether a caller on this member waits for the result of the request with this id. */
   readonly wantsResult: (id: bigint) => boolean;
-  /** @internal If nobody waits: the result is kept for later, and the ranges of a transaction may cost this much. */
+  /**
+   * @internal Set if no caller waits but the result is kept for later: the most that a transaction's ranges may cost.
+   */
   readonly keptRangeBudget?: Budget | undefined;
   /** @internal If the caller waits for these before it calls `resume`, an entry fetches the rows that it reads. */
   readonly fetches?: Fetches | undefined;
@@ -164,7 +166,7 @@ export class StateMachine {
 
   /**
    * Loads the whole state from `backend` in slices, at boot or after a snapshot has replaced the database. Until the
-   * last slice, reads answer from the old state. `rows` is the database's index, if that was made already; see
+   * last slice, reads see the old state. `rows` is the database's index, if that was made already; see
    * `Mvcc.startRestore`.
    */
   *restoreTask(backend: Backend, budget: Budget, rows?: RestoringIndex): Task<void> {
@@ -263,7 +265,7 @@ export class StateMachine {
     return { kind: "refused", reason, revision: this.#mvcc.currentRevision(), completion: undefined };
   }
 
-  /** Why the sender of the entry may not do this. */
+  /** The reason why the entry's sender is not permitted to make the request, if any. */
   #refusal(operation: Operation): Reason | undefined {
     return this.#auth.refuse(this.#span, operation, this.#leases);
   }
@@ -523,7 +525,7 @@ const changesKeys: ReadonlySet<InternalField | undefined> = new Set([
   InternalField.txn,
 ]);
 
-/** Auth requests that only read, so that nobody but who waits needs them. */
+/** Auth requests that only read. They need to run only on the member whose caller waits for the result. */
 const authReads: ReadonlySet<InternalField> = new Set([
   InternalField.authUserGet,
   InternalField.authRoleGet,

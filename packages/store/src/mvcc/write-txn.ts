@@ -28,17 +28,17 @@ export interface LeaseAttachments {
 
 const none: Change[] = [];
 /**
- * Watchers are told the changes of a transaction one by one up to this many. Beyond, they read them from the store in
- * slices, since a million changes at once would hold up the loop.
+ * The most changes of a transaction that are reported to watchers directly. Beyond that, watchers read them from the
+ * store in slices, because a million changes at once would block the event loop.
  */
 export const reportedChangesMax = 1000;
 /**
- * What `put` fills and uses up before it returns. One object for all transactions: one of its own for each starts with
- * small integers, and V8 gives up its optimized code whenever the revisions have outgrown those.
+ * Scratch space for `put`, shared by all transactions. A new object for each would start with small integers, and V8
+ * would deoptimise the code each time that a revision exceeded their range.
  */
 const meta: RecordMeta = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
-/** `record` is made on demand, since most changes are watched by nobody. */
+/** `record` is made on demand, because most changes have no watcher. */
 class PutChange implements Change {
   readonly key: string;
   readonly sub: number;
@@ -257,7 +257,7 @@ export class WriteTxn {
     this.#leases.detach(key);
   }
 
-  /** The store as the transaction sees it now; of no use after its next change. */
+  /** The store as the transaction sees it now. The view is invalid after the transaction's next change. */
   view(): ReadView {
     const bounds = { currentRevision: this.currentRevision, compactRevision: this.#compactRevision };
     return new ReadView(this.#index, this.#records, bounds);

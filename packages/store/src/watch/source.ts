@@ -40,7 +40,7 @@ export interface Change {
   readonly sub: number;
   /** The key was deleted. */
   readonly tombstone: boolean;
-  /** Where the key's life began; equal to the revision when this put created it, 0 for a deletion. */
+  /** The revision that created the key. It is this revision if the put created the key, and 0 for a deletion. */
   readonly createRevision: number;
   /**
    * KeyValue as field 2 of an enclosing message (0x12, length, bytes), of a deletion with key and mod_revision only; a
@@ -49,7 +49,7 @@ export interface Change {
   readonly record: Uint8Array;
 }
 
-/** The store, as it tells of what it publishes. */
+/** The store, as a source of notifications about published revisions. */
 export interface Publisher {
   /** `changes` are undefined when they are too many for one step. */
   setListener(listener: (revision: number, changes: readonly Change[] | undefined) => void): void;

@@ -1,6 +1,5 @@
 /**
- * The store's side of watching: every watcher of this member, and the way of each published event to those that want
- * it.
+ * The store's side of watching: it holds this member's watchers, and routes each event to the matching ones.
  *
  * A watcher is *synced* when it has been given everything up to the current revision; then what is published next is
  * queued on its stream at once. One that starts in the past, or whose stream was full, is behind: it catches up from
@@ -42,7 +41,7 @@ import { Watcher, type WatchSpec } from "./watcher.js";
 import { WatcherGroup } from "./watcher-group.js";
 
 export interface WatchHubOptions {
-  /** There are watchers to catch up where there were none: call `syncStep` soon, not from within this callback. */
+  /** Called when the first watcher falls behind. It should schedule `syncStep`, and must not call it directly. */
   readonly onWork?: () => void;
   /** Limits of the streams that are opened without any; defaults in limits.ts. */
   readonly streamLimits?: StreamLimits;
@@ -68,7 +67,7 @@ export class WatchHub {
   /** Watchers that are behind by less than a step, and the others. The two queues get steps alternately. */
   readonly #near = new CatchUpQueue();
   readonly #far = new CatchUpQueue();
-  /** The one that has the current step, or had the last. */
+  /** The queue of the current or most recent step. */
   #queue = this.#far;
   /** Everything up to here was given to synced watchers. */
   #revision: number;
@@ -88,7 +87,7 @@ export class WatchHub {
     this.#packedBytesMin = options?.packedBytesMin ?? packedBytesMin;
   }
 
-  /** Hears of every revision that the store publishes from now on. */
+  /** Subscribes to the revisions that the store publishes from now on. */
   follow(store: Publisher): void {
     store.setListener((revision, changes) => this.published(revision, changes));
     store.observePrevious?.((key) => wantsPrevious(this.#synced, key) || wantsPrevious(this.#near.group, key));
@@ -151,8 +150,9 @@ export class WatchHub {
   // Driven by the store.
 
   /**
-   * A revision has become current; `changes` in the order of execution, undefined when they are too many for one step:
-   * those who watch any of them then catch up with it. Called in the same step that makes it visible to readers.
+   * Delivers a new revision, in the same step that makes it visible to readers. `changes` are in the order of
+   * execution. They are undefined when there are too many for one step, and the affected watchers then catch up from
+   * the history.
    */
   published(revision: number, changes: readonly Change[] | undefined): void {
     this.#revision = revision;
@@ -165,7 +165,7 @@ export class WatchHub {
     }
   }
 
-  /** Everybody who may want an event of the revision has yet to be given it. */
+  /** Moves the synced watchers whose keys changed in this revision to a catch-up queue. */
   #fallBehind(revision: number): void {
     for (const stream of this.#streams) {
       for (const watcher of stream.watchers()) {
@@ -179,7 +179,7 @@ export class WatchHub {
     }
   }
 
-  /** Finds who wants the only change of a revision: they share one list of it. */
+  /** Finds the watchers of a revision's only change. They share one array of events. */
   #matchOne(change: Change): Watcher[] {
     const revision = this.#revision;
     const matched: Watcher[] = [];
@@ -216,8 +216,8 @@ export class WatchHub {
   }
 
   /**
-   * The store was replaced by a snapshot of a later state: what was current before has been given to synced watchers,
-   * what came after it in the snapshot they still have to get.
+   * A snapshot of a later state has replaced the store. Synced watchers have all events up to the previous revision,
+   * and must catch up with the rest.
    */
   restored(): void {
     const current = this.#source.currentRevision();
@@ -245,8 +245,8 @@ export class WatchHub {
   }
 
   /**
-   * One bounded step of catching up. Returns whether there is more to do; if not, `onWork` tells when there is again.
-   * `rowsMax`: how many rows of history to read.
+   * Runs one catch-up step, which reads at most `rowsMax` rows of history. Returns whether more work remains. If none
+   * does, `onWork` is called when there is new work.
    */
   syncStep(rowsMax: number = syncRowsMax): boolean {
     const other = this.#queue === this.#near ? this.#far : this.#near;
@@ -324,8 +324,8 @@ export class WatchHub {
   // Catching up.
 
   /**
-   * Sends away from the round who cannot catch up now (its stream is full, unless a revision is half collected), never
-   * (compacted), or has nothing to catch up. Returns the lowest revision the others want.
+   * Removes from the round the watchers that are compacted, are already current, or have a full stream. A full stream
+   * does not count while a revision is partly collected. Returns the lowest revision that the remaining watchers need.
    */
   #sortOutRound(): number | undefined {
     const current = this.#source.currentRevision();
@@ -367,9 +367,9 @@ export class WatchHub {
   }
 
   /**
-   * Collects the events of the round's watchers; returns the first revision that was not read, undefined when the step
-   * ended within one: nothing is delivered before its end. A revision that takes several steps shares none of them with
-   * another, because what is packed cannot be split into responses again.
+   * Collects the events of the round's watchers, and returns the first revision that was not read. Returns undefined if
+   * the step ended within a revision, because only complete revisions are delivered. A revision that takes several
+   * steps shares none of them with another revision, since packed events cannot be split into responses again.
    */
   #collect(lo: number, limits: { current: number; rowsMax: number }): number | undefined {
     const within = this.#queue.within !== undefined && this.#queue.within.main >= lo ? this.#queue.within : undefined;
@@ -409,13 +409,16 @@ export class WatchHub {
       if (event !== undefined && isPreviousWanted) withPrevious.push(event);
       return true;
     });
-    // The store cannot be asked for them during a scan, and for all of a large revision it would take too long.
+    // Previous values are loaded here because the store cannot be read during a scan, and loading those of a whole
+    // large revision at once would take too long.
     next = this.#loadPreviousWithin(withPrevious) ?? next;
     if (next !== undefined && next <= main) for (const watcher of this.#queue.round) forgetFrom(watcher, next);
     return next;
   }
 
-  /** Loads previous values until they use up the bytes of a step. Returns the revision that is left for the next, if any. */
+  /**
+   * Loads previous values up to the byte limit of a step. Returns the first revision left for the next step, if any.
+   */
   #loadPreviousWithin(events: readonly WatchEvent[]): number | undefined {
     let bytes = 0;
     let revision = 0;
@@ -429,8 +432,8 @@ export class WatchHub {
   }
 
   /**
-   * Queues what was collected for the watcher, up to its `minRevision`, or makes it a victim of its full stream and
-   * returns false; the caller takes it out of its group.
+   * Queues the watcher's collected events, up to its `minRevision`. If its stream is full, the watcher becomes a victim
+   * and this returns false; the caller must then remove it from its group.
    */
   #deliver(watcher: Watcher): boolean {
     const batch = this.#takeCollected(watcher);
@@ -460,7 +463,7 @@ export class WatchHub {
     return { events, bytes: watcher.prevKv ? this.#loadPrevious(events) : collectedBytes, revision };
   }
 
-  /** The step ended within a revision: of many events only the bytes are kept, unless they have to be counted again. */
+  /** Packs large collections after a step that ended within a revision. Fragmenting needs the single events. */
   #packRound(): void {
     for (const watcher of this.#queue.round) {
       if (watcher.packed === undefined) {
