@@ -1,7 +1,7 @@
 /**
  * Turns the values of the flags into a member's configuration, or says why it cannot.
  * Source: etcd server/embed/config.go Validate, server/etcdmain/config.go; the checks run in etcd's order, so that of
- * two mistakes the same one is reported. Rules about flags that are not supported yet come with their support.
+ * two mistakes the same one is reported.
  */
 
 import { formatDuration } from "@etcd-ts/cli/go-values";
@@ -111,13 +111,10 @@ const deprecations: Partial<Record<FlagName, string>> = {
     "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
 };
 
-/** Refuses flags whose users would rely on what is not there, and warns of those that do nothing. */
+/** Warns of flags that have no effect, and refuses the v2 proxy. */
 function checkSupport(values: FlagValues, notes: Note[]): void {
   for (const flag of flagNames) {
-    const { support } = flagTable[flag];
-    if (support === "full" || !values.isSet(flag)) continue;
-    if (support === "planned" && !hasDefault(values, flag)) throw new InvalidConfig(`--${flag} is not supported yet`);
-    if (support !== "inert") continue;
+    if (flagTable[flag].support === "full" || !values.isSet(flag)) continue;
     notes.push({ level: "warn", message: deprecations[flag] ?? "this flag has no effect", fields: { flag } });
   }
   if (values.get("discovery-fallback") === "proxy") {

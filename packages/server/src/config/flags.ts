@@ -34,10 +34,9 @@ export type FlagKind =
 /**
  * What becomes of a flag here:
  * - `full`: it does what etcd's does;
- * - `inert`: accepted, since leaving it out endangers nothing, and a warning says that it has no effect;
- * - `planned`: refused when set to anything but its default, since its user relies on what it does.
+ * - `inert`: accepted, since leaving it out endangers nothing, and a warning says that it has no effect.
  */
-export type FlagSupport = "full" | "inert" | "planned";
+export type FlagSupport = "full" | "inert";
 
 export type FlagGroup =
   | "General"

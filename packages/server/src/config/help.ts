@@ -34,7 +34,7 @@ export function helpText(): string {
 
 function flagHelp(name: (typeof flagNames)[number]): string {
   const { default: defaultText, help, kind, support } = flagTable[name];
-  const notes = { full: "", inert: " (no effect)", planned: " (not supported yet)" };
+  const notes = { full: "", inert: " (no effect)" };
   const gates = kind === "gates" ? gatesHelp() : "";
   return `  --${name} '${defaultText}'\n    ${help}${notes[support]}\n${gates}`;
 }

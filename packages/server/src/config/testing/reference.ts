@@ -14,8 +14,8 @@ A member is configured by flags, by variables or by a file, with etcd's names, d
 
 - Flags are written as Go's: \`--name=value\` or \`--name value\`, with one or two dashes; switches take a value only with
   \`=\`. Lists are separated by commas.
-- The variable of a flag is \`ETCD_\` and its name in upper case with \`_\` for \`-\`. An empty variable counts as unset. A flag
-  wins over the default as a variable does; both together are refused.
+- The variable of a flag is \`ETCD_\` and its name in upper case with \`_\` for \`-\`. An empty variable counts as unset. A setting
+  that is given both as a flag and as a variable is refused.
 - With \`--config-file\` (or \`ETCD_CONFIG_FILE\`) all other flags and variables are ignored. The file is YAML or JSON; keys are
   the flags' names, except where the tables say otherwise. [etcd.conf.yml](etcd.conf.yml) shows all of them.
 - Durations are \`300ms\`, \`1h30m\` and so on. In the file a bare number means nanoseconds, as in etcd. One that is far too
@@ -28,8 +28,8 @@ A member is configured by flags, by variables or by a file, with etcd's names, d
   \`--log-package-levels\` are accepted and have no effect.
 - A flag that cannot be read ends the program with code 2, a value that is refused with code 1.
 
-**no effect** marks flags that are accepted because ignoring them is safe; **not yet** those that are refused
-when they are set to anything but their default. The corruption checks (feature gates \`InitialCorruptCheck\` and
+**no effect** marks flags that are accepted because ignoring them is safe.
+The corruption checks (feature gates \`InitialCorruptCheck\` and
 \`CompactHashCheck\`) are on by default, unlike etcd's.
 
 This page is generated from the flag table: \`npx vitest run packages/server/src/config -u\` rewrites it.
@@ -47,7 +47,7 @@ function groupTable(group: FlagGroup): string {
 
 function flagRow(name: FlagName): readonly string[] {
   const { default: defaultText, file, help, support } = flagTable[name];
-  const mark = { full: "", inert: " **no effect**", planned: " **not yet**" }[support];
+  const mark = { full: "", inert: " **no effect**" }[support];
   const key = file === "" ? " Not in the file." : file === name ? "" : ` In the file: \`${file}\`.`;
   return [
     `\`--${name}\``,
@@ -80,9 +80,8 @@ ${blocks(nested).join("\n")}`;
 }
 
 function entry(name: FlagName, { key, indent }: { readonly key: string; readonly indent: string }): string {
-  const { help, support } = flagTable[name];
-  const note = support === "planned" ? " Not supported yet." : "";
-  return `${indent}# ${help}${note}\n${indent}${key}:${value(name)}\n`;
+  const { help } = flagTable[name];
+  return `${indent}# ${help}\n${indent}${key}:${value(name)}\n`;
 }
 
 function value(name: FlagName): string {
