@@ -88,7 +88,7 @@ export class LogTail {
     if (type === RecordType.metadata) this.metadata ??= data.slice();
     if (type === RecordType.snapshot) {
       const mark = readSnapshotMark(data);
-      if (mark === undefined) return "malformed snapshot mark";
+      if (mark === undefined) return "malformed snapshot record";
       // A snapshot of the leader has replaced the log.
       const entry = this.#entryAt(mark.index);
       if (mark.index > this.last.index || (entry !== undefined && entry.term !== mark.term)) this.entries = [];

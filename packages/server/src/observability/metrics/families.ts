@@ -311,12 +311,12 @@ export const families: readonly Family[] = [
   ),
   counter(
     "etcd_ts_client_connections_dismissed_total",
-    "Idle connections closed because another client needed the place.",
+    "Idle connections closed to admit new ones at the connection limit.",
     (m) => m.connectionsDismissed,
   ),
   counter(
     "etcd_ts_client_connections_refused_total",
-    "Connections refused because there was no place, or too many came from one address.",
+    "Connections refused at the connection limit, or at the limit for one address.",
     (m) => m.connectionsRefused,
   ),
   gauge("etcd_ts_quarantined", "1 while this member refuses to serve its data as corrupt.", (m) => m.quarantined),

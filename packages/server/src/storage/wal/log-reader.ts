@@ -94,10 +94,10 @@ export async function readLog(
   if (end === undefined) throw new WalError("incomplete", "no segments", directory);
   const path = joinPath(directory, end.segment.name);
   if (replay.startTermDiffers) {
-    throw new WalError("snapshotMismatch", `the mark at index ${start.index} has another term`, path, end.offset);
+    throw new WalError("snapshotMismatch", `the snapshot record at index ${start.index} has another term`, path, end.offset);
   }
   if (!replay.startFound) {
-    throw new WalError("snapshotNotFound", `no mark at index ${start.index}`, path, end.offset);
+    throw new WalError("snapshotNotFound", `no snapshot record at index ${start.index}`, path, end.offset);
   }
   const { metadata, hardState, entries, laterMarks, lastIndex } = replay;
   if (metadata === undefined) throw new WalError("corrupt", "no metadata", path, 0);
@@ -156,7 +156,7 @@ export async function findLatestMark(
     const latest = marks.findLast((mark) => mark.index <= covered);
     if (latest !== undefined) return latest;
   }
-  throw new WalError("snapshotNotFound", "no snapshot mark", directory);
+  throw new WalError("snapshotNotFound", "no snapshot record", directory);
 }
 
 export interface ReadOptions {

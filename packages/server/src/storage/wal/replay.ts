@@ -136,7 +136,7 @@ export class Replay {
   }
 
   #acceptMark(mark: SnapshotMark | undefined): string | undefined {
-    if (mark === undefined) return "malformed snapshot mark";
+    if (mark === undefined) return "malformed snapshot record";
     if (mark.index > this.#start.index) this.#laterMarks.push(mark);
     if (mark.index === this.#start.index) {
       this.#startFound = true;
