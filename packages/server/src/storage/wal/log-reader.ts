@@ -94,7 +94,12 @@ export async function readLog(
   if (end === undefined) throw new WalError("incomplete", "no segments", directory);
   const path = joinPath(directory, end.segment.name);
   if (replay.startTermDiffers) {
-    throw new WalError("snapshotMismatch", `the snapshot record at index ${start.index} has another term`, path, end.offset);
+    throw new WalError(
+      "snapshotMismatch",
+      `the snapshot record at index ${start.index} has another term`,
+      path,
+      end.offset,
+    );
   }
   if (!replay.startFound) {
     throw new WalError("snapshotNotFound", `no snapshot record at index ${start.index}`, path, end.offset);
