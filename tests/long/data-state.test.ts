@@ -84,12 +84,15 @@ test("a finding survives a restart while a peer is down, and only confirmed data
     "--accept-damage",
   );
 
-  const booting = [m0.process.boot(), m1.process.boot()];
+  // It is ready only after both peers have started in turn, which the deadline of one start does not allow for.
+  const booting = m0.process.boot().catch(() => {});
+  await m1.process.boot();
   await untilLogged(m0, "data are not confirmed");
   expect(recordedState(m0)).toBe("damaged");
-  await booting[1];
   await m1.client.kv.put("the damaged member", "still makes the quorum");
-  await Promise.all([...booting, m2.process.boot()]);
+  await m2.process.boot();
+  await eventually("the repair", async () => (await m0.process.get("/health"))?.status === 200);
+  await booting;
   await expectAllRight();
 });
 
