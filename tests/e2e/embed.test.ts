@@ -1,7 +1,7 @@
 /** A member inside of a program. */
 
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -57,6 +57,16 @@ test("a directory's data are there again at the next start, at whatever port", a
   }
   const etcd = await start({ dataDir });
   expect((await etcd.client.keyspace("a/").get("b"))?.value).toBe("c");
+});
+
+test("a member that is closed twice at once stops once", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-ts-embed-"));
+  closers.push(() => rmSync(directory, { recursive: true }));
+  const log = join(directory, "log");
+  const etcd = await startEtcd({ dataDir: join(directory, "data"), "log-level": "info", "log-outputs": log });
+  await Promise.all([etcd.close(), etcd.close()]);
+  await expect.poll(() => readFileSync(log, "utf8")).toContain("closed etcd server");
+  expect(readFileSync(log, "utf8").match(/closing etcd server|failed to write/g)).toEqual(["closing etcd server"]);
 });
 
 test("reset deletes everything, also where only root may", async () => {

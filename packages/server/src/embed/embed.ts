@@ -81,7 +81,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     options.onOpened?.(assembled);
     const clients = new ClientPorts(env, config, member, access);
     const tasks = backgroundTasks(env, config, member);
-    close = async () => {
+    close = once(async () => {
       end.expect();
       env.logger.log("info", "closing etcd server", nameFields(config));
       autoMembership?.stop();
@@ -98,7 +98,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
       await crashes.ended();
       await assembled.lock.release();
       env.logger.log("info", "closed etcd server", nameFields(config));
-    };
+    });
     await loadJournal(env, config.dataDir, member);
     await defragmentAtStart(member, config);
     await takePart(assembled, config);
@@ -125,6 +125,15 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await crashes.ended();
     throw error;
   }
+}
+
+/** A removal, the start that it cuts short and a signal may each close the member, and must not write its files at once. */
+function once(close: () => Promise<void>): () => Promise<void> {
+  let closing: Promise<void> | undefined;
+  return () => {
+    closing ??= close();
+    return closing;
+  };
 }
 
 /** What a member needs from this process to open its data and enter its cluster. */
