@@ -99,6 +99,11 @@ test.each([
   ["a partition", [up("1", "", leaderless), up("2", "3"), up("3", "2")], "isolated disconnected disconnected"],
   ["a lagging member", [up("1", "2", { appliedIndex: 3 }), up("2", "1")], "behind"],
   ["a quarantined member", [up("1", "2", { isQuarantined: true }), up("2", "1")], "quarantined"],
+  [
+    "two quarantined members that do not know each other's URLs",
+    [up("1", "23"), up("2", "1", { isQuarantined: true }), up("3", "1", { isQuarantined: true })],
+    "quarantined quarantined",
+  ],
   ["no response at all", [down("1")], "noMember"],
 ])("%s", (_, members, expected) => {
   expect(kinds(stateOf(members))).toBe(expected);

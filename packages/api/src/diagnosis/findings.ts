@@ -116,6 +116,8 @@ function memberFindings(state: ClusterState, member: ReportedMember): readonly F
   const findings: Finding[] = view.isQuarantined && !hasAlarm ? [{ kind: "quarantined", member }] : [];
   for (const peer of state.members) {
     if (peer === member || peer.probe.kind !== "responded" || view.connected.includes(peer.id)) continue;
+    // Members that have started without their databases do not know each other's URLs.
+    if (view.isQuarantined && peer.probe.view?.isQuarantined) continue;
     // A connection that both ends miss is reported once.
     const isReportedByPeer = peer.probe.view?.connected.includes(member.id) === false && peer.id < member.id;
     if (!isReportedByPeer) findings.push({ kind: "disconnected", member, peer });

@@ -47,8 +47,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     forceNewCluster: (name: string) => forceNewCluster(name, survey, shared),
   };
   const context = { ...shared, words };
-  // Members without their databases do not know each other's URLs.
-  const findings = findingsIn(state, undefined).filter(({ kind }) => !(allDamaged && kind === "disconnected"));
+  const findings = findingsIn(state, undefined);
   const results = findings.map((finding, index) => {
     const member = "member" in finding ? finding.member : undefined;
     const error = finding.kind === "copyHeld" ? undefined : member?.probe.error;
