@@ -40,3 +40,51 @@ test.each([
   }
   expect(afterEachTurn).toEqual(expected);
 });
+
+test.each([
+  ["while they replicate", true, 0],
+  ["together, when the first has to wait", false, 1],
+])("the rows of entries are fetched %s", (_name, isExpected, waits) => {
+  const store = new StoreFixture();
+  for (let i = 0; i < 20; i++) store.put(`k${i}`, "");
+  store.backend.commit();
+  store.restart();
+  const fetched = new Set<number>();
+  const disk: (() => void)[] = [];
+  const fetchRecords = (main, _sub, _count, fetches) => {
+    if (!fetched.has(main)) disk.push(() => fetched.add(main), fetches.begin());
+  };
+  const finishFetches = () => {
+    for (const step of disk.splice(0)) step();
+  };
+  Object.assign(store.backend, { isCold: () => true, fetchRecords });
+  const deferred: (() => void)[] = [];
+  const ports = {
+    unitsPerIteration: 1000,
+    clock: { now: () => 0, defer: (callback: () => void) => deferred.push(callback) },
+    machine: store.machine,
+    backend: () => store.backend,
+    wantsResult: () => true,
+    applied: () => {},
+    settle: () => {},
+    progressed: () => {},
+  } as unknown as ApplierPorts;
+  const { index } = store;
+  const applier = new Applier(ports, { index, term: 1, confState: {} as ConfState });
+  const entries = Array.from({ length: 20 }, (_, i) => ({
+    index: index + 1 + i,
+    term: 1,
+    type: EntryType.normal,
+    data: encodeEntry({ header: { id: 7n }, put: { key: Buffer.from(`k${i}`), prevKv: true } }),
+  }));
+  if (isExpected) applier.expect(entries);
+  finishFetches();
+  applier.enqueue(entries, () => {});
+  let waited = 0;
+  for (; !applier.isIdle; waited++) {
+    expect(deferred).toEqual([]);
+    finishFetches();
+    deferred.shift()!();
+  }
+  expect([waited, fetched.size]).toEqual([waits, 20]);
+});

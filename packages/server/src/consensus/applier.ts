@@ -76,6 +76,7 @@ export const applyUnitsPerTurn = 3000;
 /** A turn also ends after this long, since a unit takes much longer in a large index, or when it waits for the disk. */
 const turnMsMax = 10;
 const entryUnits = 3;
+const fetchedEntriesMax = 256;
 
 export class Applier {
   /** Told what an entry has thrown. True: the state will be replaced, so apply halts until then and nothing is thrown. */
@@ -90,6 +91,7 @@ export class Applier {
   #index: number;
   #term: number;
   #confState: ConfState;
+  #fetchedUpToIndex = 0;
   #bytes = 0;
   #lookedAtMs = 0;
   #beganMs = 0;
@@ -150,7 +152,7 @@ export class Applier {
     if (this.#paused || this.#ports.backend().isCold?.() !== true) return;
     for (const entry of entries) {
       if (this.#fetchesAhead.pending >= waitLimits.fetchesAhead) return;
-      if (entry.type === EntryType.normal) this.#ports.machine.fetchAhead(entry, this.#fetchesAhead);
+      this.#fetchAhead(entry);
     }
   }
 
@@ -220,7 +222,10 @@ export class Applier {
         if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
         const done = this.#applyOrHalt(entry, units);
-        if (!done) return this.#schedule();
+        if (!done) {
+          if (this.#fetches.pending > 0) this.#fetchForNext(entry.index);
+          return this.#schedule();
+        }
         if (entry.type === EntryType.normal) units = this.#ports.machine.budgetLeft;
         units -= entryUnits + (entry.data?.length ?? 0) / 1024;
         batch.next++;
@@ -235,6 +240,22 @@ export class Applier {
       this.#ports.progressed(this.#index, this.#term, this.#confState, bytes);
       if (this.#stopped) return;
     }
+  }
+
+  /** `expect` has missed the entry that waits. The following ones would otherwise wait for the disk one after the other. */
+  #fetchForNext(index: number): void {
+    if (index < this.#fetchedUpToIndex) return;
+    this.#fetchedUpToIndex = index + fetchedEntriesMax;
+    for (const { entries, next } of this.#batches) {
+      for (const entry of entries.slice(next, next + fetchedEntriesMax)) {
+        if (entry.index >= this.#fetchedUpToIndex) return;
+        this.#fetchAhead(entry);
+      }
+    }
+  }
+
+  #fetchAhead(entry: Entry): void {
+    if (entry.type === EntryType.normal) this.#ports.machine.fetchAhead(entry, this.#fetchesAhead);
   }
 
   /** A failed commit also ends the wait; it stops the member by itself. */

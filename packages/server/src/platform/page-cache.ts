@@ -10,7 +10,9 @@ import { memoryBytes } from "./host.js";
 
 /** Read-ahead brings a file of this size in with a few reads. */
 const smallFileBytes = 8 << 20;
-const chunkBytes = 1 << 20;
+/** Each read waits for an iteration of the event loop, so it is large. It fills one small buffer over and over. */
+const readBytes = 16 << 20;
+const bufferBytes = 256 << 10;
 /** Of the memory that is available. The rest is for the WAL and for growth. */
 const memoryShare = 0.75;
 /** While rows are read, the page faults are counted at this interval, and so many between two counts end the cached state. */
@@ -81,8 +83,8 @@ export class PageCache {
     if (fileBytes > memoryShare * Math.min(freemem(), memoryBytes() - process.memoryUsage().heapTotal)) return false;
     const file = await open(this.#path, "r");
     try {
-      const chunk = new Uint8Array(chunkBytes);
-      for (let at = 0; at < fileBytes && !this.#isClosed; at += chunkBytes) await file.read(chunk, 0, chunkBytes, at);
+      const buffers = new Array<Uint8Array>(readBytes / bufferBytes).fill(new Uint8Array(bufferBytes));
+      for (let at = 0; at < fileBytes && !this.#isClosed; at += readBytes) await file.readv(buffers, at);
       return true;
     } finally {
       await file.close();

@@ -15,8 +15,8 @@ export interface Prefetcher {
   readonly threads: number;
 }
 
-/** A batch saves crossings between threads, but its first block waits for its last. */
-const batchBlocksMax = 8;
+/** A thread gets one batch in each event-loop iteration at most, but the first block of a batch waits for its last. */
+const batchBlocksMax = 32;
 
 interface Fetch {
   readonly id: number;
