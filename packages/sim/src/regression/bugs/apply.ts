@@ -16,8 +16,8 @@ export const applyBugs: readonly Bug[] = [
     name: "index-apart-from-effects",
     history: "etcd 13766: the consistent index is committed without the effects of its entry",
     file: "store/src/apply/state-machine.ts",
-    find: "const dispatched",
-    replace: "this.#backend.sealEntry(entry.index, entry.term); const dispatched",
+    find: "this.#budget.fetches = options.fetches;",
+    replace: "this.#backend.sealEntry(entry.index, entry.term); this.#budget.fetches = options.fetches;",
     replay: {
       seed: 3,
       overrides: {
