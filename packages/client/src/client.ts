@@ -218,6 +218,7 @@ export class EtcdClient {
     return this;
   }
 
+  /** Removes a listener that `on` has added. */
   off(_event: "status", listener: StatusListener): this {
     this.#status.listeners.delete(listener);
     return this;

@@ -11,6 +11,7 @@ export type { QuotaRule };
 /** A rule with its use, as one member sees it. `rule` is undefined when the stored rule is invalid; `error` says why. */
 export type Quota = Omit<QuotaStatus, "rule"> & { readonly rule: QuotaRule | undefined };
 
+/** Sets, lists and deletes the rules for quotas and rate limits. */
 export class QuotaClient {
   readonly #caller: Caller;
   readonly #kv: KvClient;

@@ -3,6 +3,7 @@
 import { brand } from "@etcd-ts/api";
 import { toText } from "../keys.js";
 
+/** The `reason` of a `ConcurrencyError`. */
 export type ConcurrencyReason =
   | "locked"
   | "sessionExpired"

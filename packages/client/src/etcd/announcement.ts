@@ -12,6 +12,7 @@ import { endSession, type HoldOptions, holdRules, isLeaseLost, ttlOf } from "./h
 
 /** An announced key. Releasing it deletes the key. */
 export interface Announcement extends AsyncDisposable {
+  /** Deletes the key, and stops putting it again. */
   release(): Promise<void>;
 }
 

@@ -160,6 +160,7 @@ export class Etcd implements AsyncDisposable {
     return this;
   }
 
+  /** Removes a listener that `on` has added. */
   off(event: "status", listener: StatusListener): this {
     this.client.off(event, listener);
     return this;

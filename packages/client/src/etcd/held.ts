@@ -47,6 +47,7 @@ export interface LockOptions extends HoldOptions {
   readonly holder?: string | undefined;
 }
 
+/** The options of `Etcd.lead`, which has no timeout. */
 export type LeadOptions = Omit<HoldOptions, "timeoutMs">;
 
 export const holdRules: Rules = { ...waitRules, ttl: is.number };

@@ -15,6 +15,7 @@ import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
 import { descendingPages, readKeys, watchEvents } from "./reads.js";
 
+/** The options of `Etcd.keyspace`. */
 export interface KeyspaceOptions {
   /**
    * Called for each stored value that `list`, `watch`, `follow` or `history` skips because it cannot be decoded. What it throws
@@ -43,7 +44,9 @@ export interface FollowOptions extends Wait {
 
 /** Operations on a keyspace, for `Etcd.commit`. */
 export interface KeyspaceOps<T> {
+  /** Writes a value. The puts of one commit that have the same `ttl` expire together. */
   put(key: string, value: T, options?: Pick<ExpiryOptions, "lease" | "ttl">): Op;
+  /** Deletes a key. */
   delete(key: string): Op;
 }
 
@@ -51,7 +54,9 @@ export interface KeyspaceOps<T> {
 export interface KeyspaceCompares {
   /** The key was last written at this revision; 0 = it does not exist. */
   revision(key: string, revision: number): Compare;
+  /** The key exists. */
   exists(key: string): Compare;
+  /** The key does not exist. */
   absent(key: string): Compare;
 }
 

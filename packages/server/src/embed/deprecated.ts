@@ -27,7 +27,7 @@ type AddedSetting = (typeof addedSettings)[number];
 
 type WithOptional<Whole, Name extends keyof Whole> = Omit<Whole, Name> & Partial<Pick<Whole, Name>>;
 
-/** The settings of a member. One that is left out has the default of its flag. */
+/** The settings of a member. One that is left out has the default of its flag. @hidden */
 export type GivenConfig = WithOptional<Omit<MemberConfig, "log">, AddedSetting> & {
   readonly log: WithOptional<LogConfig, "outputs" | "rotation">;
 };

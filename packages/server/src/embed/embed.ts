@@ -56,7 +56,7 @@ export interface StartOptions {
   readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
 }
 
-/** Starts a member and resolves when it is ready. Rejects with the fault that kept it from starting. */
+/** Starts a member and resolves when it is ready. Rejects with the fault that kept it from starting. @hidden */
 export async function startMember(given: GivenConfig, options: StartOptions = {}): Promise<Etcd> {
   const { world, config, access, rootPassword } = await worldOf(completeConfig(given), options);
   let close = (): Promise<void> => access.ports.close();
