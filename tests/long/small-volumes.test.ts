@@ -181,6 +181,31 @@ test("a follower without room for a snapshot lives, and takes it once there is r
   expect(count).toBe(288);
 });
 
+test("a follower catches up on more than its volume holds", async () => {
+  const command = [process.execPath, `${repository}/bin/etcd`];
+  const leader = await Member.start({ name: "a", command, flags: [quota, "--memory-limit-bytes=8589934592"] });
+  onTestFinished(() => leader.close());
+  const client = connect(leader);
+  const peerPort = await freePort();
+  await client.cluster.memberAdd([`http://127.0.0.1:${peerPort}`], { learner: true });
+  const cluster = `--initial-cluster=a=http://127.0.0.1:${leader.peerPort},small=http://127.0.0.1:${peerPort}`;
+  const flags = [quota, cluster, "--initial-cluster-state=existing"];
+  // The filler stands for what a stalled snapshot adds to the database's file.
+  const follower = await start({ mebibytes: 60, fillerMebibytes: 14, holdsWal: true, peerPort, flags });
+  for (let i = 0; i < 4; i++) await write(client, 4, `kept${i}`);
+  for (let round = 0; round < 2; round++) {
+    process.kill(follower.member.pid, "SIGSTOP");
+    for (let i = 0; i < 24; i++) await write(client, 2);
+    const { header } = await client.kv.put("last", "");
+    process.kill(follower.member.pid, "SIGCONT");
+    await until("the last write", 120_000, async () => {
+      const read = await follower.client.kv.get("last", { serializable: true }).catch(() => undefined);
+      return !follower.member.isRunning || read?.header.revision === header.revision || undefined;
+    });
+    expect(follower.member.isRunning, follower.member.logTail()).toBe(true);
+  }
+});
+
 test("a backup whose snapshot has no room fails and the member lives", async () => {
   const s3 = await MockS3.start();
   onTestFinished(() => s3.close());

@@ -134,10 +134,12 @@ async function openUnderLock(
   const mayBlockLoop = (): boolean =>
     member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
   const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop, warms: true });
-  const commitBytes = options.limits?.commitBytes ?? plan.commitBytes;
   const writeRecordBytesMax = options.limits?.writeRecordBytes ?? plan.writeRecordBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
-  const fitted = { ...options, limits: { ...fitWalToDisk(env, config, walDirectory), ...options.limits } };
+  const walSize = fitWalToDisk(env, config, walDirectory);
+  const fitted = { ...options, limits: { ...walSize, ...options.limits } };
+  // A commit needs free space of its own size, while the WAL still holds its entries.
+  const commitBytes = options.limits?.commitBytes ?? Math.min(plan.commitBytes, walSize.segmentSizeBytes ?? Infinity);
   env.disk.onSynced = syncedWrites(options.metrics);
   const makeLive = (database: Database): ReturnType<typeof liveDatabase> => {
     const commitFailed = (error: Error): void => {

@@ -29,6 +29,11 @@ test("flags that ask for a longer WAL are obeyed", () => {
   expect(fit(1000, { maxWals: 20 })).toEqual({ warns: true });
 });
 
+test("a disk without room for the snapshot of a continuous backup is reported", () => {
+  expect(fit(64, { backupUrl: "s3://backups" }).warns).toBe(true);
+  expect(fit(100, { backupUrl: "s3://backups" }).warns).toBe(false);
+});
+
 test("a disk that cannot hold the quota and the WAL is reported", () => {
   expect(fit(20)).toEqual({ walBytesMax: 8 * megabyte, segmentSizeBytes: megabyte, warns: true });
   expect(fit(1000, { quotaBackendBytes: 800 * megabyte }).warns).toBe(true);

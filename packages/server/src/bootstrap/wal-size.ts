@@ -13,7 +13,7 @@ export interface WalSize {
   readonly segmentSizeBytes?: number;
 }
 
-type Settings = Pick<MemberConfig, "maxWalBytes" | "maxWals" | "quotaBackendBytes" | "walDir">;
+type Settings = Pick<MemberConfig, "backupUrl" | "maxWalBytes" | "maxWals" | "quotaBackendBytes" | "walDir">;
 
 const diskShare = 1 / 4;
 /** Three are reserved for writing (wal/purge.ts), and `--max-wals` keeps five by default. */
@@ -39,6 +39,12 @@ export function fitWalToDisk({ disk, logger }: Pick<Env, "disk" | "logger">, con
       "needed-bytes": neededBytes,
       advice: "use a larger disk, or lower --quota-backend-bytes or --max-wal-bytes",
     });
+  } else if (config.backupUrl && neededBytes + quotaBytes > diskBytes) {
+    logger.log("warn", "the disk is too small for --backup-url: a full backup needs room for a snapshot", {
+      ...fields,
+      "needed-bytes": neededBytes + quotaBytes,
+      advice: "use a larger disk, or lower --quota-backend-bytes",
+    });
   }
   return size;
 }
@@ -53,5 +59,6 @@ function sizeOn(diskBytes: number, config: Settings): WalSize {
   const isChosen = Boolean(config.maxWalBytes) || config.maxWals === 0 || config.maxWals > defaultMaxWals;
   const walBytesMax = Math.max(Math.floor(diskBytes * diskShare), walBytesMin);
   if (isChosen || walBytesMax >= walBytesLimit(config)) return {};
-  return { walBytesMax, segmentSizeBytes: Math.min(Math.floor(walBytesMax / segmentCount), defaultSegmentSizeBytes) };
+  const segmentSizeBytes = Math.min(Math.floor(walBytesMax / segmentCount), defaultSegmentSizeBytes);
+  return { walBytesMax, segmentSizeBytes };
 }

@@ -9,6 +9,7 @@
  * Source: etcd server/etcdserver/server.go snapshotIfNeededAndCompactRaftLog, server/etcdserver/raft.go.
  */
 
+import { assert } from "@etcd-ts/api";
 import { type ConfState, type MemoryStorage, noLimit, type SnapshotMetadata } from "@etcd-ts/raft";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
@@ -100,12 +101,17 @@ export class LogKeeper {
   #memoryBytesMax: number;
   #markedIndex: number;
   #appliedIndex: number;
+  #appliedTerm = 0;
+  #confState: ConfState | undefined;
   #bytesSinceMark = 0;
   #cutIndex = 0;
   #bytesSinceCut = 0;
   /** Oldest first. They give the size of the retained entries without visiting each entry. */
   readonly #stretches: Stretch[] = [];
-  #marking = false;
+  /** The snapshot record that is being made. Neither this nor the next rejects. */
+  #marking: Promise<void> | undefined;
+  /** The part of the latest one that no longer waits for the database. */
+  #releasing: Promise<unknown> | undefined;
   /** While a snapshot is being sent to a follower, the entries after it must be kept. */
   #holds = 0;
   #forced = false;
@@ -143,14 +149,34 @@ export class LogKeeper {
     try {
       this.#options.wal.checkInPlace();
     } catch (error) {
-      this.stop();
-      this.#options.failed(error instanceof Error ? error : new Error(String(error)));
+      this.#fail(error);
     }
   }
 
   /** Writes a snapshot record at the next opportunity, however few entries have been applied. */
   force(): void {
     this.#forced = true;
+  }
+
+  /**
+   * Has the database commit what is applied, and releases the segments before it. Resolves to false at once when all of
+   * that is released already.
+   */
+  async releaseApplied(): Promise<boolean> {
+    if (this.#marking === undefined && !this.#stopped && this.#appliedIndex > this.#markedIndex) this.#beginMark();
+    if (this.#marking === undefined) return false;
+    await this.#marking;
+    return true;
+  }
+
+  /**
+   * Deletes all segments that a restart does not need, unless the flags keep all. It does not wait for the database, so a
+   * commit may wait for it.
+   */
+  async purgeReleased(): Promise<void> {
+    await this.#releasing;
+    if (this.#stopped || !Number.isFinite(this.#options.walBytesMax)) return;
+    await this.#purgeTo({ bytesMax: 0, neededIndexes: [], neededBytesMax: 0 });
   }
 
   /** Whether a follower is getting a snapshot, or has just got one. */
@@ -177,9 +203,7 @@ export class LogKeeper {
     this.#bytesSinceMark = 0;
     this.#cutIndex = index;
     this.#bytesSinceCut = 0;
-    this.#options.wal.releaseTo(index).catch((error: unknown) => {
-      this.#options.failed(error instanceof Error ? error : new Error(String(error)));
-    });
+    this.#options.wal.releaseTo(index).catch((error: unknown) => this.#fail(error));
   }
 
   /**
@@ -189,13 +213,9 @@ export class LogKeeper {
   applied(index: number, term: number, confState: ConfState, bytes: number): void {
     this.#bytesSinceMark += bytes + (index - this.#appliedIndex) * entryOverheadBytes;
     this.#appliedIndex = index;
-    if (!this.#marking && this.#isMarkDue(index)) {
-      this.#forced = false;
-      this.#bytesSinceMark = 0;
-      this.#mark({ index, term, confState }).catch((error: unknown) => {
-        this.#options.failed(error instanceof Error ? error : new Error(String(error)));
-      });
-    }
+    this.#appliedTerm = term;
+    this.#confState = confState;
+    if (this.#marking === undefined && this.#isMarkDue(index)) this.#beginMark();
     this.#bytesSinceCut += bytes;
     const grownByCount = index - this.#cutIndex > Math.max(100, this.#options.catchupEntries * cutFraction);
     if (grownByCount || this.#bytesSinceCut > this.#memoryBytesMax * cutFraction) this.#cut(index, confState);
@@ -210,25 +230,45 @@ export class LogKeeper {
     return index - this.#markedIndex > (this.#forced || isLarge ? 0 : snapshotCount);
   }
 
+  #beginMark(): void {
+    const confState = this.#confState;
+    assert(confState !== undefined, "an entry has been applied");
+    this.#forced = false;
+    this.#bytesSinceMark = 0;
+    this.#marking = this.#mark({ index: this.#appliedIndex, term: this.#appliedTerm, confState });
+  }
+
   async #mark(mark: SnapshotMetadata): Promise<void> {
-    const { clock, counts, commitBackend, wal, logger } = this.#options;
-    this.#marking = true;
+    const { clock, commitBackend } = this.#options;
     const startedAt = clock.now();
     try {
       await commitBackend();
       if (this.#stopped) return;
-      const committedAt = clock.now();
-      await wal.saveSnapshot(mark);
-      counts.snapMarshallingSeconds.observe(0);
-      counts.snapFsyncSeconds.observe((clock.now() - committedAt) / 1000);
-      counts.snapSaveSeconds.observe((clock.now() - startedAt) / 1000);
-      this.#markedIndex = Math.max(this.#markedIndex, mark.index);
-      logger.log("info", "saved snapshot to disk", { "snapshot-index": mark.index });
-      await wal.releaseTo(mark.index);
-      this.#purge();
+      this.#releasing = this.#record(mark, startedAt).catch((error: unknown) => this.#fail(error));
+      await this.#releasing;
+    } catch (error) {
+      this.#fail(error);
     } finally {
-      this.#marking = false;
+      this.#marking = undefined;
     }
+  }
+
+  async #record(mark: SnapshotMetadata, startedAt: number): Promise<void> {
+    const { clock, counts, wal, logger } = this.#options;
+    const committedAt = clock.now();
+    await wal.saveSnapshot(mark);
+    counts.snapMarshallingSeconds.observe(0);
+    counts.snapFsyncSeconds.observe((clock.now() - committedAt) / 1000);
+    counts.snapSaveSeconds.observe((clock.now() - startedAt) / 1000);
+    this.#markedIndex = Math.max(this.#markedIndex, mark.index);
+    logger.log("info", "saved snapshot to disk", { "snapshot-index": mark.index });
+    await wal.releaseTo(mark.index);
+    this.#purge();
+  }
+
+  #fail(error: unknown): void {
+    this.stop();
+    this.#options.failed(error instanceof Error ? error : new Error(String(error)));
   }
 
   #cut(index: number, confState: ConfState): void {
@@ -275,21 +315,24 @@ export class LogKeeper {
   #purge(): void {
     this.#purgeAgain = this.#purging;
     if (this.#purging || this.#stopped) return;
-    const { clock, logger, wal, maxWals, walBytesMax, followerIndexes, catchUpBytesMax } = this.#options;
+    const { clock, walBytesMax, followerIndexes, catchUpBytesMax } = this.#options;
     this.#purging = true;
     this.#purgeTimer?.cancel();
-    void wal
-      .purge(maxWals, { bytesMax: walBytesMax, neededIndexes: followerIndexes(), neededBytesMax: catchUpBytesMax() })
-      .then(
-        (count) => {
-          if (count > 0) logger.log("info", "purged WAL segments", { count });
-        },
-        (error: unknown) => logger.log("warn", "failed to purge WAL segments", { error: String(error) }),
-      )
-      .then(() => {
-        this.#purging = false;
-        if (this.#purgeAgain) this.#purge();
-        else if (!this.#stopped) this.#purgeTimer = clock.setTimer(purgeIntervalMs, () => this.#purge());
-      });
+    const retention = { bytesMax: walBytesMax, neededIndexes: followerIndexes(), neededBytesMax: catchUpBytesMax() };
+    void this.#purgeTo(retention).then(() => {
+      this.#purging = false;
+      if (this.#purgeAgain) this.#purge();
+      else if (!this.#stopped) this.#purgeTimer = clock.setTimer(purgeIntervalMs, () => this.#purge());
+    });
+  }
+
+  #purgeTo(retention: Retention): Promise<void> {
+    const { logger, wal, maxWals } = this.#options;
+    return wal.purge(maxWals, retention).then(
+      (count) => {
+        if (count > 0) logger.log("info", "purged WAL segments", { count });
+      },
+      (error: unknown) => logger.log("warn", "failed to purge WAL segments", { error: String(error) }),
+    );
   }
 }

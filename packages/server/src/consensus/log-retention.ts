@@ -1,6 +1,7 @@
 /** How much of the log is kept for followers: in memory, and in the WAL, from which those further behind are served. */
 
 import { LogKeeper, walBytesLimit } from "./log-keeper.js";
+import { LogSpace } from "./log-space.js";
 import type { ConsensusParts, ConsensusPorts } from "./ports.js";
 import type { RaftLoop } from "./raft-loop.js";
 import { catchUpBytesMax, WalCatchUp } from "./wal-catch-up.js";
@@ -17,6 +18,7 @@ export class LogRetention {
     loop: RaftLoop,
   ) {
     const { clock, logger, raft, wal, log, metrics, settings, markedIndex } = parts;
+    const walBytesMax = walBytesLimit(settings);
     const limit = settings.walCatchUpBytesMax;
     const bytesMax = (): number => {
       // A second snapshot would leave the follower as far behind as the first one did.
@@ -30,7 +32,7 @@ export class LogRetention {
         snapshotCount: settings.snapshotCount,
         catchupEntries: settings.snapshotCatchupEntries,
         maxWals: settings.maxWals,
-        walBytesMax: walBytesLimit(settings),
+        walBytesMax,
         readsWal: limit !== 0,
         followerIndexes: () =>
           raft.status().progress.map(({ state, match, next }) => (state === "replicate" ? match : next - 1)),
@@ -43,6 +45,9 @@ export class LogRetention {
       },
       markedIndex,
     );
+    const space = new LogSpace({ clock, logger, keeper: this.keeper, walBytesMax, freeBytes: () => wal.freeBytes() });
+    wal.beforeSave = (entries) => space.beforeWrite(entries);
+    if (parts.diskSpace !== undefined) parts.diskSpace.purgeLog = () => this.keeper.purgeReleased();
     const resume = (follower: bigint): void => {
       raft.sendHeld(follower);
       loop.poke();

@@ -4,6 +4,7 @@ import type { Entry, MemoryStorage, Message, RawNode, Snapshot } from "@etcd-ts/
 import type { Lessor, Membership, MembershipEffect, Outcome, StateMachine } from "@etcd-ts/store";
 import type { Clock, Logger, Random } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { DiskSpace } from "../storage/disk-space.js";
 import type { Wal } from "../storage/wal/wal.js";
 import type { AppliedBackend } from "./applier.js";
 import type { PacingLimits } from "./pacing.js";
@@ -43,6 +44,8 @@ export interface ConsensusParts {
   readonly raft: RawNode;
   readonly log: MemoryStorage;
   readonly wal: Wal;
+  /** @internal */
+  readonly diskSpace?: DiskSpace;
   /** The index of the last snapshot record in the WAL. */
   readonly markedIndex: number;
   readonly machine: StateMachine;

@@ -41,6 +41,8 @@ interface Held {
 }
 
 export class DiskSpace {
+  /** Deletes the segments of the WAL that are kept only for followers. */
+  purgeLog: () => Promise<void> = async () => {};
   readonly #clock: Clock;
   readonly #disk: Disk;
   readonly #directory: string;
@@ -87,11 +89,11 @@ export class DiskSpace {
     };
   }
 
-  /** Revokes all claims, and resolves when their files are gone. */
+  /** Revokes all claims and purges the log. Resolves when the files are gone. */
   async reclaim(): Promise<void> {
     const claims = [...this.#claims];
     for (const claim of claims) claim.revoke();
-    await Promise.all(claims.map(({ released }) => released));
+    await Promise.all([this.purgeLog(), ...claims.map(({ released }) => released)]);
   }
 
   #nextCheck(): Timer {

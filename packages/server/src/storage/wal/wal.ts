@@ -87,6 +87,8 @@ interface Piece {
 export class Wal {
   /** Reads the committed entries that have not been purged. */
   readonly history: WalHistory;
+  /** Returns what `save` has to wait for before it takes these entries. Whoever sets it makes one `save` at a time. */
+  beforeSave: ((entries: readonly Entry[]) => Promise<void> | undefined) | undefined;
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #segmentSizeBytes: number;
@@ -247,6 +249,11 @@ export class Wal {
     return this.#metadata;
   }
 
+  /** Of the log's disk; undefined where that is unknown. */
+  freeBytes(): number | undefined {
+    return this.#disk.freeBytes?.(this.#directory);
+  }
+
   /** Where the synced records end. */
   get syncedEnd(): LogPosition {
     return { sequence: this.#segment.name.sequence, offset: this.#segment.offset };
@@ -268,11 +275,14 @@ export class Wal {
   }
 
   /**
-   * Persists entries, then the hard state. Resolves when all that must survive a crash is synced. Entries are copied at
-   * once. Calls need not wait for each other. False when nothing had to be written: a commit index alone waits for the
-   * next write.
+   * Persists entries, then the hard state. Resolves when all that must survive a crash is synced. Unless `beforeSave`
+   * is set, entries are copied at once and calls need not wait for each other. False when nothing had to be written: a
+   * commit index alone waits for the next write.
    */
   async save(hardState: HardState | undefined, entries: readonly Entry[]): Promise<boolean> {
+    // Nothing may be written between a received snapshot and the hard state that covers it.
+    const wait = this.#receivedIndex > this.#hardState.commit ? undefined : this.beforeSave?.(entries);
+    if (wait !== undefined) await wait;
     this.#check();
     if (!this.#frame(hardState, entries)) return false;
     await this.#flushFramed();
