@@ -246,7 +246,7 @@ export interface ServedRequest {
   /** Sends an interim response (102) to show that the final one is still to come, if the sender has requested that. */
   showLife?(): void;
   /** @internal Counts and logs that this request is refused by a limit. */
-  reportLimit?(limit: "peer-request-size" | "repair-copies" | "request-timeout"): void;
+  reportLimit?(limit: "peer-request-size" | "peer-snapshot-space" | "repair-copies" | "request-timeout"): void;
   /** Responds with a whole body and ends. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
   /**

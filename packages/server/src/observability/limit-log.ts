@@ -19,6 +19,7 @@ export type ClientLimit =
   | "lease-ttl"
   | "peer-connections"
   | "peer-request-size"
+  | "peer-snapshot-space"
   | "pipelined-requests"
   | "repair-copies"
   | "request-queue"
@@ -46,6 +47,7 @@ export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "partial-messages": "refused a request: its connection has too many bytes of incomplete messages",
   "peer-connections": "refused a connection to a peer port: it has too many",
   "peer-request-size": "refused a request to a peer port: its body is too large",
+  "peer-snapshot-space": "refused a snapshot or a copy from another member: the disk has no room for it",
   pings: "closed a connection: its client pings more often than --grpc-keepalive-min-time allows, or without a call",
   "pipelined-requests": "closed a connection to a peer port: too many of its requests are waiting",
   "repair-copies": "refused a copy for a repair: one for the same member is under way",

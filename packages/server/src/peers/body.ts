@@ -1,6 +1,8 @@
 import { concatBytes } from "@etcd-ts/api";
 import type { Clock, ServedRequest } from "../env.js";
+import { isLackOfSpace } from "../storage/disk-space.js";
 import { SilenceError, unlessSilent } from "./silence.js";
+import { FrameTooLargeError } from "./stream-codec.js";
 
 export interface BodyLimits {
   readonly clock: Clock;
@@ -26,10 +28,17 @@ export async function readBody(
     }
   } catch (error) {
     if (size > bytesMax) request.reportLimit?.("peer-request-size");
-    else if (error instanceof SilenceError) request.reportLimit?.("request-timeout");
+    else reportIfLimit(request, error);
     throw error;
   }
   return concatBytes(chunks);
+}
+
+/** Counts and logs the error that has ended the reading of a body, if a limit has caused it. */
+export function reportIfLimit(request: ServedRequest, error: unknown): void {
+  if (error instanceof SilenceError) request.reportLimit?.("request-timeout");
+  else if (error instanceof FrameTooLargeError) request.reportLimit?.("peer-request-size");
+  else if (isLackOfSpace(error)) request.reportLimit?.("peer-snapshot-space");
 }
 
 /** The pieces as they are, each reported with its bytes when it is taken. */

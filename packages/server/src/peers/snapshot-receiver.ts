@@ -11,7 +11,7 @@ import type { Member } from "../member/member.js";
 import { beginSnapshot } from "../observability/metrics/measured.js";
 import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
 import { rowStreamType } from "../storage/snapshot/row-stream.js";
-import { counted } from "./body.js";
+import { counted, reportIfLimit } from "./body.js";
 import { checkedBody } from "./body-digest.js";
 import { standingIn } from "./data-standing.js";
 import { FrameReader } from "./frame-reader.js";
@@ -62,6 +62,7 @@ export function receiveSnapshot(member: ReceivingMember, ports: ReceivingPorts, 
     try {
       read = await readMessage(body);
     } catch (error) {
+      reportIfLimit(request, error);
       return refuseMessage(400, `failed to decode raft message (${textOf(error)})`);
     }
     const { message, rest } = read;
@@ -83,6 +84,7 @@ export function receiveSnapshot(member: ReceivingMember, ports: ReceivingPorts, 
     try {
       await member.receiveSnapshot(message, database, standingIn(request.headers));
     } catch (error) {
+      reportIfLimit(request, error);
       metrics.receivedFailures++;
       ended("failure");
       logger.log("warn", "failed to save incoming database snapshot", { ...fields, error: textOf(error) });

@@ -8,6 +8,7 @@ import { createPeerMetrics, MemberMetrics } from "../observability/metrics/membe
 import { createNodeEnv } from "../platform/env.js";
 import { createNetwork } from "../platform/peer-http.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import { NoRoomError } from "../storage/disk-space.js";
 import { memoryEnv } from "../storage/memory/memory-env.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
@@ -205,6 +206,8 @@ test("an upload that falls silent is refused in time, and leaves nothing behind"
       received.receive(body, { term: 3, index, rows: new RestoringIndex(), offer: () => true }),
   };
   const request = new FakeRequest("POST", "/raft/snapshot", { prefer: signsPreference });
+  const limits: string[] = [];
+  Object.assign(request, { reportLimit: (limit) => limits.push(limit) });
   const message = createMessage({ type: MessageType.snap, from: 1n, to: 2n, term: 3 });
   request.body = async function* () {
     yield encodeMessageFrame(message);
@@ -226,6 +229,27 @@ test("an upload that falls silent is refused in time, and leaves nothing behind"
   expect(await env.disk.list("member")).toEqual(before);
   await clock.advance(10_000);
   expect(request.signs).toBe(3);
+  expect(limits).toEqual(["request-timeout"]);
+});
+
+const snapshotFrame = encodeMessageFrame(createMessage({ type: MessageType.snap, from: 1n, to: 2n, term: 3 }));
+
+test.each([
+  { limits: ["peer-snapshot-space"], body: snapshotFrame, error: new NoRoomError() },
+  { limits: ["peer-request-size"], body: Uint8Array.of(0, 0, 0, 0, 8, 0, 0, 0), error: undefined },
+  { limits: [], body: snapshotFrame, error: new Error("the image is damaged") },
+])("a refused snapshot is counted as $limits", async ({ limits, body, error }) => {
+  const receiver = {
+    ...{ clusterId, memberId: 2n, digest: env.digest, membership: new Membership(source) },
+    receiveSnapshot: () => Promise.reject(error),
+  };
+  const reported: string[] = [];
+  const request = new FakeRequest("POST", "/raft/snapshot", {}, body);
+  Object.assign(request, { reportLimit: (limit) => reported.push(limit) });
+  const ports = { clock: new FakeClock(), logger: new FakeLogger(), silenceMsMax: 5000, metricsOf: createPeerMetrics };
+  receiveSnapshot(receiver, ports, request);
+  await request.response;
+  expect(reported).toEqual(limits);
 });
 
 const zeroPages = (count: number): Uint8Array => new Uint8Array(count * pageBytes);

@@ -25,6 +25,8 @@ export class StreamFormatError extends Error {
   override readonly name = "StreamFormatError";
 }
 
+export class FrameTooLargeError extends StreamFormatError {}
+
 export interface StreamEncoder {
   encode(message: Message): Uint8Array;
   /** What keeps an idle stream from looking dead. */
@@ -36,7 +38,7 @@ export interface StreamDecoder {
 }
 
 function checkedLength(length: number): number {
-  if (length > frameBytesMax) throw new StreamFormatError(`frame of ${length} bytes exceeds ${frameBytesMax}`);
+  if (length > frameBytesMax) throw new FrameTooLargeError(`frame of ${length} bytes exceeds ${frameBytesMax}`);
   return length;
 }
 
@@ -59,7 +61,7 @@ export function takeMessageFrame(reader: FrameReader, bytesMax: number = frameBy
   const announced = reader.peekUint64(0);
   if (announced === undefined) return undefined;
   const length = checkedLength(announced);
-  if (length > bytesMax) throw new StreamFormatError(`frame of ${length} bytes exceeds ${bytesMax}`);
+  if (length > bytesMax) throw new FrameTooLargeError(`frame of ${length} bytes exceeds ${bytesMax}`);
   if (reader.available < 8 + length) return undefined;
   reader.skip(8);
   const bytes = reader.take(length);

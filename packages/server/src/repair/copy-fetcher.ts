@@ -2,6 +2,7 @@
 
 import type { ServedRequest } from "../env.js";
 import type { CopySource } from "../member/data-state.js";
+import { reportIfLimit } from "../peers/body.js";
 import { checkedBody } from "../peers/body-digest.js";
 import { standingIn } from "../peers/data-standing.js";
 import { Patience, unlessSilent } from "../peers/silence.js";
@@ -106,6 +107,7 @@ export class CopyFetcher {
         return { kind: "copy", index, term, senderTerm };
       },
       (error: unknown): Fetched => {
+        reportIfLimit(request, error);
         refuse(request, 500, textOf(error));
         return { kind: "failed", error: textOf(error) };
       },
