@@ -20,6 +20,9 @@ import {
 } from "../../harness/certificate-layouts.js";
 import { alertFor, goClientVerdict, presentingServer, VerifyingMember } from "../../harness/certificate-matrix.js";
 import { getText } from "../../packages/ctl/src/member-http.js";
+import { forwarding } from "../../packages/proxy/src/console/forward.js";
+import { memberRequests } from "../../packages/proxy/src/console/member-request.js";
+import { ask } from "../../packages/server/src/http/testing/fake-exchange.js";
 import { createNetwork } from "../../packages/server/src/platform/peer-http.js";
 
 const root = new URL("../..", import.meta.url).pathname;
@@ -183,6 +186,34 @@ test.each(Object.entries(singleRequests))(
     await once(server.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => void server.close());
     expect(await get(`https://127.0.0.1:${(server.address() as AddressInfo).port}/`, { ca, cert, key })).toBe("hello");
+  },
+);
+
+/** Each has an address of its own, because a process remembers which chain an address takes. */
+const singlePosts = {
+  "127.0.0.1": async (url: URL, tls) => {
+    const network = createNetwork({ client: clientTlsSource(tls) } as never);
+    const request = { url: url.href, method: "POST", headers: {}, timeoutMs: 60_000, responseBytesMax: 1000 } as const;
+    return (await network.post({ ...request, body: Buffer.from('{"key":"YQ=="}') })).status;
+  },
+  localhost: async (url: URL, tls) => {
+    const monitor = { endpoint: url, failed: () => {}, onSwitch: () => () => {} };
+    const handler = forwarding({ monitor, send: memberRequests(tls), onFailure: () => {} });
+    return (await ask(handler as never, url.pathname, { method: "POST", body: '{"key":"YQ=="}' })).status;
+  },
+};
+
+test.skipIf(isGo)(
+  "the first POST of a peer and of the console reaches a member that lacks the intermediate",
+  async () => {
+    const { ca, cert, key } = numbered.second;
+    const layout = { ...numbered.second, ca: rootsOf(ca) };
+    const own = await VerifyingMember.start(command, [layout], mkdtempSync(`${directory}/`));
+    onTestFinished(() => own.close());
+    for (const [host, post] of Object.entries(singlePosts)) {
+      const url = new URL(`https://${host}:${own.port("client")}/v3/kv/range`);
+      await expect.soft(post(url, { ca, cert, key, insecureSkipVerify: true })).resolves.toBe(200);
+    }
   },
 );
 

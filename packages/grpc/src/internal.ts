@@ -8,7 +8,7 @@ export { IdTable } from "./core/id-table.js";
 export { ChunkPool } from "./core/output.js";
 export { ServerConnection, type ServerConnectionConfig } from "./core/server-connection.js";
 export { TimerWheel } from "./core/timer-wheel.js";
-export { clientContexts, wasChainRefused } from "./sockets/client-chain.js";
+export { clientContexts, wasChainRefused, wasChainRefusedByAlert } from "./sockets/client-chain.js";
 export { type ClientTlsSettings, clientTlsSource } from "./sockets/client-tls.js";
 export { type DialTls, dial, httpDialer } from "./sockets/dial.js";
 export { decodeResponse, encodeQuery, recordType } from "./sockets/dns/message.js";

@@ -38,6 +38,15 @@ export function wasChainRefused(socket: object | null | undefined): boolean {
   return socket !== null && socket !== undefined && refusedSockets.has(socket);
 }
 
+/**
+ * Whether the server has said so with an alert. It has then read nothing from the connection, so that even a request
+ * with an effect can be sent again.
+ */
+export function wasChainRefusedByAlert(socket: object | null | undefined, error: unknown): boolean {
+  const code = (error as NodeJS.ErrnoException | undefined)?.code ?? "";
+  return wasChainRefused(socket) && /^ERR_SSL_.*_ALERT_.*(CERTIFICATE|UNKNOWN_CA)/.test(code);
+}
+
 /** Calls `connect` with the context for this server. If the server refuses it, the next connection gets the other one. */
 export function connectWithChain(
   server: string,

@@ -1,6 +1,7 @@
 /** Short HTTP requests to a member's client port, limited in time and size. */
 
 import type { IncomingMessage } from "node:http";
+import { wasChainRefused } from "@etcd-ts/grpc/internal";
 import { probeTimeoutMs } from "@etcd-ts/server/internal";
 import type { MemberRequest } from "./member-request.js";
 
@@ -22,9 +23,15 @@ export async function fetchText({ url, send, body, token }: TextRequest): Promis
   const headers = token === undefined ? {} : { authorization: token };
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      send(url, { signal, headers, method: body === undefined ? "GET" : "POST" }, resolve)
-        .on("error", reject)
-        .end(body);
+      // The POSTs only read, so they can be repeated with the other certificate chain too.
+      const attempt = ({ mayRepeat }: { readonly mayRepeat: boolean }): void => {
+        const request = send(url, { signal, headers, method: body === undefined ? "GET" : "POST" }, resolve);
+        request.on("error", (error) =>
+          mayRepeat && wasChainRefused(request.socket) ? attempt({ mayRepeat: false }) : reject(error),
+        );
+        request.end(body);
+      };
+      attempt({ mayRepeat: true });
     });
     let text = "";
     for await (const part of response.setEncoding("utf8")) {

@@ -1,7 +1,8 @@
 /** Forwards the page's requests to a member, because a page may call only its own origin. */
 
-import type { IncomingMessage } from "node:http";
+import type { ClientRequest, IncomingMessage } from "node:http";
 import type { HttpHeaders } from "@etcd-ts/grpc";
+import { wasChainRefusedByAlert } from "@etcd-ts/grpc/internal";
 import type { MemberExchange, MemberHandler } from "@etcd-ts/server/internal";
 import type { MemberRequest } from "./member-request.js";
 import type { ClusterMonitor } from "./monitor.js";
@@ -24,6 +25,8 @@ const requestHeaders = [
 
 /** The page has shorter limits, and the longest of them is for defragmentation. This one is for other callers. */
 const idleMsMax = 35 * 60_000;
+/** More than a default member accepts as JSON. */
+const keptBytesMax = 4 << 20;
 
 /** A request that fails is never repeated at another member, because it may have been applied. */
 export function forwarding({ monitor, send, onFailure }: ForwardOptions): MemberHandler {
@@ -34,38 +37,59 @@ export function forwarding({ monitor, send, onFailure }: ForwardOptions): Member
       const value = exchange.headers[name];
       if (value !== undefined) headers[name] = value;
     }
-    const options = { method: exchange.method, headers };
+    const url = new URL(exchange.target, endpoint);
     let hasResponse = false;
-    const request = send(new URL(exchange.target, endpoint), options, (response) => {
-      hasResponse = true;
-      passBack(response, exchange);
-    });
-    request.on("error", (error) => {
-      if (exchange.ended) return;
-      monitor.failed(endpoint);
-      onFailure(endpoint, error);
-      if (hasResponse) exchange.abort();
-      else exchange.respond(503, { "content-type": "application/json" }, unavailable);
-    });
-    request.setTimeout(idleMsMax, () => request.destroy(new Error("the member has stopped responding")));
-    // A watch on a frozen or isolated member would stay silent. Once it is ended, the page resumes it at the new endpoint.
-    if (exchange.target === "/v3/watch") {
-      request.on(
-        "close",
-        monitor.onSwitch(() => {
+    let hasEnded = false;
+    /** The body so far, while the request may still have to be sent with the other certificate chain. */
+    let kept: Uint8Array[] | undefined = [];
+    let keptBytes = 0;
+    const open = (): ClientRequest => {
+      const opened = send(url, { method: exchange.method, headers }, (response) => {
+        hasResponse = true;
+        kept = undefined;
+        passBack(response, exchange);
+      });
+      opened.on("error", (error) => {
+        if (exchange.ended || opened !== request) return;
+        if (kept !== undefined && wasChainRefusedByAlert(opened.socket, error)) return repeat(kept);
+        monitor.failed(endpoint);
+        onFailure(endpoint, error);
+        if (hasResponse) exchange.abort();
+        else exchange.respond(503, { "content-type": "application/json" }, unavailable);
+      });
+      opened.setTimeout(idleMsMax, () => opened.destroy(new Error("the member has stopped responding")));
+      // A watch on a frozen or isolated member would stay silent. Once it is ended, the page resumes it at the new endpoint.
+      if (exchange.target === "/v3/watch") {
+        const stopListening = monitor.onSwitch(() => {
           exchange.abort();
-          request.destroy();
-        }),
-      );
-    }
+          opened.destroy();
+        });
+        opened.on("close", stopListening);
+      }
+      return opened.on("drain", () => exchange.resumeReceiving());
+    };
+    const repeat = (body: readonly Uint8Array[]): void => {
+      kept = undefined;
+      request = open();
+      for (const piece of body) request.write(piece);
+      if (hasEnded) request.end();
+      else exchange.resumeReceiving();
+    };
+    let request = open();
     exchange.onCancel(() => request.destroy());
-    request.on("drain", () => exchange.resumeReceiving());
     exchange.receive({
-      // The bytes are lent for this call only.
       onData: (bytes) => {
-        if (!request.write(Uint8Array.from(bytes))) exchange.pauseReceiving();
+        // The bytes are lent for this call only.
+        const piece = Uint8Array.from(bytes);
+        keptBytes += piece.length;
+        if (keptBytes > keptBytesMax) kept = undefined;
+        kept?.push(piece);
+        if (!request.write(piece)) exchange.pauseReceiving();
       },
-      onEnd: () => request.end(),
+      onEnd: () => {
+        hasEnded = true;
+        request.end();
+      },
     });
   };
 }

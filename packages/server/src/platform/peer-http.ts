@@ -26,6 +26,7 @@ import {
   setTimeout,
   timerDelayMaxMs,
   wasChainRefused,
+  wasChainRefusedByAlert,
 } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
@@ -309,12 +310,13 @@ function throwInGoWords(error: unknown): never {
     : new Error(handshakeFault(Object.assign(new Error(), { reason })), { cause: error });
 }
 
-/** A member that joins asks each peer only once, so a GET is repeated with the other certificate chain. */
+/** A member that joins asks each peer only once, so a request is repeated with the other certificate chain. */
 function sendPost(options: PostRequest, agents: Agents): Promise<PostResponse> {
   const outgoing = request(options, agents);
   return exchange(outgoing, options).catch((error: unknown) => {
-    const isRepeatable = options.method === "GET" && (options.body === undefined || options.body instanceof Uint8Array);
-    if (!isRepeatable || !wasChainRefused(outgoing.socket)) throw error;
+    const isWhole = options.body === undefined || options.body instanceof Uint8Array;
+    const wasRefused = options.method === "GET" ? wasChainRefused : wasChainRefusedByAlert;
+    if (!isWhole || !wasRefused(outgoing.socket, error)) throw error;
     return exchange(request(options, agents), options);
   });
 }
