@@ -39,7 +39,7 @@ import { openLogin } from "./open-login.js";
 import { type OpenedStorage, openStorage, type StorageOptions } from "./open-storage.js";
 import { openWithPlaceholder, type Placeholder } from "./placeholder.js";
 import { electionTicksOf } from "./restore-state.js";
-import { fitWalToDisk } from "./wal-size.js";
+import { fitCommit, fitWalToDisk } from "./wal-size.js";
 
 export interface OpenedMember {
   readonly member: Member;
@@ -138,8 +138,7 @@ async function openUnderLock(
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   const walSize = fitWalToDisk(env, config, walDirectory);
   const fitted = { ...options, limits: { ...walSize, ...options.limits } };
-  // A commit needs free space of its own size, while the WAL still holds its entries.
-  const commitBytes = options.limits?.commitBytes ?? Math.min(plan.commitBytes, walSize.segmentSizeBytes ?? Infinity);
+  const commitBytes = options.limits?.commitBytes ?? fitCommit(plan.commitBytes, walSize);
   env.disk.onSynced = syncedWrites(options.metrics);
   const makeLive = (database: Database): ReturnType<typeof liveDatabase> => {
     const commitFailed = (error: Error): void => {

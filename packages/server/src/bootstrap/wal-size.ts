@@ -49,6 +49,11 @@ export function fitWalToDisk({ disk, logger }: Pick<Env, "disk" | "logger">, con
   return size;
 }
 
+/** A commit needs free space of its own size while the WAL still holds its entries, so it is no larger than a segment. */
+export function fitCommit(commitBytes: number, { segmentSizeBytes = commitBytes }: WalSize): number {
+  return Math.min(commitBytes, segmentSizeBytes);
+}
+
 /** At a first start the directory and some of its parents do not exist yet. */
 function diskBytesAt(disk: Env["disk"], path: string): number | undefined {
   const parent = path.replace(/[^/]+\/*$/, "");
