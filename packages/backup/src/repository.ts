@@ -17,7 +17,7 @@ import { emptyBytes, messageBytes } from "@etcd-ts/api";
 import { decodeFileHeader, encodeFileHeader, type FileHeader, sizeFileHeader } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { type BackupFile, type FileContent, type NamedFile, nameOf, parseFileName } from "./backup-file.js";
-import { type Chain, type History, historiesIn, historiesOf } from "./catalogue.js";
+import { type Chain, type History, historiesOf } from "./catalogue.js";
 import { peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
 import { DirectoryStore } from "./directory-store.js";
@@ -51,8 +51,8 @@ export class Repository {
   /** By name. */
   readonly #downloads = new Map<string, Promise<string>>();
   readonly #expected = new Set<string>();
-  /** SHA-256 of the stored bytes of the files that were uploaded last, by path. Undefined until the upload has succeeded. */
-  readonly #digests = new Map<string, string | undefined>();
+  /** The stored bytes of the files that were uploaded last, by path. Undefined until the upload has succeeded. */
+  readonly #digests = new Map<string, { readonly sha256: string; readonly sizeBytes: number } | undefined>();
   /** Names of recipients' objects that could not be removed. */
   readonly #obsolete = new Set<string>();
   #scratch: Promise<string> | undefined;
@@ -116,7 +116,7 @@ export class Repository {
   async uploadFull(full: NamedFile, state: NamedFile, signal?: CancelSignal): Promise<NamedFile> {
     const header = await peekHeader(state, signal);
     const stored = await this.#upload(full, header, signal);
-    const fullSha256 = Buffer.from(this.#digests.get(stored.path) ?? "", "hex");
+    const fullSha256 = Buffer.from(this.#digests.get(stored.path)?.sha256 ?? "", "hex");
     await this.#upload(state, header?.proof && { ...header, proof: { ...header.proof, fullSha256 } }, signal);
     return stored;
   }
@@ -129,6 +129,11 @@ export class Repository {
   /** @internal Whether the file was stored through this repository. */
   hasUploaded({ path }: BackupFile): boolean {
     return this.#digests.has(path);
+  }
+
+  /** @internal Undefined unless the file was stored through this repository. */
+  uploadedSizeOf({ path }: BackupFile): number | undefined {
+    return this.#digests.get(path)?.sizeBytes;
   }
 
   /**
@@ -152,7 +157,7 @@ export class Repository {
     const isUnknown = state !== undefined && isEncrypted(state) && this.#digests.get(full.path) === undefined;
     const header = isUnknown ? await this.headerOf({ ...state, kind: "state" }, signal) : undefined;
     const recorded = Buffer.from(header?.proof?.fullSha256 ?? emptyBytes).toString("hex");
-    return this.#damageOf(full, recorded || this.#digests.get(full.path), signal);
+    return this.#damageOf(full, recorded || this.#digests.get(full.path)?.sha256, signal);
   }
 
   async remove(file: NamedFile, signal?: CancelSignal): Promise<void> {
@@ -165,7 +170,7 @@ export class Repository {
    * with its key, or if it was uploaded through this repository.
    */
   damageOf(file: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
-    return this.#damageOf(file, this.#digests.get(file.path), signal);
+    return this.#damageOf(file, this.#digests.get(file.path)?.sha256, signal);
   }
 
   async #damageOf(
@@ -211,7 +216,7 @@ export class Repository {
     revision?: number,
   ): Promise<void> {
     const content = revision === undefined ? [] : [Buffer.from(`${revision}\n`)];
-    await this.store.put(`${history}-succeeds-${predecessor}`, content, signal);
+    await this.store.put(successionNameOf(history, predecessor), content, signal);
   }
 
   /** A directory that only the owner can read. It is removed with all its content when the repository is closed. */
@@ -261,7 +266,7 @@ export class Repository {
     const [oldest = ""] = this.#digests.keys();
     if (this.#digests.size > digestsMax) this.#digests.delete(oldest);
     const stored = { ...file, ...this.#stored(name, await this.store.put(name, hashed(content, digest), signal)) };
-    this.#digests.set(stored.path, digest.digest("hex"));
+    this.#digests.set(stored.path, { sha256: digest.digest("hex"), sizeBytes: stored.sizeBytes });
     return stored;
   }
 
@@ -322,12 +327,19 @@ export class Repository {
   }
 }
 
+/** Of the object that records that a history takes the place of another. */
+export function successionNameOf(history: string, predecessor: string): string {
+  return `${history}-succeeds-${predecessor}`;
+}
+
 export function locationOf(backups: Backups): string {
   return typeof backups === "string" ? backups : backups.store.location;
 }
 
 export function listHistories(backups: Backups, signal?: CancelSignal): Promise<readonly History[]> {
-  return typeof backups === "string" ? historiesIn(backups) : backups.histories(signal);
+  return typeof backups === "string"
+    ? Repository.use(new DirectoryStore(backups), {}, (plain) => plain.histories(signal))
+    : backups.histories(signal);
 }
 
 const listingsMax = 3;

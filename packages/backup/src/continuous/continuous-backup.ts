@@ -30,7 +30,7 @@ import { isRestorable } from "./takeover.js";
 const beginDelayIntervalsMax = 30;
 /** Time until a listing that has failed is repeated. */
 const relistMs = 5000;
-/** Time between the listings that only look for missing files. */
+/** Time between the listings that only look for missing and resized files. */
 const checkIntervalMs = 10_000;
 /** A store that cannot delete grows until its listing is slow. Those listings take at most this share of the time. */
 const checkShareMax = 0.1;
@@ -249,8 +249,11 @@ export class ContinuousBackup {
     await this.#merging;
     const history = (await this.#list()).find((each) => each.id === id);
     // The state file of a new full backup may still be on its way.
-    if (reaches(history, shipped)) return;
-    this.#setDoubts(missingOf(history, shipped), undefined);
+    const loss = reaches(history, shipped)
+      ? await this.#readBack.findResized(history, this.#closing.signal)
+      : missingOf(history, shipped);
+    if (loss === undefined) return;
+    this.#setDoubts(loss, undefined);
     this.#listAt = Number.NEGATIVE_INFINITY;
   }
 
@@ -264,8 +267,8 @@ export class ContinuousBackup {
       return;
     }
     const history = histories.find(({ id }) => id === attachment.history);
-    const missing = missingOf(history, shipped);
-    if (missing !== undefined) this.#setDoubts(missing, undefined);
+    const loss = missingOf(history, shipped) ?? (await this.#readBack.findResized(history, signal));
+    if (loss !== undefined) this.#setDoubts(loss, undefined);
     await attachment.writers.check(history, this.#pacer);
     this.#setDoubts(this.#loss ?? (await this.#readBack.findDamage(history, signal)), undefined);
     if (history === undefined || this.#loss !== undefined)

@@ -1,6 +1,7 @@
 /** Reads the last chain back from the store now and then, so that damage is found before a restore needs the file. */
 
 import type { CancelSignal } from "@etcd-ts/client";
+import type { BackupFile } from "../backup-file.js";
 import { filesOf, type History } from "../catalogue.js";
 import { MissingObjectError } from "../object-store.js";
 import type { Repository } from "../repository.js";
@@ -13,9 +14,21 @@ const fileBytesMin = 64 << 10;
 export class ReadBack {
   readonly #repository: Repository;
   #budgetBytes = 0;
+  /** Of the last chain's files in the last listing, by path. */
+  #sizes: ReadonlyMap<string, number> = new Map();
 
   constructor(repository: Repository) {
     this.#repository = repository;
+  }
+
+  /** As `findDamage`, from the listed sizes: files never change, so it downloads nothing while all is well. */
+  async findResized(history: History | undefined, signal: CancelSignal): Promise<string | undefined> {
+    const chain = history?.chains.at(-1);
+    const files = chain === undefined ? [] : filesOf(chain);
+    for (const file of files)
+      if (await this.#isResized(file, signal)) return `${file.path} is damaged: its size has changed`;
+    this.#sizes = new Map(files.map(({ path, sizeBytes }) => [path, sizeBytes]));
+    return undefined;
   }
 
   /** Called for each listing; reads the chain when the budget covers it. Returns a sentence that names a damaged file. */
@@ -35,5 +48,14 @@ export class ReadBack {
       if (damage !== undefined && !(damage.cause instanceof MissingObjectError)) return damage.message;
     }
     return undefined;
+  }
+
+  async #isResized(file: BackupFile, signal: CancelSignal): Promise<boolean> {
+    const uploadedBytes = this.#repository.uploadedSizeOf(file);
+    if ((this.#sizes.get(file.path) ?? uploadedBytes ?? file.sizeBytes) === file.sizeBytes) return false;
+    if (uploadedBytes === undefined) return true;
+    // A store may list another size than it was sent, so the digest decides where there is one.
+    const damage = await this.#repository.damageOf(file, signal);
+    return damage !== undefined && !(damage.cause instanceof MissingObjectError);
   }
 }
