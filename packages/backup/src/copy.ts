@@ -15,6 +15,7 @@ import { filesOf, type History } from "./catalogue.js";
 import { openChecked } from "./checksum.js";
 import { unlessMissing } from "./directory.js";
 import { BackupError, isUnreadable, type UnreadableFileError } from "./error.js";
+import { successionNameOf } from "./repository.js";
 import { withTimeLimit } from "./time-limit.js";
 
 export interface CopyOptions {
@@ -43,9 +44,18 @@ export async function copyNewFiles(
   const copied = new Set((await unlessMissing(readFile(listPath, "utf8")))?.split("\n"));
   const chains = histories.flatMap(({ chains }) => chains);
   // The list does not grow beyond the directory. If it is lost, files are copied again.
-  const stillThere = chains.flatMap(filesOf).filter((file) => copied.has(nameOf(file)));
-  const list = stillThere.map((file) => `${nameOf(file)}\n`).join("");
+  const successions = histories.flatMap(({ id, predecessor }) =>
+    predecessor === undefined ? [] : [successionNameOf(id, predecessor)],
+  );
+  const stillThere = [...successions, ...chains.flatMap(filesOf).map(nameOf)].filter((name) => copied.has(name));
+  const list = stillThere.map((name) => `${name}\n`).join("");
   if (stillThere.length !== copied.size - 1) await writeFile(listPath, list, { mode: 0o600 });
+  const copy = async (name: string, sizeBytes: number): Promise<void> => {
+    await copyFile(directory, name, sizeBytes, options);
+    await appendFile(listPath, `${name}\n`, { mode: 0o600 });
+  };
+  // They come first: without them, a restore from the copy would not know which history is the current one.
+  for (const name of successions) if (!copied.has(name)) await copy(name, 0);
   for (const chain of chains) {
     for (const file of filesOf(chain).filter((each) => !copied.has(nameOf(each)))) {
       const damage = await damageOf(file, options.signal);
@@ -53,8 +63,7 @@ export async function copyNewFiles(
       // A damaged file must not replace a good copy. A later full backup has taken the place of its chain.
       if (damage !== undefined && file === chain.state) continue;
       if (damage !== undefined) break;
-      await copyFile(file, options);
-      await appendFile(listPath, `${nameOf(file)}\n`, { mode: 0o600 });
+      await copy(nameOf(file), file.sizeBytes);
     }
   }
 }
@@ -69,14 +78,17 @@ async function damageOf(file: BackupFile, signal?: CancelSignal): Promise<Unread
   }
 }
 
-async function copyFile(file: BackupFile, { command, timeoutMs, copyTimeoutMs, signal }: CopyOptions): Promise<void> {
-  const limitMs = copyTimeoutMs ?? timeoutMs + Math.ceil(file.sizeBytes / copiedBytesPerMsMin);
-  const message = `the copy command did not finish ${nameOf(file)} within ${(limitMs / 1000).toFixed(1)} s and was killed`;
-  const input = await open(file.path, "r");
+async function copyFile(
+  directory: string,
+  name: string,
+  sizeBytes: number,
+  { command, timeoutMs, copyTimeoutMs, signal }: CopyOptions,
+): Promise<void> {
+  const limitMs = copyTimeoutMs ?? timeoutMs + Math.ceil(sizeBytes / copiedBytesPerMsMin);
+  const message = `the copy command did not finish ${name} within ${(limitMs / 1000).toFixed(1)} s and was killed`;
+  const input = await open(join(directory, name), "r");
   try {
-    await withTimeLimit({ limitMs, message, signal }, (limited) =>
-      runCommand(command, input.fd, nameOf(file), limited),
-    );
+    await withTimeLimit({ limitMs, message, signal }, (limited) => runCommand(command, input.fd, name, limited));
   } finally {
     await input.close();
   }

@@ -1,10 +1,10 @@
 /**
- * A new history beside one that is probably the member's, but cannot be proved: only older keys are left of it, or an earlier
- * release has encrypted it without a proof.
+ * A new history beside one that its cluster was founded from, or beside one that is probably the member's, but cannot be proved:
+ * only older keys are left of it, or an earlier release has encrypted it without a proof.
  */
 
 import type { CancelSignal } from "@etcd-ts/client";
-import type { RunResult } from "./backup-run.js";
+import type { NewHistoryPolicy, RunResult } from "./backup-run.js";
 import { type Candidate, positionOf, type Survey } from "./candidates.js";
 import type { History } from "./catalogue.js";
 import { isEncrypted } from "./encoding.js";
@@ -12,17 +12,32 @@ import { canFollow } from "./lineage.js";
 import type { Repository } from "./repository.js";
 import type { MemberJournal } from "./source-member.js";
 
+/** What `--restore-from` has restored. */
+interface Origin {
+  readonly predecessor?: string | undefined;
+  readonly predecessorRevision?: number | undefined;
+}
+
 /** How far the clocks of members, and the times at which they apply an entry, may be apart. */
 const skewMsMax = 5000;
 
+/** A store that has the cluster's predecessor is not another cluster's. */
+export function policyFor({ predecessor }: Origin, { histories }: Survey, policy: NewHistoryPolicy): NewHistoryPolicy {
+  return histories.some(({ id }) => id === predecessor) ? "allow" : policy;
+}
+
 /** To be called before a new history gets its first file. */
-export async function succeedUnproven(
+export async function recordSuccession(
   repository: Repository,
   { history, isRelated }: RunResult,
-  { candidates: [latest], member }: Survey,
+  { candidates: [latest], histories, member }: Survey,
+  { predecessor, predecessorRevision }: Origin,
   signal: CancelSignal | undefined,
 ): Promise<void> {
-  if (latest === undefined) return;
+  if (latest === undefined) {
+    if (predecessor === undefined || histories.length === 0) return;
+    return repository.recordSuccession(history, predecessor, signal, predecessorRevision);
+  }
   const journal = hasNoProof(latest) ? await member.journalAfter(0) : undefined;
   if (isRelated === true || (journal !== undefined && isProbablePredecessor(latest.history, journal))) {
     await repository.recordSuccession(history, latest.history.id, signal);

@@ -7,7 +7,7 @@ import type { CancelSignal, EtcdClient } from "@etcd-ts/client";
 import { type BackupFile, totalBytesOf } from "./backup-file.js";
 import { BackupRun, type NewHistoryPolicy, type RunResult } from "./backup-run.js";
 import { type Survey, survey } from "./candidates.js";
-import { type History, historiesIn, mayBeOfCluster } from "./catalogue.js";
+import { type History, mayBeOfCluster } from "./catalogue.js";
 import { copyNewFiles } from "./copy.js";
 import { filesIn, prepareDirectory } from "./directory.js";
 import { DirectoryStore } from "./directory-store.js";
@@ -21,7 +21,7 @@ import { type Backups, Repository } from "./repository.js";
 import { defaultHistory } from "./restoring.js";
 import { hasOverdueFiles } from "./retention.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
-import { interruptedBy, succeedUnproven } from "./succession.js";
+import { interruptedBy, policyFor, recordSuccession } from "./succession.js";
 
 export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
@@ -43,6 +43,10 @@ export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "sign
   readonly timeoutMs?: number | undefined;
   /** Default: `same-cluster`. */
   readonly newHistory?: NewHistoryPolicy | undefined;
+  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
+  readonly predecessor?: string | undefined;
+  /** The revision of `predecessor` that was restored. */
+  readonly predecessorRevision?: number | undefined;
 }
 
 export interface BackupReport {
@@ -95,7 +99,7 @@ async function take(
   options: BackupOptions,
 ): Promise<TakenBackup> {
   const { signal, onProgress, fullIntervalMs, copyCommand = "", copyTimeoutMs } = options;
-  const { isFull = false, newHistory = "same-cluster", timeoutMs = timeoutMsDefault } = options;
+  const { isFull = false, timeoutMs = timeoutMsDefault } = options;
   if (copyCommand !== "" && plainDirectory === undefined)
     throw new BackupError("a copy command needs a directory of plain backups");
   const { store } = repository;
@@ -105,10 +109,11 @@ async function take(
   const directory = plainDirectory ?? (await repository.scratch());
   await prepareDirectory(directory);
   const hasRecipientsOf = (history: History): boolean => repository.hasRecipientsOf(history);
+  const newHistory = policyFor(options, found, options.newHistory ?? "same-cluster");
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
   const { proof: _, ...written } = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
   const prepare = async (): Promise<void> => {
-    if (written.isNewHistory) await succeedUnproven(repository, written, found, signal);
+    if (written.isNewHistory) await recordSuccession(repository, written, found, options, signal);
   };
   if (plainDirectory !== undefined) await prepare();
   const result =
@@ -127,7 +132,7 @@ async function take(
   };
   if (copyCommand === "") return backup;
   const copying = { command: copyCommand, timeoutMs, copyTimeoutMs, signal };
-  await copyNewFiles(directory, await historiesIn(directory), copying).catch((error) => {
+  await copyNewFiles(directory, kept, copying).catch((error) => {
     throw new CopyError(backup, error);
   });
   return backup;

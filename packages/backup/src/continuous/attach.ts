@@ -11,7 +11,7 @@ import type { Pacer } from "../pacer.js";
 import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
-import { succeedUnproven } from "../succession.js";
+import { policyFor, recordSuccession } from "../succession.js";
 import { refuseClearText, uploadResult } from "../take-backup.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
 import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
@@ -106,7 +106,9 @@ export class Attacher {
     const own = this.#standby.holding(position.revision) ? undefined : await this.startBuffer(position.revision);
     try {
       await this.#upload(result, histories, () =>
-        before ? writers.announce(this.#pacer) : this.#recordSuccession(result, found),
+        before
+          ? writers.announce(this.#pacer)
+          : recordSuccession(this.#repository, result, found, this.#options, signal),
       );
     } catch (error) {
       await own?.close();
@@ -207,23 +209,13 @@ export class Attacher {
   }
 
   async #runOptions(found: Survey): Promise<RunOptions> {
-    const { fullIntervalMs, predecessor } = this.#options;
+    const { fullIntervalMs } = this.#options;
     return {
       ...{ ...found, directory: await this.#repository.scratch(), location: this.#repository.store.location },
       ...{ fullIntervalMs, pacer: this.#pacer, isFull: false, recordsIndex: true },
-      newHistory: found.histories.some(({ id }) => id === predecessor) ? "allow" : this.#newHistory,
+      newHistory: policyFor(this.#options, found, this.#newHistory),
       hasRecipientsOf: (history) => this.#repository.hasRecipientsOf(history),
     };
-  }
-
-  /** Of a history that is about to get its first file. */
-  #recordSuccession(result: ProvenResult, found: Survey): Promise<void> {
-    const { signal } = this.#pacer;
-    const { predecessor, predecessorRevision } = this.#options;
-    const isFirstOfCluster = found.candidates.length === 0 && found.histories.length > 0;
-    return isFirstOfCluster && predecessor !== undefined
-      ? this.#repository.recordSuccession(result.history, predecessor, signal, predecessorRevision)
-      : succeedUnproven(this.#repository, result, found, signal);
   }
 
   async #upload(result: ProvenResult, histories: readonly History[], prepare: () => Promise<void>): Promise<void> {

@@ -1,6 +1,7 @@
 /** What a member does by itself while it serves clients. */
 
 import type { BackupReport } from "@etcd-ts/backup";
+import { readRestoredHistory } from "../bootstrap/restored-history.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { BackupSchedule } from "../maintenance/backup-schedule.js";
@@ -20,7 +21,7 @@ export interface BackgroundTasks {
 }
 
 export function backgroundTasks(env: Env, config: MemberConfig, member: Member): BackgroundTasks {
-  const backups = scheduledBackups(member, config);
+  const backups = scheduledBackups(env, member, config);
   const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
   const scrubber = scrubberOf(member, config);
   const keeper = new DatabaseKeeper(member);
@@ -53,7 +54,7 @@ function scrubberOf(member: Member, config: MemberConfig): Scrubber {
 }
 
 /** Undefined when the member takes none. */
-function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule | undefined {
+function scheduledBackups({ disk }: Env, member: Member, config: MemberConfig): BackupSchedule | undefined {
   const { backupDir, backupIntervalMs: intervalMs, backupRetentionMs: keptMs, backupCopyCommand: copyCommand } = config;
   if (backupDir === "") return undefined;
   const { clock, logger, metrics } = member;
@@ -64,7 +65,9 @@ function scheduledBackups(member: Member, config: MemberConfig): BackupSchedule 
   const options = { fullIntervalMs, keptMs, copyCommand, copyTimeoutMs, newHistory } as const;
   const take = async (signal: AbortSignal): Promise<BackupReport> => {
     const { takeBackup } = await import("@etcd-ts/backup");
-    return takeBackup(client, backupDir, { ...options, signal });
+    const restored = await readRestoredHistory(disk, `${config.dataDir}/member`);
+    const origin = { predecessor: restored?.history, predecessorRevision: restored?.revision };
+    return takeBackup(client, backupDir, { ...options, ...origin, signal });
   };
   return new BackupSchedule({ clock, logger, metrics, intervalMs, take });
 }

@@ -72,8 +72,8 @@ export class BackupSchedule {
     metrics.backup.revision = revision;
     metrics.backup.bytes = totalBytes;
     if (isNewHistory === true) {
-      const message = "the backup begins a new history; earlier ones are kept, and a restore needs --history";
-      logger.log("warn", message, { history, reason });
+      const choice = report.isDefaultHistory === true ? "" : ", and a restore needs --history";
+      logger.log("warn", `the backup begins a new history; earlier ones are kept${choice}`, { history, reason });
     }
     if (file !== undefined) {
       const took = `${((clock.now() - startedAt) / 1000).toFixed(3)}s`;
