@@ -1,6 +1,6 @@
 /** A store never mixes histories, loses a good backup or passes for healthy when it is not. */
 
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -167,6 +167,21 @@ describe("a history is continued only when data proves it", () => {
       [history, seen.history],
     ]);
     expect([await restored(history), await restored()]).toEqual([state, await stateOf(twin.client)]);
+  });
+
+  test("after a crash the successor is the default in a copy too, and an error names the earlier history", async () => {
+    const copy = mkdtempSync(join(root, "copy"));
+    const options = { fullIntervalMs: 1e12, keptMs: 0, copyCommand: `cat >"${copy}/$ETCD_BACKUP_NAME"` };
+    await put("still").then(() => put("a"));
+    const earlier = await takeBackup(subject.client, store, options);
+    await subject.client.kv.compact((await put("a").then(() => put("a"))).header.revision, { physical: true });
+    await subject.restartWithoutJournal();
+    const { history } = await takeBackup(subject.client, store, options);
+    expect(history).not.toBe(earlier.history);
+    for (const directory of [store, copy]) {
+      expect((await findRestorePoint(directory, undefined)).history.id).toBe(history);
+      await expect(findRestorePoint(directory, 3)).rejects.toThrow(`--history=${earlier.history}`);
+    }
   });
 
   test("orderly restarts continue it although all keys are rewritten and compacted", async () => {
@@ -494,6 +509,26 @@ describe("claims of health and exactness", () => {
     release();
     await ship().then(ship);
     expect([seen.doubt, await restored()]).toEqual([undefined, await stateOf(subject.client)]);
+  });
+
+  test.each([
+    ["a file that was never listed", false],
+    ["an encrypted file of the last leader", true],
+  ])("the next listing notices that %s was cut short", async (_, isOfOther) => {
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, "now");
+    closers.push(async () => clock.mockRestore());
+    const first = await shipperOf(subject);
+    await first.ship();
+    await put("a").then(first.ship);
+    const { ship, seen } = isOfOther ? await first.close().then(() => shipperOf(subject)) : first;
+    await ship();
+    const name = readdirSync(store).find((each) => each.includes("-changes-"));
+    truncateSync(join(store, name), statSync(join(store, name)).size - 1);
+    clock.mockImplementation(() => now() + 10_000);
+    await ship().then(ship);
+    expect([seen.fulls.at(-1), seen.doubt]).toEqual([expect.stringContaining(`${name} is damaged`), undefined]);
+    expect(await restored()).toEqual(await stateOf(subject.client));
   });
 
   test("a backup that ends during an outage says where the store ends", async () => {

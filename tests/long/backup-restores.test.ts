@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { historiesIn, takeBackup } from "@etcd-ts/backup";
+import { findRestorePoint, historiesIn, listBackups, takeBackup } from "@etcd-ts/backup";
 import { startEtcd } from "@etcd-ts/server";
 import { expect, onTestFinished, test } from "vitest";
 import { runTool, Subject } from "../../harness/backups/subject.js";
@@ -47,11 +47,32 @@ test("founders restore a time or a revision above all earlier restores, and refu
   await expect(found({ "restore-history": history })).rejects.toThrow(wasRestored);
   await expect(found({ "restore-history": history, "restore-time": times[3] })).rejects.toThrow(wasRestored);
   await expect(found({ "restore-time": times[2] })).rejects.toThrow(
-    `an earlier one has the time: --history=${history}`,
+    `an earlier one has the time: --restore-history=${history}`,
   );
   await expect(found({ "restore-time": "2999-01-01T00:00:00+0100" })).rejects.toThrow("is in the future");
   await found({ "restore-history": history, "restore-revision": "2" });
   expect(await state()).toEqual(["2", 2 * step + 2]);
+});
+
+test("founders are told how to restore a cluster that has gone on beside its copy", async () => {
+  const { root, store, subject, backUp, state, history } = await backedUpMember();
+  const copy = await Subject.start("ours", join(root, "copy"), { "restore-from": store, "backup-url": store });
+  await until("a backup", 60_000, async () => (await historiesIn(store))[1]).finally(() => copy.stop());
+  await subject.client.kv.put("a", "5").then(backUp);
+  const found = (flags) => subject.wipe().then(() => subject.start({ "restore-from": store, ...flags }));
+  await expect(found({})).rejects.toThrow("choose one with --restore-history");
+  await expect(found({ "restore-history": history })).rejects.toThrow("add --restore-revision=5");
+  await found({ "restore-history": history, "restore-revision": "5" });
+  expect((await state())[0]).toBe("5");
+});
+
+test("a founder's scheduled backup succeeds the history that it has restored", async () => {
+  const { store, subject, history } = await backedUpMember();
+  await subject.wipe().then(() => subject.start({ "restore-from": store, "backup-dir": store }));
+  const successor = await until("a successor", 60_000, async () =>
+    (await listBackups(store)).find(({ predecessor }) => predecessor === history),
+  );
+  expect((await findRestorePoint(store, undefined)).history.id).toBe(successor.id);
 });
 
 test("etcdutl starts above all earlier restores, unless it is told otherwise", async () => {

@@ -7,8 +7,8 @@ import { hashOf } from "./key-hash.js";
 import { OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
 import { readText } from "./records.js";
-import type { Repository } from "./repository.js";
-import { type FoundRestorePoint, findRestorePoint } from "./restoring.js";
+import { type Repository, successionNameOf } from "./repository.js";
+import { type FoundRestorePoint, findRestorePoint, replaces } from "./restoring.js";
 import { bumpAbove, bumpStep } from "./revision-bump.js";
 
 export interface FoundingBackup {
@@ -64,12 +64,17 @@ async function refuseStaleChoice(
 ): Promise<void> {
   if ((choice.history ?? choice.revision ?? choice.time) === undefined) return;
   for (const successor of histories.filter(({ predecessor }) => predecessor === history.id).reverse()) {
-    const restored = Number(await readText(store, `${successor.id}-succeeds-${history.id}`, undefined));
+    const restored = Number(await readText(store, successionNameOf(successor.id, history.id), undefined));
     if ((choice.revision ?? choice.time) !== undefined && restored !== revision) continue;
     const { last, takenAt } = successor.newest;
+    const hasGoneOn = history.newest.last !== restored && !replaces(successor, history, histories);
+    // Without the flags the start would be refused as well, since neither history is the default.
+    const advice = hasGoneOn
+      ? `history ${history.id} has gone on too; to restore its latest backup, add --restore-revision=${history.newest.last}`
+      : "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time";
     throw new BackupError(
       `history ${history.id} was restored before, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
-        `${takenAt.toISOString()}; to restore the latest backup, remove --restore-history, --restore-revision and --restore-time; ` +
+        `${takenAt.toISOString()}; ${advice}; ` +
         'to go back deliberately, choose another revision or time, or use "etcdutl snapshot restore"',
     );
   }

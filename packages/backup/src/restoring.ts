@@ -114,7 +114,20 @@ async function search(backups: Backups, wanted: number | undefined, choice: Rest
     if (best.approximate.length === 0) break;
   }
   if (best !== undefined) return best;
-  throw await failureOf(directory, history, revision, causes);
+  const failure = await failureOf(directory, history, revision, causes);
+  throw new BackupError(failure + adviceOnEarlier(history, histories, revision));
+}
+
+/** Only of a history's predecessors, and of revisions before it: otherwise the same number may mean other data. */
+function adviceOnEarlier(history: History, histories: readonly History[], revision: number): string {
+  if (revision >= (history.files[0]?.last ?? 0)) return "";
+  const ids = ancestryOf(history, histories);
+  const earlier = histories.find(
+    (other) => other !== history && ids.has(other.id) && candidatesFor(other, revision).length > 0,
+  );
+  return earlier === undefined
+    ? ""
+    : `; that is history ${history.id}, and an earlier one may have the revision: --history=${earlier.id}`;
 }
 
 async function momentIn(history: History, histories: readonly History[], time: Date): Promise<KnownMoment> {
@@ -153,7 +166,7 @@ export function defaultHistory(histories: readonly History[]): History | undefin
 }
 
 /** Not if the old cluster has gone on: then the new one is a copy, and no replacement. */
-function replaces(successor: History, history: History, histories: readonly History[]): boolean {
+export function replaces(successor: History, history: History, histories: readonly History[]): boolean {
   if (successor === history || !ancestryOf(history, histories).has(successor.predecessor)) return false;
   const isHandover = successor.clusterId === history.clusterId;
   if (isHandover && history.newest.last > successor.newest.last) return false;
@@ -196,12 +209,7 @@ function pointOf(
   return { ...point, takenAt, isAuthEnabled: state.isAuthEnabled, approximate, warnings };
 }
 
-async function failureOf(
-  directory: string,
-  history: History,
-  revision: number,
-  causes: Set<string>,
-): Promise<BackupError> {
+async function failureOf(directory: string, history: History, revision: number, causes: Set<string>): Promise<string> {
   const before = history.chains.filter(({ full }) => full.last <= revision);
   const { readable, unreadable } = await openLastReadable(before, new Pacer());
   await readable?.backup.close();
@@ -215,7 +223,7 @@ async function failureOf(
     end === undefined ? "no earlier revision can be restored" : `the last restorable revision is ${end.last}`,
     ...(next === undefined ? [] : [`the next full backup is of revision ${next.full.last}`]),
   ];
-  return new BackupError(`cannot restore revision ${revision} of ${directory}: ${[...causes, ...instead].join("; ")}`);
+  return `cannot restore revision ${revision} of ${directory}: ${[...causes, ...instead].join("; ")}`;
 }
 
 /**

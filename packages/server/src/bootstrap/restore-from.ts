@@ -36,7 +36,9 @@ export async function restoreFounder(env: Env, config: MemberConfig): Promise<vo
     if (!(await hasStarted(env, config))) await restoreUnderLock(env, config);
     await disk.remove(lockPath);
   } catch (error) {
-    throw new BootstrapError(`--restore-from failed: ${error instanceof Error ? error.message : String(error)}`);
+    const message = error instanceof Error ? error.message : String(error);
+    // The advice in the message names the flags of etcdutl.
+    throw new BootstrapError(`--restore-from failed: ${message.replace(/ --(history|revision)\b/g, " --restore-$1")}`);
   } finally {
     await lock.release();
   }
