@@ -72,6 +72,7 @@ export { registerProcessMetrics } from "./platform/process-metrics.js";
 export { selfSignedFiles } from "./platform/self-signed.js";
 export { notifyReady } from "./platform/service-manager.js";
 export { serverTls, type TlsVersions, tlsGuard } from "./platform/tls.js";
+export { forgottenStatus } from "./retries/results.js";
 export { connectionsMax } from "./rpc/client-capacity.js";
 export { ClientPressure, createPressureMetrics, type PressureMetrics } from "./rpc/client-pressure.js";
 export type { ResponseBudget } from "./rpc/context.js";

@@ -1,4 +1,5 @@
 import { kv, type Method } from "@etcd-ts/api";
+import { retries } from "@etcd-ts/api/internal/services";
 import { type Connection, EtcdClient, singleConnection, type Transport } from "@etcd-ts/client";
 import { connectInProcess, type MethodHandler, type ServiceTable } from "@etcd-ts/grpc";
 import { nodeClock } from "@etcd-ts/server/internal";
@@ -11,19 +12,20 @@ class FakeMember {
   readonly calls: string[] = [];
   readonly connection: Connection;
 
-  constructor(revision: number) {
+  constructor(revision: number, position?: string) {
     const answering = <Q, QI, R, RI>({ name, path, response }: Method<Q, QI, R, RI>): [string, MethodHandler] => [
       path,
       {
         kind: "request",
         handle: (call) => {
           this.calls.push(name);
-          const answer = response.create({ header: { revision } } as RI) as unknown as RI;
+          const answer = response.create({ header: { revision }, position } as RI) as unknown as RI;
           call.respond(response.size(answer), (target, offset) => void response.encode(answer, target, offset));
         },
       },
     ];
-    const services: ServiceTable = new Map([answering(kv.range), answering(kv.put), answering(kv.txn)]);
+    const own = position === undefined ? [] : [answering(retries.position)];
+    const services: ServiceTable = new Map([answering(kv.range), answering(kv.put), answering(kv.txn), ...own]);
     this.connection = connectInProcess(services, nodeClock);
   }
 }
@@ -64,4 +66,20 @@ it("passes on whatever a member answers without an order to keep", async () => {
   const client = through([new FakeMember(9), new FakeMember(5)], undefined);
   expect((await client.kv.get("k")).header.revision).toBe(9);
   expect((await client.kv.get("k")).header.revision).toBe(5);
+});
+
+it("passes an attempt with a position only to a member that has given one", async () => {
+  const members = [new FakeMember(5, "1.1.1"), new FakeMember(5), new FakeMember(5, "")];
+  const client = through(members, undefined);
+  const metadata = [
+    ["idempotency-key", "a.1"],
+    ["retry-position", "1.1.1"],
+  ] as const;
+  for (let round = 0; round < 2; round++) {
+    await client.kv.put("k", "v", { metadata });
+    for (const _ of members.slice(1)) {
+      await expect(client.kv.put("k", "v", { metadata })).rejects.toThrow("this attempt was not applied");
+    }
+  }
+  expect(members.map(({ calls }) => calls)).toEqual([["Position", "Put", "Put"], [], ["Position", "Position"]]);
 });

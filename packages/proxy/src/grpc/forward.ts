@@ -4,7 +4,8 @@
  */
 
 import { type AnyMethod, allMethods, errorSpecs, isDecodeError, isEtcdError, kv } from "@etcd-ts/api";
-import type { CallReceiver, ConnectionCall, Transport } from "@etcd-ts/client";
+import { retries } from "@etcd-ts/api/internal/services";
+import type { CallReceiver, Connection, ConnectionCall, Transport } from "@etcd-ts/client";
 import {
   type MetadataEntries,
   type MethodHandler,
@@ -16,6 +17,7 @@ import {
 } from "@etcd-ts/grpc";
 import { internalError, malformed } from "@etcd-ts/server/internal";
 import type { RangePacer } from "./range-pacer.js";
+import { checkRetrySupport, positionHeader } from "./retry-support.js";
 import { type RevisionOrder, staleText } from "./revision-order.js";
 
 export interface ForwardOptions {
@@ -32,7 +34,7 @@ const carried: ReadonlySet<string> = new Set([
   "client-api-version",
   "hasleader",
   "idempotency-key",
-  "retry-position",
+  positionHeader,
   "token",
   "traceparent",
   "tracestate",
@@ -81,13 +83,28 @@ class Upstream {
     return this.#controller.signal;
   }
 
+  /** Whether it is an attempt of a write that its client may send again. */
+  get hasPosition(): boolean {
+    return this.#call.path !== retries.position.path && this.#call.header(positionHeader) !== undefined;
+  }
+
   /** Rejects when no member can be reached in the caller's time. */
+  connect(): Connection | Promise<Connection> {
+    return this.#transport.connect(this.#leftMs(), this.signal);
+  }
+
+  openAt(connection: Connection, receiver: CallReceiver): ConnectionCall {
+    const options = { metadata: this.#metadata, timeoutMs: this.#leftMs(), signal: this.signal };
+    return connection.open(this.#call.path, options, receiver);
+  }
+
+  /** Rejects as `connect` does. */
   async open(receiver: CallReceiver): Promise<ConnectionCall> {
-    const { signal } = this.#controller;
-    const leftMs = (): number | undefined =>
-      this.#deadlineMs === undefined ? undefined : Math.max(1, this.#deadlineMs - performance.now());
-    const connection = await this.#transport.connect(leftMs(), signal);
-    return connection.open(this.#call.path, { metadata: this.#metadata, timeoutMs: leftMs(), signal }, receiver);
+    return this.openAt(await this.connect(), receiver);
+  }
+
+  #leftMs(): number | undefined {
+    return this.#deadlineMs === undefined ? undefined : Math.max(1, this.#deadlineMs - performance.now());
   }
 }
 
@@ -141,7 +158,10 @@ async function relay(
   }
 }
 
-function askOnce(upstream: Upstream, request: Uint8Array): Promise<UpstreamResponse> {
+async function askOnce(upstream: Upstream, request: Uint8Array): Promise<UpstreamResponse> {
+  const connection = await upstream.connect();
+  const unsent = upstream.hasPosition ? await checkRetrySupport(connection) : undefined;
+  if (unsent !== undefined) return { message: undefined, status: unsent };
   return new Promise((resolve, reject) => {
     let message: Uint8Array | undefined;
     const receiver = {
@@ -150,7 +170,7 @@ function askOnce(upstream: Upstream, request: Uint8Array): Promise<UpstreamRespo
       },
       onEnd: (status: UpstreamResponse["status"]) => resolve({ message, status }),
     };
-    upstream.open(receiver).then((opened) => sendLast(opened, request, reject), reject);
+    sendLast(upstream.openAt(connection, receiver), request, reject);
   });
 }
 

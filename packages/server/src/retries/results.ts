@@ -36,10 +36,11 @@ export const responseNotKept: WriteResult = failure(
 );
 export const otherRequest: WriteResult = failure(3, "this idempotency key was used for another request");
 /** The SDK recognises it by its code and text. */
-export const forgotten: WriteResult = failure(
-  10,
-  "this attempt was not applied, and the outcome of earlier attempts is unknown",
-);
+export const forgottenStatus: PlainStatus = {
+  code: 10,
+  message: "etcdserver: this attempt was not applied, and the outcome of earlier attempts is unknown",
+};
+export const forgotten: WriteResult = { revision: 0, fields: emptyBytes, refusal: forgottenStatus };
 export const refusedEarlier: WriteResult = failure(
   14,
   "an earlier attempt with this idempotency key had an outdated token; send the request again",
