@@ -290,7 +290,7 @@ export interface Dns {
   names(address: string): Promise<readonly string[]>;
 }
 
-/** The world that a member lives in; see the head of this file. */
+/** A member's access to the outside world; see the head of this file. @hidden */
 export interface Env {
   readonly clock: Clock;
   readonly random: Random;
