@@ -22,7 +22,7 @@ export interface Connected {
   /** As many more clients, each with connections of its own. */
   clones(count: number): readonly EtcdClient[];
   readonly tls: TlsOptions | undefined;
-  /** Who asks has a name and a password, and needs a token before anything else. */
+  /** The caller has a name and a password, and needs a token before any other call. */
   readonly needsToken: boolean;
   readonly printer: Printer;
   /** `--endpoints`, or those of `--discovery-srv`. */

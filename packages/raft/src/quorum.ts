@@ -2,7 +2,7 @@
 
 import type { NodeId } from "./types.js";
 
-/** `pending`: neither won nor lost while some have not answered. */
+/** `pending`: neither won nor lost while some have not responded. */
 export type VoteResult = "pending" | "lost" | "won";
 
 /** The voters of one half of a configuration, without duplicates. */

@@ -19,13 +19,13 @@ export interface ProgressStatus {
   readonly state: ProgressState;
   /** Index of the snapshot under way; 0 if none. */
   readonly pendingSnapshot: number;
-  /** Whether it answered since the last quorum check. */
+  /** Whether it responded since the last quorum check. */
   readonly recentActive: boolean;
   readonly paused: boolean;
   readonly isLearner: boolean;
   /** Appends in flight. */
   readonly inflightCount: number;
-  /** Whether no more may be sent before some are answered. */
+  /** Whether no more may be sent before some are acknowledged. */
   readonly inflightFull: boolean;
 }
 

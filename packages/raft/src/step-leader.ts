@@ -142,7 +142,7 @@ function reasonAgainst(raft: Raft, change: ConfChange | ConfChangeV2): string | 
 function handleAck(raft: Raft, progress: Progress, index: number): StepRefusal | undefined {
   if (index > raft.log.lastIndex()) return malformed(`MsgAppResp for entry ${index}, which is beyond the log`);
   const isNews = progress.acknowledge(index);
-  // Without news a probe still ends: the follower has answered.
+  // A response ends the probe, even if it reports no progress.
   if (!isNews && !(progress.match === index && progress.state === "probe")) return undefined;
   const isPeer = progress.id !== raft.id;
   if (progress.state === "probe") {

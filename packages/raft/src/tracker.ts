@@ -100,7 +100,7 @@ export class ProgressTracker {
     return majorityValue(this.#scratch);
   }
 
-  /** Whether a quorum answered since the last check. */
+  /** Whether a quorum responded since the last check. */
   quorumActive(): boolean {
     const votes = new Map<NodeId, boolean>();
     for (const progress of this.#progress) {

@@ -20,7 +20,7 @@ export class Violation extends Error {
 
 interface OpenCall {
   readonly request: Request;
-  /** Who asks; undefined in runs without users. */
+  /** The caller; undefined in runs without users. */
   readonly user: string | undefined;
   readonly invokedAt: number;
   /** Highest revision that any response had shown when the call began. */

@@ -67,7 +67,7 @@ export type Fact =
       readonly data: Uint8Array | undefined;
       readonly at: number;
     }
-  /** `user`: who asks, in runs with users. */
+  /** `user`: the caller, in runs with users. */
   | {
       readonly kind: "invoke";
       readonly id: number;

@@ -40,7 +40,7 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** Where the cluster was when it last answered. */
+/** Where the cluster was when it last responded. */
 export interface Position {
   readonly revision: number;
   readonly memberId: string;
@@ -115,7 +115,7 @@ export type WriteResult =
 
 export class Api {
   readonly gateway: Gateway;
-  /** Undefined until the first answer. */
+  /** Undefined until the first response. */
   readonly position: Cell<Position | undefined> = new Cell<Position | undefined>(undefined);
 
   readonly slots: StreamSlots;
@@ -167,7 +167,7 @@ export class Api {
     return readRange(response);
   }
 
-  /** The revision never goes back, whichever answer comes first. */
+  /** The revision never goes back, whichever response comes first. */
   noteHeader(header: WireHeader | undefined): void {
     const known = this.position.value;
     const position = {

@@ -37,7 +37,7 @@ interface WireWatch extends WithHeader {
   }[];
 }
 
-/** Before a member that did not answer is asked again. */
+/** The pause before a member that did not respond is tried again. */
 export const retryMs = 2000;
 
 /** Until `signal` ends it. `from` is the first revision of interest; undefined = what comes from now on. */

@@ -69,7 +69,7 @@ export class KeyTree {
   readonly roots: readonly Folder[];
   /** Of the cluster, when the tree was last asked for. */
   revision = 0;
-  /** No member could answer for a part of it; `refresh` asks again. */
+  /** No member could serve a part of it; `refresh` tries again. */
   isIncomplete = false;
   readonly #ask: Ask;
 

@@ -40,8 +40,8 @@ function useRedrawnBy({ changes }: KeyTree): void {
 }
 
 /**
- * Asks again when the cluster's revision shows that something was written, and when no member could answer. Returns how
- * to end it.
+ * Asks again when the cluster's revision shows that something was written, and when no member could respond. Returns
+ * how to end it.
  */
 function keepFresh(
   tree: KeyTree,

@@ -141,7 +141,7 @@ interface EndpointResponse<T> {
   readonly response: T;
 }
 
-/** Asks one endpoint after the other; says which did not answer. */
+/** Calls one endpoint after the other, and reports those that did not respond. */
 async function askAll<T>(
   context: Context,
   connected: Connected,

@@ -1,7 +1,7 @@
 /**
- * `etcdctl space`: which prefixes take the space, what is live and what is history apart. Our members measure it
- * themselves. Of Go's, and for who is not root, it reads what the store has, a page at a time, by calls that every etcd
- * answers: the keys as of the last compaction, then all changes since.
+ * `etcdctl space`: which prefixes take the space, what is live and what is history apart. etcd-ts members measure it
+ * themselves. For Go members, and for users other than root, it reads the store a page at a time, with calls that every
+ * etcd serves: the keys as of the last compaction, then all changes since.
  */
 
 import { keyPrefix, latin1FromBytes, nextKey, zeroByte } from "@etcd-ts/api";
@@ -33,7 +33,7 @@ in small pages, so that it does not block other clients.`,
     const depth = flags.number("depth");
     if (depth < 1) throw badArguments("--depth must be at least 1");
     const { client, printer, timed } = await connect();
-    // What follows may take as long as it likes, once there is an answer.
+    // After the first response, the rest has no time limit.
     await client.kv.get(zeroByte, { ...timed, countOnly: true });
     const all = (await measuredByMember(client, depth)) ?? (await measured(client, depth)).largestFirst();
     const shown = all.slice(0, flags.number("limit") || all.length);
@@ -60,7 +60,7 @@ interface Usage {
   historyBytes: number;
 }
 
-/** Bytes of a row's key in etcd's database, and of the mark on a deletion's. */
+/** Bytes of a row's key in etcd's database, and of the suffix on a deletion's. */
 const revisionBytes = 17;
 const markBytes = 1;
 

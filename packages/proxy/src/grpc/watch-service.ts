@@ -80,7 +80,7 @@ class ProxiedStream implements StreamReceiver {
     this.#handleRequests();
   }
 
-  /** Who asks for no more still gets events. */
+  /** A client that has closed its sending side still gets events. */
   onHalfClose(): void {}
 
   /** The member has created the watch. Ids are given only now, because a watch that is refused takes none. */

@@ -10,7 +10,7 @@ import type { Logger } from "@etcd-ts/server/internal";
 import { createClientLimits } from "../client-limits.js";
 import { type Remote, Remotes, remoteText } from "./remotes.js";
 
-/** A member that does not answer within this is taken for unreachable. */
+/** A member that does not respond within this time counts as unreachable. */
 const connectTimeoutMs = 5_000;
 /** What a client may send before the member's first bytes and still be offered to another: more than HTTP/2's first window. */
 const openingBytesMax = 128 * 1024;

@@ -27,7 +27,7 @@ export interface Write<Kind extends Outcome["kind"]> {
   readonly costBytes: number;
   /** What is wrong with it. The quota is asked first, as by etcd. */
   readonly refusal: Reason | undefined;
-  /** Its answer may be much larger than itself: it waits until there is room for one, as reads do. */
+  /** Its response may be much larger than the request, so it waits for the response budget, as reads do. */
   readonly returnsKeys?: boolean;
   /** What applying it is expected to cost beyond its size; see `writes` in scheduler/limits.ts. */
   readonly workBytes?: number;

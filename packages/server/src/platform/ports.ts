@@ -128,7 +128,7 @@ export async function bindUrl(
   return BoundPort.bind({ fd: options.ipv4Only === true ? bind(host) : await bindHost(host, bind) }, options);
 }
 
-/** A socket that a member has left behind is no member: it gives way, unless somebody answers there. */
+/** A socket file that an earlier process has left behind is removed, unless a process is listening on it. */
 async function bindSocketPath(path: string, options: BoundPortOptions): Promise<BoundPort> {
   try {
     return await BoundPort.bind({ path }, options);

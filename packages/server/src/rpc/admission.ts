@@ -142,7 +142,10 @@ export class Admission {
 
 const ignored: StreamReceiver = { onMessage: () => {}, onHalfClose: () => {} };
 
-/** False when it takes time to tell who asks. The member's own client has asked before (`rule` undefined). */
+/**
+ * False when the caller cannot be identified synchronously. The member's own client was admitted before (`rule`
+ * undefined).
+ */
 function isKnown(context: Context, rule: Rule | undefined): boolean {
   return rule === undefined || rule.access === "anybody" || context.caller !== undefined;
 }

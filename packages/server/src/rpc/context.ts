@@ -1,4 +1,4 @@
-/** A call behind admission: who asks, the call itself, and the ways to end it without a result. */
+/** An admitted call: its caller, the call itself, and the ways to end it without a result. */
 
 import type { ServerCall } from "@etcd-ts/grpc";
 import { type Authentication, type Credentials, clientName } from "../auth/authentication.js";
@@ -39,11 +39,11 @@ export class Context implements RequestContext {
   attempt: Attempt | undefined = undefined;
   readonly #member: ContextMember;
   readonly #credentials: Credentials;
-  /** Who asks, as `identify` found; it holds while the permissions are still these. */
+  /** The caller, as `identify` found it; it holds while the permissions are still these. */
   #identified: Caller | undefined;
   #permissions = -1;
 
-  /** `credentials`: what tells who asks, unless the call itself does. */
+  /** `credentials`: what identifies the caller, unless the call itself does. */
   constructor(call: ServerCall, member: ContextMember, credentials: Credentials = call) {
     this.call = call;
     this.#member = member;

@@ -53,7 +53,7 @@ export class Defragmentation {
   }
 
   /**
-   * Resolves when the live database has moved to a copy without free pages; who asks while one is under way waits for
+   * Resolves when the live database has moved to a copy without free pages; a call during a defragmentation waits for
    * that one. Rejects with `DiskError`, `NoRoomError` or `DefragmentationAbortedError`; the live database then serves on
    * as it was.
    */
