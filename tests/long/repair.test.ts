@@ -87,6 +87,17 @@ test("two members that were killed and lost their databases are repaired from th
   await expectRepaired(c);
 });
 
+test("two members without databases catch up a third that is behind their last snapshot record", async () => {
+  await a.process.stop();
+  for (let i = 0; i < 50; i++) await b.client.kv.put("missed", `${i}`, { timeoutMs: 60_000 });
+  await Promise.all([b, c].map(({ process }) => process.stop()));
+  for (const { process } of [b, c]) rmSync(databaseFile(process.dataDirectory));
+  await Promise.all(cluster.members.map(({ process }) => process.boot()));
+  await expectRepaired(b);
+  await expectRepaired(c);
+  expect((await a.client.kv.get("missed")).kvs).toMatchObject([{ version: 50 }]);
+});
+
 test("a repaired member has the lease, and its watchers see the lease end", async () => {
   const { header } = await c.client.lease.revoke(lease);
   for await (const { events } of c.client.watch("leased", { startRevision: header.revision })) {

@@ -14,7 +14,7 @@ export class LogRetention {
 
   constructor(
     parts: ConsensusParts,
-    ports: Pick<ConsensusPorts, "backend" | "commitBackend" | "failed">,
+    ports: Pick<ConsensusPorts, "backend" | "commitBackend" | "failed" | "maySendSnapshot">,
     loop: RaftLoop,
   ) {
     const { clock, logger, raft, wal, log, metrics, settings, markedIndex } = parts;
@@ -52,7 +52,8 @@ export class LogRetention {
       raft.sendHeld(follower);
       loop.poke();
     };
-    this.#catchUp = new WalCatchUp({ history: wal.history, log, logger, bytesMax, resume });
+    const { maySendSnapshot } = ports;
+    this.#catchUp = new WalCatchUp({ history: wal.history, log, logger, bytesMax, maySendSnapshot, resume });
     if (limit !== 0) log.archive = this.#catchUp;
   }
 

@@ -59,6 +59,8 @@ export interface ConsensusPorts {
   backend(): AppliedBackend;
   /** Resolves when everything applied so far is durable in the database. */
   commitBackend(): Promise<void>;
+  /** False while the member's data are damaged. */
+  maySendSnapshot(): boolean;
   send(messages: readonly Message[]): void;
   /** Monotonic milliseconds since when another member is reachable; undefined while it is not. */
   activeSince(id: bigint): number | undefined;

@@ -3,7 +3,8 @@
  * block: what is not loaded yet is read in the background, and Raft is then told to send again. One extent of the log
  * is kept per follower, and Raft limits how many are in flight.
  *  A follower gets a snapshot instead if it has missed more bytes than `bytesMax`, if it is new, or if the entries are
- *  purged or damaged.
+ *  purged or damaged. A leader with damaged data has no snapshot to send, so it does not compare sizes: the follower may
+ *  be the only member that can repair it.
  */
 
 import type { ArchiveRefusal, Entry, LogArchive, MemoryStorage, NodeId } from "@etcd-ts/raft";
@@ -16,6 +17,7 @@ export interface WalCatchUpPorts {
   readonly logger: Logger;
   /** How many bytes of entries are cheaper than a snapshot now. */
   bytesMax(): number;
+  maySendSnapshot(): boolean;
   /** Called when a result that was "pending" for this follower is available. */
   resume(follower: NodeId): void;
 }
@@ -38,6 +40,7 @@ export class WalCatchUp implements LogArchive {
   readonly #awaitingScan = new Set<NodeId>();
   /** A follower whose last entry is at or below this index gets a snapshot. */
   #unavailableThrough = 0;
+  #maySendSnapshot = true;
   #wasAsked = false;
   #askedAtMs = 0;
   #stopped = false;
@@ -48,7 +51,11 @@ export class WalCatchUp implements LogArchive {
 
   term(follower: NodeId, index: number): number | ArchiveRefusal {
     const { history } = this.#ports;
-    const bytesMax = this.#ports.bytesMax();
+    const maySendSnapshot = this.#ports.maySendSnapshot();
+    // An earlier scan may have given up only because a snapshot was cheaper.
+    if (this.#maySendSnapshot && !maySendSnapshot) this.#unavailableThrough = 0;
+    this.#maySendSnapshot = maySendSnapshot;
+    const bytesMax = maySendSnapshot ? this.#ports.bytesMax() : Number.POSITIVE_INFINITY;
     if (bytesMax === 0 || index <= this.#unavailableThrough) return "unavailable";
     this.#wasAsked = true;
     const term = history.term(index);

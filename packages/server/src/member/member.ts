@@ -535,6 +535,7 @@ export class Member {
       connectedSince: (id) => transport?.connectedSince?.(id),
       probe: (id, done) => transport?.probe?.(id, done),
       supportsRetries: (id) => transport?.supportsRetries?.(id),
+      maySendSnapshot: () => this.quarantine.may("sendCopy"),
       revision: () => this.mvcc.currentRevision(),
       membershipChanged: (effect) => {
         logMembership(this, effect);
