@@ -71,7 +71,7 @@ import { makeAuthentication, makeAutoCompactor, makeLeaseLoop, makeLeases, makeS
 /** Source: etcd server.go HealthInterval. */
 const healthIntervalMs = 5000;
 
-/** A running member: what it knows, and what it may be asked. */
+/** A running member: its state, and the requests that it serves. @hidden */
 export class Member {
   readonly clusterId: bigint;
   readonly memberId: bigint;
