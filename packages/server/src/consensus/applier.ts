@@ -1,6 +1,7 @@
 /**
- * Applies committed entries, strictly in order, and tells whoever waits for them. It works a bounded amount each loop
- * turn: an entry that touches a million keys, or a long log replayed at boot, never holds up ticks and heartbeats.
+ * Applies committed entries, strictly in order, and notifies their callers. Its work in one event-loop iteration is
+ * bounded, so that an entry that touches a million keys, or a long log replayed at boot, never holds up ticks and
+ * heartbeats.
  *
  * A configuration change takes effect in raft, the member table and the transport in one step, at its place in the log.
  *
@@ -31,7 +32,7 @@ export type ConfChangeOutcome =
   | { readonly kind: "refused"; readonly reason: Refusal };
 
 export interface ApplierPorts {
-  /** Work of one loop turn; see `applyUnitsPerTurn`. */
+  /** The work of one event-loop iteration; see `applyUnitsPerTurn`. */
   readonly unitsPerIteration: number;
   readonly clock: Clock;
   readonly machine: StateMachine;
@@ -44,7 +45,7 @@ export interface ApplierPorts {
   entryBegins?(entry: Entry): Budget | undefined;
   /** After that, and before `applied` and `settle`. */
   entryEnded?(entry: Entry, outcome: Outcome): void;
-  /** The entry of a request was applied, in `ms` milliseconds; before whoever waits for its result is told. */
+  /** Called when the entry of a request was applied, in `ms` milliseconds, before its result is delivered. */
   applied(entry: Entry, outcome: Outcome, ms: number): void;
   /** The result of a proposal, whoever made it. */
   settle(id: bigint, outcome: Outcome): void;
@@ -56,7 +57,7 @@ export interface ApplierPorts {
   progressed(index: number, term: number, confState: ConfState, bytes: number): void;
 }
 
-/** The database that entries are applied to. It takes what it is given; when it falls behind, the applier waits. */
+/** The database that entries are applied to. It never refuses a write, so the applier waits when it falls behind. */
 export interface AppliedBackend extends Backend {
   readonly isCongested: boolean;
   /** Called between the slices of an entry; true when the next one has to wait. */
@@ -71,18 +72,24 @@ interface CommittedEntries {
   readonly applied: () => void;
 }
 
-/** Work of one loop turn, in units of a microsecond or a few: what comes from clients and peers waits for that long. */
+/** The work of one event-loop iteration, in units of one or a few microseconds. Clients and peers wait that long. */
 export const applyUnitsPerTurn = 3000;
-/** A turn also ends after this long, since a unit takes much longer in a large index, or when it waits for the disk. */
+/**
+ * An iteration also ends after this long, since a unit takes much longer in a large index, or when it waits for the
+ * disk.
+ */
 const turnMsMax = 10;
 const entryUnits = 3;
 const fetchedEntriesMax = 256;
 
 export class Applier {
-  /** Told what an entry has thrown. True: the state will be replaced, so apply halts until then and nothing is thrown. */
+  /**
+   * Called with an entry's exception. If it returns true, the state will be replaced: apply halts until then and
+   * nothing is thrown.
+   */
   onFailure: (error: unknown) => boolean = () => false;
   readonly #ports: ApplierPorts;
-  /** One object for all entries: `shouldApply` is an entry's, `nowMs` of the turn. */
+  /** One object for all entries. `shouldApply` is set for each entry, and `nowMs` for each iteration. */
   readonly #options: { -readonly [Key in keyof ApplyOptions]: ApplyOptions[Key] };
   readonly #batches: CommittedEntries[] = [];
   /** Those of the entry under way, and those for which nobody waits yet. */
@@ -100,7 +107,10 @@ export class Applier {
   #halted = false;
   #stopped = false;
 
-  /** `index` and `term`: the last entry that needs not come again, with the configuration there. */
+  /**
+   * `index` and `term` are those of the last entry that need not be applied again, with the configuration at that
+   * entry.
+   */
   constructor(
     ports: ApplierPorts,
     start: { readonly index: number; readonly term: number; readonly confState: ConfState },
@@ -141,7 +151,7 @@ export class Applier {
     return this.#batches.length === 0;
   }
 
-  /** Takes committed entries; calls `applied` when all of them are. Works at once, within the turn's budget. */
+  /** Takes committed entries; calls `applied` when all of them are. Works at once, within the iteration's budget. */
   enqueue(entries: readonly Entry[], applied: () => void): void {
     this.#batches.push({ entries, next: 0, applied });
     if (this.#batches.length === 1 && !this.#scheduled) this.#run();
@@ -287,7 +297,7 @@ export class Applier {
     }
   }
 
-  /** False when the entry was begun and goes on in the next turn. */
+  /** False when the entry was begun and goes on in the next iteration. */
   #apply(entry: Entry, units: number): boolean {
     const shouldApply = entry.index > this.#ports.machine.applied.index;
     if (entry.type === EntryType.normal) return this.#applyNormal(entry, shouldApply, units);
@@ -300,7 +310,7 @@ export class Applier {
   #applyNormal(entry: Entry, shouldApply: boolean, units: number): boolean {
     const { machine } = this.#ports;
     this.#options.shouldApply = shouldApply;
-    // The clock is looked at once for each entry: one ends where the next begins.
+    // The clock is read once for each entry: one entry's end time is the next one's start time.
     if (!machine.busy) {
       this.#beganMs = this.#lookedAtMs;
       this.#options.keptRangeBudget = this.#ports.entryBegins?.(entry);

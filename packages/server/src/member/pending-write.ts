@@ -23,9 +23,9 @@ export interface Write<Kind extends Outcome["kind"]> {
   readonly result: Kind;
   /** The request as Go's encoder would write it, since Go members must be able to read it; copied before it is proposed. */
   readonly bytes: Uint8Array;
-  /** Bytes by which it may let the database grow; 0 = the quota is not asked. */
+  /** Bytes by which it may let the database grow; with 0, the quota is not checked. */
   readonly costBytes: number;
-  /** What is wrong with it. The quota is asked first, as by etcd. */
+  /** Why it is invalid. The quota is checked first, as in etcd. */
   readonly refusal: Reason | undefined;
   /** Its response may be much larger than the request, so it waits for the response budget, as reads do. */
   readonly returnsKeys?: boolean;
@@ -125,7 +125,7 @@ export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite 
 
 function refuse(requester: RequestContext, outcome: ProposalOutcome): void {
   if (outcome.kind === "failed") return requester.refuse(outcome.refusal);
-  // Ids are unique: whoever waits is given the outcome of its own request.
+  // Ids are unique, so the outcome is that of this request.
   if (outcome.kind !== "refused") throw new Error(`assertion failed: the outcome is that of a ${outcome.kind}`);
   const { reason, completion } = outcome;
   if (completion === undefined) requester.refuse(reason);

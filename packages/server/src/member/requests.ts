@@ -1,6 +1,6 @@
 /**
- * What calls may ask of the member: to write and to read. Quota, the confirmation of reads and permission live here and
- * nowhere else; who asks was found out at admission (rpc/admission.ts).
+ * The writes and reads that a member serves. The quota, the confirmation of reads and permissions are handled here and
+ * nowhere else. Admission has identified the caller (rpc/admission.ts).
  *
  * Permission to write is decided when the entry is applied, from what it carries, so that all members decide alike.
  * Permission to read is decided once the read is confirmed, and holds only if the permissions are still the same when
@@ -41,7 +41,7 @@ export type { Write };
 
 /** A read of keys. */
 export interface Read {
-  /** May be answered from what this member has applied, however old that is. */
+  /** May be served from what this member has applied, however old that is. */
   readonly isSerializable: boolean;
   /** What it keeps in memory while it waits. */
   readonly keptBytes: number;
@@ -119,12 +119,12 @@ export class Requests {
     return this.#ports.writes.isLoaded || this.#longReads.isBusy;
   }
 
-  /** When the read that was timed last began, its confirmation behind it. */
+  /** When the last timed read began, after its confirmation. */
   get readBeganMs(): number {
     return this.#ports.times.beganMs;
   }
 
-  /** `done` is called with the result, once this member has applied the request; the requester hears of everything else. */
+  /** `done` is called with the result, once this member has applied the request. Failures go to the requester. */
   write<Kind extends Outcome["kind"]>(
     requester: RequestContext,
     write: Write<Kind>,
@@ -148,7 +148,7 @@ export class Requests {
     if (!writes.wait(flow, pending, write.bytes.length)) requester.refuse("requestTooManyRequests");
   }
 
-  /** `answer` is called at once, or when the read is confirmed; the requester hears of refusals. */
+  /** `answer` is called at once, or when the read is confirmed. Refusals go to the requester. */
   read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
     if (read.isSerializable) this.#readSoon(requester, read);
     // Not by `confirm`, which would cost the most frequent request a second closure.
@@ -250,7 +250,7 @@ export class Requests {
     return caller === undefined ? "invalidAuthToken" : read.refusal(auth, caller);
   }
 
-  /** Why the requester may not do what is every user's, or root's alone. */
+  /** Why the requester may not do what needs any user, or root. */
   refusalTo(requester: Pick<RequestContext, "caller">, access: "user" | "root"): Reason | undefined {
     return this.refusal(requester, {
       refusal: (auth, caller) => (access === "root" ? auth.refuseAdmin(caller) : auth.refuseStranger(caller)),
@@ -258,7 +258,7 @@ export class Requests {
   }
 
   /**
-   * Calls `done` if the requester may read, or write, all these keys of leases; else the requester hears why not. Works in
+   * Calls `done` if the requester may read, or write, all these keys of leases; otherwise refuses it. Works in
    * slices: leases may have any number of keys.
    */
   whenKeysAllowed(requester: RequestContext, access: Access, asked: LeasedKeys, done: () => void): void {
@@ -284,7 +284,7 @@ export class Requests {
     });
   }
 
-  /** Asked again when a read is done: the alarm may have been applied while it waited for its confirmation. */
+  /** Checked again when a read is done: the alarm may have been applied while it waited for its confirmation. */
   get #refusesReads(): boolean {
     return this.#ports.quarantine?.refusesReads === true;
   }
@@ -395,7 +395,7 @@ export class Requests {
         if (result === undefined) requester.refuse("requestTooManyRequests");
         else if (result === "corrupt" || this.#refusesReads) requester.refuse("corrupt");
         else if (isRefused(result)) requester.refuse(result.reason);
-        // Permissions have changed since the read began, or since the token was made: that is told even where none was needed.
+        // Permissions have changed since the read began, or since the token was made. That is reported even if none was needed.
         else if (asked !== 0 && asked !== auth.revision) requester.refuse("authOldRevision");
         else done(result);
       } catch (error) {

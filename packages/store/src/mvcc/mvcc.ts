@@ -57,8 +57,8 @@ export interface MvccOptions {
   /** Keys in a chunk of the index; for tests. */
   readonly indexChunkKeys?: number;
   /**
-   * Whether a compaction that is accepted now leaves etcd's hash behind, for which it reads all rows. `physical`: a client
-   * waits for it. Default: always.
+   * Whether a compaction that is accepted now records etcd's compaction hash, for which it reads all rows. `physical`:
+   * a client waits for it. Default: always.
    */
   readonly hashesCompaction?: (compaction: { readonly physical: boolean; readonly backend: Backend }) => boolean;
 }
@@ -80,7 +80,7 @@ export class Mvcc implements WatchSource {
   readonly #options: MvccOptions;
   readonly #ring: RecordRing;
   readonly #hashes = new HashCache();
-  /** Where reads at once put their records. */
+  /** The buffer for the records of reads that are not sliced. */
   readonly #scratch = new ByteArena();
   readonly #freeArenas: ByteArena[] = [];
   #backend: Backend;
@@ -145,7 +145,7 @@ export class Mvcc implements WatchSource {
     this.#index.validate();
   }
 
-  /** Sets who is told of published transactions; there is one. */
+  /** Sets the one listener for published transactions. */
   setListener(listener: PublishedListener): void {
     this.#listener = listener;
   }
@@ -164,9 +164,9 @@ export class Mvcc implements WatchSource {
 
   /**
    * Starts over on `backend`, in slices: at boot, and when a snapshot has replaced the database. Until it ends the
-   * store answers from the old state, if that database is still open; no entry may be applied meanwhile.
-   * `restoreLeases` must bring the leases of the new database, because its keys are attached to them next. `rows`: its
-   * index, if that was made already, as `startRestore` began it.
+   * store serves the old state, if that database is still open; no entry may be applied meanwhile. `restoreLeases` must
+   * bring the leases of the new database, because its keys are attached to them next. `rows`: its index, if that was
+   * made already, as `startRestore` began it.
    */
   *replaceTask(
     backend: Backend,
@@ -278,7 +278,7 @@ export class Mvcc implements WatchSource {
     return this.#startRead((bounds, budget) => makeTask(new ReadView(this.#index, this.#records, bounds), budget));
   }
 
-  /** Hashes the store at `revision` (0 = current) in slices, or answers with a compaction's cached hash. */
+  /** Hashes the store at `revision` (0 = current) in slices, or returns a compaction's cached hash. */
   startHash(revision: number): SlicedRead<KeyValueHash | RangeRefusal> {
     return this.#startRead((bounds, budget) => this.#hashTask(bounds, revision, budget));
   }
@@ -465,7 +465,7 @@ export class Mvcc implements WatchSource {
     return this.#compactor.step(rowsMax);
   }
 
-  /** What compactions wrote so far is sealed: those that have ended are told to be. */
+  /** To be called once the writes of compactions are sealed. Notifies the waiters of those that have finished. */
   completeCompactions(): void {
     this.#compactor.complete();
   }

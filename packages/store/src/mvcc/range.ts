@@ -1,8 +1,8 @@
 /**
  * Reading a range of keys at a revision. Source: server/etcdserver/txn/range.go, server/storage/mvcc/kvstore_txn.go.
  *
- * The answer's records are put one after the other as the encoded `kvs` field of RangeResponse, so that sending them is
- * one copy, or none where they are many. Filters and most orders need only the index; records are fetched last, and
+ * The response's records are put one after the other as the encoded `kvs` field of RangeResponse, so that sending them
+ * is one copy, or none where they are many. Filters and most orders need only the index; records are fetched last, and
  * only those that are sent.
  */
 
@@ -50,7 +50,7 @@ export interface RangeResult {
    */
   readonly kvs: Pieces;
   readonly kvCount: number;
-  /** Last key of `kvs`, where a next page begins behind. */
+  /** The last key of `kvs`. The next page begins after it. */
   readonly lastKey: string | undefined;
 }
 
@@ -112,7 +112,7 @@ export function readRange(
   return runToEnd(rangeTask(index, records, bounds, request, new Budget(Number.POSITIVE_INFINITY), arena));
 }
 
-/** Up to this size the buffer of reads at once is kept for the next one. */
+/** The buffer of reads that are not sliced is reused up to this size. */
 const scratchBytesMax = 1 << 20;
 
 /** Whether a request reads one key, as it is. */
@@ -176,7 +176,7 @@ interface Read {
   readonly interval: KeyInterval;
   readonly request: RangeRequest;
   readonly budget: Budget;
-  /** Where the records of the answer go. */
+  /** Collects the records of the response. */
   readonly arena: ByteArena;
 }
 
@@ -303,7 +303,7 @@ function* readSelected(read: Read): Task<RangeResult> {
   const limited = request.limit > 0 && request.sortOrder === sortOrder.none && !hasFilters(request);
   const selectedMax = limited ? request.limit + 1 : Number.POSITIVE_INFINITY;
   const selected: Selected[] = [];
-  /** A buffer for each would be much work for the collector of garbage. */
+  /** A buffer for each record would burden the garbage collector. */
   const chunks = new ByteArena();
   let count = 0;
   let valueBytesMax = 0;
