@@ -33,6 +33,7 @@ function stepsFor(probes, options = {}) {
 }
 
 const damaged = ["1", "2", "3"].map((id) => running(id, true));
+const alone = { ...damaged[0], view: { ...damaged[0].view, connected: [] } };
 const withVariables = /etcdutl salvage salvaged.db( --data-dir="\$\{DATA_DIR_[123]:\?\}"){3}$/m;
 
 test("when all members are damaged, doctor prints a salvage over all their directories", () => {
@@ -51,10 +52,17 @@ test("members that all started damaged are not said to wait for an election or a
 
 test("a member that is down may be healthy, and no new cluster is forced from damaged data", () => {
   const down = { kind: "failed", error: "refused" };
-  const steps = stepsFor([damaged[0], down, down]);
+  const steps = stepsFor([alone, down, down]);
   expect(steps).toMatch(/^Start m2, m3 first/);
   expect(steps).toMatch(withVariables);
   expect(steps).not.toContain("force-new-cluster");
+});
+
+test("a member that runs without responding, as Go etcd does until it has a leader, is not to be started", () => {
+  const steps = stepsFor([damaged[0], damaged[1], { kind: "failed", error: "no response" }]);
+  expect(steps).toMatch(/^m3 is running and may be healthy.*start this release on its data directory/);
+  expect(steps).not.toContain("Start m3");
+  expect(steps).toContain("Only if all are damaged or lost");
 });
 
 test("one healthy member needs no salvage", () => {

@@ -1,6 +1,6 @@
 /** What to do when no member has intact data from which the others could repair themselves. */
 
-import { nameOf, type RemedyContext, type Step, shellWord, viewsIn } from "@etcd-ts/api/internal";
+import { isUp, nameOf, type RemedyContext, type Step, shellWord, viewsIn } from "@etcd-ts/api/internal";
 import { type CheckResult, result } from "./result.js";
 import type { Survey } from "./survey.js";
 
@@ -8,29 +8,36 @@ const snapshot = "salvaged.db";
 
 /** Undefined unless every member that gives its state is quarantined. */
 export function checkAllDamaged(survey: Survey, context: RemedyContext): CheckResult | undefined {
-  const { state, given } = survey;
+  const { state } = survey;
   const views = viewsIn(state);
   if (views.length === 0 || views.some(({ isQuarantined, repair }) => !isQuarantined || repair === "copying"))
     return undefined;
   // A Go member responds without a view, and may be healthy.
   if (state.members.some(({ probe }) => probe.kind === "responded" && probe.view === undefined)) return undefined;
-  const silent = state.members.filter(({ probe }) => probe.view === undefined).map(nameOf);
-  // A member without its database does not know the others.
-  const hasList = given.some(({ members }) => members !== undefined);
-  const first = silent.length > 0 ? `Start ${silent.join(", ")}` : hasList ? undefined : "Start any other members";
-  const start = {
-    text: `${first} first: the damaged members repair themselves from one that is healthy.`,
-    commands: [],
-  };
-  const condition = first === undefined ? "" : "Only if all are damaged or lost: ";
+  const first = stepsToHealthyData(survey).map((text) => ({ text, commands: [] }));
+  const condition = first.length === 0 ? "" : "Only if all are damaged or lost: ";
   const message = "Every member that responds has damaged data, so none can repair the others.";
-  return result(
-    "data",
-    "critical",
-    message,
-    ...(first === undefined ? [] : [start]),
-    ...salvageSteps(survey, context, condition),
-  );
+  return result("data", "critical", message, ...first, ...salvageSteps(survey, context, condition));
+}
+
+/** What to do about the members that have not given their state. */
+function stepsToHealthyData({ state, given }: Survey): readonly string[] {
+  const start = (names: string): string =>
+    `Start ${names} first: the damaged members repair themselves from one that is healthy.`;
+  const silent = state.members.filter(({ probe }) => probe.view === undefined);
+  // A member without its database does not know the others.
+  if (silent.length === 0)
+    return given.some(({ members }) => members !== undefined) ? [] : [start("any other members")];
+  const down = silent.filter((member) => !isUp(state, member)).map(nameOf);
+  // Go etcd serves no clients after a start until it has a leader.
+  const running = silent
+    .filter((member) => isUp(state, member))
+    .map(
+      (member) =>
+        `${nameOf(member)} is running and may be healthy, but does not respond. If it is Go etcd, which sends no copy, ` +
+        "stop it and start this release on its data directory: the damaged members then repair themselves from it.",
+    );
+  return down.length === 0 ? running : [start(down.join(", ")), ...running];
 }
 
 /** `condition`: empty, or the beginning of the first sentence. */
