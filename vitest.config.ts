@@ -24,7 +24,11 @@ const contracts = [
 /** The same tests for the npm package `etcd3` and for our client in its place. */
 const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];
 /** Unit tests that replace a module, and so need a process of their own. */
-const mocking = ["packages/client/src/socket-transport.test.ts", "packages/grpc/src/sockets/long-timer.test.ts"];
+const mocking = [
+  "packages/backup/src/free-space.test.ts",
+  "packages/client/src/socket-transport.test.ts",
+  "packages/grpc/src/sockets/long-timer.test.ts",
+];
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
 
 /** These limits only end a test that hangs. No test may need the machine to be fast to stay within them. */

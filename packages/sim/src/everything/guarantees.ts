@@ -121,7 +121,8 @@ export const guarantees: readonly Guarantee[] = [
   {
     fault: "Databases are damaged or lost on several members",
     outcome: "survived",
-    condition: "One voter must keep an intact database until the others are repaired.",
+    condition:
+      "One voter must keep an intact database until the others are repaired, and be [able to catch up](operations/corruption.md#limits).",
     incidents: ["damage"],
     when: ({ isComplete, voters, damaged }) => isComplete && voters - damaged >= 2,
   },
