@@ -623,6 +623,10 @@ export class Member {
 
   /** Apart from `#applied`, which would make the closure's context with each result. */
   #settleAfterAlarm(id: bigint, outcome: Outcome): void {
+    // The write may be another member's, and then no refusal is logged here.
+    if (!this.#ownRequests.isRaisingNoSpace) {
+      this.#parts.logger.log("warn", "message exceeded backend quota; raising alarm");
+    }
     this.#ownRequests.raiseNoSpace(() => this.#consensus.settle(id, outcome));
   }
 

@@ -23,6 +23,10 @@ export class OwnRequests {
     this.#propose = propose;
   }
 
+  get isRaisingNoSpace(): boolean {
+    return this.#raisingNoSpace !== undefined;
+  }
+
   /** Raises the NOSPACE alarm for this member; `done` once that has been applied or has failed. */
   raiseNoSpace(done: () => void): void {
     if (this.#raisingNoSpace !== undefined) {
