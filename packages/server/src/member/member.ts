@@ -54,6 +54,7 @@ import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 import type { ImageMaker } from "../storage/snapshot/image-maker.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import type { StateJournal } from "../storage/state-journal.js";
+import { CatchUpExcess } from "./catch-up-excess.js";
 import type { Standing } from "./data-state.js";
 import { ExpiryClock } from "./expiry-clock.js";
 import { FlushQueue } from "./flush-queue.js";
@@ -119,6 +120,7 @@ export class Member {
   readonly #ownRequests: OwnRequests;
   readonly #background: BackgroundWork;
   readonly #leaseLoop: LeaseLoop;
+  readonly #excess: CatchUpExcess;
   readonly #expiryClock: ExpiryClock;
   readonly #autoCompactor: AutoCompactor | undefined;
   readonly #memoryQuota: MemoryQuota | undefined;
@@ -175,6 +177,7 @@ export class Member {
     this.journal = this.#database.journal;
     const propose: Member["propose"] = (field, request, done) => this.propose(field, request, done);
     this.#ownRequests = new OwnRequests(parts.memberId, propose);
+    this.#excess = new CatchUpExcess({ clock: parts.clock, durableIndex: () => this.backend.durableIndex });
     this.#expiryClock = new ExpiryClock(parts.clock, parts.settings.heartbeatMs);
     const wiring = {
       parts,
@@ -613,12 +616,19 @@ export class Member {
     }
     if (outcome.kind === "alarm") this.quarantine.update();
     if (outcome.kind === "compaction") this.#database.updateCheckpoint();
+    if (this.mvcc.compactionPending) {
+      this.#excess.compacting(this.#parts.machine.applied.index);
+      this.#background.compact();
+    }
+    const isOverQuota = outcome.kind === "refused" && outcome.reason === "noSpace";
+    if (isOverQuota && this.#needsAlarm(id)) this.#settleAfterAlarm(id, outcome);
+    else this.#consensus.settle(id, outcome);
+  }
+
+  #needsAlarm(id: bigint): boolean {
     // A damaged database is not compacted any more; that it fills up must not stop the writes of the others.
-    const refusedForSpace =
-      outcome.kind === "refused" && outcome.reason === "noSpace" && !this.quarantine.hasFailedChecksum;
-    if (refusedForSpace && !this.alarms.has(AlarmType.NOSPACE)) return this.#settleAfterAlarm(id, outcome);
-    this.#consensus.settle(id, outcome);
-    if (this.mvcc.compactionPending) this.#background.compact();
+    if (this.quarantine.hasFailedChecksum || this.alarms.has(AlarmType.NOSPACE)) return false;
+    return this.ids.suffixOf(id) !== undefined || this.#parts.quota.isOutOfMemory || !this.#excess.mayPass();
   }
 
   /** Apart from `#applied`, which would make the closure's context with each result. */
