@@ -116,7 +116,7 @@ export class Requests {
 
   /** Whether writes or long reads may be waiting. */
   get hasBacklog(): boolean {
-    return this.#ports.writes.isLoaded || this.#longReads.isBusy;
+    return this.#ports.writes.hasBacklog || this.#longReads.isBusy;
   }
 
   /** When the last timed read began, after its confirmation. */

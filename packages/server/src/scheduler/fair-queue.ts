@@ -82,24 +82,24 @@ export class FairQueue<Item> {
     return true;
   }
 
-  /** `bytes`: what the item keeps in memory. */
-  push(flow: Flow, item: Item, bytes = 0): void {
+  /** `bytes`: what the item keeps in memory. A caller who knows the time saves reading the clock, here and in `shift`. */
+  push(flow: Flow, item: Item, bytes = 0, nowMs?: number): void {
     let state = this.#flows.get(flow);
     if (state === undefined) {
       state = { flow, waiting: new Fifo(), bytes: 0, creditMs: quantumMs };
       this.#flows.set(flow, state);
       this.#round.push(state);
     }
-    state.waiting.push({ flow, item, bytes, sinceMs: this.#clock?.now() ?? 0 });
+    state.waiting.push({ flow, item, bytes, sinceMs: nowMs ?? this.#clock?.now() ?? 0 });
     this.#count(state, 1, bytes);
   }
 
   /** Takes the next item out; with `isEligible`, the next of a flow that passes it. */
-  shift(isEligible?: (flow: Flow) => boolean): Queued<Item> | undefined {
+  shift(isEligible?: (flow: Flow) => boolean, nowMs?: number): Queued<Item> | undefined {
     for (let passed = 0; this.#depth > 0 && passed < this.#round.length; ) {
       const state = this.#round.first as FlowState<Item>;
       const mayRun = isEligible?.(state.flow) !== false;
-      if (mayRun && state.creditMs > 0 && state.waiting.length > 0) return this.#take(state);
+      if (mayRun && state.creditMs > 0 && state.waiting.length > 0) return this.#take(state, nowMs);
       this.#round.shift();
       if (state.creditMs > 0 && state.waiting.length === 0) {
         this.#flows.delete(state.flow);
@@ -127,10 +127,10 @@ export class FairQueue<Item> {
     if (state !== undefined) state.creditMs -= costMs;
   }
 
-  #take(state: FlowState<Item>): Queued<Item> {
+  #take(state: FlowState<Item>, nowMs?: number): Queued<Item> {
     const queued = state.waiting.shift() as Queued<Item>;
     this.#count(state, -1, -queued.bytes);
-    this.#series?.waits.observe(((this.#clock?.now() ?? 0) - queued.sinceMs) / 1000);
+    this.#series?.waits.observe(((nowMs ?? this.#clock?.now() ?? 0) - queued.sinceMs) / 1000);
     if (this.#depth === 0) {
       this.#flows.clear();
       this.#round = new Fifo();

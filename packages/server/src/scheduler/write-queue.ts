@@ -37,6 +37,9 @@ export interface WaitingWrite {
 /** Writes count as a backlog when one has taken this long, or when they are so many or so large that one soon may. */
 const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 
+/** The window is refilled when it is this full. Proposing a write after each applied one would cost both more. */
+const refillShare = 0.75;
+
 export class WriteQueue {
   readonly #clock: Pick<Clock, "now">;
   readonly #waiting: FairQueue<WaitingWrite>;
@@ -92,7 +95,7 @@ export class WriteQueue {
   /** False when the queue is full. `keptBytes`: what the write keeps in memory. */
   wait(flow: Flow, write: WaitingWrite, keptBytes: number): boolean {
     if (this.#waiting.rejects(flow)) return false;
-    this.#waiting.push(flow, write, keptBytes);
+    this.#waiting.push(flow, write, keptBytes, write.arrivedMs);
     return true;
   }
 
@@ -107,7 +110,8 @@ export class WriteQueue {
     }
     if (this.#waiting.depth === 0) return;
     this.#waiting.charge(ticket.flow, applyMs);
-    this.#drain();
+    if (appliedAtMs === undefined || this.#inFlightBytes < refillShare * this.#window.bytesAt(appliedAtMs))
+      this.#drain();
   }
 
   /** An entry of another member was applied: its clients are flows too. */
@@ -149,7 +153,7 @@ export class WriteQueue {
     this.#isDraining = true;
     const proposedMs = this.#clock.now();
     while (this.#hasRoom(proposedMs) && !this.#isApplyBehind()) {
-      const next = this.#waiting.shift();
+      const next = this.#waiting.shift(undefined, proposedMs);
       if (next === undefined) break;
       const { flow, item } = next;
       if (item.isAbandoned()) continue;
