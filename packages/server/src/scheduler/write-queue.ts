@@ -37,9 +37,6 @@ export interface WaitingWrite {
 /** Writes count as a backlog when one has taken this long, or when they are so many or so large that one soon may. */
 const backlog = { latencyMs: 100, bytes: 4 << 20 } as const;
 
-/** The window is refilled when it is this full. Proposing a write after each applied one would cost both more. */
-const refillShare = 0.75;
-
 export class WriteQueue {
   readonly #clock: Pick<Clock, "now">;
   readonly #waiting: FairQueue<WaitingWrite>;
@@ -110,8 +107,7 @@ export class WriteQueue {
     }
     if (this.#waiting.depth === 0) return;
     this.#waiting.charge(ticket.flow, applyMs);
-    if (appliedAtMs === undefined || this.#inFlightBytes < refillShare * this.#window.bytesAt(appliedAtMs))
-      this.#drain();
+    this.#drain();
   }
 
   /** An entry of another member was applied: its clients are flows too. */
