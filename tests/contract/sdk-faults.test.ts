@@ -103,7 +103,8 @@ describe(`the client with ${subject.name}`, () => {
 
   it("counts the time of a lease from when it asked for it, however late the answer is", async () => {
     const { proxy, client: slow } = await throughProxy();
-    await slow.kv.get("a");
+    // The first write on a connection waits for a response of its own.
+    await slow.kv.delete("faults/none");
     const [half, whole] = ["faults/half", "faults/whole"].map((key) => client.watch(key, { filter: "noPut" }));
     await Promise.all([half?.created, whole?.created]);
     proxy.hold();

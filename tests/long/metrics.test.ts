@@ -197,6 +197,9 @@ test("every family is fed", async () => {
     look(simulated);
     if (fedBySimulator.every((family) => fed.has(family))) break;
   }
+  const retrying = { seconds: 5, members: 3, faults: [], retriers: 6, writeRecordBytes: 3000 } as const;
+  await simulate(drawOptions(1, retrying), { metrics: simulated });
+  look(simulated);
   const first = await start("one", {
     "backup-dir": join(directory, "backups"),
     "metrics-largest-prefixes": "10",
