@@ -121,6 +121,8 @@ export async function compareRandomWatchers(
       if (draw() < 0.5) await client.kv.compact(revision - below(3));
       const [pair, watchId] = [pick(pairs), BigInt(below(round + 2))];
       for (const stream of pair) stream.cancel(watchId);
+      // The refusal of this duplicate shows that the cancellation was handled, which the next writes could overtake.
+      await create(pair, [{ key: toBytes("quiet"), watchId: 1000n }]);
     }
     return pairs.reduce((sum, [{ responses }]) => sum + responses.flatMap(({ events }) => events).length, 0);
   } finally {

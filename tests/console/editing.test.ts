@@ -103,7 +103,7 @@ test("an uploaded file is stored byte for byte, and is listed with its size", as
   expect(Object.values(await values("files/"))).toEqual(Object.values(files));
   await open("folder", "files/");
   await page.getByRole("row", { name: "a.bin binary 4 B" }).waitFor();
-  await page.getByRole("row", { name: "b.txt a b c 10 B" }).waitFor();
+  await page.getByRole("row", { name: /^b\.txt U\+FEFF ?a b c ?CR 10 B/ }).waitFor();
   await put("files/a.bin", "changed");
   await page.getByRole("row", { name: "a.bin changed 7 B" }).waitFor();
 });

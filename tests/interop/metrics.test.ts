@@ -52,7 +52,8 @@ afterAll(async () => {
 
 /** Something of everything that clients do, and some of it wrong. */
 async function load(url: string): Promise<void> {
-  const client = new EtcdClient({ endpoints: [url] });
+  // With retries the client would make one more call to our member than to Go's.
+  const client = new EtcdClient({ endpoints: [url], retryWrites: false });
   const { kv, lease, maintenance } = client;
   for (let n = 0; n < 5; n++) await kv.put(`key-${n}`, "value");
   await kv.put("key-1", "new", { prevKv: true });
