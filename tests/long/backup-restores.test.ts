@@ -75,6 +75,17 @@ test("a founder's scheduled backup succeeds the history that it has restored", a
   expect((await findRestorePoint(store, undefined)).history.id).toBe(successor.id);
 });
 
+test("a founder with an empty backup directory succeeds the history in the copy that it has restored", async () => {
+  const { root, store, subject, history } = await backedUpMember();
+  const command = `cat >"${root}/upload" && mv "${root}/upload" "${store}/$ETCD_BACKUP_NAME"`;
+  const flags = { "restore-from": store, "backup-dir": join(root, "empty"), "backup-copy-command": command };
+  await subject.wipe().then(() => subject.start(flags));
+  const successor = await until("a copy", 60_000, async () =>
+    (await historiesIn(store)).find(({ id, chains }) => id !== history && chains.length > 0),
+  );
+  expect((await findRestorePoint(store, undefined)).history.id).toBe(successor.id);
+});
+
 test("etcdutl starts above all earlier restores, unless it is told otherwise", async () => {
   const { root, store, subject, times, backUp, state, history } = await backedUpMember();
   await subject.restore(store, `--time=${times[3]}`);

@@ -30,12 +30,13 @@ export function policyFor({ predecessor }: Origin, { histories }: Survey, policy
 export async function recordSuccession(
   repository: Repository,
   { history, isRelated }: RunResult,
-  { candidates: [latest], histories, member }: Survey,
+  { candidates: [latest], member }: Survey,
   { predecessor, predecessorRevision }: Origin,
   signal: CancelSignal | undefined,
 ): Promise<void> {
   if (latest === undefined) {
-    if (predecessor === undefined || histories.length === 0) return;
+    if (predecessor === undefined) return;
+    // Also in an empty store, whose files may be copied to the one that has the predecessor.
     return repository.recordSuccession(history, predecessor, signal, predecessorRevision);
   }
   const journal = hasNoProof(latest) ? await member.journalAfter(0) : undefined;

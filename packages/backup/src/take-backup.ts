@@ -113,7 +113,8 @@ async function take(
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
   const { proof: _, ...written } = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
   const prepare = async (): Promise<void> => {
-    if (written.isNewHistory) await recordSuccession(repository, written, found, options, signal);
+    if (histories.some(({ id }) => id === written.history)) return;
+    await recordSuccession(repository, written, found, options, signal);
   };
   if (plainDirectory !== undefined) await prepare();
   const result =
