@@ -168,7 +168,7 @@ export function refuseClearText(repository: Repository, histories: readonly Hist
   if (!writesClearText(repository, histories)) return;
   throw new BackupError(
     `${repository.store.location} has encrypted backups, and this one would not be encrypted; ` +
-      "give the --recipient of the others (--backup-recipient of a member), or use another location to back up in clear",
+      "give the --recipient of the others (a member needs --backup-url and --backup-recipient), or use another location to back up in clear",
   );
 }
 

@@ -63,6 +63,22 @@ describe("an old copy of a volume", () => {
     await expectRejoin(scenario, a, oldId);
   });
 
+  test("whose database has no member table yet is set aside and never runs", async () => {
+    const scenario = new JoinScenario("urls", 1);
+    const [a] = scenario.cluster.nodes;
+    await scenario.until("it is started", 60_000, () => a.member !== undefined);
+    const copy = scenario.copyOf(a);
+    expect(a.member.backend.durableIndex).toBe(0);
+    await scenario.settled();
+    for (const name of ["m2", "m3"]) scenario.start(scenario.add(name, 3));
+    a.clusterSize = 3;
+    await scenario.settled();
+    const oldId = a.memberId;
+    scenario.mount(a, copy);
+    scenario.start(a);
+    await expectRejoin(scenario, a, oldId);
+  });
+
   test("stays in place without a quorum, and is not used after a restart at which nobody responds", async () => {
     const [scenario, [copy], a, b, c] = await grown("urls");
     const oldId = a.memberId;
@@ -101,6 +117,32 @@ describe("an old copy of a volume", () => {
     await scenario.until("it stops", 1000, () => !a.serving);
     await expectRejoin(scenario, a, oldId);
     expect((await scenario.get(b)).response.count).toBe(0);
+  });
+
+  test("that leads alone does not follow the leader whose messages arrive before the evidence", async () => {
+    const [scenario, [copy], a, b, c] = await grown("urls");
+    const oldId = a.memberId;
+    scenario.isolate(a);
+    scenario.mount(a, copy);
+    // The others go through more terms than the copy.
+    for (let round = 0; round < 2; round++) {
+      scenario.stop(b, c);
+      scenario.start(b, c);
+      await scenario.until("they have a leader", 20_000, () => b.member?.isLeader || c.member?.isLeader);
+    }
+    scenario.start(a);
+    await scenario.until("it serves", 20_000, () => a.serving);
+    const { member } = a;
+    const termOf = (each) => each.raftStatus().hardState.term;
+    const term = termOf(member);
+    expect(term).toBeLessThan(termOf(b.member));
+    // Its own requests for evidence do not get through yet.
+    for (const { machine } of [b, c]) scenario.cluster.fabric.join(machine.host, a.machine.host);
+    await scenario.world.runUntil(scenario.world.now + 3000);
+    expect(termOf(member)).toBe(term);
+    scenario.cluster.fabric.heal();
+    await scenario.until("it stops", 10_000, () => !a.serving);
+    await expectRejoin(scenario, a, oldId);
   });
 
   test("of each of two replaced members makes no quorum", async () => {

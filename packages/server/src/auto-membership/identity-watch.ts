@@ -6,7 +6,7 @@ import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import { founderUrls } from "./addresses.js";
-import { isVouchedFor, judgeIdentity, type OwnIdentity, rivalsOf, type Verdict } from "./identity.js";
+import { isSoleVoter, isVouchedFor, judgeIdentity, type OwnIdentity, rivalsOf, type Verdict } from "./identity.js";
 import type { Contact, StatusRequest } from "./messages.js";
 import { advertisedUrls, type JoinParts } from "./parts.js";
 import { Poll } from "./poll.js";
@@ -21,6 +21,9 @@ export interface WatchPorts {
   refuted(verdict: StoppingVerdict): void;
 }
 
+/** For so many intervals the only voter ignores a later term. Its sender may be a program that gives no evidence. */
+const verdictIntervals = 10;
+
 export class IdentityWatch {
   readonly #parts: JoinParts;
   readonly #member: Member;
@@ -31,6 +34,8 @@ export class IdentityWatch {
   #hasMoved: boolean;
   #withdrawMove: (() => void) | undefined;
   #timer: Timer | undefined;
+  /** When a later term was first and last heard of. */
+  #laterTerm = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   #isStopped = false;
 
   constructor(parts: JoinParts, member: Member, ports: WatchPorts) {
@@ -56,6 +61,20 @@ export class IdentityWatch {
     const isObsolete = (): boolean => judgeIdentity(own, poll.contacts).kind === "obsolete";
     await poll.gather(() => own.members.flatMap(({ peerUrls }) => peerUrls), 0, isObsolete);
     return !isObsolete() && (poll.contacts.some(reportsRemoval) || isVouchedFor(own, poll.contacts));
+  }
+
+  /**
+   * Whether a Raft message of this term has to be ignored. No term can begin without the only voter, so its files are an old
+   * copy, and it has committed entries of its own. As a follower it would acknowledge them as the leader's.
+   */
+  awaitsVerdict(term: number): boolean {
+    const member = this.#member;
+    if (!member.isLeader || term <= member.appliedTerm || term <= member.raftStatus().hardState.term) return false;
+    if (!isSoleVoter(this.#ports.own())) return false;
+    const [nowMs, waitMs] = [member.clock.now(), verdictIntervals * this.#parts.intervalMs];
+    const { firstMs, lastMs } = this.#laterTerm;
+    this.#laterTerm = { firstMs: nowMs - lastMs > waitMs ? nowMs : firstMs, lastMs: nowMs };
+    return nowMs - this.#laterTerm.firstMs < waitMs;
   }
 
   start(): void {

@@ -191,7 +191,9 @@ function outranks(other: Witness, own: OwnIdentity): boolean {
 function showsLostEntries(own: OwnIdentity, peer: Witness): boolean {
   if (own.log === undefined || peer.isQuarantined || idOf(peer.id) === own.id || listsRemoved(own, peer)) return false;
   const { voterIds, learnerIds, lastIndex } = own.log;
-  if (voterIds.length > 2 || !votersIn(own.members).some(({ id }) => id === own.id)) return false;
+  // A founder votes from its first entry on, which the database may not have yet. A promotion may be uncommitted.
+  const isFounder = voterIds.includes(own.id) && !learnerIds.includes(own.id) && own.members.length === 0;
+  if (voterIds.length > 2 || !(isFounder || votersIn(own.members).some(({ id }) => id === own.id))) return false;
   if (voterIds.length === 1 && (peer.appliedIndex ?? 0) > lastIndex) return true;
   return peer.table.some(({ id, isLearner }) => !voterIds.includes(id) && !(isLearner && learnerIds.includes(id)));
 }

@@ -44,6 +44,7 @@ export class MemberDuties {
       own: () => ownIdentity(parts, opened, admitted),
       refuted: (verdict) => this.#end(this.#recordOf(verdict), verdict.reason),
     });
+    opened.peers.ignore(({ term }) => this.#watch.awaitsVerdict(term));
   }
 
   get view(): AutoMembershipView {

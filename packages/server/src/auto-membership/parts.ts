@@ -29,7 +29,7 @@ export interface JoinParts {
 export interface RunningMember {
   readonly member: Member;
   readonly log: OpenedMember["log"];
-  readonly peers: Pick<PeerNetwork, "connectedSince" | "requireOfCandidates">;
+  readonly peers: Pick<PeerNetwork, "connectedSince" | "ignore" | "requireOfCandidates">;
 }
 
 /** For a request to arrive. */

@@ -54,6 +54,7 @@ export class PeerNetwork implements PeerTransport {
   #member: Member | undefined;
   #routes: PeerRoutes | undefined;
   #requiredEntry: EntryId | undefined;
+  #isIgnored: ((message: Message) => boolean) | undefined;
 
   constructor(options: PeerNetworkOptions) {
     this.#options = options;
@@ -86,7 +87,7 @@ export class PeerNetwork implements PeerTransport {
       writeTimeoutMs,
       metrics: options.metrics,
       received: (message) => {
-        if (!this.#isFutile(message)) this.#member?.receive(message);
+        if (!this.#isFutile(message) && this.#isIgnored?.(message) !== true) this.#member?.receive(message);
       },
       becameActive: () => this.#member?.peerBecameActive(),
       disconnected: (id) => this.#member?.peerDisconnected(id),
@@ -141,6 +142,11 @@ export class PeerNetwork implements PeerTransport {
   /** Until this member has applied the committed entry, it neither asks for votes nor gives one for a log without it. */
   requireOfCandidates(committed: EntryId | undefined): void {
     this.#requiredEntry = committed;
+  }
+
+  /** @internal Raft does not get the messages that pass this test. */
+  ignore(test: (message: Message) => boolean): void {
+    this.#isIgnored = test;
   }
 
   send(messages: readonly Message[]): void {

@@ -40,6 +40,14 @@ export const everythingBugs: readonly Bug[] = [
     replay: run(1, ["old-copy"], oneFounder),
   },
   {
+    name: "earliest-copy-leads",
+    history: "our own: a copy from before the founder's first commit elects itself, although it reaches the others",
+    file: "server/src/auto-membership/identity.ts",
+    find: "!(isFounder || votersIn(",
+    replace: "!(votersIn(",
+    replay: run(2, ["old-copy"], oneFounder),
+  },
+  {
     name: "founder-founds-again",
     history: "our own: the only founder is wiped, does not hear of the other members, and founds a second cluster",
     file: "server/src/auto-membership/callers.ts",
