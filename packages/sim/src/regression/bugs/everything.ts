@@ -29,7 +29,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "server/src/maintenance/hash-vote.ts",
     find: "[hexId(id), ...(standing?.sharesVoteWith ?? [])]",
     replace: "[hexId(id)]",
-    replay: run(1, ["upgrade"], three),
+    replay: run(6, ["upgrade"], three),
   },
   {
     name: "old-copy-leads",

@@ -18,7 +18,7 @@ export const membershipBugs: readonly Bug[] = [
     file: "store/src/membership/membership.ts",
     find: 'return { kind: "learnerPromoted", member: this.#store({ ...current, isLearner: false }) };',
     replace: 'return { kind: "learnerPromoted", member: { ...current, isLearner: false } };',
-    replay: { seed: 5, overrides: { ...small, members: 1, operations: ["member-change"], operationIntervalMs: 700 } },
+    replay: { seed: 6, overrides: { ...small, members: 1, operations: ["member-change"], operationIntervalMs: 700 } },
   },
   {
     name: "removal-not-stored",

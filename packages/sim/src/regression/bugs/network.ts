@@ -21,7 +21,7 @@ export const networkBugs: readonly Bug[] = [
     find: "this.#timer = setSilenceTimer(this.#clock, limitMs, () => this.#controller.abort(new SilenceError(limitMs)));",
     replace: "",
     unitTest: "server/src/peers/silence.test.ts",
-    replay: { seed: 99, overrides: silentSnapshots },
+    replay: { seed: 115, overrides: silentSnapshots },
   },
   {
     name: "silent-sender-awaited",
@@ -30,6 +30,6 @@ export const networkBugs: readonly Bug[] = [
     find: "this.#interrupt = reject; pieces.next().then(resolve, reject);",
     replace: 'pieces.next().then(resolve, (error) => error.name === "SilenceError" || reject(error));',
     unitTest: "server/src/storage/snapshot/received-snapshots.test.ts",
-    replay: { seed: 41, overrides: silentSnapshots },
+    replay: { seed: 60, overrides: silentSnapshots },
   },
 ];

@@ -23,7 +23,7 @@ export const permissionsBugs: readonly Bug[] = [
     file: "store/src/auth/authorize.ts",
     find: 'refuseKey(standing, "write", key) ?? (put.prevKv ? refuseKey(standing, "read", key) : undefined);',
     replace: 'refuseKey(standing, "write", key);',
-    replay: { seed: 1, overrides: { ...alone, ...changing } },
+    replay: { seed: 2, overrides: { ...alone, ...changing } },
   },
   {
     name: "attachment-unjudged",
@@ -64,7 +64,7 @@ export const permissionsBugs: readonly Bug[] = [
     find: "this.#rows = new AuthRows(backend); this.#grants.clear();",
     replace: "this.#rows = new AuthRows(backend);",
     unitTest: "store/src/auth/auth-table.test.ts",
-    replay: { seed: 377, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
+    replay: { seed: 378, overrides: { ...lagging, ...changing, faults: ["isolate"] } },
   },
   {
     name: "auth-revision-not-stored",

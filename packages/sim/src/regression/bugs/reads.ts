@@ -41,7 +41,7 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!raft.committedInOwnTerm()) raft.readsBeforeFirstCommit.push(message); else ",
     replace: "",
     replay: {
-      seed: 40,
+      seed: 44,
       overrides: {
         ...small,
         faults: ["kill", "disk-slow"],
@@ -62,6 +62,6 @@ export const readsBugs: readonly Bug[] = [
     file: "server/src/consensus/read-index.ts",
     find: "this.applied(this.#ports.appliedIndex());",
     replace: "this.applied(Number.MAX_SAFE_INTEGER);",
-    replay: { seed: 6, overrides: { ...small, clients: 12, requestsPerSecond: 20, keys: 3 } },
+    replay: { seed: 10, overrides: { ...small, clients: 12, requestsPerSecond: 20, keys: 3 } },
   },
 ];

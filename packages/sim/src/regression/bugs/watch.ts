@@ -50,7 +50,7 @@ export const watchBugs: readonly Bug[] = [
     file: "store/src/watch/watch-hub.ts",
     find: "const isNewRevision = rowMain !== main;",
     replace: "const isNewRevision = true;",
-    replay: { seed: 5, overrides: { ...slowWatchers } },
+    replay: { seed: 9, overrides: { ...slowWatchers } },
   },
   {
     name: "future-watch-early",
