@@ -48,7 +48,7 @@ export const diskBugs: readonly Bug[] = [
     file: "server/src/storage/wal/wal.ts",
     find: "return term !== known.term || vote !== known.vote || coversReceived;",
     replace: "return term !== known.term || vote !== known.vote;",
-    replay: { seed: 14, overrides: { ...lagging, faults: ["power-loss", "isolate"], faultIntervalMs: 300 } },
+    replay: { seed: 100, overrides: { ...lagging, faults: ["power-loss", "isolate"], faultIntervalMs: 300 } },
   },
   {
     name: "sync-error-ignored",
@@ -81,7 +81,7 @@ export const diskBugs: readonly Bug[] = [
     replace: "!isOneFlipFromZero",
     unitTest: "server/src/storage/wal/tail.test.ts",
     replay: {
-      seed: 719,
+      seed: 1059,
       // Values that make the length of most records a power of two.
       overrides: {
         ...alone,
