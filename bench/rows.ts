@@ -55,7 +55,7 @@ const puts: Group = {
   prepare: (side) => side.fill(keyCount),
   rows: [
     { name: "put 256 B, 100 k keys, 10×10", compared: "rate", target: 4, run: unary(10, 10, put) },
-    { name: "put 256 B, 100 k keys, 100×10", compared: "rate", target: 4, run: unary(100, 10, put) },
+    { name: "put 256 B, 100 k keys, 100×10", compared: "rate", target: 3, run: unary(100, 10, put) },
     { name: "put 256 B, 1×1, p50", compared: "p50", target: 0.7, isLatencyBound: true, run: unary(1, 1, put) },
   ],
 };

@@ -117,7 +117,7 @@ export const raftBugs: readonly Bug[] = [
     file: "server/src/peers/peer.ts",
     find: "if (this.#channelFor(message).send(message))",
     replace:
-      "if (message.type === MessageType.prop) this.#channelFor(message).send(message); if (this.#channelFor(message).send(message))",
+      "if (message.entries.length > 0 && message.type !== MessageType.app) this.#channelFor(message).send(message); if (this.#channelFor(message).send(message))",
     replay: { seed: 1, overrides: { ...small, faults: [] } },
   },
 ];
