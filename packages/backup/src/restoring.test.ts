@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { chooseHistory } from "./restoring.js";
+import { chooseHistory, laterThan } from "./restoring.js";
 
 /** A history that was written from second `from` to second `to`, and ends with revision `last`. */
 function history(id, { from, to, last = 1, predecessor = undefined, clusterId = BigInt(id.charCodeAt(0)) }) {
@@ -25,6 +25,15 @@ test("a cluster that has gone back to an earlier history takes the place of all 
   // The third cluster has gone on, so the fourth is a copy.
   const copy = history("d", { from: 450, to: 700, predecessor: "a" });
   expect(() => chosenOf(first, second, third, copy)).toThrow("has 4 histories");
+});
+
+test("the latest state of a history comes with a warning when its cluster has gone on in another one", () => {
+  const manual = history("b", { from: 60, to: 60, last: 30, predecessor: "a", clusterId: first.clusterId });
+  const histories = [first, manual, history("c", { from: 0, to: 200, last: 90 })];
+  expect(laterThan(manual, histories)).toEqual([
+    "history a has the same cluster id and a later backup: revision 50 at 1970-01-01T00:01:40.000Z",
+  ]);
+  expect(laterThan(first, histories)).toEqual([]);
 });
 
 test("a restore does not take the place of an unrelated history", () => {

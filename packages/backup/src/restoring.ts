@@ -113,9 +113,22 @@ async function search(backups: Backups, wanted: number | undefined, choice: Rest
     }
     if (best.approximate.length === 0) break;
   }
-  if (best !== undefined) return best;
+  const isLatest = wanted === undefined && moment === undefined;
+  if (best !== undefined)
+    return isLatest ? { ...best, warnings: [...best.warnings, ...laterThan(history, histories)] } : best;
   const failure = await failureOf(directory, history, revision, causes);
   throw new BackupError(failure + adviceOnEarlier(history, histories, revision));
+}
+
+/** Warnings for whoever asks for the latest state of a history, while the cluster may have gone on in another one. */
+export function laterThan({ clusterId, newest }: History, histories: readonly History[]): readonly string[] {
+  return histories
+    .filter((other) => other.clusterId === clusterId && other.newest.last > newest.last)
+    .filter((other) => other.newest.takenAt > newest.takenAt)
+    .map(
+      ({ id, newest: { last, takenAt } }) =>
+        `history ${id} has the same cluster id and a later backup: revision ${last} at ${takenAt.toISOString()}`,
+    );
 }
 
 /** Only of a history's predecessors, and of revisions before it: otherwise the same number may mean other data. */
