@@ -97,13 +97,12 @@ export class BackupChecker {
     return moment;
   }
 
-  /** Those that can be restored, the one that was begun last at the end. */
+  /** Those that can be restored, the one that has got a file last at the end. */
   async histories(): Promise<readonly HistoryReport[]> {
     const names = [...this.bucket.objects.keys()];
-    const begun = ({ id }: HistoryReport): number =>
-      names.findIndex((name) => name.includes(`-${id}-`) && isFullBackup(name));
+    const written = ({ id }: HistoryReport): number => names.findLastIndex((name) => name.includes(`-${id}-`));
     const reports = await this.#withCopy((backup, repository) => backup.listBackups(repository));
-    return reports.filter(({ ranges }) => ranges.length > 0).sort((a, b) => begun(a) - begun(b));
+    return reports.filter(({ ranges }) => ranges.length > 0).sort((a, b) => written(a) - written(b));
   }
 
   isExact(history: string, revision: number): Promise<boolean> {

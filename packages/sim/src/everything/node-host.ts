@@ -47,7 +47,7 @@ export function nodeHost({ clock, disk, random }: Env): Host {
         createGzip: () => whole((bytes) => gzipSync(bytes, { level: 0 })),
         createGunzip: () => whole(gunzipSync),
       },
-      "age-encryption": { Encrypter, Decrypter },
+      "age-encryption": { Encrypter, Decrypter, Stanza },
     },
     globals: {
       setTimeout,
@@ -142,17 +142,45 @@ function whole(convert: (bytes: Uint8Array) => Uint8Array): Transform {
   });
 }
 
-/** There is one key, and it changes nothing: what matters here is that only its holder reads a file. */
-async function* unchanged(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const piece of pieces) yield piece;
+const ageHeaderEnd = "\n--- \n";
+
+class Stanza {
+  readonly text: string;
+
+  constructor(args: readonly string[], body: Uint8Array) {
+    this.text = `-> ${args.join(" ")}\n${Buffer.from(body).toString("base64").replaceAll("=", "")}`;
+  }
 }
 
+/**
+ * There is one key, and it changes nothing: what matters here is that only its holder reads a file, and that everybody
+ * can read the header, which has the proof of the file's history.
+ */
 class Encrypter {
-  addRecipient(): void {}
-  readonly encrypt = async (pieces: AsyncIterable<Uint8Array>) => unchanged(pieces);
+  readonly #lines = ["age-encryption.org/v1"];
+
+  addRecipient(recipient: string | { wrapFileKey(): Stanza[] }): void {
+    if (typeof recipient !== "string") this.#lines.push(...recipient.wrapFileKey().map(({ text }) => text));
+  }
+
+  async encrypt(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+    const header = Buffer.from(this.#lines.join("\n") + ageHeaderEnd);
+    return (async function* () {
+      yield header;
+      yield* pieces;
+    })();
+  }
 }
 
 class Decrypter {
   addIdentity(): void {}
-  readonly decrypt = async (pieces: AsyncIterable<Uint8Array>) => unchanged(pieces);
+
+  async decrypt(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+    return (async function* () {
+      const all: Uint8Array[] = [];
+      for await (const piece of pieces) all.push(piece);
+      const bytes = Buffer.concat(all);
+      yield bytes.subarray(bytes.indexOf(ageHeaderEnd) + ageHeaderEnd.length);
+    })();
+  }
 }
