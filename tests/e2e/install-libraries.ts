@@ -1,4 +1,4 @@
-/** S3, encryption and tracing in an install of `etcd-ts`, which includes their libraries instead of depending on them. */
+/** S3, encryption, metrics and tracing in an install of `etcd-ts`, which includes their libraries instead of depending on them. */
 
 import { match } from "node:assert";
 import { once } from "node:events";
@@ -53,6 +53,9 @@ async function checkMember(command: readonly string[]): Promise<void> {
     while (!(spans.includes("KV/Put") && stored().includes("age-encryption.org")) && Date.now() < deadline)
       await delay(100);
     match(spans, /KV\/Put/);
+    const metrics = (await member.get("/metrics"))?.body ?? "";
+    match(metrics, /^etcd_mvcc_put_total 1$/m);
+    match(metrics, /^process_resident_memory_bytes \d/m);
     match(stored(), /age-encryption\.org/);
   } finally {
     await member?.stop({ force: true });
