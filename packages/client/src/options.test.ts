@@ -45,6 +45,8 @@ describe("a mistake in the arguments", () => {
     ["ttl of put must be a positive integer", () => keys.put("k", "v", { ttl: 0 })],
     ["ttl or lease, not both", () => keys.put("k", "v", { ttl: 5, lease: 5n })],
     ["the options of lock must be an object, not 10", () => etcd.lock("l", 10)],
+    ["the options of put must be an object, not 10", () => keys.put("k", "v", 10)],
+    ["the options of put must be an object, not 10", () => etcd.client.kv.put("k", "v", 10)],
     ["not an instance of AbortSignal", () => keys.follow(new AbortController().signal)],
     ["the value must be", () => etcd.campaign("e", { ttl: 5 })],
     ["the value must be", () => etcd.announce("k", 80)],
@@ -88,6 +90,11 @@ describe("a call that release b0a6836 took", () => {
 
   it.each([
     [({ keys }) => keys.put(42, "v"), ({ keys }) => keys.put("42", "v")],
+    [({ keys }) => keys.get("b", 1, ["a", "b"]), ({ keys }) => keys.get("b")],
+    [
+      ({ kv }) => kv.txn({ success: ["a", "b"].map(op.delete) }),
+      ({ kv }) => kv.txn({ success: [op.delete("a"), op.delete("b")] }),
+    ],
     [({ keys }) => keys.get(new URL("a://b")), ({ keys }) => keys.get("a://b")],
     [({ keys }) => keys.put("a", "v", { ifRevision: null }), ({ keys }) => keys.put("a", "v", { ifRevision: 0 })],
     [({ keys }) => keys.put("a", "v", { ifRevision: "300" }), ({ keys }) => keys.put("a", "v", { ifRevision: 300 })],

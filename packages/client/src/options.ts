@@ -136,6 +136,8 @@ export function check<T>(what: string, value: T, rule: Rule): T {
 export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   // This is what `condition && { ttl }` gives.
   if (options === false || options === 0) return {} as T;
+  // `keys.map(get)` passes an index. Where there is a TTL, a number was probably meant as one.
+  if (typeof options === "number" && !Object.hasOwn(rules, "ttl")) return {} as T;
   if (!isObject(options) || Array.isArray(options) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }
