@@ -37,7 +37,7 @@ function coldStore() {
       });
     },
   });
-  const fetches = new Fetches();
+  const fetches = new Fetches({ flow: undefined });
   const finishFetches = () => {
     if (disk.pending.length > 0) disk.rounds++;
     for (const end of disk.pending.splice(0)) end();
@@ -55,12 +55,18 @@ function coldStore() {
     term: 1,
     data: encodeEntry({ header: { id: 7n }, ...request }),
   });
-  const apply = (request, betweenSteps = () => {}) =>
-    store.machine.apply(entryOf(request), { shouldApply: true, wantsResult: () => true, nowMs: 0, fetches }, 1e6) ??
-    toEnd(() => {
-      betweenSteps();
-      return store.machine.resume(1e6);
-    });
+  const apply = (request, betweenSteps = () => {}) => {
+    const entry = entryOf(request);
+    store.machine.fetchAhead(entry, fetches);
+    finishFetches();
+    return (
+      store.machine.apply(entry, { shouldApply: true, wantsResult: () => true, nowMs: 0, fetches }, 1e6) ??
+      toEnd(() => {
+        betweenSteps();
+        return store.machine.resume(1e6);
+      })
+    );
+  };
   const hub = new WatchHub(store.mvcc);
   hub.follow(store.mvcc);
   hub.fetchWith(fetches);
@@ -116,12 +122,10 @@ test.each([
   expect([outcome.kind, disk.blocked, disk.fetched.size]).toEqual([Object.keys(request)[0], 0, rows]);
 });
 
-test("an entry whose rows were fetched while it replicated is applied without waiting", () => {
-  const { store, disk, apply, entryOf, watch, finishFetches } = coldStore();
+test("an entry whose rows were fetched ahead is applied without waiting", () => {
+  const { store, disk, fetches, apply, entryOf, watch } = coldStore();
   watch({});
-  store.machine.fetchAhead(entryOf({ put: one }), new Fetches());
-  store.machine.fetchAhead({ index: 0, term: 1, data: bytes("\xff\xff") }, new Fetches());
-  finishFetches();
+  store.machine.fetchAhead({ ...entryOf({}), data: bytes("\xff\xff") }, fetches);
   apply({ put: one }, expect.unreachable);
   expect([disk.blocked, disk.fetched.size]).toEqual([0, 1]);
 });

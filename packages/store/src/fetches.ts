@@ -5,14 +5,21 @@
  * A fetch only saves time: every read gives the same result without it.
  */
 
+/** Who waits for fetches. */
+export interface RowReader {
+  /** The flow in whose share they are read; undefined for apply, which goes first. */
+  readonly flow: string | undefined;
+  /** Once this is true, the fetches that have not begun end without a read. */
+  hasEnded?(): boolean;
+}
+
 export class Fetches {
-  /** Whether these go before the fetches of other readers. */
-  readonly isUrgent: boolean;
+  readonly reader: RowReader;
   #pending = 0;
   #callbacks: (() => void)[] = [];
 
-  constructor({ isUrgent = false }: { readonly isUrgent?: boolean } = {}) {
-    this.isUrgent = isUrgent;
+  constructor(reader: RowReader) {
+    this.reader = reader;
   }
 
   get pending(): number {

@@ -1,6 +1,6 @@
 /** Shared with the server package, and not promised to users. */
 
-export { Fetches } from "./fetches.js";
+export { Fetches, type RowReader } from "./fetches.js";
 export { ChangeLog, type Changes } from "./mvcc/change-log.js";
 export { CheckpointLoader, compactedRevisionOf } from "./mvcc/checkpoint-loader.js";
 export { KeyIndex } from "./mvcc/key-index.js";

@@ -133,7 +133,12 @@ async function openUnderLock(
   let member: Member | undefined;
   const mayBlockLoop = (): boolean =>
     member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
-  const env = withDatabaseDefaults(given, { cacheBytes: plan.blockCacheBytes, mayBlockLoop, warms: true });
+  const env = withDatabaseDefaults(given, {
+    cacheBytes: plan.blockCacheBytes,
+    mayBlockLoop,
+    warms: true,
+    memoryLimitBytes: memoryLimits?.totalBytes,
+  });
   const writeRecordBytesMax = options.limits?.writeRecordBytes ?? plan.writeRecordBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   const walSize = fitWalToDisk(env, config, walDirectory);

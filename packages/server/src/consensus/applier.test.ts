@@ -1,6 +1,6 @@
 import { type ConfState, EntryType } from "@etcd-ts/raft";
 import { encodeEntry, StoreFixture } from "@etcd-ts/store/testing";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Applier, type ApplierPorts } from "./applier.js";
 
 test.each([
@@ -42,9 +42,10 @@ test.each([
 });
 
 test.each([
-  ["while they replicate", true, 0],
-  ["together, when the first has to wait", false, 1],
-])("the rows of entries are fetched %s", (_name, isExpected, waits) => {
+  ["while they replicate", true, false, 0],
+  ["again when a new leader replaces them", true, true, 0],
+  ["together, when the first has to wait", false, false, 1],
+])("the rows of entries are fetched %s", (_name, isExpected, isReplaced, waits) => {
   const store = new StoreFixture();
   for (let i = 0; i < 20; i++) store.put(`k${i}`, "");
   store.backend.commit();
@@ -77,6 +78,8 @@ test.each([
     type: EntryType.normal,
     data: encodeEntry({ header: { id: 7n }, put: { key: Buffer.from(`k${i}`), prevKv: true } }),
   }));
+  const fetchAhead = vi.spyOn(store.machine, "fetchAhead");
+  if (isReplaced) applier.expect(entries.map((entry) => ({ ...entry, data: undefined })));
   if (isExpected) applier.expect(entries);
   finishFetches();
   applier.enqueue(entries, () => {});
@@ -86,5 +89,5 @@ test.each([
     finishFetches();
     deferred.shift()!();
   }
-  expect([waited, fetched.size]).toEqual([waits, 20]);
+  expect([waited, fetched.size, fetchAhead.mock.calls.length]).toEqual([waits, 20, isReplaced ? 40 : 20]);
 });

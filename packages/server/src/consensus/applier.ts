@@ -21,10 +21,9 @@ import {
   type StateMachine,
   storeConfState,
 } from "@etcd-ts/store";
-import { Fetches } from "@etcd-ts/store/internal";
+import { Fetches, type RowReader } from "@etcd-ts/store/internal";
 import type { Clock } from "../env.js";
 import type { Refusal } from "../refusal.js";
-import { waitLimits } from "../scheduler/limits.js";
 
 /** What became of a configuration change. */
 export type ConfChangeOutcome =
@@ -80,7 +79,10 @@ export const applyUnitsPerTurn = 3000;
  */
 const turnMsMax = 10;
 const entryUnits = 3;
-const fetchedEntriesMax = 256;
+/** Rows are fetched for so many entries after the applied one. One look ahead also ends at so many pending rows. */
+const entriesAheadMax = 256;
+const rowsAheadMax = 1024;
+const applyReader: RowReader = { flow: undefined };
 
 export class Applier {
   /**
@@ -92,13 +94,13 @@ export class Applier {
   /** One object for all entries. `shouldApply` is set for each entry, and `nowMs` for each iteration. */
   readonly #options: { -readonly [Key in keyof ApplyOptions]: ApplyOptions[Key] };
   readonly #batches: CommittedEntries[] = [];
-  /** Those of the entry under way, and those for which nobody waits yet. */
-  readonly #fetches = new Fetches({ isUrgent: true });
-  readonly #fetchesAhead = new Fetches({ isUrgent: true });
+  /** What the entry under way has found out that it needs. */
+  readonly #fetches = new Fetches(applyReader);
+  /** What the coming entries need before they begin, by index. */
+  readonly #fetchesAhead = new Map<number, Fetches>();
   #index: number;
   #term: number;
   #confState: ConfState;
-  #fetchedUpToIndex = 0;
   #bytes = 0;
   #lookedAtMs = 0;
   #beganMs = 0;
@@ -159,11 +161,9 @@ export class Applier {
 
   /** @internal The entries are being appended to the log. The rows that they need are read while they replicate. */
   expect(entries: readonly Entry[]): void {
-    if (this.#paused || this.#ports.backend().isCold?.() !== true) return;
-    for (const entry of entries) {
-      if (this.#fetchesAhead.pending >= waitLimits.fetchesAhead) return;
-      this.#fetchAhead(entry);
-    }
+    // A new leader's entries may replace others.
+    if (this.#fetchesAhead.size > 0) for (const { index } of entries) this.#fetchesAhead.delete(index);
+    if (!this.#paused && this.#ports.backend().isCold?.() === true) this.#fetchAhead([{ entries, next: 0 }]);
   }
 
   /** The state was replaced by a snapshot. */
@@ -172,6 +172,7 @@ export class Applier {
     this.#term = term;
     this.#confState = confState;
     this.#halted = false;
+    this.#fetchesAhead.clear();
     this.resume();
   }
 
@@ -210,14 +211,14 @@ export class Applier {
     this.#batches.length = 0;
   }
 
-  #schedule(): void {
+  #schedule(after: Fetches = this.#fetches): void {
     if (this.#scheduled || this.#stopped || this.#batches.length === 0) return;
     this.#scheduled = true;
     const run = (): void => {
       this.#scheduled = false;
       this.#run();
     };
-    this.#fetches.whenDone(() => this.#ports.clock.defer(run));
+    after.whenDone(() => this.#ports.clock.defer(run));
   }
 
   #run(): void {
@@ -231,11 +232,14 @@ export class Applier {
         const backend = this.#ports.backend();
         if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
-        const done = this.#applyOrHalt(entry, units);
-        if (!done) {
-          if (this.#fetches.pending > 0) this.#fetchForNext(entry.index);
-          return this.#schedule();
+        const fetches = backend.isCold?.() === true && !this.#ports.machine.busy ? this.#fetchesOf(entry) : undefined;
+        if (fetches !== undefined && fetches.pending > 0) {
+          // The following entries would otherwise wait for the disk one after the other.
+          this.#fetchAhead(this.#batches);
+          return this.#schedule(fetches);
         }
+        if (!this.#applyOrHalt(entry, units)) return this.#schedule();
+        if (this.#fetchesAhead.size > 0) this.#fetchesAhead.delete(entry.index);
         if (entry.type === EntryType.normal) units = this.#ports.machine.budgetLeft;
         units -= entryUnits + (entry.data?.length ?? 0) / 1024;
         batch.next++;
@@ -252,20 +256,26 @@ export class Applier {
     }
   }
 
-  /** `expect` has missed the entry that waits. The following ones would otherwise wait for the disk one after the other. */
-  #fetchForNext(index: number): void {
-    if (index < this.#fetchedUpToIndex) return;
-    this.#fetchedUpToIndex = index + fetchedEntriesMax;
-    for (const { entries, next } of this.#batches) {
-      for (const entry of entries.slice(next, next + fetchedEntriesMax)) {
-        if (entry.index >= this.#fetchedUpToIndex) return;
-        this.#fetchAhead(entry);
+  #fetchAhead(batches: readonly Pick<CommittedEntries, "entries" | "next">[]): void {
+    let rows = 0;
+    for (const { entries, next } of batches) {
+      for (let at = next; at < entries.length; at++) {
+        const entry = entries[at] as Entry;
+        if (entry.index > this.#index + entriesAheadMax || rows >= rowsAheadMax) return;
+        rows += this.#fetchesOf(entry).pending;
       }
     }
   }
 
-  #fetchAhead(entry: Entry): void {
-    if (entry.type === EntryType.normal) this.#ports.machine.fetchAhead(entry, this.#fetchesAhead);
+  /** The first call for an entry begins them. */
+  #fetchesOf(entry: Entry): Fetches {
+    let fetches = this.#fetchesAhead.get(entry.index);
+    if (fetches === undefined) {
+      fetches = new Fetches(applyReader);
+      this.#fetchesAhead.set(entry.index, fetches);
+      if (entry.type === EntryType.normal) this.#ports.machine.fetchAhead(entry, fetches);
+    }
+    return fetches;
   }
 
   /** A failed commit also ends the wait; it stops the member by itself. */

@@ -4,6 +4,7 @@ import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
 import { Fetches } from "@etcd-ts/store/internal";
 import type { Clock, Logger } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { memberFlow } from "../scheduler/fair-queue.js";
 import { queueOf, runSlices } from "../scheduler/slices.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
@@ -25,7 +26,7 @@ export interface BackgroundParts {
 
 export class BackgroundWork {
   readonly #parts: BackgroundParts;
-  readonly #watchFetches = new Fetches();
+  readonly #watchFetches = new Fetches({ flow: memberFlow });
   #syncing = false;
   #compacting = false;
   /** When the compaction under way began, and the rows removed before; undefined without one. */

@@ -75,14 +75,15 @@ export class LongReads {
     flow: Flow = memberFlow,
     keptBytes = 0,
   ): () => void {
-    const fetches = new Fetches();
+    let isOver = false;
+    const fetches = new Fetches({ flow, hasEnded: () => isOver });
     const first = stepOf(read, this.#waiting.depthOf(flow) === 0 ? sliceUnits : contendedUnits, fetches);
     if (first !== undefined || this.#waiting.rejects(flow)) {
+      isOver = true;
       if (first === undefined) read.cancel();
       done(first);
       return () => {};
     }
-    let isOver = false;
     const step = (): void => {
       if (isOver) return this.#end(flow, read);
       if (fetches.pending > 0) return fetches.whenDone(() => this.#slices.defer(step, flow));

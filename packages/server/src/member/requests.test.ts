@@ -172,6 +172,38 @@ test("a get waits for its row on the disk, and holds up no other", () => {
   expect(requester.told).toEqual(["cached", "cold"]);
 });
 
+test("a get's fetch is in its flow, and ends with its call", () => {
+  isCold = true;
+  const readers = [];
+  const fetch = (fetches) => readers.push(fetches.reader) && fetches.begin();
+  requests.read(Object.assign(requester, { flow: "alice" }), { ...anyGet, fetch });
+  expect([readers[0].flow, readers[0].hasEnded()]).toEqual(["alice", false]);
+  requester.ended = true;
+  expect(readers[0].hasEnded()).toBe(true);
+});
+
+test("a long read's fetches are in its flow, and end with its call", () => {
+  const readers = [];
+  const sliced = { keptBytes: 0, step: (_units, fetches) => void readers.push(fetches.reader), cancel: () => {} };
+  const read = { ...anyGet, type: "Range", start: () => sliced } as never;
+  requests.readLong(Object.assign(requester, { flow: "alice" }), read, expect.unreachable);
+  expect([readers[0].flow, readers[0].hasEnded()]).toEqual(["alice", false]);
+  requester.cancel();
+  expect(readers[0].hasEnded()).toBe(true);
+});
+
+test("a get without permission fetches nothing, and one that need not wait is checked once", () => {
+  isCold = true;
+  auth.isEnabled = true;
+  const readers = [];
+  const fetch = (fetches) => readers.push(fetches.reader) && fetches.begin();
+  requests.read(requester, { ...anyGet, fetch, refusal: () => "permissionDenied" });
+  expect([requester.told, readers[0].hasEnded()]).toEqual([["permissionDenied"], true]);
+  let checks = 0;
+  requests.read(requester, { ...anyGet, refusal: () => void checks++, read: () => "cached", answer: () => {} });
+  expect(checks).toBe(1);
+});
+
 test("a get is refused when 100,000 wait for the disk", () => {
   isCold = true;
   const get = { ...anyGet, fetch: (fetches) => fetches.begin(), read: expect.unreachable, answer: expect.unreachable };

@@ -321,12 +321,16 @@ export class Requests {
   };
 
   #waitsForDisk<Result>(requester: RequestContext, read: ShortRead<Result>): boolean {
-    // A caller without permission must not make the disk work.
-    if (this.refusal(requester, read) !== undefined) return false;
-    const fetches = new Fetches();
+    let isDropped = this.#fetchingGets >= waitLimits.fetchingGets;
+    const fetches = new Fetches({ flow: requester.flow ?? memberFlow, hasEnded: () => isDropped || requester.ended });
     read.fetch?.(fetches);
     if (fetches.pending === 0) return false;
-    if (this.#fetchingGets >= waitLimits.fetchingGets) {
+    // No fetch has begun yet, so a caller without permission does not make the disk work.
+    if (this.refusal(requester, read) !== undefined) {
+      isDropped = true;
+      return false;
+    }
+    if (isDropped) {
       requester.refuse("requestTooManyRequests");
       return true;
     }

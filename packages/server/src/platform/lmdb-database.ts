@@ -148,7 +148,7 @@ export async function openLmdbDatabase(directory: string, options: LmdbOptions =
       { root, tables },
       { thread, startThread, mayBlockLoop },
     );
-    if (options.warms === true && format === 2) database.keepWarm();
+    if (options.warms === true && format === 2) database.keepWarm(options.memoryLimitBytes);
     return database;
   } catch (error) {
     await thread?.close();
@@ -260,8 +260,8 @@ class LmdbDatabase implements RawLmdb {
   }
 
   /** Begins to read the file into the page cache, and offers to fetch what is not there. */
-  keepWarm(): void {
-    const pageCache = new PageCache(join(this.#directory, dataFile), () => this.#guard.fileBytes);
+  keepWarm(memoryLimitBytes: number | undefined): void {
+    const pageCache = new PageCache(join(this.#directory, dataFile), () => this.#guard.fileBytes, memoryLimitBytes);
     this.#pageCache = pageCache;
     this.prefetcher = {
       // Other work needs Node's thread pool too.

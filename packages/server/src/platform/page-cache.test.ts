@@ -1,16 +1,17 @@
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import fs, { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { BatchWriter } from "../storage/backend/batch.js";
 import { openCheckedLmdb } from "./checked-lmdb.js";
+import { PageCache } from "./page-cache.js";
 
 const table = 6;
 const keyOf = (number: number) => Uint8Array.of(number >> 8, number & 0xff);
-const wanted = { rows: 1, isUrgent: false };
+const wanted = { rows: 1, reader: { flow: "client" } };
 
-test("a database is cold until its file has been read, and again after page faults", async () => {
+test("a database is cold until its file has been read, and again after page faults of the event loop", async () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-page-cache-"));
   onTestFinished(() => {
     vi.restoreAllMocks();
@@ -37,17 +38,35 @@ test("a database is cold until its file has been read, and again after page faul
   expect(database.get(table, keyOf(300))).toEqual(values[300]);
   await expect.poll(() => database.isCold()).toBe(false);
 
-  let [nowMs, majorPageFault] = [performance.now(), 0];
+  let [nowMs, majorPageFault, loopFaults] = [performance.now(), 0, 0];
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   vi.spyOn(process, "resourceUsage").mockImplementation(() => ({ majorPageFault }));
-  const isColdAfter = (number: number, ms: number, faults: number) => {
+  vi.spyOn(fs, "readFileSync").mockImplementation(() => `7 (a) b) R 1 7 7 0 -1 4194304 99 0 ${loopFaults} 0 0`);
+  let number = 0;
+  const isColdAfter = (ms: number, { loop = 0, others = 0 }) => {
     nowMs += ms;
-    majorPageFault += faults;
-    database.get(table, keyOf(number));
+    majorPageFault += loop + others;
+    loopFaults += loop;
+    database.get(table, keyOf(50 * number++));
     return database.isCold();
   };
-  const states = [isColdAfter(0, 10, 0), isColdAfter(50, 10, 0), isColdAfter(100, 1000, 5), isColdAfter(150, 10, 5)];
-  expect(states).toEqual([false, false, false, true]);
+  expect(isColdAfter(10, {})).toBe(false);
+  expect(isColdAfter(1000, { loop: 5 })).toBe(false);
+  expect(isColdAfter(10, { others: 5 })).toBe(false);
+  expect(isColdAfter(10, { loop: 5 })).toBe(true);
   vi.restoreAllMocks();
   await database.close();
+});
+
+test.each([
+  [undefined, false],
+  [8 << 20, true],
+])("under a memory limit of %s, a file of 9 MiB stays cold: %s", async (limitBytes, isCold) => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-page-cache-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  writeFileSync(join(directory, "file"), "");
+  const cache = new PageCache(join(directory, "file"), () => 9 << 20, limitBytes);
+  cache.check();
+  await cache.close();
+  expect(cache.isCold).toBe(isCold);
 });

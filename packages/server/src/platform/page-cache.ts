@@ -1,9 +1,10 @@
 /**
  * Knows whether a mapped file is wholly in the page cache, and reads it in if it fits. One sequential pass costs far less
  * than the random reads that it saves. Node cannot ask the kernel which pages it holds, so the file counts as cached from
- * the end of a pass until the process has major page faults.
+ * the end of a pass until the event loop has major page faults.
  */
 
+import fs from "node:fs";
 import { open } from "node:fs/promises";
 import { freemem } from "node:os";
 import { memoryBytes } from "./host.js";
@@ -27,15 +28,18 @@ const pauseMsMin = 5000;
 export class PageCache {
   readonly #path: string;
   readonly #fileBytes: () => number;
+  readonly #limitBytes: number | undefined;
   #isCold: boolean;
   #pass: Promise<void> | undefined;
   #nextPassMs = 0;
+  #processFaults = 0;
   #faults = 0;
   #countedAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
-  /** `fileBytes` must be cheap. */
-  constructor(path: string, fileBytes: () => number) {
+  /** `fileBytes` must be cheap. `limitBytes`: see `DatabaseOptions.memoryLimitBytes`. */
+  constructor(path: string, fileBytes: () => number, limitBytes?: number) {
+    this.#limitBytes = limitBytes;
     this.#path = path;
     this.#fileBytes = fileBytes;
     this.#isCold = fileBytes() > smallFileBytes;
@@ -61,7 +65,10 @@ export class PageCache {
   #countFaults(nowMs: number): void {
     const ageMs = nowMs - this.#countedAtMs;
     if (ageMs < countIntervalMs) return;
-    const faults = process.resourceUsage().majorPageFault;
+    // The count of the process is cheaper to get, but includes commits, scrubbing and fetches.
+    const processFaults = process.resourceUsage().majorPageFault;
+    const faults = processFaults === this.#processFaults ? this.#faults : (threadFaults() ?? processFaults);
+    this.#processFaults = processFaults;
     this.#isCold = ageMs <= countAgeMsMax && faults - this.#faults >= faultsMax;
     this.#faults = faults;
     this.#countedAtMs = nowMs;
@@ -79,8 +86,10 @@ export class PageCache {
   /** False if the file does not fit. What is appended meanwhile has just been written. */
   async #readAll(): Promise<boolean> {
     const fileBytes = this.#fileBytes();
+    const { heapTotal, external } = process.memoryUsage();
+    const leftBytes = (this.#limitBytes ?? memoryBytes()) - heapTotal - external;
     // `freemem` counts the page cache as free.
-    if (fileBytes > memoryShare * Math.min(freemem(), memoryBytes() - process.memoryUsage().heapTotal)) return false;
+    if (fileBytes > memoryShare * Math.min(freemem(), leftBytes)) return false;
     const file = await open(this.#path, "r");
     try {
       const buffers = new Array<Uint8Array>(readBytes / bufferBytes).fill(new Uint8Array(bufferBytes));
@@ -89,5 +98,15 @@ export class PageCache {
     } finally {
       await file.close();
     }
+  }
+}
+
+/** The major page faults of the calling thread; undefined without Linux's `/proc`. Source: proc_pid_stat(5), field 12. */
+function threadFaults(): number | undefined {
+  try {
+    const stat = fs.readFileSync("/proc/thread-self/stat", "latin1");
+    return Number(stat.slice(stat.lastIndexOf(")")).split(" ")[10]);
+  } catch {
+    return undefined;
   }
 }

@@ -72,8 +72,10 @@ export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {
   writes: { depthMax: 20_000, bytesMax: 512 * mebibyte },
   // After a restart all clients log in at once, often as one user.
   passwords: { depthMax: 10_000, flowDepthMax: 2000 },
+  // Its readers are limited: see `fetchingGets` and `longReads`.
+  fetches: {},
 };
-export type QueueName = WorkQueueName | "long-reads" | "writes" | "passwords";
+export type QueueName = WorkQueueName | "long-reads" | "writes" | "passwords" | "fetches";
 
 /** How many may wait where the order is that of arrival, and what happens to one more. */
 export const waitLimits = {
@@ -81,8 +83,6 @@ export const waitLimits = {
   linearizableReads: 100_000,
   /** Gets, for their row to be read from the disk. Refused. */
   fetchingGets: 100_000,
-  /** Rows that are fetched for entries that are not committed yet. Apply fetches the others. */
-  fetchesAhead: 4096,
   /** For their result. Refused. */
   proposals: 20_000,
   confChanges: 16,

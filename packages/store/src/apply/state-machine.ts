@@ -76,7 +76,7 @@ export interface ApplyOptions {
    * @internal Set if no caller waits but the result is kept for later: the most that a transaction's ranges may cost.
    */
   readonly keptRangeBudget?: Budget | undefined;
-  /** @internal If the caller waits for these before it calls `resume`, an entry fetches the rows that it reads. */
+  /** @internal If the caller waits for these before it calls `resume`, an entry fetches the rows that `fetchAhead` cannot know. */
   readonly fetches?: Fetches | undefined;
   /** Monotonic milliseconds; only local lease expiry sees it. */
   readonly nowMs: number;
@@ -222,9 +222,9 @@ export class StateMachine {
     return this.#finish(running.index, running.term, step.value);
   }
 
-  /** @internal Fetches the rows that an entry will probably read when it is applied. */
+  /** @internal Fetches the rows of the single keys that an entry names, if it may read them. `apply` does not. */
   fetchAhead(entry: AppliedEntry, fetches: Fetches): void {
-    if (entry.data !== undefined) fetchForEntry(this.#mvcc, entry.data, fetches);
+    if (entry.index > this.#applied.index && entry.data !== undefined) fetchForEntry(this.#mvcc, entry.data, fetches);
   }
 
   /** Records an entry that was applied elsewhere (a configuration change) or has no effect. */
@@ -279,9 +279,6 @@ export class StateMachine {
   }
 
   *#fetchingTask(data: Uint8Array, index: number, options: ApplyOptions): Task<Outcome> {
-    const fetches = options.fetches as Fetches;
-    fetchForEntry(this.#mvcc, data, fetches);
-    if (fetches.pending > 0) yield;
     const dispatched = this.#dispatch(data, index, options);
     const outcome = "kind" in dispatched ? dispatched : yield* dispatched;
     yield* this.#fetchForObservers();

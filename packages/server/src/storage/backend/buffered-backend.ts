@@ -184,7 +184,7 @@ export class BufferedBackend implements Backend {
   /** @internal */
   fetchRecords(main: number, sub: number, count: number, fetches: Fetches): void {
     const key = this.#scratch.subarray(0, writeRevisionKey(this.#scratch, main, sub, false));
-    void this.#database.fetch?.(keyTable, key, { rows: count, isUrgent: fetches.isUrgent })?.then(fetches.begin());
+    void this.#database.fetch?.(keyTable, key, { rows: count, reader: fetches.reader })?.then(fetches.begin());
   }
 
   damaged(finding: string): Error {

@@ -4,6 +4,7 @@
  */
 
 import type { BucketName } from "@etcd-ts/store";
+import type { RowReader } from "@etcd-ts/store/internal";
 import type { DatabaseDamagedError } from "../checksums/damage.js";
 
 /**
@@ -124,7 +125,7 @@ export interface DatabaseIntegrity {
 /** @internal */
 export interface WantedRows {
   readonly rows: number;
-  readonly isUrgent: boolean;
+  readonly reader: RowReader;
 }
 
 export interface Database {
@@ -192,6 +193,8 @@ export interface DatabaseOptions {
   readonly cacheBytes?: number;
   /** @internal Whether the file is read into the page cache in the background. */
   readonly warms?: boolean;
+  /** @internal The memory that the process and its cached file may take together. Default: the machine's or container's. */
+  readonly memoryLimitBytes?: number | undefined;
   /** Whether the event loop may wait for a sync now. Default: always. */
   readonly mayBlockLoop?: () => boolean;
 }

@@ -333,7 +333,7 @@ async function coldDatabase(rows: number) {
     return get(number, key, tables);
   };
   const fetch = (number: number, wanted = {}) =>
-    database.fetch(table, bytesFromLatin1(keyOf(number)), { rows: 1, isUrgent: false, ...wanted });
+    database.fetch(table, bytesFromLatin1(keyOf(number)), { rows: 1, reader: { flow: "client" }, ...wanted });
   /** Lets the disk do one batch after the other until `fetched` has resolved. Returns how many that were. */
   const until = async (fetched: Promise<unknown> | undefined) => {
     let isDone = false;
@@ -367,12 +367,12 @@ test("what was written since the opening needs no fetch", async () => {
   expect(fetch(400)).toBeUndefined();
 });
 
-test("an urgent fetch overtakes the others, and closing ends all", async () => {
+test("apply's fetch overtakes the others, and closing ends all", async () => {
   const { database, fetch, until } = await coldDatabase(2000);
   // A digest caches the branches, and no leaf.
   for (let number = 0; number < 2000; number += 8) database.digest(table, bytesFromLatin1(keyOf(number)), undefined);
   const others = Promise.all(Array.from({ length: 240 }, (_, number) => fetch(8 * number)));
   await until(undefined);
-  expect(await until(fetch(1990, { isUrgent: true }))).toBeLessThanOrEqual(3);
+  expect(await until(fetch(1990, { reader: { flow: undefined } }))).toBeLessThanOrEqual(3);
   expect(await until(Promise.all([others, database.close()]))).toBeLessThanOrEqual(2);
 });

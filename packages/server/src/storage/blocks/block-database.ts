@@ -207,11 +207,13 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
     if (fetcher === undefined || this.#isClosed || rounds === 0) return undefined;
     try {
       const { ids, isComplete } = this.#reader.missingBlocks(table, key, wanted.rows, (id) => fetcher.isInMemory(id));
-      const [first, ...others] = ids.map((id) => fetcher.fetch(id, wanted.isUrgent));
+      const [first, ...others] = ids.map((id) => fetcher.fetch(id, wanted.reader));
       const fetched = others.length === 0 ? first : Promise.all([first, ...others]).then(() => {});
       if (isComplete) return fetched;
       const kept = key.slice();
-      return fetched?.then(() => this.fetch(table, kept, wanted, rounds - 1));
+      return fetched?.then(() =>
+        wanted.reader.hasEnded?.() ? undefined : this.fetch(table, kept, wanted, rounds - 1),
+      );
     } catch {
       // The read meets the same error, and reports it.
       return undefined;
