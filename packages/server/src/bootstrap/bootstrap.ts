@@ -133,12 +133,7 @@ async function openUnderLock(
   let member: Member | undefined;
   const mayBlockLoop = (): boolean =>
     member === undefined ? foundsAlone(config) : isAlone(member.membership, member.memberId);
-  const env = withDatabaseDefaults(given, {
-    cacheBytes: plan.blockCacheBytes,
-    mayBlockLoop,
-    warms: true,
-    memoryLimitBytes: memoryLimits?.totalBytes,
-  });
+  const env = withDatabaseDefaults(given, memoryLimits?.totalBytes, mayBlockLoop);
   const writeRecordBytesMax = options.limits?.writeRecordBytes ?? plan.writeRecordBytes;
   const walDirectory = config.walDir ?? `${memberDirectory}/wal`;
   const walSize = fitWalToDisk(env, config, walDirectory);
@@ -198,7 +193,9 @@ async function openUnderLock(
   return { member, peers, log: log.log, wal: log.wal, placeholder };
 }
 
-function withDatabaseDefaults(env: Env, defaults: DatabaseOptions): Env {
+function withDatabaseDefaults(env: Env, memoryLimitBytes: number | undefined, mayBlockLoop: () => boolean): Env {
+  const cacheBytes = memoryPlan(memoryLimitBytes).blockCacheBytes;
+  const defaults: DatabaseOptions = { cacheBytes, memoryLimitBytes, mayBlockLoop, warms: true };
   return { ...env, openDatabase: (directory, wanted) => env.openDatabase(directory, { ...defaults, ...wanted }) };
 }
 
