@@ -8,15 +8,15 @@ import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
 
 const limitBytes = 256 << 20;
+/** A container's limit also covers the kernel's memory for sockets and page tables. */
+const peakBytesMax = limitBytes - (20 << 20);
 
-test("with 256 MiB, lists of 50 and 55 MB are served within the limit, and one of 100 MB is refused and reported", async () => {
+async function limitedMember(clientCount) {
   const command = [process.execPath, `${repository}/bin/etcd`];
   const member = await Member.start({ name: "m", command, flags: [`--memory-limit-bytes=${limitBytes}`] });
   onTestFinished(() => member.close());
-  const clients = [0, 1, 2].map(() => new EtcdClient({ endpoints: [member.endpoint] }));
+  const clients = Array.from({ length: clientCount }, () => new EtcdClient({ endpoints: [member.endpoint] }));
   onTestFinished(() => clients.forEach((client) => void client.close()));
-  const list = async ({ kv }) =>
-    (await kv.get("/registry/secrets/", { prefix: true, limit: 10_000, timeoutMs: 120_000 })).kvs.length;
   let count = 0;
   const fillTo = async (total) => {
     while (count < total) {
@@ -30,17 +30,35 @@ test("with 256 MiB, lists of 50 and 55 MB are served within the limit, and one o
     const kibibytes = /RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, "latin1"))[1];
     peakBytes = Math.max(peakBytes, kibibytes * 1024);
   }, 5);
-  try {
-    for (const expected of [1000, 1100]) {
-      await fillTo(expected);
-      for (let i = 0; i < 2; i++) expect(await Promise.all(clients.map(list))).toEqual([expected, expected, expected]);
+  onTestFinished(() => clearInterval(sampler));
+  return { member, clients, fillTo, peakBytes: () => peakBytes };
+}
+
+async function list({ kv }, limit = 10_000) {
+  return (await kv.get("/registry/secrets/", { prefix: true, limit, timeoutMs: 120_000 })).kvs.length;
+}
+
+test("with 256 MiB, lists of 50 and 55 MB are served within the limit, and one of 100 MB is refused and reported", async () => {
+  const { member, clients, fillTo, peakBytes } = await limitedMember(3);
+  for (const expected of [1000, 1100]) {
+    await fillTo(expected);
+    for (let i = 0; i < 2; i++) {
+      expect(await Promise.all(clients.map((client) => list(client)))).toEqual([expected, expected, expected]);
     }
-    await fillTo(2000);
-    for (let i = 0; i < 2; i++) await expect(list(clients[0])).rejects.toThrow("read the range in pages");
-  } finally {
-    clearInterval(sampler);
   }
-  expect(peakBytes).toBeLessThan(limitBytes);
+  await fillTo(2000);
+  for (let i = 0; i < 2; i++) await expect(list(clients[0])).rejects.toThrow("read the range in pages");
+  expect(peakBytes()).toBeLessThan(peakBytesMax);
   expect((await member.get("/metrics")).body).toContain('limits_reached_total{limit="response-memory"} 2\n');
   expect(readFileSync(member.logFile, "utf8").match(/"limit":"response-memory"/g)).toHaveLength(1);
+});
+
+test("lists of 55 MB stay within the limit after a burst of smaller responses", async () => {
+  const { clients, fillTo, peakBytes } = await limitedMember(3);
+  await fillTo(1100);
+  for (let round = 0; round < 2; round++) {
+    await Promise.all(clients.flatMap((client) => Array.from({ length: 150 }, (_, i) => list(client, 1 + (i % 19)))));
+    expect(await Promise.all(clients.map((client) => list(client)))).toEqual([1100, 1100, 1100]);
+  }
+  expect(peakBytes()).toBeLessThan(peakBytesMax);
 });

@@ -125,7 +125,10 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
   env.process.onSignal("SIGINT", () => stop("SIGINT"));
   try {
     const { startMember } = await import("./embed/embed.js");
-    setHeapGrowth(config.memoryLimitBytes || memoryLimits().totalBytes);
+    const { limitGarbage } = await import("./platform/garbage-limit.js");
+    const memoryBytes = config.memoryLimitBytes || memoryLimits().totalBytes;
+    setHeapGrowth(memoryBytes);
+    limitGarbage(memoryBytes);
     env.disk.calls = blockingCalls;
     const onOpened = (): void => {
       env.disk.calls = pooledCalls;

@@ -58,6 +58,13 @@ export class ChunkPool {
     if (free === undefined) this.#freeSegments.set(bytes, [segment]);
     else free.push(segment);
   }
+
+  /** Leaves all free memory to the garbage collector. */
+  clear(): void {
+    this.#free.length = 0;
+    this.#freeSegments.clear();
+    this.#freeSegmentBytes = 0;
+  }
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * The one V8 flag that the `etcd` program sets. V8 counts buffers against the limit of its heap, but derives that limit
+ * A V8 flag that the `etcd` program sets first. V8 counts buffers against the limit of its heap, but derives that limit
  * from the heap's own growth, which is slow in a member. It then marks the whole heap after every few megabytes of values.
  * docs/performance.md has the measurement.
  */

@@ -1,0 +1,104 @@
+/**
+ * Collects garbage early when the `etcd` program is near its memory limit. V8 does not know that limit, and frees the
+ * buffers of earlier responses only after another 64 MiB have been allocated, or more on a busy machine.
+ */
+
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { nodeChunkPool, setTimeout } from "@etcd-ts/grpc/internal";
+
+const mebibyte = 1 << 20;
+/**
+ * Collections begin this far below the limit. V8 does not count other threads and native libraries, nor the gaps that
+ * small garbage leaves in malloc's heap, which the large buffers of a later response cannot use.
+ */
+const reservedBytes = 160 * mebibyte;
+/** What V8's young generation grows to under load on a large machine. */
+const youngBytesMax = 48 * mebibyte;
+/** That of Node 24, the newest that is known to have the flag for the young generation. */
+const v8MajorMax = 13;
+/** Growth between two collections. Without it, memory that is in use would be collected again and again. */
+const growthBytesMin = 8 * mebibyte;
+/** A collection stops the event loop for a time that grows with the heap. A larger one is left to V8. */
+const heapBytesMax = 64 * mebibyte;
+/** About the fastest that a member allocates. The further it is from its limit, the less often it checks. */
+const bytesPerMs = mebibyte;
+const waitMsMin = 10;
+const waitMsMax = 60_000;
+
+export interface Heap {
+  /** `totalBytes` includes buffers and garbage; `objectBytes` is what a collection has to visit at most. */
+  measure(): { readonly totalBytes: number; readonly objectBytes: number };
+  collect(): void;
+  /** Keeps the young generation at its present size. */
+  stopYoungGrowth(): void;
+}
+
+export class GarbageLimit {
+  readonly #heap: Heap;
+  readonly #ceilingBytes: number;
+  /** The least that was measured since the last collection. */
+  #lowestBytes = Number.POSITIVE_INFINITY;
+
+  constructor(heap: Heap, memoryBytes: number) {
+    this.#heap = heap;
+    this.#ceilingBytes = memoryBytes - reservedBytes;
+  }
+
+  /** Collects if that is due. Returns the milliseconds until the next check. */
+  check(): number {
+    let { totalBytes, objectBytes } = this.#heap.measure();
+    this.#lowestBytes = Math.min(this.#lowestBytes, totalBytes);
+    if (totalBytes + youngBytesMax >= this.#ceilingBytes) this.#heap.stopYoungGrowth();
+    if (totalBytes >= this.#dueBytes) {
+      if (objectBytes <= heapBytesMax) this.#heap.collect();
+      totalBytes = this.#heap.measure().totalBytes;
+      this.#lowestBytes = totalBytes;
+    }
+    return Math.min(Math.max((this.#dueBytes - totalBytes) / bytesPerMs, waitMsMin), waitMsMax);
+  }
+
+  get #dueBytes(): number {
+    return Math.max(this.#ceilingBytes, this.#lowestBytes + growthBytesMin);
+  }
+}
+
+/** For the rest of the process's life, which it does not prolong. */
+export function limitGarbage(memoryBytes: number): void {
+  if (process.versions["bun"] !== undefined) return;
+  const limit = new GarbageLimit(v8Heap(), memoryBytes);
+  const check = (): void => void setTimeout(check, Math.ceil(limit.check())).unref();
+  check();
+}
+
+type Collector = (options?: { readonly type: "minor" }) => void;
+
+export function v8Heap(): Heap {
+  let collector: Collector | undefined;
+  return {
+    measure() {
+      const heap = getHeapStatistics();
+      return { totalBytes: heap.total_heap_size + heap.external_memory, objectBytes: heap.used_heap_size };
+    },
+    collect() {
+      // After a burst of responses it holds tens of megabytes that large responses cannot use.
+      nodeChunkPool.clear();
+      collector ??= exposeCollector();
+      collector();
+      // Another thread frees the buffers, and a second collection waits for it.
+      collector({ type: "minor" });
+    },
+    stopYoungGrowth() {
+      // It is set each time, because V8 resets it when a thread starts.
+      if (Number.parseInt(process.versions.v8, 10) <= v8MajorMax) setFlagsFromString("--semi-space-growth-factor=1");
+    },
+  };
+}
+
+/** The flag is reset, because V8 rejects a code cache that was made under other flags. */
+function exposeCollector(): Collector {
+  setFlagsFromString("--expose-gc");
+  const collector: Collector = runInNewContext("gc");
+  setFlagsFromString("--no-expose-gc");
+  return collector;
+}
