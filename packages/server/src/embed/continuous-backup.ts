@@ -29,6 +29,7 @@ export async function openContinuousBackup(
     throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
   });
   let shipper: BackupShipper | undefined;
+  let isStopped = false;
   return {
     start: async (member) => {
       if (scratchParent !== undefined) {
@@ -37,6 +38,8 @@ export async function openContinuousBackup(
       }
       const client = trustedOwnClient(member, config);
       const restored = await readRestoredHistory(disk, `${dataDir}/member`);
+      // The member may have been removed and closed meanwhile.
+      if (isStopped) return;
       const origin = { predecessor: restored?.history, predecessorRevision: restored?.revision };
       // A member in memory is another cluster at each start.
       const options = { fullIntervalMs, keptMs, ...origin, newHistory: memory ? "allow" : "same-cluster" } as const;
@@ -50,6 +53,9 @@ export async function openContinuousBackup(
       });
       shipper.start();
     },
-    stop: () => shipper?.stop() ?? repository.close(),
+    stop: () => {
+      isStopped = true;
+      return shipper?.stop() ?? repository.close();
+    },
   };
 }

@@ -102,6 +102,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await loadJournal(env, config.dataDir, member);
     await defragmentAtStart(member, config);
     await takePart(assembled, config);
+    end.throwIfEnded();
     autoMembership?.start();
     clients.serveMetrics();
     await closeProbes?.();
@@ -113,6 +114,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await migrateFormat(member);
     if (rootPassword !== undefined) await enableAuthentication(member, config, rootPassword, () => end.hasEnded);
     if (!config.memory) await markAsOurs(env.disk, config.dataDir);
+    end.throwIfEnded();
     clients.serve();
     crashes.serving();
     tasks.start();

@@ -13,6 +13,7 @@ export class MemberEnd {
   readonly #env: Pick<Env, "logger" | "process">;
   readonly #options: MemberEndOptions;
   #hasEnded = false;
+  #cause: Error | undefined;
 
   constructor(env: Pick<Env, "logger" | "process">, options: MemberEndOptions) {
     this.#env = env;
@@ -28,10 +29,16 @@ export class MemberEnd {
     return this.#hasEnded;
   }
 
+  /** Ends a start that a failure or a removal has overtaken, before it opens ports that are being closed. */
+  throwIfEnded(): void {
+    if (this.#cause !== undefined) throw this.#cause;
+  }
+
   /** Its state, or its log, may not be what the cluster relies on. */
   failed(error: Error): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#cause = error;
     const { logger, process } = this.#env;
     logger.log("fatal", "member stopped: it cannot go on safely", { error: error.message, stack: error.stack });
     if (this.#options.onFailure === undefined) process.exit(1);
@@ -49,6 +56,7 @@ export class MemberEnd {
     this.#hasEnded = true;
     const { logger, process } = this.#env;
     const error = new Error(reason ?? "the member has been permanently removed from the cluster");
+    this.#cause = error;
     logger.log("warn", "server error", { error: error.message });
     const advice = "automatic membership: this member stops; after a restart it waits for a place in the cluster";
     logger.log("warn", rejoins ? advice : "data-dir used by this member must be removed");
