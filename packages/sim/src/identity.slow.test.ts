@@ -8,6 +8,17 @@ const force = { "force-new-cluster": "true" };
 const urlsOf = (witness, id) => witness.member.membership.member(id).peerUrls;
 const rivalsOf = (node) => node.member.autoMembership().rivals.map(({ kind }) => kind);
 
+/** Two moments of a founder's first start. */
+const firstMoments = {
+  "whose log has no entry yet": ({ name, machine }) => machine.disk.directories.has(`/${name}/member/wal`),
+  "whose database has no member table yet": ({ member }) => member !== undefined,
+};
+
+async function runToMoment({ world }, node, moment) {
+  while (!firstMoments[moment](node) && world.now < 60_000) await world.runUntil(world.now + 1);
+  expect(node.member?.backend.durableIndex ?? 0).toBe(0);
+}
+
 async function three(join = "urls") {
   const scenario = new JoinScenario(join);
   await scenario.settled();
@@ -26,6 +37,24 @@ async function grown(join) {
   }
   await scenario.settled();
   return [scenario, copies, ...scenario.cluster.nodes];
+}
+
+/** The only voter that is left of three, and a copy of its volume, whose database "has" or "lacks" the removals. */
+async function shrunk(state) {
+  const scenario = new JoinScenario("one-url");
+  await scenario.settled();
+  const [a] = scenario.cluster.nodes;
+  const committedCopy = async () => {
+    void a.member.commitBackend();
+    await scenario.run(300);
+    return scenario.copyOf(a);
+  };
+  const before = await committedCopy();
+  for (const node of scenario.cluster.nodes) node.clusterSize = 1;
+  await scenario.settled([a]);
+  await scenario.put(a);
+  const after = await committedCopy();
+  return [scenario, a, state === "has" ? after : { ...after, databases: before.databases }];
 }
 
 /** Waits until the member has joined the others, and checks that it has never run under `oldId` on the way. */
@@ -63,15 +92,24 @@ describe("an old copy of a volume", () => {
     await expectRejoin(scenario, a, oldId);
   });
 
-  test("whose database has no member table yet is set aside and never runs", async () => {
+  test.each(Object.keys(firstMoments))("%s is set aside and never runs", async (moment) => {
     const scenario = new JoinScenario("urls", 1);
     const [a] = scenario.cluster.nodes;
-    await scenario.until("it is started", 60_000, () => a.member !== undefined);
+    await runToMoment(scenario, a, moment);
     const copy = scenario.copyOf(a);
-    expect(a.member.backend.durableIndex).toBe(0);
     await scenario.settled();
     for (const name of ["m2", "m3"]) scenario.start(scenario.add(name, 3));
     a.clusterSize = 3;
+    await scenario.settled();
+    const oldId = a.memberId;
+    scenario.mount(a, copy);
+    scenario.start(a);
+    await expectRejoin(scenario, a, oldId);
+  });
+
+  test.each(["has", "lacks"])("from after a shrink to 1, which its database %s, never runs", async (state) => {
+    const [scenario, a, copy] = await shrunk(state);
+    for (const node of scenario.cluster.nodes) node.clusterSize = 3;
     await scenario.settled();
     const oldId = a.memberId;
     scenario.mount(a, copy);
@@ -119,30 +157,49 @@ describe("an old copy of a volume", () => {
     expect((await scenario.get(b)).response.count).toBe(0);
   });
 
-  test("that leads alone does not follow the leader whose messages arrive before the evidence", async () => {
+  test.each([
+    ["a later", 2],
+    ["its own", 0],
+  ])("that leads alone stops, and never follows, when a leader of %s term gives no evidence", async (_, restarts) => {
     const [scenario, [copy], a, b, c] = await grown("urls");
     const oldId = a.memberId;
+    const leader = () => [b, c].find(({ member }) => member?.isLeader);
     scenario.isolate(a);
     scenario.mount(a, copy);
-    // The others go through more terms than the copy.
-    for (let round = 0; round < 2; round++) {
+    await scenario.until("the others have a leader", 20_000, leader);
+    for (let round = 0; round < restarts; round++) {
       scenario.stop(b, c);
       scenario.start(b, c);
-      await scenario.until("they have a leader", 20_000, () => b.member?.isLeader || c.member?.isLeader);
+      await scenario.until("they have a leader again", 20_000, leader);
     }
     scenario.start(a);
     await scenario.until("it serves", 20_000, () => a.serving);
     const { member } = a;
     const termOf = (each) => each.raftStatus().hardState.term;
     const term = termOf(member);
-    expect(term).toBeLessThan(termOf(b.member));
-    // Its own requests for evidence do not get through yet.
-    for (const { machine } of [b, c]) scenario.cluster.fabric.join(machine.host, a.machine.host);
-    await scenario.world.runUntil(scenario.world.now + 3000);
-    expect(termOf(member)).toBe(term);
+    expect(Math.sign(termOf(leader().member) - term)).toBe(Math.sign(restarts));
+    // Its own requests for evidence do not get through.
     scenario.cluster.fabric.heal();
-    await scenario.until("it stops", 10_000, () => !a.serving);
+    for (const { machine } of [b, c]) scenario.cluster.fabric.reject(a.machine.host, machine.host);
+    await scenario.until("it stops or follows", 60_000, () => !a.serving || !member.isLeader);
+    expect([a.serving, termOf(member)]).toEqual([false, term]);
+    scenario.cluster.fabric.heal();
     await expectRejoin(scenario, a, oldId);
+  });
+
+  test("is not assumed of the only voter when the leader that it has removed calls", async () => {
+    const [scenario, ...nodes] = await three();
+    const a = nodes.find(({ member }) => !member.isLeader);
+    scenario.isolate(a);
+    scenario.stop(a);
+    a.flags = force;
+    scenario.start(a);
+    await scenario.until("it serves", 20_000, () => a.serving);
+    const { member } = a;
+    scenario.cluster.fabric.heal();
+    for (const { machine } of nodes) scenario.cluster.fabric.reject(a.machine.host, machine.host);
+    await scenario.run(5000);
+    expect([a.member === member, member.isLeader]).toEqual([true, true]);
   });
 
   test("of each of two replaced members makes no quorum", async () => {
@@ -357,11 +414,21 @@ describe("a clone of a member's volume", () => {
     expect(urlsOf(a, d.memberId)).toEqual([d.peerUrl]);
   });
 
-  test.each([1, 3])("of a founder of %i is known as one while only its log has the member table", async (size) => {
+  test.each(["has", "lacks"])("of the only voter after a shrink, which its database %s, moves", async (state) => {
+    const [scenario, a, copy] = await shrunk(state);
+    scenario.stop(...scenario.cluster.nodes);
+    const d = scenario.add("m4", 1);
+    scenario.mount(d, copy);
+    scenario.start(d);
+    await scenario.until("it has moved", 20_000, () => d.serving && urlsOf(d, a.memberId).join() === d.peerUrl);
+  });
+
+  const founders = [1, 3].flatMap((size) => Object.keys(firstMoments).map((moment) => [size, moment]));
+  test.each(founders)("of a founder of %i, %s, is known as one", async (size, moment) => {
     const scenario = new JoinScenario("urls", size);
     const [a] = scenario.cluster.nodes;
-    await scenario.until("it is started", 60_000, () => a.member !== undefined);
-    const d = clone(scenario, a);
+    await runToMoment(scenario, a, moment);
+    const d = clone(scenario, a, { name: a.name });
     scenario.stop(a);
     scenario.start(d);
     expect(await scenario.startsWithin(d, 15_000)).toBe(size === 1);

@@ -8,7 +8,6 @@ import type { Admission } from "../bootstrap/open-log.js";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import type { Member } from "../member/member.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
 import { WalError } from "../storage/wal/errors.js";
@@ -64,7 +63,7 @@ export class AutoMembership {
   /** Whether `--force-new-cluster` is set and has not been dropped. */
   #isForcing = false;
   /** A member that has been opened, while its identity is checked. */
-  #checking: { readonly member: Member; heldFor: string | undefined } | undefined;
+  #checking: { readonly opened: RunningMember; heldFor: string | undefined } | undefined;
   #duties: MemberDuties | undefined;
 
   private constructor(parts: JoinParts) {
@@ -194,7 +193,7 @@ export class AutoMembership {
   ): Promise<Checked<Opened>> {
     const { env, config } = this.#parts;
     const admitted = record?.kind === "admitted" ? tableOf(record) : [];
-    const checking = { member: opened.member, heldFor: undefined as string | undefined };
+    const checking = { opened, heldFor: undefined as string | undefined };
     const check = async (): Promise<StartOutcome> => {
       await this.#listen(ports);
       const outcome = await checkAtStart(this.#parts, {
@@ -303,8 +302,8 @@ export class AutoMembership {
     callers.noteRequest(request);
     if (this.#newcomer !== undefined) return this.#newcomer.status;
     if (this.#duties !== undefined) return { ...this.#duties.respondTo(request), founding };
-    const { member, heldFor } = this.#checking ?? {};
-    const claim = member && { ...claimOf(this.#parts, member, request.subjectId), isHeld: heldFor !== undefined };
+    const { opened, heldFor } = this.#checking ?? {};
+    const claim = opened && { ...claimOf(this.#parts, opened, request.subjectId), isHeld: heldFor !== undefined };
     return { kind: "starting", founding, claim, forcing: this.#isForcing ? instance : undefined };
   }
 }

@@ -1,6 +1,7 @@
 /** A running member announces itself to the founders, and stops when a response shows that its identity is not current. */
 
 import type { Rival } from "@etcd-ts/api/internal";
+import { type Message, MessageType } from "@etcd-ts/raft";
 import { updateMemberChange } from "@etcd-ts/store";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
@@ -19,10 +20,9 @@ export interface WatchPorts {
   readonly hasMoved: boolean;
   /** Called once: the member must stop. */
   refuted(verdict: StoppingVerdict): void;
+  /** The member must stop, on a word that is not signed. Its next start looks for evidence. */
+  contradicted(reason: string): void;
 }
-
-/** For so many intervals the only voter ignores a later term. Its sender may be a program that gives no evidence. */
-const verdictIntervals = 10;
 
 export class IdentityWatch {
   readonly #parts: JoinParts;
@@ -34,8 +34,6 @@ export class IdentityWatch {
   #hasMoved: boolean;
   #withdrawMove: (() => void) | undefined;
   #timer: Timer | undefined;
-  /** When a later term was first and last heard of. */
-  #laterTerm = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   #isStopped = false;
 
   constructor(parts: JoinParts, member: Member, ports: WatchPorts) {
@@ -64,17 +62,24 @@ export class IdentityWatch {
   }
 
   /**
-   * Whether a Raft message of this term has to be ignored. No term can begin without the only voter, so its files are an old
-   * copy, and it has committed entries of its own. As a follower it would acknowledge them as the leader's.
+   * Whether Raft must not get this message. Without the only voter no term begins and nobody leads, so such a message shows
+   * its files to be an old copy, to which it has added entries of its own. As a follower it would acknowledge those as the
+   * leader's. Another leader also stops it, because what it acknowledges to clients from then on will be lost.
    */
-  awaitsVerdict(term: number): boolean {
+  rejects({ type, from, term }: Message): boolean {
     const member = this.#member;
-    if (!member.isLeader || term <= member.appliedTerm || term <= member.raftStatus().hardState.term) return false;
-    if (!isSoleVoter(this.#ports.own())) return false;
-    const [nowMs, waitMs] = [member.clock.now(), verdictIntervals * this.#parts.intervalMs];
-    const { firstMs, lastMs } = this.#laterTerm;
-    this.#laterTerm = { firstMs: nowMs - lastMs > waitMs ? nowMs : firstMs, lastMs: nowMs };
-    return nowMs - this.#laterTerm.firstMs < waitMs;
+    if (from === member.leader) return false;
+    const isFromLeader = type === MessageType.app || type === MessageType.heartbeat;
+    if (!isFromLeader && (term <= member.appliedTerm || term <= member.raftStatus().hardState.term)) return false;
+    const own = this.#ports.own();
+    if (!isSoleVoter(own)) return false;
+    if (isFromLeader && !own.removedIds.includes(from)) {
+      this.#ports.contradicted(
+        `its files seem to be an old copy: they make it the only voter, but member ${hexId(from)} leads its cluster; ` +
+          "if it stops like this again, move the data directory aside",
+      );
+    }
+    return true;
   }
 
   start(): void {

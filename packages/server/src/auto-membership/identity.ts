@@ -24,10 +24,11 @@ export interface OwnIdentity {
   readonly appliedIndex: number;
   /** Removals that it knows to be committed. */
   readonly removedIds: readonly bigint[];
-  /** The member table with every addition in the log; undefined when the table is lost, or the log does not follow it. */
+  /** The member table with the log's changes; undefined when the table is lost, or the log does not follow it. */
   readonly log: LoggedMembers | undefined;
 }
 
+/** Every addition counts, but only a committed removal. A learner whose promotion is not committed is in both lists. */
 export interface LoggedMembers {
   readonly lastIndex: number;
   readonly voterIds: readonly bigint[];
@@ -191,9 +192,7 @@ function outranks(other: Witness, own: OwnIdentity): boolean {
 function showsLostEntries(own: OwnIdentity, peer: Witness): boolean {
   if (own.log === undefined || peer.isQuarantined || idOf(peer.id) === own.id || listsRemoved(own, peer)) return false;
   const { voterIds, learnerIds, lastIndex } = own.log;
-  // A founder votes from its first entry on, which the database may not have yet. A promotion may be uncommitted.
-  const isFounder = voterIds.includes(own.id) && !learnerIds.includes(own.id) && own.members.length === 0;
-  if (voterIds.length > 2 || !(isFounder || votersIn(own.members).some(({ id }) => id === own.id))) return false;
+  if (voterIds.length > 2 || !voterIds.includes(own.id) || learnerIds.includes(own.id)) return false;
   if (voterIds.length === 1 && (peer.appliedIndex ?? 0) > lastIndex) return true;
   return peer.table.some(({ id, isLearner }) => !voterIds.includes(id) && !(isLearner && learnerIds.includes(id)));
 }

@@ -2,7 +2,6 @@
 
 import type { AutoMembershipView } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
-import type { Member } from "../member/member.js";
 import { founderUrls } from "./addresses.js";
 import { IdentityWatch, type StoppingVerdict } from "./identity-watch.js";
 import { type JoinRecord, removedRecord, writeRecord } from "./join-record.js";
@@ -22,7 +21,7 @@ export interface Checked<Opened> {
 
 export class MemberDuties {
   readonly #parts: JoinParts;
-  readonly #member: Member;
+  readonly #opened: RunningMember;
   readonly #reconciler: Reconciler;
   readonly #watch: IdentityWatch;
   readonly #removed: (reason?: string) => void;
@@ -36,15 +35,16 @@ export class MemberDuties {
     removed: (reason?: string) => void,
   ) {
     this.#parts = parts;
-    this.#member = opened.member;
+    this.#opened = opened;
     this.#removed = removed;
     this.#reconciler = new Reconciler(parts, opened);
     this.#watch = new IdentityWatch(parts, opened.member, {
       hasMoved,
       own: () => ownIdentity(parts, opened, admitted),
       refuted: (verdict) => this.#end(this.#recordOf(verdict), verdict.reason),
+      contradicted: (reason) => this.#end(removedRecord(opened.member, parts.callers.urls), reason),
     });
-    opened.peers.ignore(({ term }) => this.#watch.awaitsVerdict(term));
+    opened.peers.ignore((message) => this.#watch.rejects(message));
   }
 
   get view(): AutoMembershipView {
@@ -71,13 +71,13 @@ export class MemberDuties {
   respondTo({ applicant, subjectId }: StatusRequest): MemberStatus {
     const { config, size } = this.#parts;
     if (applicant !== undefined) this.#reconciler.noteApplicant(applicant);
-    const claim = claimOf(this.#parts, this.#member, subjectId);
+    const claim = claimOf(this.#parts, this.#opened, subjectId);
     return { ...claim, kind: "member", name: config.name, clusterSize: size.value };
   }
 
   /** Raft reports that the member was removed. It stops, and its next start verifies that. */
   noteRemoval(): void {
-    const member = this.#member;
+    const { member } = this.#opened;
     const end = (): void => this.#end(removedRecord(member, []));
     if (member.membership.isRemoved(member.memberId)) return end();
     this.#removalCheck ??= this.#watch.isRemovalDisputed().then((isDisputed) => {
@@ -91,7 +91,7 @@ export class MemberDuties {
   /** What the next start has to know. */
   #recordOf(verdict: StoppingVerdict): JoinRecord {
     if (verdict.kind !== "obsolete") return verdict;
-    return removedRecord(this.#member, this.#parts.callers.urls, verdict.reason);
+    return removedRecord(this.#opened.member, this.#parts.callers.urls, verdict.reason);
   }
 
   #end(record: JoinRecord, reason?: string): void {

@@ -29,6 +29,7 @@ export interface JoinParts {
 export interface RunningMember {
   readonly member: Member;
   readonly log: OpenedMember["log"];
+  readonly firstPeers: OpenedMember["peers"];
   readonly peers: Pick<PeerNetwork, "connectedSince" | "ignore" | "requireOfCandidates">;
 }
 

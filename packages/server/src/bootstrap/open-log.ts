@@ -225,7 +225,9 @@ async function firstCluster(
   const advertisedPeerUrls = config.initialAdvertisePeerUrls.map((url) => url.text);
   const own = advertisedPeerUrls.map((url) => `${name}=${url}`).join(",");
   const initialCluster = discovery === undefined ? config.initialCluster : own;
-  const cluster = await checkedInitialCluster(env, { name, initialCluster, advertisedPeerUrls });
+  const flags = { name, initialCluster, advertisedPeerUrls };
+  // With `--join` the list is a recorded founding, and the check of the identity decides whether its founder may move.
+  const cluster = config.join === undefined ? await checkedInitialCluster(env, flags) : localCluster(flags);
   const local = { name, token: discovery?.token ?? config.initialClusterToken };
   const alone = newCluster(env.digest, cluster, local);
   await checkNotBootstrapped(env, alone.self, cluster);

@@ -25,6 +25,8 @@ export interface AssemblyOptions extends Omit<BootstrapOptions, "makeTransport">
 
 export interface AssembledMember extends Omit<OpenedMember, "peers"> {
   readonly peers: PeerNetwork;
+  /** The peer URLs of the members that it knows as it is opened, by id. */
+  readonly firstPeers: OpenedMember["peers"];
   /** Whether it knows of other members as it starts. */
   readonly hasPeers: boolean;
   readonly versions: VersionMonitor;
@@ -63,6 +65,7 @@ export async function assembleMember(
   return {
     ...opened,
     peers,
+    firstPeers,
     hasPeers: placeholder !== undefined || firstPeers.size > 1 || member.membership.members().length > 1,
     versions: new VersionMonitor(member, () => peers.versions()),
     corruption: new CorruptionMonitor({

@@ -43,8 +43,8 @@ export const everythingBugs: readonly Bug[] = [
     name: "earliest-copy-leads",
     history: "our own: a copy from before the founder's first commit elects itself, although it reaches the others",
     file: "server/src/auto-membership/identity.ts",
-    find: "!(isFounder || votersIn(",
-    replace: "!(votersIn(",
+    find: "voterIds.length > 2 ||",
+    replace: "voterIds.length > 2 || own.members.length === 0 ||",
     replay: run(2, ["old-copy"], oneFounder),
   },
   {
