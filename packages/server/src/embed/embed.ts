@@ -109,8 +109,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     // Clients wait: a member without its database knows neither keys nor users.
     await assembled.repairer.whenWhole();
     assembled.versions.start();
-    const clientUrls = clients.advertisedUrls;
-    await publishAttributes(member, { name: config.name, clientUrls }, () => end.hasEnded);
+    await publishAttributes(member, { name: config.name, clientUrls: clients.advertisedUrls }, () => end.hasEnded);
     await migrateFormat(member);
     if (rootPassword !== undefined) await enableAuthentication(member, config, rootPassword, () => end.hasEnded);
     if (!config.memory) await markAsOurs(env.disk, config.dataDir);
@@ -121,7 +120,7 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
     await continuousBackup?.start(member);
     // Nothing may be awaited after this line: until the caller has `close`, a signal skips the clean stop.
     env.logger.log("info", "ready to serve client requests");
-    return { clientUrls, member, close };
+    return { clientUrls: clients.advertisedUrls, member, close };
   } catch (error) {
     await Promise.all([closeProbes?.(), close()]);
     await crashes.ended();
