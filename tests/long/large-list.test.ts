@@ -62,3 +62,10 @@ test("lists of 55 MB stay within the limit after a burst of smaller responses", 
   }
   expect(peakBytes()).toBeLessThan(peakBytesMax);
 });
+
+test("a hundred clients that list 5 MB each at once stay within the limit", async () => {
+  const { clients, fillTo, peakBytes } = await limitedMember(100);
+  await fillTo(1000);
+  expect(await Promise.all(clients.map((client) => list(client, 100)))).toEqual(clients.map(() => 100));
+  expect(peakBytes()).toBeLessThan(peakBytesMax);
+});

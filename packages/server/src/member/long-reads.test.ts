@@ -182,3 +182,27 @@ test("reads that are larger than their shared memory run alone, each after the r
   }
   expect(ended.sort()).toEqual(["a", "b", "c", "huge refused"]);
 });
+
+test("waiting reads keep their first slices only within an eighth of the shared memory", () => {
+  const slices = { defer: (work) => void deferred.push(work) } as WorkQueue;
+  reads = new LongReads(slices, new FairQueue("long-reads"), { sharedBytesMax: 8000, aloneBytesMax: 8000 });
+  const start = () => {
+    const drop = () => {
+      read.keptBytes = 0;
+    };
+    const step = () => {
+      read.keptBytes += 100;
+      return read.keptBytes < 300 ? undefined : "result";
+    };
+    const read = { keptBytes: 0, step, suspend: drop, cancel: drop };
+    reads.run(read as unknown as SlicedRead<string>, drop);
+    return read;
+  };
+  // The second burst shows that the first has given its memory back.
+  for (let burst = 0; burst < 2; burst++) {
+    const started = Array.from({ length: 50 }, start);
+    // Four run, and ten wait with their slices.
+    expect(started.filter((read) => read.keptBytes > 0)).toHaveLength(14);
+    while (deferred.length > 0) turn();
+  }
+});

@@ -15,7 +15,7 @@ import { longReads, quantumMs } from "../scheduler/limits.js";
 import type { WorkQueue } from "../scheduler/scheduler.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
-const { runningMax, keepingMax, sliceUnits, contendedUnits } = longReads;
+const { runningMax, keepingMax, keepingShare, sliceUnits, contendedUnits } = longReads;
 
 /** The response budget, as one request sees it. */
 export interface ReadBudget {
@@ -44,6 +44,8 @@ const unlimited: ReadMemory = { sharedBytesMax: Number.POSITIVE_INFINITY, aloneB
 export class LongReads {
   readonly #slices: WorkQueue;
   readonly #waiting: FairQueue<() => void>;
+  /** What the waiting reads have gathered in their first slices. */
+  #waitingBytes = 0;
   /** The flow of each running read. */
   readonly #running: Flow[] = [];
 
@@ -115,16 +117,26 @@ export class LongReads {
       usedUp.wait(enqueue);
       this.#end(flow, read);
     };
-    const enqueue = (): void => {
-      if (this.#waiting.depth >= keepingMax) read.suspend();
-      this.#waiting.push(flow, () => (isOver ? this.#release(flow) : this.#slices.defer(begin, flow)), keptBytes);
-      this.#beginNext();
-    };
+    const enqueue = (): void =>
+      this.#enqueue(read, flow, keptBytes, () => (isOver ? this.#release(flow) : this.#slices.defer(begin, flow)));
     enqueue();
     return () => {
       if (!isOver) read.cancel();
       isOver = true;
     };
+  }
+
+  #enqueue(read: SlicedRead<unknown>, flow: Flow, requestBytes: number, begin: () => void): void {
+    const fits = this.#waitingBytes + read.keptBytes <= this.#memory.sharedBytesMax * keepingShare;
+    if (!fits || this.#waiting.depth >= keepingMax) read.suspend();
+    const { keptBytes } = read;
+    this.#waitingBytes += keptBytes;
+    const leave = (): void => {
+      this.#waitingBytes -= keptBytes;
+      begin();
+    };
+    this.#waiting.push(flow, leave, requestBytes);
+    this.#beginNext();
   }
 
   #continue(read: SlicedRead<unknown>, next: (isPaused: boolean) => void): void {

@@ -138,6 +138,8 @@ export const longReads = {
   runningMax: 4,
   /** Only so many waiting reads keep the results of their first slice; the others start over. */
   keepingMax: 100,
+  /** Together they keep at most this part of the memory that the running reads share. */
+  keepingShare: 0.125,
   /** Units of the store's work in one slice. */
   sliceUnits: 1000,
   /** The same for the first slice while other reads of the flow wait. Enough for a page of keys. */
