@@ -11,6 +11,7 @@ import { readFile } from "node:fs/promises";
 import { pipeline, Readable } from "node:stream";
 import { constants, createGunzip, createGzip } from "node:zlib";
 import type { Decrypter, Encrypter } from "age-encryption";
+import { withDigest, withHeader } from "./age-digest.js";
 import { BackupError, EncryptedFileError, UnreadableFileError } from "./error.js";
 
 type Bytes = AsyncIterable<Uint8Array>;
@@ -23,9 +24,9 @@ export interface EncodingOptions {
 }
 
 const chunkSize = 64 << 10;
+const fileKeyBytes = 16;
 const noteType = "etcd-ts/proof";
 const notePattern = new RegExp(`^-> ${noteType} (\\w+)\n([A-Za-z0-9+/\n]*)`, "m");
-const ageHeaderBytesMax = 1 << 20;
 
 export class Encoding {
   /** A digest of the recipients, which an encrypted file does not reveal. Undefined without encryption. */
@@ -58,9 +59,16 @@ export class Encoding {
     return this.#recipients.length === 0 ? ".gz" : ".gz.age";
   }
 
-  /** The note is left out unless the file is encrypted. */
-  async *encode(path: string, note: Uint8Array | undefined): AsyncGenerator<Uint8Array> {
+  /** An encrypted file gets the note. With `partPath`, for a temporary file, it also gets its own digest (age-digest.ts). */
+  async *encode(path: string, note: Uint8Array | undefined, partPath?: string): AsyncGenerator<Uint8Array> {
     const encrypter = this.#recipients.length === 0 ? undefined : await encrypterOf(this.#recipients, note);
+    const fileKey = new Uint8Array(fileKeyBytes);
+    encrypter?.addRecipient({
+      wrapFileKey: (key) => {
+        fileKey.set(key);
+        return [];
+      },
+    });
     // Errors of a pipeline reach the reader of its last stream.
     const compressed = pipeline(
       createReadStream(path),
@@ -68,7 +76,9 @@ export class Encoding {
       ignore,
     );
     try {
-      yield* encrypter === undefined ? compressed : await encrypter.encrypt(webStreamOf(compressed));
+      if (encrypter === undefined) return yield* compressed;
+      const encrypted = await encrypter.encrypt(webStreamOf(compressed));
+      yield* partPath === undefined ? encrypted : withDigest(encrypted, fileKey, partPath);
     } finally {
       compressed.destroy();
     }
@@ -121,12 +131,7 @@ export function isEncrypted({ path }: { readonly path: string }): boolean {
 
 /** Of an encrypted file; undefined when it has none, or a damaged one. Source: c2sp.org/age, "Header". */
 export async function noteIn(stored: Bytes): Promise<Uint8Array | undefined> {
-  let head = "";
-  for await (const piece of stored) {
-    head += Buffer.from(piece).toString("latin1");
-    if (head.includes("\n---") || head.length > ageHeaderBytesMax) break;
-  }
-  const [, checksum, text = ""] = notePattern.exec(head.split("\n---", 1)[0] ?? "") ?? [];
+  const [, checksum, text = ""] = (await withHeader(stored, (header) => notePattern.exec(header))) ?? [];
   const note = Buffer.from(text, "base64");
   return checksum === checksumOf(note) ? note : undefined;
 }

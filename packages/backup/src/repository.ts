@@ -16,6 +16,7 @@ import { pipeline } from "node:stream/promises";
 import { emptyBytes, messageBytes } from "@etcd-ts/api";
 import { decodeFileHeader, encodeFileHeader, type FileHeader, sizeFileHeader } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
+import { checkDigest } from "./age-digest.js";
 import { type BackupFile, type FileContent, type NamedFile, nameOf, parseFileName } from "./backup-file.js";
 import { type Chain, type History, historiesOf } from "./catalogue.js";
 import { peekHeader, readHeader } from "./changes-file.js";
@@ -166,8 +167,8 @@ export class Repository {
   }
 
   /**
-   * Reads a listed file without using disk space, and says what is wrong with it. An encrypted file can be checked only
-   * with its key, or if it was uploaded through this repository.
+   * Reads a listed file without using disk space, and says what is wrong with it. Without its key, an encrypted file is
+   * compared with the digest of its upload or the one in its header. Full backups and the files of 85653a8c have none there.
    */
   damageOf(file: BackupFile, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
     return this.#damageOf(file, this.#digests.get(file.path)?.sha256, signal);
@@ -189,7 +190,21 @@ export class Repository {
       return undefined;
     } catch (error) {
       if (!isUnreadable(error)) throw error;
-      return error instanceof EncryptedFileError ? undefined : error;
+      return error instanceof EncryptedFileError ? this.#damageWithoutKey(file, signal) : error;
+    }
+  }
+
+  async #damageWithoutKey(
+    file: BackupFile,
+    signal: CancelSignal | undefined,
+  ): Promise<UnreadableFileError | undefined> {
+    if (parseFileName(nameOf(file))?.kind === "full") return undefined;
+    try {
+      if ((await checkDigest(this.#read(nameOf(file), signal))) !== "differs") return undefined;
+      return new UnreadableFileError(`${file.path} is damaged: it does not match the digest in its header`);
+    } catch (error) {
+      if (isUnreadable(error)) return error;
+      throw error;
     }
   }
 
@@ -260,7 +275,10 @@ export class Repository {
   async #upload(file: NamedFile, header: FileHeader | undefined, signal: CancelSignal | undefined): Promise<NamedFile> {
     const name = nameOf(file) + this.#encoding.extension;
     const digest = createHash("sha256");
-    const content = this.#encoding.encode(file.path, header && clearPartOf(header));
+    // A second copy of a full backup may not fit on the disk. Its state file has its digest instead.
+    const hasOwnDigest = this.isEncrypting && file.kind !== "full";
+    const partPath = hasOwnDigest ? join(await this.scratch(), `upload-${randomBytes(8).toString("hex")}`) : undefined;
+    const content = this.#encoding.encode(file.path, header && clearPartOf(header), partPath);
     // A listing may show the file before the store has responded.
     this.#digests.set(this.#stored(name, 0).path, undefined);
     const [oldest = ""] = this.#digests.keys();

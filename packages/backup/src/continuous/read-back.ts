@@ -1,8 +1,11 @@
-/** Reads the last chain back from the store now and then, so that damage is found before a restore needs the file. */
+/**
+ * Reads the last chain back from the store, so that damage is found before a restore needs the file. Files that another process has
+ * stored are read at once, because nothing is known of them. After that all are read again now and then.
+ */
 
 import type { CancelSignal } from "@etcd-ts/client";
 import type { BackupFile } from "../backup-file.js";
-import { filesOf, type History } from "../catalogue.js";
+import { type Chain, filesOf, type History } from "../catalogue.js";
 import { MissingObjectError } from "../object-store.js";
 import type { Repository } from "../repository.js";
 
@@ -16,6 +19,8 @@ export class ReadBack {
   #budgetBytes = 0;
   /** Of the last chain's files in the last listing, by path. */
   #sizes: ReadonlyMap<string, number> = new Map();
+  /** Paths of the last chain's files that a reading has been begun of. */
+  #read = new Set<string>();
 
   constructor(repository: Repository) {
     this.#repository = repository;
@@ -31,16 +36,14 @@ export class ReadBack {
     return undefined;
   }
 
-  /** Called for each listing; reads the chain when the budget covers it. Returns a sentence that names a damaged file. */
+  /** Called for each listing; reads the whole chain when the budget covers it. Returns a sentence that names a damaged file. */
   async findDamage(history: History | undefined, signal: CancelSignal): Promise<string | undefined> {
     const chain = history?.chains.at(-1);
     if (chain === undefined) return undefined;
-    const files = filesOf(chain);
-    this.#budgetBytes += bytesPerListing;
-    if (this.#budgetBytes < files.reduce((sum, { sizeBytes }) => sum + Math.max(sizeBytes, fileBytesMin), 0))
-      return undefined;
-    this.#budgetBytes = 0;
-    for (const file of files) {
+    // The full backup takes longest, so it comes last.
+    for (const file of this.#dueFiles(chain).toReversed()) {
+      // A file that the store refuses to return must not end the maintenance at every listing.
+      this.#read.add(file.path);
       const damage = await (file === chain.full
         ? this.#repository.damageOfFull(chain, signal)
         : this.#repository.damageOf(file, signal));
@@ -48,6 +51,16 @@ export class ReadBack {
       if (damage !== undefined && !(damage.cause instanceof MissingObjectError)) return damage.message;
     }
     return undefined;
+  }
+
+  #dueFiles(chain: Chain): readonly BackupFile[] {
+    const files = filesOf(chain);
+    this.#read = new Set(files.map(({ path }) => path).filter((path) => this.#read.has(path)));
+    this.#budgetBytes += bytesPerListing;
+    if (this.#budgetBytes < files.reduce((sum, { sizeBytes }) => sum + Math.max(sizeBytes, fileBytesMin), 0))
+      return files.filter((file) => !this.#read.has(file.path) && !this.#repository.hasUploaded(file));
+    this.#budgetBytes = 0;
+    return files;
   }
 
   async #isResized(file: BackupFile, signal: CancelSignal): Promise<boolean> {
