@@ -44,7 +44,8 @@ export async function settleRetention(
   ];
   const canExpire = (other: string): boolean => histories.some((each) => each.id === other && each.chains.length > 1);
   const follows = (earlier ?? record.follows)?.filter(canExpire).slice(0, followedCountMax);
-  const decided = { ...decideRetention(facts), follows: follows?.length ? follows : undefined };
+  const { hasExpiredFiles } = record;
+  const decided = { ...decideRetention(facts), follows: follows?.length ? follows : undefined, hasExpiredFiles };
   if (JSON.stringify(decided) !== JSON.stringify(record)) await writeRetention(store, id, decided, signal);
   return retentionUnder(decided, facts);
 }
@@ -82,6 +83,10 @@ export async function removeExpired(
   for (const { successor, files, fullCount } of expiriesOf(history, keptMs, Date.now())) {
     if ((await repository.damageOfFull(successor, signal)) !== undefined) continue;
     for (const file of files) if ((await remove(file)) === false) return 0;
+    // Afterwards, because a full store may take no object before it.
+    const record = await readRetention(repository.store, history.id, signal);
+    if (record.hasExpiredFiles !== true)
+      await writeRetention(repository.store, history.id, { ...record, hasExpiredFiles: true }, signal);
     return fullCount;
   }
   return 0;

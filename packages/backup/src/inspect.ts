@@ -7,11 +7,13 @@ import { type BackupFile, isLater, nameOf, totalBytesOf } from "./backup-file.js
 import { type Chain, filesOf, type History, lastFileOf, mayBeOfCluster, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader } from "./changes-file.js";
 import { openChecked, openUnchecked } from "./checksum.js";
+import { DirectoryStore } from "./directory-store.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
 import { Image } from "./image.js";
 import { hashOf } from "./key-hash.js";
 import { OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
+import { readRetention } from "./records.js";
 import {
   type Backups,
   eachConcurrently,
@@ -38,7 +40,7 @@ export interface HistoryReport {
   readonly problems: readonly string[];
   /**
    * Revisions between two ranges that the cluster had compacted before they were backed up. With `afterHistory`, they lie between
-   * the end of that history and the first range. Absent when there are none.
+   * the end of that history and the first range, until the retention removes that range. Absent when there are none.
    */
   readonly gaps?:
     | readonly { readonly firstRevision: number; readonly lastRevision: number; readonly afterHistory?: string }[]
@@ -89,10 +91,15 @@ async function inspect(
   checkChain?: ChainCheck,
 ): Promise<readonly HistoryReport[]> {
   const all = await listHistories(backups, signal);
+  const store = typeof backups === "string" ? new DirectoryStore(backups) : backups.store;
   const reports: HistoryReport[] = [];
   for (const history of id === undefined ? all : [chooseHistory(locationOf(backups), all, id)]) {
     if (checkChain !== undefined) await prefetch(history.files, signal);
-    reports.push(await new Inspection(backups, history, historyBefore(history, all)).run(checkFile, checkChain));
+    const before = historyBefore(history, all);
+    // What the retention has removed is no gap.
+    const hasBeginning =
+      before !== undefined && (await readRetention(store, history.id, signal)).hasExpiredFiles !== true;
+    reports.push(await new Inspection(backups, history, hasBeginning ? before : undefined).run(checkFile, checkChain));
   }
   return reports;
 }

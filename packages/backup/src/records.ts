@@ -58,13 +58,15 @@ export async function readText(store: ObjectStore, name: string, signal: Signal)
 function parseRetention(text: string): RetentionRecord {
   const isAmount = (value: unknown): value is number => typeof value === "number" && value >= 0;
   try {
-    const { keptMs, soleWriter, follows: ids } = JSON.parse(text);
+    const { keptMs, soleWriter, follows: ids, hasExpiredFiles } = JSON.parse(text);
     const follows = Array.isArray(ids) ? ids.filter((id) => typeof id === "string") : undefined;
-    if (isAmount(keptMs)) return { keptMs, follows };
+    const rest = { follows, hasExpiredFiles: hasExpiredFiles === true || undefined };
+    if (isAmount(keptMs)) return { keptMs, ...rest };
+    if (soleWriter === undefined) return rest;
     const { mark, sinceMs, sinceRevision } = soleWriter;
     const fitsDefault = soleWriter.fitsDefault === true;
     const isValid = typeof mark === "string" && isAmount(sinceMs) && isAmount(sinceRevision);
-    return isValid ? { soleWriter: { mark, sinceMs, sinceRevision, fitsDefault }, follows } : {};
+    return isValid ? { soleWriter: { mark, sinceMs, sinceRevision, fitsDefault }, ...rest } : {};
   } catch {
     return {};
   }

@@ -11,6 +11,8 @@ export interface RetentionRecord {
   readonly soleWriter?: SoleWriter | undefined;
   /** Ids of histories that a timer wrote before this one and could not continue. It goes on expiring them. */
   readonly follows?: readonly string[] | undefined;
+  /** The retention has removed the history's first files, so the store no longer shows where it began. */
+  readonly hasExpiredFiles?: true | undefined;
 }
 
 export interface SoleWriter {
@@ -44,7 +46,7 @@ export interface RetentionFacts {
 }
 
 /**
- * The record from now on, without `follows`.
+ * The record from now on, without `follows` and `hasExpiredFiles`.
  *
  * Earlier releases recorded nothing, so a history without a record may belong to a member that keeps more than the default. The
  * default is recorded once the cluster has changed for a whole retention period in which nobody else has backed it up.

@@ -66,9 +66,10 @@ async function report({ args, flags, io }: Context, name: "list" | "verify"): Pr
 
 function gapTexts({ gaps = [] }: HistoryReport): readonly string[] {
   return gaps.map(({ firstRevision: first, lastRevision: last, afterHistory }) => {
-    const revisions = first === last ? `revision ${last} was` : `revisions ${first} to ${last} were`;
-    if (afterHistory === undefined) return `${revisions} compacted before a backup, and cannot be restored`;
-    return `${revisions} lost between history ${afterHistory} and this one, and cannot be restored`;
+    const revisions = first === last ? `revision ${last}` : `revisions ${first} to ${last}`;
+    const were = first === last ? "was" : "were";
+    if (afterHistory === undefined) return `${revisions} ${were} compacted before a backup, and cannot be restored`;
+    return `neither history ${afterHistory} nor this one has ${revisions}`;
   });
 }
 
