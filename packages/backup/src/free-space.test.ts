@@ -75,17 +75,23 @@ test("a download", async () => {
   );
 });
 
-test("the local copies that wait to be merged", async () => {
-  const merger = new Merger(undefined as never, undefined as never, 10);
-  const add = async (name: string): Promise<string> => {
-    const file = { path: join(directory, name), sizeBytes: 0 } as NamedFile;
-    writeFileSync(file.path, "");
-    await merger.add({ local: file, stored: file });
-    return file.path;
-  };
-  disk.freeMebibytes = 100;
-  expect(existsSync(await add("first"))).toBe(true);
-  disk.freeMebibytes = 15;
-  await add("second");
-  expect(readdirSync(directory)).toEqual([]);
-});
+test.each([
+  [15, 0],
+  [60, 4 << 20],
+])(
+  "the local copies that wait to be merged, with %d MiB free and %d bytes in each",
+  async (freeMebibytes, sizeBytes) => {
+    const merger = new Merger(undefined as never, undefined as never, 10);
+    const add = async (name: string): Promise<string> => {
+      const file = { path: join(directory, name), sizeBytes } as NamedFile;
+      writeFileSync(file.path, "");
+      await merger.add({ local: file, stored: file });
+      return file.path;
+    };
+    disk.freeMebibytes = 100;
+    expect(existsSync(await add("first"))).toBe(true);
+    disk.freeMebibytes = freeMebibytes;
+    await add("second");
+    expect(readdirSync(directory)).toEqual([]);
+  },
+);

@@ -91,6 +91,12 @@ export class Attacher {
     const source = polled ?? journalSource(member, journal?.id ?? 0n);
     // Nothing shows that a member of Go etcd is still the same process, so it proves its history again.
     const known = journal !== undefined && earlier?.source.journalId === journal.id ? earlier : undefined;
+    if (known !== undefined) {
+      // The snapshot may take long enough for a compaction of what follows it.
+      const [directory, limits] = [await this.#repository.scratch(), this.#options.buffer ?? bufferDefault];
+      await this.#standby.close();
+      this.#standby.start(this.#client, directory, limits, journal?.end.revision);
+    }
     const result =
       known === undefined
         ? await this.#place(found, journal, fullReason)

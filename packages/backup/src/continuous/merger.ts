@@ -24,6 +24,8 @@ export interface ShippedFile {
 const levelCount = 2;
 /** A run is merged early at this size, and a file of this size is not merged again. */
 const runBytesMax = 32 << 20;
+/** Of the free space, for the local copies. Merging them takes up to three times as much. */
+const roomShareMax = 1 / 8;
 
 export class Merger {
   readonly #repository: Repository;
@@ -42,8 +44,8 @@ export class Merger {
   async add(file: ShippedFile): Promise<void> {
     const [first = []] = this.#levels;
     first.push(file);
-    // The member needs its disk more than the store needs fewer files.
-    if (roomBytes(file.local.path) <= 0) return this.clear();
+    // The member and the changes that wait need the disk more than the store needs fewer files.
+    if (sizeOf(this.#levels.flat()) >= roomBytes(file.local.path) * roomShareMax) return this.clear();
     // While merging fails, local copies must not pile up. The oldest files then stay as they are.
     if (first.length > 10 * this.#runLength || sizeOf(first) > 4 * runBytesMax) await removeLocal(first.splice(0, 1));
   }

@@ -10,9 +10,9 @@ export class Standby {
   #buffer: RecordBuffer | undefined;
   #running: Promise<void> = Promise.resolve();
 
-  /** Does nothing while it is running. */
-  start(client: EtcdClient, directory: string, limits: BufferLimits): void {
-    if (this.#buffer === undefined) this.#running = this.#run(client, directory, limits);
+  /** Does nothing while it is running. Revisions up to `revision` are not needed. */
+  start(client: EtcdClient, directory: string, limits: BufferLimits, revision = 1): void {
+    if (this.#buffer === undefined) this.#running = this.#run(client, directory, limits, revision);
   }
 
   /** The buffer, if it has the revision or begins right after it. It stays the standby's. */
@@ -36,8 +36,8 @@ export class Standby {
     if (buffer !== undefined) await Promise.all([buffer.close(), this.#running]);
   }
 
-  async #run(client: EtcdClient, directory: string, limits: BufferLimits): Promise<void> {
-    for (let after: number | undefined = 1; after !== undefined; ) {
+  async #run(client: EtcdClient, directory: string, limits: BufferLimits, revision: number): Promise<void> {
+    for (let after: number | undefined = revision; after !== undefined; ) {
       const [earlier, buffer]: [RecordBuffer | undefined, RecordBuffer] = [
         this.#buffer,
         new RecordBuffer(directory, after, limits),
