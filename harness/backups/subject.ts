@@ -50,7 +50,8 @@ export class Subject {
     return this.#running?.endpoint ?? "";
   }
 
-  async start(more: Readonly<Record<string, string>> = {}): Promise<void> {
+  /** `clientPort` applies to Go etcd. Default: a free one. */
+  async start(more: Readonly<Record<string, string>> = {}, clientPort?: number): Promise<void> {
     const flags = {
       ...this.#identity,
       "bcrypt-cost": "4",
@@ -58,7 +59,9 @@ export class Subject {
       "election-timeout": "100",
       ...more,
     };
-    const { endpoint, close } = await (this.kind === "ours" ? this.#startOurs(flags) : this.#startGo(flags));
+    const { endpoint, close } = await (this.kind === "ours"
+      ? this.#startOurs(flags)
+      : this.#startGo(flags, clientPort));
     const client = new EtcdClient({ endpoints: [endpoint], credentials: { username: "root", password: rootPassword } });
     this.#running = { endpoint, client, close };
   }
@@ -107,9 +110,13 @@ export class Subject {
     return { endpoint: etcd.endpoints[0] ?? "", close: () => etcd.close() };
   }
 
-  async #startGo(flags: object): Promise<{ readonly endpoint: string; close(): Promise<void> }> {
+  async #startGo(
+    flags: object,
+    clientPort: number | undefined,
+  ): Promise<{ readonly endpoint: string; close(): Promise<void> }> {
     const member = await Member.start({
       ...{ name: "m1", command: commands.go, dataDirectory: this.dataDirectory, peerPort: this.#peerPort },
+      ...(clientPort === undefined ? {} : { clientPort }),
       flags: Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
     });
     return { endpoint: member.endpoint, close: () => member.close() };

@@ -1,5 +1,7 @@
 /** Backups of Go etcd, which keeps no journal: exact where a backup was taken, and labeled between. */
 
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,8 +11,11 @@ import { expect, onTestFinished, test } from "vitest";
 import { checkRandomHistory } from "../../harness/backups/random-history.js";
 import { checkMembersAsSources } from "../../harness/backups/sources.js";
 import { restoredStateOf } from "../../harness/backups/state.js";
-import { Subject } from "../../harness/backups/subject.js";
-import { Cluster } from "../../harness/cluster/cluster.js";
+import { rootPassword, Subject } from "../../harness/backups/subject.js";
+import { Cluster, until } from "../../harness/cluster/cluster.js";
+import { memberEnvironment } from "../../harness/member.js";
+import { freePort } from "../../harness/ports.js";
+import { repository } from "../../harness/repository.js";
 
 test("a restore equals the whole state at its revision, or says what is approximate, or names why it fails", async () => {
   const counts = await checkRandomHistory("go", 3, 120);
@@ -96,4 +101,45 @@ test("a continuous backup goes on after a change of roles, and notices other dat
   await ship();
   const { keys } = await restoredStateOf(await findRestorePoint(backups, undefined, { history: first.id }));
   expect([keys, (await backups.histories()).length]).toEqual([["b=first life 3 3 1 0"], 2]);
+});
+
+test("after a wipe with authentication on, --follow exits, or with --new-history goes on", async () => {
+  const root = mkdtempSync(join(tmpdir(), "etcd-backup-"));
+  const port = await freePort();
+  const subject = await Subject.start("go", join(root, "data"));
+  onTestFinished(() => subject.stop().then(() => rmSync(root, { recursive: true })));
+  /** The commands reach the member only when it has authentication on. */
+  const fill = async (count) => {
+    const { auth, kv } = subject.client;
+    for (let i = 0; i < count; i++) await kv.put("a", `${count}`);
+    await auth.userAdd("root", rootPassword);
+    await auth.userGrantRole("root", "root");
+    await auth.enable();
+    await subject.stop().then(() => subject.start({}, port));
+  };
+  const follow = (name, ...more) => {
+    const words = [
+      `--endpoints=127.0.0.1:${port}`,
+      `--user=root:${rootPassword}`,
+      "--command-timeout=5s",
+      "backup",
+      "--follow",
+    ];
+    const child = spawn("node", [join(repository, "bin/etcdctl"), ...words, join(root, name), ...more], {
+      env: memberEnvironment,
+    });
+    onTestFinished(() => void child.kill("SIGKILL"));
+    let output = "";
+    for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text));
+    const prints = (pattern) => until(`${pattern}`, 60_000, async () => pattern.test(output) || undefined);
+    return { prints, exit: once(child, "exit") };
+  };
+  await fill(300);
+  const [plain, renewing] = [follow("plain"), follow("renewing", "--new-history")];
+  await Promise.all([plain.prints(/Following/), renewing.prints(/Following/)]);
+  await subject.wipe().then(() => subject.start());
+  await fill(1);
+  await renewing.prints(/is new, and the earlier ones are kept/);
+  await plain.prints(/has backups of another history.*--new-history" once to keep both in this one\n/);
+  expect(await plain.exit).toEqual([1, null]);
 });

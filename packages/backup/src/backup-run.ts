@@ -16,7 +16,7 @@ import { type History, lastFileOf } from "./catalogue.js";
 import type { RecordVisitor } from "./changes-file.js";
 import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
 import { withPart } from "./directory.js";
-import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
+import { BackupError, EncryptedFileError, isUnreadable, OtherHistoryError } from "./error.js";
 import { copyIfRoom } from "./free-space.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
 import { placeAmong, unlessRestarted } from "./lineage.js";
@@ -258,7 +258,7 @@ export class BackupRun {
     }
     const first = placement.latest;
     if (first?.kind === "differs" && newHistory === "refuse") {
-      throw new BackupError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
+      throw new OtherHistoryError(`${location} has backups of another history: ${first.reason}; ${newHistoryAdvice}`);
     }
     const isNewHistory = histories.length > 0;
     const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
@@ -340,7 +340,9 @@ export class BackupRun {
     if (newHistory === "allow" || newHistory === "unless-proven") return;
     const others = [...new Set(histories.map(({ clusterId }) => clusterId?.toString(16)))].join(", ");
     const own = ownId.toString(16);
-    throw new BackupError(`${location} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`);
+    throw new OtherHistoryError(
+      `${location} has backups of cluster ${others}, not of cluster ${own}; ${newHistoryAdvice}`,
+    );
   }
 }
 

@@ -22,3 +22,6 @@ export class EncryptedFileError extends UnreadableFileError {
 export function isUnreadable(error: unknown): error is UnreadableFileError {
   return error instanceof UnreadableFileError;
 }
+
+/** The member continues none of the store's histories, and may not begin a new one. Trying again does not help. */
+export class OtherHistoryError extends BackupError {}

@@ -1,3 +1,4 @@
 /** What our other packages use, and users are not promised. */
 
+export { OtherHistoryError } from "./error.js";
 export { bumpForRestore } from "./revision-bump.js";

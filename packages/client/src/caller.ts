@@ -320,6 +320,11 @@ export class Caller {
     return bounded(this.clock, { timeoutMs }, (bounds) => bounds.race(this.#tokens.renew()));
   }
 
+  /** @internal See `EtcdClient.forgetToken`. */
+  forgetToken(): void {
+    this.#tokens.forget();
+  }
+
   /** True when a new token may cure the error. */
   curedByToken(error: EtcdError): boolean {
     return this.#tokens.cures(error);

@@ -187,6 +187,14 @@ export class EtcdClient {
     this.#watches.requestProgress();
   }
 
+  /**
+   * @internal The next call logs in again. Go etcd holds a request until it has applied the Raft index in its simple token, so after
+   * a wipe it does not refuse an old token in time. Source: etcd server/auth/simple_token.go isValidSimpleToken.
+   */
+  forgetToken(): void {
+    this.#caller.forgetToken();
+  }
+
   get endpoints(): readonly string[] {
     return this.#caller.transport.endpoints;
   }

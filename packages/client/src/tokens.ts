@@ -63,6 +63,11 @@ export class Tokens {
     return this.#fetching;
   }
 
+  /** The next call fetches a token first, if it can. */
+  forget(): void {
+    this.#isReady = this.#authenticate === undefined;
+  }
+
   #setToken(token: string | undefined): void {
     this.#metadata = token === undefined ? [versionEntry] : [versionEntry, ["token", token]];
   }

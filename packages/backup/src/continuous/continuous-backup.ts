@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Position } from "@etcd-ts/api/backuppb";
-import { type EtcdClient, isCompactedError } from "@etcd-ts/client";
+import { type EtcdClient, isCompactedError, isEtcdError } from "@etcd-ts/client";
 import { totalBytesOf } from "../backup-file.js";
 import { isOld, outgrownBytesMin } from "../backup-run.js";
 import { positionOf } from "../candidates.js";
@@ -36,6 +36,7 @@ const checkIntervalMs = 10_000;
 const checkShareMax = 0.1;
 
 export class ContinuousBackup {
+  readonly #client: EtcdClient;
   readonly #repository: Repository;
   readonly #options: ContinuousOptions;
   readonly #listener: ContinuousListener;
@@ -65,6 +66,7 @@ export class ContinuousBackup {
 
   /** The client has one endpoint. The repository stays the caller's, but its scratch directory is used and cleared. */
   constructor(client: EtcdClient, repository: Repository, options: ContinuousOptions) {
+    this.#client = client;
     this.#repository = repository;
     this.#options = options;
     this.#listener = options.listener ?? {};
@@ -80,7 +82,13 @@ export class ContinuousBackup {
 
   /** Resolves when the store has all that the member has applied now. After a failure it can be called again. */
   ship(): Promise<void> {
-    const step = this.#stepping.then(() => this.#step());
+    const step = this.#stepping
+      .then(() => this.#step())
+      .catch((error: unknown) => {
+        // A cluster of Go etcd that has been emptied or restored does not respond to the token from before.
+        if (isEtcdError(error)) this.#client.forgetToken();
+        throw error;
+      });
     this.#stepping = Promise.allSettled([step]);
     return step;
   }

@@ -11,7 +11,10 @@ const probeIntervalMs = 1000;
 const probeTimeoutMs = 2000;
 const finalShipmentMs = 5000;
 
-/** Ships until it is interrupted. A failure of the first shipment ends it; later ones are reported and retried. */
+/**
+ * Ships until it is interrupted. A failure of the first shipment ends it, and so does a cluster that has come to have another history.
+ * Other failures are reported and retried.
+ */
 export async function follow(
   connected: Connected,
   location: string,
@@ -20,7 +23,10 @@ export async function follow(
   io: Context["io"],
 ): Promise<void> {
   const { ContinuousBackup } = await import("@etcd-ts/backup");
+  const { OtherHistoryError } = await import("@etcd-ts/backup/internal");
   const { signal } = options;
+  const ending = new AbortController();
+  signal.addEventListener("abort", () => ending.abort());
   const sources = sourcesOf(connected);
   const first = await chooseSource(connected, sources);
   let { newHistory } = options;
@@ -36,7 +42,10 @@ export async function follow(
       if (reason !== undefined) io.error(`Warning: the latest state may not be restorable: ${reason}\n`);
     },
     warned: (message) => io.error(`Warning: ${message}\n`),
-    failed: (error) => io.error(`Error: ${messageOf(error)}; trying again\n`),
+    failed: (error) => {
+      if (error instanceof OtherHistoryError) ending.abort(error);
+      else io.error(`Error: ${messageOf(error)}; trying again\n`);
+    },
   };
   await withRepository(location, keys, async (repository) => {
     let source = first;
@@ -47,13 +56,14 @@ export async function follow(
       await Promise.race([backup.ship(), interrupted]);
       while (!signal.aborted) {
         backup.start();
-        const next = await replacementOf(source, sources, signal);
+        const next = await replacementOf(source, sources, ending.signal);
         if (next === undefined) break;
         io.error(`${source.endpoint} does not respond or has no leader; continuing with ${next.endpoint}\n`);
         await backup.close();
         source = next;
         backup = new ContinuousBackup(source.client, repository, { ...options, newHistory, listener });
       }
+      if (!signal.aborted) throw ending.signal.reason;
       await backup.finish(finalShipmentMs);
     } finally {
       await backup.close();

@@ -37,6 +37,8 @@ export async function healthOf(
   call: { readonly timeoutMs: number; readonly signal?: AbortSignal },
 ): Promise<SourceHealth> {
   const status = await client.maintenance.status(call).catch(() => undefined);
-  if (status === undefined) return "silent";
-  return status.leader !== 0n && !status.isLearner ? "current" : "responding";
+  if (status !== undefined) return status.leader !== 0n && !status.isLearner ? "current" : "responding";
+  // The token may be the reason.
+  client.forgetToken();
+  return "silent";
 }
