@@ -1,7 +1,6 @@
 /** A store never mixes histories, loses a good backup or passes for healthy when it is not. */
 
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   ContinuousBackup,
@@ -11,51 +10,35 @@ import {
   takeBackup,
   verifyBackups,
 } from "@etcd-ts/backup";
-import { generateIdentity, identityToRecipient } from "age-encryption";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import {
+  backUp,
+  closers,
+  day,
+  key,
+  put,
+  read,
+  root,
+  store,
+  subject,
+  useStoreFixture,
+} from "../../harness/backups/store-fixture.js";
 import { Subject } from "../../harness/backups/subject.js";
 import { removeProofs } from "../../harness/backups/without-proofs.js";
 import { until } from "../../harness/cluster/cluster.js";
 
-const day = 86_400_000;
-let root: string;
-let store: string;
-let subject: Subject;
-let key: { identityFile: string; recipients: string[] };
-let closers: (() => Promise<void>)[];
+useStoreFixture();
 
-beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), "etcd-backup-rules-"));
-  store = join(root, "store");
-  subject = await Subject.start("ours", join(root, "data"));
-  closers = [() => subject.stop()];
-  const identity = await generateIdentity();
-  key = { identityFile: join(root, "key"), recipients: [await identityToRecipient(identity)] };
-  writeFileSync(key.identityFile, identity);
-});
-
-afterEach(async () => {
-  vi.useRealTimers();
-  for (const close of closers.reverse()) await close();
-  rmSync(root, { recursive: true });
-});
-
-const put = (name, value = "1", { client } = subject) => client.kv.put(name, value);
-const read = (use) => Repository.use(store, { identityFile: key.identityFile }, use);
 const historyIds = () => read(async (backups) => (await backups.histories()).map(({ id }) => id));
 const restored = (history, revision) =>
   read((backups) => findRestorePoint(backups, revision, { history }).then(restoredStateOf));
 const firstTimestamp = () =>
   until("timestamp", 20_000, async () => (await subject.client.maintenance.journal()).timestamps[0]);
-const backUp = (options = {}, recipients = key.recipients) =>
-  Repository.use(store, { recipients }, (backups) =>
-    takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "refuse", ...options }),
-  );
 
 /** A continuous backup that ships when it is told to. `seen` has what it has reported. */
-async function shipperOf({ client }, options = {}, recipients = key.recipients) {
-  const repository = await Repository.open(store, { recipients, scratchParent: root });
+async function shipperOf({ client }, options = {}, recipients = key.recipients, location = store) {
+  const repository = await Repository.open(location, { recipients, scratchParent: root });
   const seen = {
     history: undefined,
     newHistoryReason: undefined,
@@ -258,15 +241,16 @@ describe("a history is continued only when data proves it", () => {
       [subject, store],
       [twin, copy],
     ]) {
-      store = location;
-      const shipper = await shipperOf(member);
+      const shipper = await shipperOf(member, {}, key.recipients, location);
       await shipper.ship();
       for (const name of "ab") await put(name, location, member).then(shipper.ship);
     }
     const isLast = (name) => name.includes("-changes-3-3");
     rmSync(join(copy, readdirSync(copy).find(isLast)));
-    const name = readdirSync(join(root, "store")).find(isLast);
-    cpSync(join(root, "store", name), join(copy, name));
+    const name = readdirSync(store).find(isLast);
+    cpSync(join(store, name), join(copy, name));
+    rmSync(store, { recursive: true });
+    cpSync(copy, store, { recursive: true });
     await expect(restored()).rejects.toThrow("they are of different clusters");
     expect(await read(verifyBackups)).toMatchObject([{ problems: [expect.stringContaining("different clusters")] }]);
   });
@@ -397,6 +381,24 @@ describe("all keys are rewritten and compacted while a new leader's store is abs
       expect(withoutKey[1].ranges).toMatchObject([{ firstRevision: 5, uncertainties: [] }]);
     },
   );
+
+  test("what the retention has removed from a new history is no gap", async () => {
+    await endHistory(["a", "a"]);
+    await backUp({ isFull: true });
+    await compact((await put("b").then(() => put("b"))).header.revision);
+    expect(await gapsOf(listBackups)).toMatchObject([
+      [undefined, []],
+      [[{ lastRevision: 4 }], []],
+    ]);
+    await backUp({ isFull: true });
+    vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + day });
+    expect(await backUp({ keptMs: 1 })).toMatchObject({ removed: 1 });
+    await backUp({ keptMs: 30 * day });
+    expect(await gapsOf(listBackups)).toEqual([
+      [undefined, []],
+      [undefined, []],
+    ]);
+  });
 
   test("a cluster with other data does not continue the history", async () => {
     const history = await endHistory([]);
@@ -529,6 +531,51 @@ describe("claims of health and exactness", () => {
     await ship().then(ship);
     expect([seen.fulls.at(-1), seen.doubt]).toEqual([expect.stringContaining(`${name} is damaged`), undefined]);
     expect(await restored()).toEqual(await stateOf(subject.client));
+  });
+
+  test.each([
+    ["changes", "cut short", (bytes) => bytes.subarray(0, -20)],
+    ["state", "altered", (bytes) => bytes.with(-30, bytes.at(-30) ^ 1)],
+    ["full", "altered", (bytes) => bytes.with(-30, bytes.at(-30) ^ 1)],
+  ])("a new leader notices at once that an encrypted %s file was %s before", async (kind, _, damage) => {
+    const first = await shipperOf(subject);
+    await first.ship();
+    await put("a").then(first.ship);
+    await put("b").then(first.ship).then(first.close);
+    const name = readdirSync(store).find((each) => each.includes(`-${kind}-`));
+    writeFileSync(join(store, name), damage(readFileSync(join(store, name))));
+    const { ship, seen, objects } = await shipperOf(subject);
+    // The chain seems too large for the regular reading.
+    const list = objects.list.bind(objects);
+    objects.list = async () => (await list()).map((object) => ({ ...object, sizeBytes: 1 << 30 }));
+    const allow = deny(objects, "put", /-full-/);
+    await ship();
+    expect(seen).toMatchObject({ history: first.seen.history, doubt: expect.stringContaining(`${name} is damaged`) });
+    await ship().then(() => expect(seen.caughtUp).toBe(1));
+    allow();
+    await (await shipperOf(subject)).ship();
+    expect(await restored()).toEqual(await stateOf(subject.client));
+  });
+
+  test("a compaction during the snapshot of a full backup loses nothing after it", async () => {
+    const { ship, seen } = await shipperOf(subject);
+    await ship();
+    const { maintenance } = subject.client;
+    const [journal, hashKv] = [maintenance.journal.bind(maintenance), maintenance.hashKv.bind(maintenance)];
+    // A journal that no longer reaches the last file ends the shipment.
+    maintenance.journal = async (options) => {
+      maintenance.journal = journal;
+      return journal(options).then((page) => ({ ...page, start: page.end }));
+    };
+    maintenance.hashKv = async (options) => {
+      maintenance.hashKv = hashKv;
+      const hash = await hashKv(options);
+      for (const value of "345") await put("a", value);
+      await subject.client.kv.compact(5, { physical: true });
+      return hash;
+    };
+    await put("a").then(ship);
+    expect([seen.fulls.length, seen.warnings, (await restored(undefined, 3)).keys]).toEqual([2, [], ["a=3 2 3 2 0"]]);
   });
 
   test("a backup that ends during an outage says where the store ends", async () => {

@@ -1,41 +1,13 @@
 /** What a timer removes from an encrypted store, day after day. */
 
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Repository, takeBackup } from "@etcd-ts/backup";
-import { generateIdentity, identityToRecipient } from "age-encryption";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { Subject } from "../../harness/backups/subject.js";
+import { describe, expect, test, vi } from "vitest";
+import { backUp, day, key, put, read, store, subject, useStoreFixture } from "../../harness/backups/store-fixture.js";
 import { removeProofs } from "../../harness/backups/without-proofs.js";
 
-const day = 86_400_000;
-let root: string;
-let store: string;
-let subject: Subject;
-let key: { identityFile: string; recipients: string[] };
+useStoreFixture();
 
-beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), "etcd-backup-rules-"));
-  store = join(root, "store");
-  subject = await Subject.start("ours", join(root, "data"));
-  const identity = await generateIdentity();
-  key = { identityFile: join(root, "key"), recipients: [await identityToRecipient(identity)] };
-  writeFileSync(key.identityFile, identity);
-});
-
-afterEach(async () => {
-  vi.useRealTimers();
-  await subject.stop();
-  rmSync(root, { recursive: true });
-});
-
-const put = (name) => subject.client.kv.put(name, "1");
-const read = (use) => Repository.use(store, { identityFile: key.identityFile }, use);
-const backUp = (options = {}) =>
-  Repository.use(store, { recipients: key.recipients }, (backups) =>
-    takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "refuse", ...options }),
-  );
 const manual = { isFull: true, keptMs: 7 * day, isKeptMsDefault: true };
 async function removedAfterDays(...days) {
   vi.useFakeTimers({ toFake: ["Date"] });
