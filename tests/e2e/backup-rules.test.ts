@@ -586,6 +586,18 @@ describe("claims of health and exactness", () => {
     expect(seen.warnings).toEqual([expect.stringContaining("the changes after revision 2")]);
   });
 
+  test("a time before a lost full backup's successor knew the leases is not exact", async () => {
+    await put("a");
+    const first = await backUp({ keptMs: 1e12 });
+    await subject.client.lease.grant(600);
+    await put("b");
+    await subject.restartWithoutJournal();
+    await backUp({ isFull: true, keptMs: 1e12 });
+    rmSync(first.file.path);
+    const point = await read((backups) => findRestorePoint(backups, undefined, { time: first.file.takenAt }));
+    expect(point).toMatchObject({ revision: 2, approximate: expect.arrayContaining(["leases"]) });
+  });
+
   test("a time that the clock has shown twice names the revisions that it may mean", async () => {
     // The member notes its first time at its first tick. After the clock is frozen, that would use up the second of the put.
     await firstTimestamp();

@@ -147,10 +147,13 @@ async function readOptional(replay: Replay, file: BackupFile | undefined): Promi
   }
 }
 
-function noteUncertainties({ revision, index, approximate }: Replay, { uncertainties, end }: FileHeader): void {
+function noteUncertainties({ revision, index, approximate }: Replay, header: FileHeader): void {
+  const { uncertainties, timestamps, end } = header;
+  // A file knows the states of its own timestamps. That of another file may be from before this one's journal.
+  const isStamped = timestamps.some(({ position }) => position?.index === index);
   for (const { firstRevision, endRevision, parts } of uncertainties) {
-    // Timestamps are of known states, unless not even the state at the end of the file is known.
-    if (Number.isFinite(index) && endRevision <= (end?.revision ?? 0)) continue;
+    // Not even the state at the end of the file may be known.
+    if (isStamped && endRevision <= (end?.revision ?? 0)) continue;
     if (firstRevision <= revision && revision < endRevision) for (const part of parts) approximate.add(part);
   }
 }
