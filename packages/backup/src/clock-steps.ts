@@ -23,6 +23,10 @@ export function candidatesAt(stamps: readonly Stamp[], timeMs: number): readonly
     if (nextMs !== undefined && timeMs > endMs + Math.min(unseenMsMax, endMs - nextMs)) return [];
     return run.findLast((stamp) => stamp.timeMs <= timeMs) ?? [];
   });
+  // The clock may also have shown the time before the first stamp, which then stands for that period.
+  const first = runs[0]?.[0];
+  const isJustBefore = first !== undefined && timeMs < first.timeMs && first.timeMs - timeMs <= unseenMsMax;
+  if (isJustBefore && runs.length > 1 && candidates.length > 0) candidates.unshift(first);
   return candidates.filter(
     (stamp, i) => stamp.index !== candidates[i - 1]?.index || stamp.revision !== candidates[i - 1]?.revision,
   );
