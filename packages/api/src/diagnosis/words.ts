@@ -95,7 +95,7 @@ export const diagnosisWords = {
     chooseVersion:
       "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept: see docs/operations/corruption.md.",
     discardVersion:
-      "Stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
+      "If the hashes differ, stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
     replaceCorrupt:
       "If the alarm stays, replace the member whose hash differs, and start it with an empty data directory:",
     restart:

@@ -7,6 +7,7 @@ import { createNodeEnv } from "../platform/env.js";
 import { currentDatabase, switchDatabase } from "../storage/backend/directory.js";
 import { type DataAction, permits, type Standing } from "./data-state.js";
 import { DataStateKeeper, loadRecordedDatabase } from "./data-state-keeper.js";
+import { VersionComparison } from "./version-comparison.js";
 
 const env = { ...createNodeEnv({ logLevel: "error" }), logger: { log: () => {} } };
 const outvoted = { kind: "outvoted", text: "it differs" } as const;
@@ -82,6 +83,26 @@ test("a finding outlasts checks, restarts, a defragmentation and a copy that nev
   await install(confirmed);
   await restart();
   expect(data).toMatchObject({ state: "confirmed", finding: undefined });
+});
+
+test("a version that differs from the snapshot which replaces it is kept and reported", async () => {
+  const own = Uint8Array.of(1, 2);
+  const comparison = new VersionComparison(() => ({ getRecord: (main) => (main === 3 ? undefined : own) }), 4);
+  const differsAfter = (main, ...bytes) => {
+    comparison.add(main, 0, Uint8Array.from(bytes));
+    return comparison.differs;
+  };
+  expect([differsAfter(2, 1, 2), differsAfter(3, 9), differsAfter(5, 9), differsAfter(4, 1, 3)]).toEqual([
+    false,
+    false,
+    false,
+    true,
+  ]);
+  const directory = newDirectory();
+  await data.recordCopy(directory, { id: 0xbn, standing: unconfirmed }, { hasKeys: true, differs: true });
+  await switchDatabase(env.disk, member, directory);
+  await restart();
+  expect(data.standing.keepsOtherVersion).toBe(true);
 });
 
 test("a finding made during a switch goes to the database that it is about", async () => {

@@ -162,8 +162,13 @@ export class DataStateKeeper {
    * has held a key, so that it is a version of the data which a snapshot must not destroy without a majority's
    * confirmation.
    */
-  recordCopy(directory: string, source: CopySource, { hasKeys }: { readonly hasKeys: boolean }): Promise<void> {
-    const { state, sharesVoteWith, isDisputed, kept } = this.#record;
+  recordCopy(
+    directory: string,
+    source: CopySource,
+    { hasKeys, differs }: { readonly hasKeys: boolean; readonly differs?: boolean },
+  ): Promise<void> {
+    const { state, sharesVoteWith, kept } = this.#record;
+    const isDisputed = this.#record.isDisputed || differs === true;
     const isConfirmed = source.standing?.state === "confirmed";
     const name = this.#directory?.slice(this.#memberDirectory.length + 1);
     const isCopy = sharesVoteWith.length > 0 && kept.length > 0;

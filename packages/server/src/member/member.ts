@@ -67,6 +67,7 @@ import { OwnRequests } from "./own-requests.js";
 import { Quarantine } from "./quarantine.js";
 import { Requests } from "./requests.js";
 import type { SnapshotInstaller } from "./snapshot-installer.js";
+import { VersionComparison } from "./version-comparison.js";
 import { makeAuthentication, makeAutoCompactor, makeLeaseLoop, makeLeases, makeSlowRequests } from "./wiring.js";
 
 /** Source: etcd server.go HealthInterval. */
@@ -484,13 +485,16 @@ export class Member {
     const index = message.snapshot?.metadata.index ?? 0;
     if (index === 0) throw new SnapshotRefusedError("the message has no snapshot");
     const offer = (): boolean => this.#consensus.offerSnapshot(message);
+    const { data } = this.#parts;
+    const isCompared = standing?.state !== "confirmed" && data.state !== "damaged";
+    const observer = isCompared ? new VersionComparison(() => this.backend, this.mvcc.currentRevision()) : undefined;
     const recordState = (directory: string): Promise<void> =>
-      this.#parts.data.recordCopy(
+      data.recordCopy(
         directory,
         { id: message.from, standing },
-        { hasKeys: this.mvcc.currentRevision() > 1 },
+        { hasKeys: this.mvcc.currentRevision() > 1, differs: observer?.differs === true },
       );
-    await this.installer.receive(body, { term: message.term, index, recordState, offer });
+    await this.installer.receive(body, { term: message.term, index, observer, recordState, offer });
   }
 
   /**

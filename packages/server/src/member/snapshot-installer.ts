@@ -130,6 +130,7 @@ export class SnapshotInstaller {
     try {
       await this.#ports.defragmentation.abort("a snapshot of the leader is being received");
       const rows = this.#ports.mvcc.startRestore();
+      rows.observer = message.observer;
       await this.#ports.received.receive(body, { ...message, rows });
       counts.snapDbSaveSeconds.observe((clock.now() - startedAt) / 1000);
     } finally {

@@ -31,6 +31,8 @@ const rowUnits = 4;
  */
 export class RestoringIndex {
   readonly index: KeyIndex;
+  /** @internal Is shown the record of each put, which it must not keep. */
+  observer: { add(main: number, sub: number, record: Uint8Array): void } | undefined;
   #newestMain: number;
   #isComplete = false;
 
@@ -64,6 +66,7 @@ export class RestoringIndex {
     this.index.restoreAt(slot, key, main, sub, tombstone, record.createRevision, record.version, record.lease);
     this.index.changes?.add(key, main, sub, tombstone, record.lease);
     this.#newestMain = main;
+    if (!tombstone) this.observer?.add(main, sub, value);
   }
 
   /** A compaction removes the oldest rows of a key, so the put before this one need not be there. */

@@ -57,6 +57,8 @@ export interface ReceivedMessage {
   readonly rows: RestoringIndex;
   /** @internal Called with the directory of the complete database, before anything can make it the live one. */
   readonly recordState?: ((directory: string) => Promise<void>) | undefined;
+  /** @internal For `rows`. */
+  readonly observer?: RestoringIndex["observer"];
   /** Tells raft of the snapshot, and whether raft wants it. */
   offer(): boolean;
 }
