@@ -142,8 +142,6 @@ function whole(convert: (bytes: Uint8Array) => Uint8Array): Transform {
   });
 }
 
-const ageHeaderEnd = "\n--- \n";
-
 class Stanza {
   readonly text: string;
 
@@ -159,12 +157,13 @@ class Stanza {
 class Encrypter {
   readonly #lines = ["age-encryption.org/v1"];
 
-  addRecipient(recipient: string | { wrapFileKey(): Stanza[] }): void {
-    if (typeof recipient !== "string") this.#lines.push(...recipient.wrapFileKey().map(({ text }) => text));
+  addRecipient(recipient: string | { wrapFileKey(key: Uint8Array): Stanza[] }): void {
+    if (typeof recipient !== "string")
+      this.#lines.push(...recipient.wrapFileKey(new Uint8Array(16)).map(({ text }) => text));
   }
 
   async encrypt(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
-    const header = Buffer.from(this.#lines.join("\n") + ageHeaderEnd);
+    const header = Buffer.from(`${this.#lines.join("\n")}\n--- MAC\n`);
     return (async function* () {
       yield header;
       yield* pieces;
@@ -180,7 +179,7 @@ class Decrypter {
       const all: Uint8Array[] = [];
       for await (const piece of pieces) all.push(piece);
       const bytes = Buffer.concat(all);
-      yield bytes.subarray(bytes.indexOf(ageHeaderEnd) + ageHeaderEnd.length);
+      yield bytes.subarray(bytes.indexOf("\n", bytes.indexOf("\n---") + 1) + 1);
     })();
   }
 }

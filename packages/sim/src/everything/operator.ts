@@ -7,6 +7,7 @@ import type { Node } from "../cluster.js";
 import { isDamaged, scrub } from "../damage.js";
 import type { SimRandom } from "../random.js";
 import { bucketUrl } from "./bucket.js";
+import { canaryKey, canaryValue } from "./canary.js";
 import { deadlines } from "./guarantees.js";
 import type { MemberProcess } from "./member-process.js";
 import { ageKey } from "./node-host.js";
@@ -89,7 +90,10 @@ export class Operator {
       const diagnosis = await this.diagnose();
       if (isWhole()) break;
       if (diagnosis.status === "healthy") return site.report(`doctor says healthy, but ${reason}`);
-      const mayGoOn = (mayHelp || site.timeline?.model.alarms.length !== 0) && round < roundsMax;
+      const hasOtherCluster = site.processes.some(
+        ({ member }) => member && member.clusterId !== site.timeline?.clusterId,
+      );
+      const mayGoOn = (mayHelp || hasOtherCluster || site.timeline?.model.alarms.length !== 0) && round < roundsMax;
       if (!mayGoOn || !((await this.#follow(diagnosis)) || round === 0)) {
         const problems = diagnosis.checks.filter(({ severity }) => severity === "warning" || severity === "critical");
         return site.report(`the cluster does not become whole: ${reason}; doctor says ${JSON.stringify(problems)}`);
@@ -167,12 +171,17 @@ export class Operator {
     if (survivor !== undefined) return () => this.#force(survivor);
     if (/restore a backup|or a backup if it loses less/i.test(text) && site.situation.hasBackup)
       return () => this.restore(this.#random).then(() => "wait");
+    if (/a snapshot has replaced the other version/.test(text) && site.canary.wrong.length === site.members.length)
+      return () => this.#rewrite();
     if (/move the database away/.test(text) && site.canary.wrong.length > 0)
       return () => this.#discard(site.canary.wrong);
-    if (/data directory aside|empty data directory/.test(text) && site.autoOperator !== undefined) {
+    if (/data directory aside|empty data director/.test(text) && site.autoOperator !== undefined) {
       const isBad = (node: Node): boolean =>
         isDamaged(node) || site.refusals.has(node) || site.processOf(node)?.isOutsider === true;
-      const node = site.canary.wrong[0] ?? named(site.present.filter(isBad), context);
+      const node =
+        site.canary.wrong[0] ??
+        named(site.present.filter(isBad), context) ??
+        site.processes.find(({ isOutsider }) => isOutsider)?.node;
       if (node === undefined) return undefined;
       return async () => site.autoOperator?.replace(node, 100) && "wait";
     }
@@ -182,6 +191,26 @@ export class Operator {
       for (const command of changes) await site.tool().etcdctl(command.replaceAll("'", "").split(" ").slice(1));
       return undefined;
     };
+  }
+
+  /** Every member has the wrong value: disarms the alarm, writes the right one, and removes the version that was kept. */
+  async #rewrite(): Promise<"wait"> {
+    const site = this.#site;
+    const nodes = site.members;
+    for (const node of nodes) {
+      const { disk } = site.tool(node).env;
+      const member = `/${node.name}/member`;
+      for (const name of await disk.list(member)) if (name.endsWith(".kept")) await disk.remove(`${member}/${name}`);
+      await disk.syncDirectory(member);
+      site.cluster.crash(node, { losesPower: false, downMs: 100 });
+    }
+    await site.until(deadlines.wholeMs, () => nodes.every(({ serving }) => serving));
+    for (const words of [
+      ["alarm", "disarm"],
+      ["put", canaryKey, canaryValue],
+    ])
+      await site.tool().etcdctl([endpointsFlag(nodes), ...words]);
+    return "wait";
   }
 
   /** Stops these members, moves their databases away, and starts them again. */

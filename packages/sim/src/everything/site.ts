@@ -280,7 +280,10 @@ export class Site {
     }
     const isOfOtherCluster = clusterId !== this.timeline?.clusterId;
     process.isOutsider = isOfOtherCluster || this.staleIds.get(node) === memberId;
-    if (isOfOtherCluster && !this.toleratesOutsider) this.report(`${node.name} has founded a second cluster`);
+    // A pod that was scaled down before a restore comes back with its volume.
+    const isOfLostCluster = this.timelines.some((timeline) => timeline.clusterId === clusterId);
+    if (isOfOtherCluster && !isOfLostCluster && !this.toleratesOutsider)
+      this.report(`${node.name} has founded a second cluster`);
   }
 
   #founding(node: Node, { member }: EnteredMember): Omit<TimelineStart, "clusterId"> {
