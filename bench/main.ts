@@ -10,7 +10,8 @@
  *                    These select one measurement each: 100x10, first-writes, start-cpu, idle-memory, tls
  *   --runs N         alternating runs of each row, whose medians are shown (5)
  *   --processes N    how often the servers are started anew, each time for all runs; medians are those of all together (1).
- *                    V8 optimises each process in its own way, which is worth up to a third: small differences take several
+ *                    V8 optimises each process in its own way, which is worth up to a third: small differences take several.
+ *                    Each time another server starts first, so use a multiple of the number of servers
  *   --seconds N      length of a run (3)
  *   --keys N         keys of the rows "new keys", RSS and boot (1 000 000)
  *   --directory DIR  where the data directories are made; must be on the disk to be measured
@@ -207,7 +208,7 @@ async function measureGroup(group: Group, rows: readonly Row[]): Promise<void> {
     stallsMs: [] as number[],
   }));
   for (let i = 0; i < options.processes; i++) {
-    await withSides(group, async (sides) => {
+    await withSides(group, i, async (sides) => {
       for (const { row, runs, stallsMs } of measured) {
         await inTurns(sides, options.runs, async (side, name) => {
           const run = await measureRun(row, side);
@@ -227,12 +228,17 @@ async function measureGroup(group: Group, rows: readonly Row[]): Promise<void> {
   }
 }
 
-/** Starts and prepares all servers of a group, and closes them afterwards. */
-async function withSides(group: Group, use: (sides: PerServer<Side>) => Promise<void>): Promise<void> {
+/**
+ * Starts and prepares all servers of a group, and closes them afterwards. On a virtual machine the server that came first
+ * was up to a tenth slower, whichever it was, so each `round` begins with another one.
+ */
+async function withSides(group: Group, round: number, use: (sides: PerServer<Side>) => Promise<void>): Promise<void> {
   const backups = join(options.directory, `backups-${process.pid}`);
   const started = new Map<ServerName, Side>();
+  const servers = entriesOf(options.servers);
+  const first = round % servers.length;
   try {
-    for (const [name, command] of entriesOf(options.servers)) {
+    for (const [name, command] of [...servers.slice(first), ...servers.slice(0, first)]) {
       const backupFlags = group.backsUp && name === "ours" ? ["--backup-url", backups] : [];
       const flags = [...memberFlags, ...(group.flags?.(options.directory) ?? []), ...backupFlags];
       const server = { name, command, flags, directory: options.directory };
