@@ -149,6 +149,33 @@ export const everythingBugs: readonly Bug[] = [
     replay: run(1, ["clock-step", "manual-backup"], backedUp),
   },
   {
+    name: "time-before-first-backup",
+    history:
+      "our own: a time that the clock has shown before the first backup, and again after a step, restores as exact",
+    file: "backup/src/clock-steps.ts",
+    find: "candidates.unshift(first);",
+    replace: ";",
+    unitTest: "backup/src/clock-steps.test.ts",
+    replay: undefined,
+  },
+  {
+    name: "time-of-lost-full-backup",
+    history: "our own: a time whose full backup is lost restores with the leases and users of a later one, as exact",
+    file: "backup/src/state-at-revision.ts",
+    find: "if (isStamped &&",
+    replace: "if (Number.isFinite(index) &&",
+    replay: run(1, ["restart", "lose-backup"], { ...backedUp, faults: ["kill"] }),
+  },
+  {
+    name: "snapshot-hides-right-version",
+    history: "our own: a snapshot of wrong data replaces the only right version after a compaction, and all is healthy",
+    file: "server/src/member/data-state-keeper.ts",
+    find: "|| differs === true;",
+    replace: ";",
+    unitTest: "server/src/member/data-state-keeper.test.ts",
+    replay: undefined,
+  },
+  {
     name: "lag-without-full-backup",
     history: "our own: the lag is 0 while the full backup is missing and cannot be stored again",
     file: "backup/src/continuous/continuous-backup.ts",
