@@ -93,7 +93,7 @@ export const diagnosisWords = {
     startMissingVoters:
       "Start the members that are down, with their data. If that gives a version a majority, the others repair themselves. To check them:",
     chooseVersion:
-      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept: see docs/operations/corruption.md.",
+      "If no version has a majority, compare the hashes, and then the keys, and decide which version is right. If the hashes are equal, a snapshot has replaced the other version, which is in member/lmdb-N.kept of the member that reports it. Compare its keys (docs/operations/corruption.md), disarm the alarm, write the wrong keys again, remove that directory, and restart that member.",
     discardVersion:
       "If the hashes differ, stop all members that have a wrong version. On each, set DATA_DIR and move the database away, but not the log. Only then start them: they copy the right version. Members of Go etcd or an earlier release must be replaced instead.",
     replaceCorrupt:

@@ -245,6 +245,21 @@ describe("the state of the data", () => {
     expect(data.state).toBe("confirmed");
   });
 
+  test("a version that a snapshot has replaced raises the alarm, although all hashes are equal", async () => {
+    const record = { ...unconfirmedRecord, sharesVoteWith: ["2"], kept: [{ name: "lmdb-1", differs: true }] };
+    data = new DataStateKeeper({ disk: { exists: async () => true } } as never, "member", {
+      directory: undefined,
+      record,
+    });
+    Object.assign(member.quarantine, { data });
+    setCluster("77", 10);
+    peers[10] = [peer(2n), { ...peer(3n), standing: standing("unconfirmed", "2") }];
+    await monitor.checkInitially();
+    monitor.start();
+    await runTimers(20);
+    expect({ state: data.state, alarmed }).toEqual({ state: "unconfirmed", alarmed: [0n] });
+  });
+
   test("a dispute raises the alarm once, is checked less and less often, and ends when the data agree", async () => {
     setCluster("88", 10);
     peers[10] = [peer(2n, 8), { ...peer(3n, 8), standing: standing("unconfirmed", "2") }];

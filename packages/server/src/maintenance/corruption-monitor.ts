@@ -281,7 +281,8 @@ export class CorruptionMonitor {
     const hasAllVoters = this.#voters().every((id) => ballots.has(id));
     const isComplete = this.#peers().every((id) => ballots.has(id));
     this.#data.doubt({ isDisputed: differing.length > 0 || (isComplete ? false : undefined) });
-    if (isSplit && hasAllVoters && this.#accuses && this.#alarm === "none") this.#alarm = "due";
+    const hasTwoVersions = isSplit || this.#data.standing.keepsOtherVersion;
+    if (hasTwoVersions && hasAllVoters && this.#accuses && this.#alarm === "none") this.#alarm = "due";
     if (this.#data.isDisputed) this.#member.logger.log("error", disputed, { revision, "differing-members": differing });
     return "undecided";
   }
