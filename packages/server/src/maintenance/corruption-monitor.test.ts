@@ -245,9 +245,12 @@ describe("the state of the data", () => {
     expect(data.state).toBe("confirmed");
   });
 
-  test("a version that a snapshot has replaced raises the alarm, although all hashes are equal", async () => {
+  test.each([
+    [true, "unconfirmed", [0n]],
+    [false, "confirmed", []],
+  ])("beside equal hashes a replaced version is there: %s; the data are %s", async (exists, state, alarms) => {
     const record = { ...unconfirmedRecord, sharesVoteWith: ["2"], kept: [{ name: "lmdb-1", differs: true }] };
-    data = new DataStateKeeper({ disk: { exists: async () => true } } as never, "member", {
+    data = new DataStateKeeper({ disk: { exists: async () => exists } } as never, "member", {
       directory: undefined,
       record,
     });
@@ -257,7 +260,7 @@ describe("the state of the data", () => {
     await monitor.checkInitially();
     monitor.start();
     await runTimers(20);
-    expect({ state: data.state, alarmed }).toEqual({ state: "unconfirmed", alarmed: [0n] });
+    expect({ state: data.state, alarmed }).toEqual({ state, alarmed: alarms });
   });
 
   test("a dispute raises the alarm once, is checked less and less often, and ends when the data agree", async () => {

@@ -136,6 +136,7 @@ export class CorruptionMonitor {
     this.#accuses = true;
     if (!quarantine.may("vote") || this.#needsNoPeer()) return undefined;
     logger.log("info", "starting initial corruption check", { "local-member-id": id });
+    await this.#data.forgetRemoved();
     const revision = mvcc.currentRevision();
     const result = this.#conclude(await this.#compareSelf(revision, this.#peers()), revision);
     if (result === "outvoted") return `${id} found data inconsistency with peers: ${outvoted(revision)}`;
