@@ -177,7 +177,7 @@ describe("one member of three", () => {
     const onFailure = (error: Error): void => {
       failure = error;
     };
-    await (await startMember(layout, root, 0, { onFailure })).close();
+    await expect(startMember(layout, root, 0, { onFailure })).rejects.toThrow("tocommit");
     await stopAll([m1!, m2!]);
     expect(failure?.message).toMatch(/^tocommit\(\d+\) is out of range.*etcdctl member replace/);
     expect(await table().judge(root)).toEqual(refuses("lacks entries that were acknowledged (member/WAL_LOST)"));

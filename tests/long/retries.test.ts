@@ -86,7 +86,8 @@ test("a refusal is repeated, and another request with the same key is refused", 
 
 test("a response that is too large to keep leaves the outcome unknown, and the write is not applied again", async () => {
   await direct.kv.put("large", "x".repeat(300_000));
-  const put = () => direct.kv.put("large", "small", { prevKv: true, ...keyed("large") });
+  // At another member the repeat may arrive before the first attempt is applied, and then gets its whole response.
+  const put = () => cluster.members[0]!.client.kv.put("large", "small", { prevKv: true, ...keyed("large") });
   expect((await put()).prevKv?.value).toHaveLength(300_000);
   await expect(put()).rejects.toMatchObject({ code: 6, outcome: "unknown" });
   expect(await versionOf(direct, "large")).toBe(2);
