@@ -598,6 +598,29 @@ describe("claims of health and exactness", () => {
     expect(point).toMatchObject({ revision: 2, approximate: expect.arrayContaining(["leases"]) });
   });
 
+  test("a time that only a file beside the chain shows names the revisions that it may mean", async () => {
+    await firstTimestamp();
+    await backUp({}, []);
+    vi.useFakeTimers({ toFake: ["Date"] });
+    const start = Date.now();
+    const time = new Date(start + 120 * 60_000);
+    vi.setSystemTime(time);
+    await put("a");
+    await until("a timestamp", 20_000, async () => {
+      const { timestamps } = await subject.client.maintenance.journal();
+      return timestamps.at(-1)?.position.revision === 2 || undefined;
+    });
+    const { path } = (await backUp({ keptMs: 1e12 }, [])).file;
+    const beside = readFileSync(path);
+    rmSync(path);
+    vi.setSystemTime(start + 60_000);
+    await subject.restartWithoutJournal();
+    await put("b");
+    await backUp({ keptMs: 1e12 }, []);
+    writeFileSync(path, beside);
+    await expect(read((backups) => findRestorePoint(backups, undefined, { time }))).rejects.toThrow("revision 2 or 3");
+  });
+
   test("a time that the clock has shown twice names the revisions that it may mean", async () => {
     // The member notes its first time at its first tick. After the clock is frozen, that would use up the second of the put.
     await firstTimestamp();

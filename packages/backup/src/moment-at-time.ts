@@ -93,7 +93,10 @@ async function stampsOf({ files, chains }: History, time: Date): Promise<readonl
   const used = files.filter((file) => chained.has(file));
   for (const file of used) add(file, { timeMs: +file.takenAt, ...positionOf(file), isOfFile: true });
   const distanceOf = ({ takenAt }: NamedFile): number => Math.abs(+takenAt - +time);
-  const nearest = used.filter(({ kind }) => kind !== "full").sort((a, b) => distanceOf(a) - distanceOf(b));
+  // A leader with another clock may have shipped changes that the chain has from the next one.
+  const nearest = files
+    .filter((file) => file.kind === "changes" || (file.kind === "state" && chained.has(file)))
+    .sort((a, b) => distanceOf(a) - distanceOf(b));
   await eachConcurrently(nearest.slice(0, searchedCountMax), async (file) => {
     const header = await peekHeader(file).catch((error: unknown) => {
       if (!isUnreadable(error)) throw error;

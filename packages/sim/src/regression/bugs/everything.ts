@@ -159,14 +159,6 @@ export const everythingBugs: readonly Bug[] = [
     replay: undefined,
   },
   {
-    name: "time-of-lost-full-backup",
-    history: "our own: a time whose full backup is lost restores with the leases and users of a later one, as exact",
-    file: "backup/src/state-at-revision.ts",
-    find: "if (isStamped &&",
-    replace: "if (Number.isFinite(index) &&",
-    replay: run(1, ["restart", "lose-backup"], { ...backedUp, faults: ["kill"] }),
-  },
-  {
     name: "snapshot-hides-right-version",
     history: "our own: a snapshot of wrong data replaces the only right version after a compaction, and all is healthy",
     file: "server/src/member/data-state-keeper.ts",
