@@ -1,13 +1,17 @@
 /**
  * The leader of three is killed or frozen, over and over, while Go's client writes, reads and renews leases through the other
- * two with a deadline of 5 s. No call may fail, and every put must be applied once. Needs Go.
+ * two with a deadline of 5 s. Then members are stopped with SIGTERM and started again, while it uses all three. No call may
+ * fail, and every put must be applied once. Needs Go.
  *
- *   node build/scripts/soak.js leader-loss [--kills 100] [--freezes 20]
+ *   node build/scripts/soak.js leader-loss [--kills 100] [--freezes 20] [--restarts 100]
  */
 
-import { Cluster, type ClusterMember } from "../../harness/cluster/cluster.js";
+import { Cluster, type ClusterMember, delay } from "../../harness/cluster/cluster.js";
 import { SteadyLoad } from "../../harness/cluster/steady-load.js";
 import { option } from "../../harness/options.js";
+
+/** Time for the client to connect to a restarted member again. */
+const settleMs = 1500;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
   const faults = [
@@ -25,10 +29,11 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
       repeated += result.repeated;
       console.log(`${result.hasPassed ? "✓" : "✗"} ${fault} ${round + 1}: ${result.repeated} proposals repeated`);
     }
+    if (!(await restartInTurn(cluster, option(args, "--restarts", 100)))) failed++;
   } finally {
     await cluster.close();
   }
-  if (repeated > 0) return { passed: faults.length - failed, failed };
+  if (repeated > 0 || faults.length === 0) return { passed: faults.length + 1 - failed, failed };
   console.log("✗ no write was in flight at any fault");
   return { passed: 0, failed: failed + 1 };
 }
@@ -52,6 +57,24 @@ async function loseLeader(
     else process.kill(leader.process.pid, "SIGCONT");
     await cluster.caughtUp([...survivors, leader]);
     return { hasPassed, repeated: (await proposalsRepeated(survivors)) - before };
+  } finally {
+    load.kill();
+  }
+}
+
+/** True when no call has failed. */
+async function restartInTurn(cluster: Cluster, restarts: number): Promise<boolean> {
+  const load = new SteadyLoad(cluster.endpoints);
+  try {
+    for (let restart = 1; restart <= restarts; restart++) {
+      await delay(settleMs);
+      // Every fourth time a follower is restarted.
+      const member = restart % 4 === 0 ? await cluster.follower() : await cluster.leader();
+      await member.process.stop();
+      await member.process.boot();
+      console.log(`restart ${restart}: ${member.name}`);
+    }
+    return await load.stop();
   } finally {
     load.kill();
   }
