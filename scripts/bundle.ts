@@ -42,7 +42,11 @@ const bundles: readonly Bundle[] = [
       proxies: "packages/proxy/dist/main.js",
     },
     libraries: { ...backupLibraries, "ordered-binary": "ordered-binary" },
-    threads: { "commit-worker": "packages/server/dist/platform/commit.worker.js", lmdb: "lmdb" },
+    threads: {
+      "commit-worker": "packages/server/dist/platform/commit.worker.js",
+      "fetch-worker": "packages/server/dist/platform/fetch.worker.js",
+      lmdb: "lmdb",
+    },
   },
   { directory: "packages/ctl/bundle", programs: { etcdctl: "packages/ctl/dist/main.js" }, libraries: backupLibraries },
 ];

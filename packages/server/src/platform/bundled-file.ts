@@ -6,3 +6,15 @@ export function bundledFile(name: string): string | undefined {
   const path = fileURLToPath(new URL(name, import.meta.url));
   return existsSync(path) ? path : undefined;
 }
+
+/**
+ * A thread's program: in a bundle, among the compiled files or, when tests run the sources, in their build. Undefined when
+ * an application has bundled this module without it.
+ */
+export function workerFile(name: "commit" | "fetch"): string | undefined {
+  return (
+    bundledFile(`${name}-worker.cjs`) ??
+    bundledFile(`${name}.worker.js`) ??
+    bundledFile(`../../dist/platform/${name}.worker.js`)
+  );
+}

@@ -1,12 +1,9 @@
 /** Starts the thread of commit.worker.ts, and defines its messages. */
 
-import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { Batch, ScrubPosition } from "../storage/backend/database.js";
 import type { Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
-import { bundledFile } from "./bundled-file.js";
 import type { CommitTimes, TableStats } from "./lmdb-commit.js";
 
 export interface CommitOptions {
@@ -51,18 +48,6 @@ export interface WorkerResults {
 export type WorkerResponse =
   | WorkerResults[keyof WorkerResults]
   | { readonly error: string; readonly isBlockDamage: boolean; readonly isShortage: boolean };
-
-/**
- * The thread's program: in a bundle, among the compiled files or, when tests run the sources, in their build. Undefined
- * when an application has bundled this module without it; the event loop then does the work.
- */
-export function commitWorkerFile(): string | undefined {
-  const compiled = ["commit.worker.js", "../../dist/platform/commit.worker.js"];
-  return (
-    bundledFile("commit-worker.cjs") ??
-    compiled.map((name) => fileURLToPath(new URL(name, import.meta.url))).find((path) => existsSync(path))
-  );
-}
 
 export function startCommitWorker(file: string, options: CommitOptions): Worker {
   const gate = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));

@@ -3,16 +3,19 @@
  * checksums, compresses, commits and scrubs on request. commit-worker.ts starts it.
  */
 
+import { join } from "node:path";
 import { parentPort, workerData } from "node:worker_threads";
 import { type Database, open } from "lmdb";
 import { BatchWriter } from "../storage/backend/batch.js";
 import { BufferPool } from "../storage/backend/buffer-pool.js";
 import { BlockDamage } from "../storage/blocks/block.js";
 import type { BlockSource } from "../storage/blocks/block-source.js";
+import { blocksTable } from "../storage/blocks/root.js";
 import { scrubBlocks } from "../storage/blocks/scrub.js";
 import { writeBlocks } from "../storage/blocks/tree-writer.js";
 import type { WorkerData, WorkerRequest, WorkerResponse, WorkerResults } from "./commit-worker.js";
 import { checkSpace, commitBatch, SpaceShortage, type TableStats } from "./lmdb-commit.js";
+import { LmdbPreloader } from "./lmdb-preloader.js";
 import { nodeCodec } from "./lz4.js";
 
 const { gate, directory, tableNames, maxDbs, mapSize, freeMin }: WorkerData = workerData;
@@ -25,10 +28,13 @@ const lmdb = passGate(gate, () => {
   return { root, tables: root.transactionSync(openTables) };
 });
 const outputBuffers = new BufferPool<Uint8Array>(4);
+const preloader = new LmdbPreloader(join(directory, "data.mdb"), tableNames[blocksTable] as string);
 const source: BlockSource = {
   codec: nodeCodec,
   raw: {
     get(table, key) {
+      // A compaction reads blocks from all over the file.
+      preloader.load(key);
       // The buffer is lmdb-js's own and longer than the value; `length` on it is what was set last.
       const shared = lmdb.tables[table]?.getBinaryFast(key);
       return shared && new Uint8Array(shared.buffer, shared.byteOffset, shared.length);
@@ -59,6 +65,7 @@ function respond(request: WorkerRequest): WorkerResponse {
   } finally {
     // The next request must see the last commit, and an open read would keep pages from being used again.
     lmdb.root.resetReadTxn();
+    preloader.refresh();
   }
 }
 

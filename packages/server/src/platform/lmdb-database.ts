@@ -30,11 +30,12 @@ import {
 import type { BlockStore, StageOption } from "../storage/blocks/block-database.js";
 import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
-import { blockTableNames, type Root } from "../storage/blocks/root.js";
+import { blocksTable, blockTableNames, type Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
 import { keyTable, type StampedDatabase } from "../storage/checksums/verify-tables.js";
+import { workerFile } from "./bundled-file.js";
 import { CommitThread } from "./commit-thread.js";
-import { commitWorkerFile } from "./commit-worker.js";
+import { FetchThreads } from "./fetch-threads.js";
 import { pooledCalls, unlessMissing } from "./file-calls.js";
 import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-commit.js";
 import { databaseError } from "./lmdb-errors.js";
@@ -65,7 +66,7 @@ const loopShareMax = 0.02;
 /** After so many in a row that took more, the worker does the next ones. A few may follow each other at a start. */
 const greedyCommitsMax = 4;
 /** lmdb-js keeps 20 read transactions for them. */
-const prefetchThreadsMax = 16;
+const prefetchThreadssMax = 16;
 const probeFile = "probe";
 /** More than the first pages of a database take. */
 const probeBytes = 256 * 1024;
@@ -118,15 +119,15 @@ export async function openLmdbDatabase(directory: string, options: LmdbOptions =
   const { mustExist = false, isThorough = false, mayBlockLoop = () => true } = options;
   const fileBytes = await checkLmdbFiles(directory, { mustExist, isThorough });
   const freeMin = options.freeBytesMin ?? freeBytesMin;
-  const workerFile = commitWorkerFile();
+  const commitWorker = workerFile("commit");
   let thread: CommitThread | undefined;
   try {
     const limits = { mapSize: options.mapSizeBytes ?? initialMapSize(fileBytes), freeMin };
     const startThread =
-      workerFile === undefined
+      commitWorker === undefined
         ? undefined
         : (format: DataFormat) =>
-            new CommitThread(workerFile, { directory, tableNames: tableNamesOf(format), maxDbs, ...limits });
+            new CommitThread(commitWorker, { directory, tableNames: tableNamesOf(format), maxDbs, ...limits });
     if (fileBytes === 0) {
       await probeSpace(join(directory, probeFile));
       // Creating the tables is a commit.
@@ -228,6 +229,7 @@ class LmdbDatabase implements RawLmdb {
   readonly #tables: readonly LmdbTable<Uint8Array, Uint8Array>[];
   readonly #guard: TruncationGuard;
   #pageCache: PageCache | undefined;
+  #fetchThreads: FetchThreads | undefined;
   readonly #threading: Threading;
   /** Started by the first commit that is not for the loop. */
   #thread: CommitThread | undefined;
@@ -261,15 +263,21 @@ class LmdbDatabase implements RawLmdb {
 
   /** Begins to read the file into the page cache, and offers to fetch what is not there. */
   keepWarm(memoryLimitBytes: number | undefined): void {
-    const pageCache = new PageCache(join(this.#directory, dataFile), () => this.#guard.fileBytes, memoryLimitBytes);
+    const path = join(this.#directory, dataFile);
+    const pageCache = new PageCache(path, () => this.#guard.fileBytes, memoryLimitBytes);
+    const fetchThreads = new FetchThreads({ path, table: blockTableNames[blocksTable] as string });
     this.#pageCache = pageCache;
+    this.#fetchThreads = fetchThreads;
     this.prefetcher = {
       // Other work needs Node's thread pool too.
-      threads: Math.max(1, Math.min(prefetchThreadsMax, (Number(process.env["UV_THREADPOOL_SIZE"]) || 4) - 1)),
+      threads: Math.max(1, Math.min(prefetchThreadssMax, (Number(process.env["UV_THREADPOOL_SIZE"]) || 4) - 1)),
       isCold: () => pageCache.isCold,
       prefetch: async (table, keys) => {
         this.#guard.check();
-        await this.#table(table).prefetch([...keys]);
+        pageCache.countFetch(keys.length);
+        // Touching the map costs a tenth of a plain read while the pages are cached, and far more when they are not.
+        const read = pageCache.isMissing ? fetchThreads.fetch(keys) : undefined;
+        await pageCache.yieldTo(read ?? this.#table(table).prefetch([...keys]));
       },
     };
     pageCache.check();
@@ -342,15 +350,11 @@ class LmdbDatabase implements RawLmdb {
       copies.push(this.#copy(block));
       copiedBytes += block.length;
     }
-    const {
-      stats,
-      took,
-      root,
-      batch: returned,
-    } = await this.#startedThread().request(
+    const committing = this.#startedThread().request(
       { kind: "commit", batch: copies, root: before, isStaged },
       buffersOf(copies),
     );
+    const { stats, took, root, batch: returned } = await (this.#pageCache?.yieldTo(committing) ?? committing);
     for (const buffer of buffersOf(returned)) if (buffer.byteLength === pooledBytes) this.#pool.give(buffer);
     this.#guard.checkNow();
     return { ...databaseSize(stats), took, ...(root === undefined ? {} : { root }) };
@@ -459,6 +463,7 @@ class LmdbDatabase implements RawLmdb {
   /** The last thread that closes a database syncs it, so the loop goes first. */
   async close(): Promise<void> {
     await this.#pageCache?.close();
+    await this.#fetchThreads?.close();
     const closed = closing.then(() => this.#root.close()).finally(() => this.#thread?.close());
     closing = Promise.allSettled([closed]).then(() => undefined);
     await closed;

@@ -70,3 +70,35 @@ test.each([
   await cache.close();
   expect(cache.isCold).toBe(isCold);
 });
+
+test("fetches that wait for the disk use plain reads, and those that long have not end the cold state", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-page-cache-"));
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  writeFileSync(join(directory, "file"), "");
+  const usage = { fsRead: 0, majorPageFault: 0 };
+  vi.spyOn(process, "resourceUsage").mockImplementation(() => usage);
+  const cache = new PageCache(join(directory, "file"), () => 9 << 20);
+  const stateAfter = (blocks: number) => {
+    cache.countFetch(blocks);
+    return { isCold: cache.isCold, isMissing: cache.isMissing };
+  };
+  // It is not known yet whether the file fits.
+  expect(stateAfter(5000)).toEqual({ isCold: true, isMissing: false });
+  cache.check();
+  await expect.poll(() => cache.isCold).toBe(false);
+
+  let nowMs = performance.now();
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  vi.spyOn(fs, "readFileSync").mockImplementation(() => `7 (a) R 1 7 7 0 -1 4194304 99 0 ${usage.majorPageFault} 0 0`);
+  cache.check();
+  nowMs += 10;
+  Object.assign(usage, { fsRead: 8, majorPageFault: 5 });
+  cache.check();
+  expect(stateAfter(32)).toEqual({ isCold: true, isMissing: true });
+  expect(stateAfter(1000)).toEqual({ isCold: true, isMissing: false });
+  expect(stateAfter(2000)).toEqual({ isCold: false, isMissing: false });
+  await cache.close();
+});

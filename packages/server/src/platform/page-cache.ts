@@ -1,19 +1,22 @@
 /**
  * Knows whether a mapped file is wholly in the page cache, and reads it in if it fits. One sequential pass costs far less
  * than the random reads that it saves. Node cannot ask the kernel which pages it holds, so the file counts as cached from
- * the end of a pass until the event loop has major page faults.
+ * the end of a pass until the event loop has major page faults, and again once fetches have long found all they need.
  */
 
 import fs from "node:fs";
 import { open } from "node:fs/promises";
 import { freemem } from "node:os";
+import { setTimeout as delay } from "node:timers/promises";
 import { memoryBytes } from "./host.js";
 
 /** Read-ahead brings a file of this size in with a few reads. */
 const smallFileBytes = 8 << 20;
 /** Each read waits for an iteration of the event loop, so it is large. It fills one small buffer over and over. */
-const readBytes = 16 << 20;
+const readBytes = 8 << 20;
 const bufferBytes = 256 << 10;
+/** While others use the disk and for so long after that, each read is followed by a pause of `factor` times its duration. */
+const yielding = { ms: 1000, factor: 7 };
 /** Of the memory that is available. The rest is for the WAL and for growth. */
 const memoryShare = 0.75;
 /** While rows are read, the page faults are counted at this interval, and so many between two counts end the cached state. */
@@ -24,6 +27,8 @@ const countAgeMsMax = 100;
 /** After a pass, the next one waits this many times as long as that took, and at least `pauseMsMin`. */
 const pauseFactor = 20;
 const pauseMsMin = 5000;
+/** After so many blocks were fetched without a read from the disk, the next is expected in memory, and then the whole file. */
+const hitsMin = { block: 256, file: 2048 };
 
 export class PageCache {
   readonly #path: string;
@@ -35,6 +40,12 @@ export class PageCache {
   #processFaults = 0;
   #faults = 0;
   #countedAtMs = Number.NEGATIVE_INFINITY;
+  #hasFit = false;
+  #users = 0;
+  #usedAtMs = Number.NEGATIVE_INFINITY;
+  #diskReads = process.resourceUsage().fsRead;
+  /** How many blocks were fetched since the process last read from a disk. */
+  #hits = hitsMin.block;
   #isClosed = false;
 
   /** `fileBytes` must be cheap. `limitBytes`: see `DatabaseOptions.memoryLimitBytes`. */
@@ -47,6 +58,28 @@ export class PageCache {
 
   get isCold(): boolean {
     return this.#isCold;
+  }
+
+  /** Whether fetches have lately had to wait for the disk. */
+  get isMissing(): boolean {
+    return this.#hits < hitsMin.block;
+  }
+
+  /** To be called before each fetch. */
+  countFetch(blocks: number): void {
+    const { fsRead } = process.resourceUsage();
+    this.#hits = fsRead === this.#diskReads ? this.#hits + blocks : 0;
+    this.#diskReads = fsRead;
+    if (this.#isCold && this.#hasFit && this.#hits >= hitsMin.file) this.#setWarm();
+  }
+
+  /** A pass gives way to this fetch or commit. */
+  yieldTo<Result>(work: Promise<Result>): Promise<Result> {
+    this.#users++;
+    return work.finally(() => {
+      this.#users--;
+      this.#usedAtMs = performance.now();
+    });
   }
 
   /** To be called before each read through the map, and once to begin. */
@@ -76,11 +109,17 @@ export class PageCache {
 
   async #warm(beganMs: number): Promise<void> {
     // If the file cannot be read, the read of a row reports that.
-    this.#isCold = !(await this.#readAll().catch(() => false));
+    this.#hasFit = await this.#readAll().catch(() => false);
+    if (this.#hasFit) this.#setWarm();
     const nowMs = performance.now();
     this.#nextPassMs = nowMs + Math.max(pauseMsMin, pauseFactor * (nowMs - beganMs));
-    this.#countedAtMs = Number.NEGATIVE_INFINITY;
     this.#pass = undefined;
+  }
+
+  #setWarm(): void {
+    this.#isCold = false;
+    this.#hits = hitsMin.block;
+    this.#countedAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** False if the file does not fit. What is appended meanwhile has just been written. */
@@ -93,7 +132,12 @@ export class PageCache {
     const file = await open(this.#path, "r");
     try {
       const buffers = new Array<Uint8Array>(readBytes / bufferBytes).fill(new Uint8Array(bufferBytes));
-      for (let at = 0; at < fileBytes && !this.#isClosed; at += readBytes) await file.readv(buffers, at);
+      for (let at = 0; at < fileBytes && !this.#isClosed; at += readBytes) {
+        const beganMs = performance.now();
+        await file.readv(buffers, at);
+        const isCompeting = this.#users > 0 || beganMs - this.#usedAtMs < yielding.ms;
+        if (isCompeting) await delay(Math.min(yielding.ms, yielding.factor * (performance.now() - beganMs)));
+      }
       return true;
     } finally {
       await file.close();

@@ -25,6 +25,7 @@ import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/st
 import type { Clock, Digest, Timer } from "../../env.js";
 import { readUint64, writeUint64 } from "../../uint64.js";
 import { type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "./database.js";
+import { DeletionLimit } from "./deletion-limit.js";
 import { Generation, makePools } from "./generation.js";
 import { LongRows } from "./long-rows.js";
 import { RecordMerge } from "./record-merge.js";
@@ -59,9 +60,6 @@ const metaTable = tableOf("meta");
 const consistentIndexKey = bytesFromLatin1("consistent_index");
 const termKey = bytesFromLatin1("term");
 
-/** What a deleted record counts towards the bytes of a commit: 1/32 of the largest block that it can cause to be rewritten. */
-const deletionBytes = 2048;
-
 export class BufferedBackend implements Backend {
   observer: BackendObserver | undefined;
   readonly #clock: Clock;
@@ -71,6 +69,7 @@ export class BufferedBackend implements Backend {
   readonly #bytesMax: number;
   readonly #onFailure: (error: Error) => void;
   readonly #longRows: LongRows;
+  readonly #deletions: DeletionLimit;
   readonly #scratch = new Uint8Array(18);
   readonly #pools = makePools();
   #current = new Generation(keyTable, this.#pools);
@@ -102,6 +101,7 @@ export class BufferedBackend implements Backend {
     this.#intervalMs = options.commitIntervalMs ?? defaults.commitIntervalMs;
     this.#operationsMax = options.commitOperations ?? defaults.commitOperations;
     this.#bytesMax = options.commitBytes ?? defaults.commitBytes;
+    this.#deletions = new DeletionLimit(this.#bytesMax);
     this.#onFailure = options.onFailure;
     this.#size = options.database.size();
     this.#longRows = new LongRows(options.database, options.digest);
@@ -152,14 +152,10 @@ export class BufferedBackend implements Backend {
     return this.isCongested;
   }
 
-  /**
-   * To be called before more records are deleted; true when that should wait. A commit may rewrite a whole block for each
-   * deleted record, so it takes a limited number of them. Other writes are not held back.
-   */
+  /** To be called before more records are deleted; true when that should wait. Other writes are not held back. */
   throttleDeletions(): boolean {
-    const isAtLimit = (): boolean => this.#current.deletedRecords * deletionBytes >= this.#bytesMax;
-    if (isAtLimit()) this.#startCommit();
-    return isAtLimit();
+    if (this.#deletions.isReached(this.#current)) this.#startCommit();
+    return this.#deletions.isReached(this.#current);
   }
 
   /** Resolves when `isCongested` is false, or a commit failed. */
@@ -426,14 +422,16 @@ export class BufferedBackend implements Backend {
   }
 
   #track(commit: Promise<DatabaseSize>, index: number): void {
+    const beganMs = this.#clock.now();
     this.#isCommitting = true;
     this.#commit = commit.then(
-      (size) => this.#committed(index, size),
+      (size) => this.#committed(index, size, this.#clock.now() - beganMs),
       (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
     );
   }
 
-  #committed(index: number, size: DatabaseSize): void {
+  #committed(index: number, size: DatabaseSize, tookMs: number): void {
+    this.#deletions.committed(this.#committing?.deletedRecords ?? 0, tookMs);
     // Readers must see the commit before the buffer forgets it.
     this.#database.refresh();
     this.#committing?.release();

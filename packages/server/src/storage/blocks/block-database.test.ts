@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { expect, test } from "vitest";
 import { nodeClock } from "../../platform/clock.js";
@@ -375,4 +376,15 @@ test("apply's fetch overtakes the others, and closing ends all", async () => {
   await until(undefined);
   expect(await until(fetch(1990, { reader: { flow: undefined } }))).toBeLessThanOrEqual(3);
   expect(await until(Promise.all([others, database.close()]))).toBeLessThanOrEqual(2);
+});
+
+test("deleting one of two large values that do not compress rewrites only the other", async () => {
+  const store = new Store();
+  const database = await open(store, blockLimits);
+  const rows = Array.from({ length: 40 }, (_, i): Change => [keyOf(i), randomBytes(15_000).toString("latin1")]);
+  await commit(database, rows);
+  store.writtenBytes = 0;
+  await commit(database, [[keyOf(20)]]);
+  expect(store.writtenBytes).toBeLessThan(20_000);
+  expect(rowsOf(database)).toEqual(rows.toSpliced(20, 1));
 });

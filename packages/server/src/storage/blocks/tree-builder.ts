@@ -70,9 +70,13 @@ export class TreeBuilder {
     this.#push(subtree, height);
   }
 
-  /** Whether the unfinished block of that height is less than half full and has room for the entries of `next`. */
-  canAbsorb(next: Reference, height: number): boolean {
-    const { leafBytes, leafRows, branchEntries } = this.#limits;
+  /**
+   * Whether the unfinished block of that height is less than half full and has room for the entries of `next`. A leaf
+   * of values that do not compress has half the room, since a larger one would be split again.
+   */
+  canAbsorb(next: Reference, height: number, { isPlain }: { readonly isPlain: boolean }): boolean {
+    const { leafRows, branchEntries } = this.#limits;
+    const leafBytes = this.#limits.leafBytes / (isPlain ? 2 : 1);
     if (height > 1) {
       // One more for the blocks that are unfinished below.
       const count = this.#level(height - 1).length;

@@ -69,6 +69,8 @@ const deletedShareMax = 1 / 3;
 /** Walks the old tree and the changes together, and feeds the builder. `lo` and `hi` are positions in the changes. */
 class TreeUpdate {
   readonly #parts: UpdateParts;
+  /** How the leaf that was read last is stored. */
+  readonly #lastLeaf = { isPlain: false };
 
   constructor(parts: UpdateParts) {
     this.#parts = parts;
@@ -99,7 +101,8 @@ class TreeUpdate {
       const nextEnd = endOf(position + 1, end);
       // A small block is merged with a neighbor that is rewritten anyway.
       const isMerged =
-        builder.canAbsorb(child.reference, height - 1) || (nextEnd > end && this.#isSmall(child.reference, height - 1));
+        builder.canAbsorb(child.reference, height - 1, this.#lastLeaf) ||
+        (nextEnd > end && this.#isSmall(child.reference, height - 1));
       if (end > start || isMerged) this.#update(child, height - 1, start, end);
       else builder.addSubtree(child, height - 1);
       start = end;
@@ -110,6 +113,7 @@ class TreeUpdate {
   #updateLeaf({ key, reference }: Subtree, lo: number, hi: number): void {
     const { source, table, builder, remove } = this.#parts;
     const stored = readBlock(source, table, reference);
+    this.#lastLeaf.isPlain = stored.isPlain;
     if (hi > lo && this.#isAppendToFull(stored, lo)) {
       builder.addSubtree({ key, reference }, 1);
       return this.#addChanges(lo, hi);
