@@ -5,6 +5,7 @@
  */
 
 import { bytesFromLatin1, decodeUtf8 } from "@etcd-ts/api";
+import type { Message } from "@etcd-ts/raft";
 import type { Consensus } from "../consensus/consensus.js";
 import { defragment } from "../maintenance/defragment.js";
 import { LimitLog } from "../observability/limit-log.js";
@@ -13,13 +14,16 @@ import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
 import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import type { FileSpace } from "../storage/snapshot/readers.js";
+import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import { StateJournal } from "../storage/state-journal.js";
+import type { Standing } from "./data-state.js";
 import type { Live, MemberParts } from "./member-parts.js";
 import type { Quarantine } from "./quarantine.js";
 import { SnapshotInstaller } from "./snapshot-installer.js";
+import { VersionComparison } from "./version-comparison.js";
 
 export interface MemberDatabasePorts {
-  readonly consensus: Pick<Consensus, "applier" | "installed" | "repaired" | "holdsForGood">;
+  readonly consensus: Pick<Consensus, "applier" | "installed" | "repaired" | "holdsForGood" | "offerSnapshot">;
   readonly quarantine: Quarantine;
   /** The state has been replaced. Consensus learns of it right after this call. */
   replaced(): void;
@@ -124,6 +128,23 @@ export class MemberDatabase {
   /** Begins a checkpoint of the key index if one is due. */
   updateCheckpoint(): void {
     this.#checkpointer?.update();
+  }
+
+  /** See `Member.receiveSnapshot`. */
+  async receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>, standing?: Standing): Promise<void> {
+    const index = message.snapshot?.metadata.index ?? 0;
+    if (index === 0) throw new SnapshotRefusedError("the message has no snapshot");
+    const offer = (): boolean => this.#ports.consensus.offerSnapshot(message);
+    const { data, mvcc } = this.#parts;
+    const isCompared = standing?.state !== "confirmed" && data.state !== "damaged";
+    const observer = isCompared ? new VersionComparison(() => this.backend, mvcc.currentRevision()) : undefined;
+    const recordState = (directory: string): Promise<void> =>
+      data.recordCopy(
+        directory,
+        { id: message.from, standing },
+        { hasKeys: mvcc.currentRevision() > 1, differs: observer?.differs === true },
+      );
+    await this.installer.receive(body, { term: message.term, index, observer, recordState, offer });
   }
 
   /** See `Member.defragment`. */

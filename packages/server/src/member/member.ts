@@ -52,7 +52,6 @@ import { WriteQueue } from "../scheduler/write-queue.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 import type { ImageMaker } from "../storage/snapshot/image-maker.js";
-import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
 import type { StateJournal } from "../storage/state-journal.js";
 import { CatchUpExcess } from "./catch-up-excess.js";
 import type { Standing } from "./data-state.js";
@@ -67,7 +66,6 @@ import { OwnRequests } from "./own-requests.js";
 import { Quarantine } from "./quarantine.js";
 import { Requests } from "./requests.js";
 import type { SnapshotInstaller } from "./snapshot-installer.js";
-import { VersionComparison } from "./version-comparison.js";
 import { makeAuthentication, makeAutoCompactor, makeLeaseLoop, makeLeases, makeSlowRequests } from "./wiring.js";
 
 /** Source: etcd server.go HealthInterval. */
@@ -481,20 +479,8 @@ export class Member {
    * A snapshot message from another member with its database in `body`. Resolves when raft was told of it, whether it
    * wanted it or not; rejects as `ReceivedSnapshots.receive`. `standing`: what the sender says of its data.
    */
-  async receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>, standing?: Standing): Promise<void> {
-    const index = message.snapshot?.metadata.index ?? 0;
-    if (index === 0) throw new SnapshotRefusedError("the message has no snapshot");
-    const offer = (): boolean => this.#consensus.offerSnapshot(message);
-    const { data } = this.#parts;
-    const isCompared = standing?.state !== "confirmed" && data.state !== "damaged";
-    const observer = isCompared ? new VersionComparison(() => this.backend, this.mvcc.currentRevision()) : undefined;
-    const recordState = (directory: string): Promise<void> =>
-      data.recordCopy(
-        directory,
-        { id: message.from, standing },
-        { hasKeys: this.mvcc.currentRevision() > 1, differs: observer?.differs === true },
-      );
-    await this.installer.receive(body, { term: message.term, index, observer, recordState, offer });
+  receiveSnapshot(message: Message, body: AsyncIterable<Uint8Array>, standing?: Standing): Promise<void> {
+    return this.#database.receiveSnapshot(message, body, standing);
   }
 
   /**

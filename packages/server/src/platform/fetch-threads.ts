@@ -4,6 +4,7 @@
  */
 
 import { Worker } from "node:worker_threads";
+import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
 import { workerFile } from "./bundled-file.js";
 
 export interface FetchOptions {
