@@ -235,6 +235,15 @@ export class RaftAuditor {
     this.#fail(`${node.name} commits ${text(entry)} that ${holders} of ${voters.length} voters have on disk`);
   }
 
+  /** A later leader may also spread an entry of an earlier term: figure 8 of the Raft paper. */
+  #replaces(index: number, term: number, oldTerm: number): boolean {
+    const later = [...this.#leaders].flatMap(([led, name]) => (led > oldTerm ? name : []));
+    return (
+      term > oldTerm ||
+      [...this.#seen].some(([{ name }, { terms }]) => later.includes(name) && terms.get(index) === term)
+    );
+  }
+
   #restarted(node: Node, before: Seen, running: Running): void {
     const oldLog = before.running.log;
     const { log, member } = running;
@@ -245,7 +254,8 @@ export class RaftAuditor {
       const [oldTerm, term] = [oldLog.term(index), log.term(index)];
       if (oldTerm === term) continue;
       // A write that was under way, and perhaps failed, may have reached the disk: it replaced what nobody relies on.
-      const isReplaced = typeof term === "number" && typeof oldTerm === "number" && term > oldTerm;
+      const isReplaced =
+        typeof term === "number" && typeof oldTerm === "number" && this.#replaces(index, term, oldTerm);
       if (isReplaced && index > before.committed) break;
       return this.#fail(`${node.name} lost entry ${index} of term ${oldTerm}: it has term ${term}`);
     }
