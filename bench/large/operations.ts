@@ -97,14 +97,9 @@ async function replaceMember({ trio, run, report }: Context): Promise<void> {
   report("new member, start until ready", { unit: "s", value: (performance.now() - startedMs) / 1000, ratioMax: 1 });
 }
 
+/** Of the leader, where all writes feel it. */
 async function defragment({ trio, report }: Context): Promise<void> {
-  const timesMs: number[] = [];
-  for (const member of [...trio.followers, trio.leader]) {
-    timesMs.push(await etcdctl(member, "defrag"));
-    await trio.findLeader();
-    await trio.caughtUp(member);
-  }
-  report("longest of the three", { unit: "s", value: Math.max(...timesMs) / 1000 });
+  report("the leader", { unit: "s", value: (await etcdctl(trio.leader, "defrag")) / 1000 });
 }
 
 async function takeBackup({ trio, report }: Context): Promise<void> {

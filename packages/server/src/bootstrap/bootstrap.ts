@@ -179,7 +179,7 @@ async function openUnderLock(
     settings: { ...settingsOf(config, fitted.limits), logMemoryBytesMax: plan.raftLogBytes, writeRecordBytesMax },
     raft: makeRaft(env, config, log, options.limits),
     watch: options.limits?.watch ?? {},
-    ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory),
+    ...secondDatabases(withOwner(env, log.wal.metadata), memberDirectory, commitBytes),
     checkpoints: config.memory ? undefined : { ...checkpoints, limits: options.limits?.checkpoint },
     memoryLimits,
     forgetTokens: () => login.assigned?.forgetAll(),
@@ -203,12 +203,15 @@ function withDatabaseDefaults(env: Env, memoryLimitBytes: number | undefined, ma
 function secondDatabases(
   env: Env,
   memberDirectory: string,
+  commitBytes: number,
 ): { diskSpace: DiskSpace; received: ReceivedSnapshots; defragmentation: Defragmentation; repairFiles: RepairFiles } {
   const diskSpace = new DiskSpace(env, memberDirectory);
+  const defragmentation = new Defragmentation(env, memberDirectory, diskSpace);
+  defragmentation.chunkBytesMax = 4 * commitBytes;
   return {
     diskSpace,
     received: new ReceivedSnapshots(env, memberDirectory, undefined, diskSpace),
-    defragmentation: new Defragmentation(env, memberDirectory, diskSpace),
+    defragmentation,
     repairFiles: new RepairFiles(env, memberDirectory, diskSpace),
   };
 }

@@ -66,7 +66,7 @@ const loopShareMax = 0.02;
 /** After so many in a row that took more, the worker does the next ones. A few may follow each other at a start. */
 const greedyCommitsMax = 4;
 /** lmdb-js keeps 20 read transactions for them. */
-const prefetchThreadssMax = 16;
+const prefetchThreadsMax = 16;
 const probeFile = "probe";
 /** More than the first pages of a database take. */
 const probeBytes = 256 * 1024;
@@ -270,13 +270,14 @@ class LmdbDatabase implements RawLmdb {
     this.#fetchThreads = fetchThreads;
     this.prefetcher = {
       // Other work needs Node's thread pool too.
-      threads: Math.max(1, Math.min(prefetchThreadssMax, (Number(process.env["UV_THREADPOOL_SIZE"]) || 4) - 1)),
+      threads: Math.max(1, Math.min(prefetchThreadsMax, (Number(process.env["UV_THREADPOOL_SIZE"]) || 4) - 1)),
       isCold: () => pageCache.isCold,
       prefetch: async (table, keys) => {
         this.#guard.check();
         pageCache.countFetch(keys.length);
         // Touching the map costs a tenth of a plain read while the pages are cached, and far more when they are not.
-        const read = pageCache.isMissing ? fetchThreads.fetch(keys) : undefined;
+        // Each thread reserves address space, and V8 aborts when it gets none.
+        const read = pageCache.isMissing && !this.#hasAddressLimit ? fetchThreads.fetch(keys) : undefined;
         await pageCache.yieldTo(read ?? this.#table(table).prefetch([...keys]));
       },
     };

@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import { open } from "node:fs/promises";
 import { freemem } from "node:os";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout } from "@etcd-ts/grpc/internal";
 import { memoryBytes } from "./host.js";
 
 /** Read-ahead brings a file of this size in with a few reads. */
@@ -24,7 +24,7 @@ const countIntervalMs = 5;
 const faultsMax = 2;
 /** Faults over a longer time say nothing about the reads of this file. */
 const countAgeMsMax = 100;
-/** After a pass, the next one waits this many times as long as that took, and at least `pauseMsMin`. */
+/** After a pass, the next one waits this many times as long as its reads took, and at least `pauseMsMin`. */
 const pauseFactor = 20;
 const pauseMsMin = 5000;
 /** After so many blocks were fetched without a read from the disk, the next is expected in memory, and then the whole file. */
@@ -36,6 +36,8 @@ export class PageCache {
   readonly #limitBytes: number | undefined;
   #isCold: boolean;
   #pass: Promise<void> | undefined;
+  /** What the reads of the last pass took. */
+  #readMs = 0;
   #nextPassMs = 0;
   #processFaults = 0;
   #faults = 0;
@@ -70,7 +72,7 @@ export class PageCache {
     const { fsRead } = process.resourceUsage();
     this.#hits = fsRead === this.#diskReads ? this.#hits + blocks : 0;
     this.#diskReads = fsRead;
-    if (this.#isCold && this.#hasFit && this.#hits >= hitsMin.file) this.#setWarm();
+    if (this.#isCold && this.#hasFit && this.#pass === undefined && this.#hits >= hitsMin.file) this.#setWarm();
   }
 
   /** A pass gives way to this fetch or commit. */
@@ -87,7 +89,7 @@ export class PageCache {
     if (this.#pass !== undefined || this.#fileBytes() <= smallFileBytes) return;
     const nowMs = performance.now();
     if (!this.#isCold) this.#countFaults(nowMs);
-    else if (nowMs >= this.#nextPassMs && !this.#isClosed) this.#pass = this.#warm(nowMs);
+    else if (nowMs >= this.#nextPassMs && !this.#isClosed) this.#pass = this.#warm();
   }
 
   async close(): Promise<void> {
@@ -107,12 +109,12 @@ export class PageCache {
     this.#countedAtMs = nowMs;
   }
 
-  async #warm(beganMs: number): Promise<void> {
+  async #warm(): Promise<void> {
+    this.#readMs = 0;
     // If the file cannot be read, the read of a row reports that.
     this.#hasFit = await this.#readAll().catch(() => false);
     if (this.#hasFit) this.#setWarm();
-    const nowMs = performance.now();
-    this.#nextPassMs = nowMs + Math.max(pauseMsMin, pauseFactor * (nowMs - beganMs));
+    this.#nextPassMs = performance.now() + Math.max(pauseMsMin, pauseFactor * this.#readMs);
     this.#pass = undefined;
   }
 
@@ -135,8 +137,10 @@ export class PageCache {
       for (let at = 0; at < fileBytes && !this.#isClosed; at += readBytes) {
         const beganMs = performance.now();
         await file.readv(buffers, at);
-        const isCompeting = this.#users > 0 || beganMs - this.#usedAtMs < yielding.ms;
-        if (isCompeting) await delay(Math.min(yielding.ms, yielding.factor * (performance.now() - beganMs)));
+        const tookMs = performance.now() - beganMs;
+        this.#readMs += tookMs;
+        if (this.#users === 0 && beganMs - this.#usedAtMs >= yielding.ms) continue;
+        await new Promise((resolve) => setTimeout(resolve, Math.min(yielding.ms, yielding.factor * tookMs)));
       }
       return true;
     } finally {

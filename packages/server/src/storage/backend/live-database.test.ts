@@ -205,3 +205,21 @@ test("a move that is given up leaves the database as it was", async () => {
   await expect(live.moveTo(new MemoryDatabase(turn), { ...plainMove, checkpoint })).rejects.toThrow("stopped");
   expect(contentOf(live)).toEqual(before);
 });
+
+test.each([
+  [1 << 20, 8 << 20, 7],
+  [1 << 30, 8 << 20, 2],
+  [1 << 30, 2 << 20, 4],
+])(
+  "a database of %i bytes with chunks of at most %i copies 8.5 MB in %i commits",
+  async (size, chunkBytesMax, commits) => {
+    const live = new LiveDatabase(new MemoryDatabase(turn));
+    await live.commit(largeRows());
+    vi.spyOn(live, "size").mockReturnValue({ sizeBytes: size, sizeInUseBytes: size });
+    const copy = new MemoryDatabase(turn);
+    const commit = vi.spyOn(copy, "commit");
+    await live.moveTo(copy, { ...plainMove, chunkBytesMax });
+    expect(commit).toHaveBeenCalledTimes(commits);
+    expect(contentOf(copy)).toHaveLength(34);
+  },
+);

@@ -36,6 +36,8 @@ export interface Pace {
 
 export interface MoveOptions {
   readonly pace: Pace;
+  /** @internal Default: the smallest size, 1 MiB. */
+  readonly chunkBytesMax?: number | undefined;
   /** Called between two chunks; throws to give up. */
   checkpoint(): void;
   /**
@@ -43,6 +45,10 @@ export interface MoveOptions {
    * next time. If it fails nobody knows which one that will be, so nothing is committed any more.
    */
   switchOver(): Promise<void>;
+}
+
+interface Chunking extends MoveOptions {
+  readonly chunkBytes: number;
 }
 
 /** What has been moved away from. */
@@ -58,8 +64,8 @@ interface CopyPosition {
   readonly behind: Uint8Array;
 }
 
-/** Bytes of one chunk. */
-const chunkBytes = 1 << 20;
+/** Each chunk costs syncs and waits for a transaction, so a large database has larger ones. */
+const chunk = { share: 1 / 256, bytesMin: 1 << 20 };
 /** Rows and bytes read between two looks at the clock. */
 const rowsPerLook = 128;
 const bytesPerLook = 128 * 1024;
@@ -213,12 +219,16 @@ export class LiveDatabase implements Database {
       this.#copyFailure = undefined;
     });
     try {
+      const chunkBytes = Math.max(
+        chunk.bytesMin,
+        Math.min(options.chunkBytesMax ?? 0, this.size().sizeInUseBytes * chunk.share),
+      );
       for (let next: CopyPosition | undefined = { table: 0, behind: emptyBytes }; next !== undefined; ) {
         const from: CopyPosition = next;
-        next = await this.#enqueue(() => this.#copyChunk(copy, from, options.pace));
+        next = await this.#enqueue(() => this.#copyChunk(copy, from, { ...options, chunkBytes }));
         options.checkpoint();
       }
-      await readBack(copy, options);
+      await readBack(copy, { ...options, chunkBytes });
       for (;;) {
         const former = await this.#enqueue(async () => (this.#hasStaged ? undefined : this.#switch(copy, options)));
         if (former !== undefined) return former;
@@ -262,7 +272,11 @@ export class LiveDatabase implements Database {
    * Returns where the next chunk begins, undefined after the last. A chunk spans tables, because each one costs the syncs
    * of its own commit and waits for those of a transaction.
    */
-  async #copyChunk(copy: Database, from: CopyPosition, pace: Pace): Promise<CopyPosition | undefined> {
+  async #copyChunk(
+    copy: Database,
+    from: CopyPosition,
+    { pace, chunkBytes }: Chunking,
+  ): Promise<CopyPosition | undefined> {
     if (this.#copyFailure !== undefined) throw this.#copyFailure;
     const { database } = this.#place;
     database.refresh();
@@ -330,7 +344,7 @@ function addRows(database: Database, { table, behind }: CopyPosition, writer: Ba
 }
 
 /** Checks what the copy has stored. Transactions go on meanwhile. */
-async function readBack({ integrity }: Database, { pace, checkpoint }: MoveOptions): Promise<void> {
+async function readBack({ integrity }: Database, { pace, checkpoint, chunkBytes }: Chunking): Promise<void> {
   let from: ScrubPosition | undefined;
   do {
     from = (await integrity?.scrub?.(from, chunkBytes))?.next;

@@ -31,6 +31,8 @@ export class Defragmentation {
     this.#copyRecord(directory).then(switchOver);
   /** Called when the disk needs the space of a former database that is still read: ends those reads. */
   endReads: () => void = () => {};
+  /** @internal See `MoveOptions`. */
+  chunkBytesMax: number | undefined;
   readonly #env: DefragmentationEnv;
   readonly #space: DiskSpace;
   readonly #member: string;
@@ -104,6 +106,7 @@ export class Defragmentation {
     let former: FormerDatabase;
     try {
       former = await live.moveTo(copy, {
+        chunkBytesMax: this.chunkBytesMax,
         pace: new Slices(clock, "transfers"),
         checkpoint: () => {
           this.#checkRunning();
