@@ -22,7 +22,7 @@ function revisionKey(main: number, sub: number, tombstone: boolean): Uint8Array 
 
 backendContract("memory", () => {
   const database = new MemoryDatabase(turn);
-  const clock = { setTimer: () => ({ cancel: () => undefined }) } as unknown as Clock;
+  const clock = { now: () => 0, setTimer: () => ({ cancel: () => undefined }) } as unknown as Clock;
   const open = (): BufferedBackend =>
     new BufferedBackend({
       clock,
