@@ -95,7 +95,7 @@ export async function programsGoOn(programs: Programs, root: Etcd): Promise<void
 }
 
 /** Waits until a member reports that the backup has the current revision, and returns that revision. */
-export async function backupCatchesUp(site: Site, root: Etcd): Promise<number> {
+async function backupCatchesUp(site: Site, root: Etcd): Promise<number> {
   const { revision } = (await root.client.kv.get("/")).header;
   await untilNone("current backup", async () => {
     const all = await Promise.all(site.members.map(({ metricsUrl }) => readExposition(`${metricsUrl}/metrics`)));
@@ -105,23 +105,38 @@ export async function backupCatchesUp(site: Site, root: Etcd): Promise<number> {
   return revision;
 }
 
-/** The reported revision and a random one that the store offers restore to what the cluster had then. */
-export async function backupsRestore(site: Site, root: Etcd, draw: (count: number) => number): Promise<void> {
+/**
+ * The reported revision and a random one that the store offers restore to what the cluster had then. Returns the history of
+ * the reported one if the store has several.
+ */
+export async function backupsRestore(
+  site: Site,
+  root: Etcd,
+  draw: (count: number) => number,
+): Promise<string | undefined> {
   const reported = await backupCatchesUp(site, root);
-  await Repository.use(site.backupUrl, { identityFile: site.file("identity") }, async (backups) => {
+  return Repository.use(site.backupUrl, { identityFile: site.file("identity") }, async (backups) => {
     const histories = await listBackups(backups);
-    assert.equal(histories.length, 1, "one cluster has several backup histories");
-    const ranges = histories[0]?.ranges ?? [];
-    const { firstRevision, lastRevision } = ranges[draw(ranges.length)] ?? assert.fail("the store offers nothing");
+    assert.ok(histories.length <= site.historiesMax, `one cluster has ${histories.length} backup histories`);
+    const ranges = histories.flatMap(({ id, ranges }) => ranges.map((range) => ({ ...range, history: id })));
+    const drawn = ranges[draw(ranges.length)] ?? assert.fail("the store offers nothing");
+    const current =
+      ranges.find(({ firstRevision, lastRevision }) => firstRevision <= reported && reported <= lastRevision) ??
+      assert.fail(`the store does not offer the reported revision ${reported}`);
+    const points = [
+      { history: current.history, revision: reported },
+      { history: drawn.history, revision: drawn.firstRevision + draw(drawn.lastRevision - drawn.firstRevision + 1) },
+    ];
     const isLoad = (text: string): boolean => text.startsWith(loadPrefix) || text.startsWith("/app/constant/");
     // These keys are written once, so their present state shows every earlier one.
     const present = (await keysOf(root.client)).keys.filter(isLoad);
-    for (const revision of [reported, firstRevision + draw(lastRevision - firstRevision + 1)]) {
-      const { keys } = await restoredStateOf(await findRestorePoint(backups, revision));
+    for (const { history, revision } of points) {
+      const { keys } = await restoredStateOf(await findRestorePoint(backups, revision, { history }));
       const expected = present.filter((text) => Number(text.split(" ").at(-3)) <= revision);
       assert.ok(keys.filter(isLoad).join("\n") === expected.join("\n"), `revision ${revision} restores to other keys`);
     }
     const problems = (await verifyBackups(backups)).flatMap((history) => history.problems);
     assert.deepEqual(problems, []);
+    return histories.length > 1 ? current.history : undefined;
   });
 }

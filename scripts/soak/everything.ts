@@ -71,7 +71,11 @@ async function runSeed(seed: number, { rounds, faults, earlier }: Plan): Promise
   const run = { site, clients, draw, root: site.connect(site.endpoints), programs: new Programs(site) };
   let passed = 0;
   try {
-    if (earlier !== undefined) for (const machine of site.machines) machine.release = resolve(earlier);
+    if (earlier !== undefined) {
+      for (const machine of site.machines) machine.release = resolve(earlier);
+      // Encrypted files of release 85653a8c have no proof of their cluster: see docs/operations/upgrading.md.
+      if (site.recipient !== undefined) site.historiesMax = 2;
+    }
     for (const { service } of [...site.members, ...site.proxies]) service.start();
     await promises.becomesWhole(site);
     await run.programs.start(run.root);
@@ -127,13 +131,16 @@ async function checkPromises({ site, root, clients, programs, draw }: Run): Prom
 }
 
 /** Once the backup is reported to be current, nothing that was acknowledged may be lost with the members. */
-async function rebuild({ site, root, programs }: Run): Promise<void> {
+async function rebuild({ site, root, programs, draw }: Run): Promise<void> {
   await programs.stop();
-  await promises.backupCatchesUp(site, root);
+  const history = await promises.backupsRestore(site, root, draw);
   await Promise.all(site.machines.map(({ service }) => service.stop()));
   for (const machine of site.members) {
     rmSync(machine.dataDirectory, { recursive: true });
-    machine.flags = [`--restore-from=${site.backupUrl}`, `--restore-identity-file=${site.file("identity")}`];
+    machine.flags = [
+      ...[`--restore-from=${site.backupUrl}`, `--restore-identity-file=${site.file("identity")}`],
+      ...(history === undefined ? [] : [`--restore-history=${history}`]),
+    ];
     machine.service.start();
   }
   await promises.becomesWhole(site);
