@@ -42,7 +42,7 @@ export const diagnosisWords = {
     `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
   foundBackupFailing: (member: string): string => `The last scheduled backup of ${member} failed. Its log says why.`,
   foundBackupMissing: (member: string): string =>
-    `The continuous backup has stopped, because the leader ${member} has no --backup-url. Give the flag to all members.`,
+    `The continuous backup has stopped, because the leader ${member} has no --backup-url. Give the flag to all members. Go etcd has no such flag: if it leads, make another member the leader with etcdctl move-leader.`,
   foundSlowDisk: (time: string): string =>
     `WAL fsync latency is ${time}. Every write waits for it; it should be below 10 ms.`,
   foundStalled: (time: string): string =>

@@ -167,7 +167,8 @@ export const healthWords = {
   foundBackupFailing: both(english.foundBackupFailing, (member) => `${member} 最近一次定时备份失败，原因见其日志。`),
   foundBackupMissing: both(
     english.foundBackupMissing,
-    (member) => `持续备份已停止：leader ${member} 没有设置 --backup-url。请为所有成员设置该参数。`,
+    (member) =>
+      `持续备份已停止：leader ${member} 没有设置 --backup-url。请为所有成员设置该参数。Go etcd 没有该参数：如果它是 leader，请用 etcdctl move-leader 让其他成员成为 leader。`,
   ),
   foundSlowDisk: both(
     english.foundSlowDisk,
