@@ -1,11 +1,18 @@
 # Runs the steps of `run` and `full`, which source this file. Their arguments choose steps by name, and `--list` names them.
 set -uo pipefail
+if [[ " $* " != *" --list "* ]]; then
+  for name in "$@"; do
+    [[ $'\n'$(bash "$0" --list)$'\n' == *$'\n'"$name"$'\n'* ]] && continue
+    echo "no step is named $name; --list names them"
+    exit 2
+  done
+fi
 cd "$(dirname "$0")/.." || exit 1
 reports=$(mktemp -d)
 trap 'rm -rf "$reports"' EXIT
 export CI=true
 chosen=" $* "
-known=" --list "
+listed=" "
 count=0
 
 # step NAME COMMAND...
@@ -17,11 +24,10 @@ step() {
   local name=$1 need code started=$SECONDS
   shift
   if [[ $chosen == *" --list "* ]]; then
-    [[ $known == *" $name "* ]] || echo "$name"
-    known+="$name "
+    [[ $listed == *" $name "* ]] || echo "$name"
+    listed+="$name "
     return
   fi
-  known+="$name "
   [[ -z ${chosen// /} || $chosen == *" $name "* || -n ${always:-} ]] || return 0
   count=$((count + 1))
   printf '\n=== %s: %s\n' "$name" "$*"
@@ -48,12 +54,5 @@ soak_step() {
 }
 
 finish() {
-  local name
-  for name in $chosen; do
-    if [[ $known != *" $name "* ]]; then
-      echo "no step is named $name; --list names them"
-      exit 2
-    fi
-  done
   [[ $chosen == *" --list "* ]] || node .ci/sum.mjs "$reports"
 }

@@ -19,8 +19,12 @@ for (const step of steps) {
 }
 process.stdout.write(`${"all".padEnd(16)}${`${total("seconds")} s`.padStart(7)}\n`);
 if (total("skipped") > 0) process.stdout.write(`\n${total("skipped")} steps or tests were skipped.\n`);
-process.stdout.write(`\n${total("passed")} passed, ${total("failed")} failed\n`);
-process.exitCode = total("failed") === 0 ? 0 : 1;
+const checks = steps.filter((step) => step.name !== "build");
+const isEmpty = checks.length > 0 && checks.every((step) => step.verdict.startsWith("SKIPPED"));
+if (isEmpty) process.stdout.write("\n✗ nothing was checked\n");
+const failed = total("failed") + (isEmpty ? 1 : 0);
+process.stdout.write(`\n${total("passed")} passed, ${failed} failed\n`);
+process.exitCode = failed === 0 ? 0 : 1;
 
 /** @param {string} line */
 function readStep(line) {

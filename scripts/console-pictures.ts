@@ -12,7 +12,7 @@ import type { Browser, Page } from "playwright-core";
 import { startChromium } from "../harness/chromium.js";
 import { ourServer } from "../harness/comparison.js";
 import { splitCommand } from "../harness/member.js";
-import { option } from "../harness/options.js";
+import { readOptions } from "../harness/options.js";
 import { repository } from "../harness/repository.js";
 import { Trio } from "../harness/trio.js";
 
@@ -137,7 +137,7 @@ const etcd = connect([trio.leader.endpoint]);
 const browser = await startChromium();
 try {
   await fill(etcd);
-  await use(etcd, option(process.argv, "--minutes", 20));
+  await use(etcd, readOptions(process.argv.slice(2), { minutes: 20 }).minutes);
   await takePictures(browser, `http://${trio.leader.endpoint}`, etcd);
   await takeOutagePicture(browser, trio);
 } finally {

@@ -10,6 +10,7 @@
 import { Recording } from "../../harness/alerts/recording.js";
 import { alertNames, firing, metricNames, prepare } from "../../harness/alerts/rules.js";
 import { Cluster, type Kind } from "../../harness/cluster/cluster.js";
+import { readOptions } from "../../harness/options.js";
 import type { SoakResult } from "../soak.js";
 
 /** Scrapes, each of which stands for half a minute. */
@@ -142,9 +143,9 @@ async function watchCalm(
 }
 
 export async function run(args: string[]): Promise<SoakResult> {
+  const { only } = readOptions(args, { only: "" });
   prepare();
-  const only = args[args.indexOf("--only") + 1] ?? "";
-  const isChosen = (name: string): boolean => !args.includes("--only") || name.includes(only);
+  const isChosen = (name: string): boolean => name.includes(only);
   const result = { passed: 0, failed: 0 };
   const count = (isGood: boolean): void => void (isGood ? result.passed++ : result.failed++);
   if (isChosen("both are well")) count(await compareCalm());
@@ -158,7 +159,7 @@ export async function run(args: string[]): Promise<SoakResult> {
     for (const alert of scenario.alerts) tried.add(alert);
   }
   const untried = alertNames().filter((alert) => !tried.has(alert));
-  if (!args.includes("--only")) {
+  if (only === "") {
     console.log(`alerts without a fault: [${untried}]`);
     count(untried.length === 0);
   }

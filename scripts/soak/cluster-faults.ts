@@ -10,20 +10,19 @@ import { Cluster, type ClusterMember, delay, statusOf, until } from "../../harne
 import { type Fault, faults } from "../../harness/cluster/faults.js";
 import { FreshReads } from "../../harness/cluster/fresh-reads.js";
 import { Load, WatchRecord } from "../../harness/cluster/load.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 
 const writers = 20;
 /** For some puts, on a machine that may be busy. */
 const loadTimeoutMs = 60_000;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const at = args.indexOf("--scenario");
-  const name = at < 0 ? undefined : args[at + 1];
-  const chosen = name === undefined ? all(args) : faults.filter((fault) => fault.name === name);
+  const { scenario, sample, rounds } = readOptions(args, { scenario: "", sample: false, rounds: 1 });
+  const chosen = scenario === "" ? all(sample) : faults.filter((fault) => fault.name === scenario);
   if (chosen.length === 0) throw new Error(`scenarios: ${faults.map((fault) => fault.name).join(" ")}`);
-  const length = args.includes("--sample") ? "sample" : "full";
+  const length = sample ? "sample" : "full";
   const totals = { passed: 0, failed: 0 };
-  for (let round = option(args, "--rounds", 1); round > 0; round--) {
+  for (let round = rounds; round > 0; round--) {
     for (const fault of chosen) {
       const outcome = await suffer(fault, fault.lastsMs[length]).catch((error: unknown) => ({
         wrong: [error instanceof Error ? (error.stack ?? error.message) : String(error)],
@@ -38,8 +37,8 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
 }
 
 /** A sample is without those that need root. */
-function all(args: readonly string[]): readonly Fault[] {
-  if (!args.includes("--sample")) return faults;
+function all(isSample: boolean): readonly Fault[] {
+  if (!isSample) return faults;
   const left = faults.filter(({ needs }) => needs.onHosts === true);
   console.log(`not in the sample: ${left.map((fault) => fault.name).join(" ")}`);
   return faults.filter((fault) => !left.includes(fault));

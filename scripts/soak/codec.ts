@@ -20,6 +20,7 @@ import {
   sizeInternalRequest,
   toJson,
 } from "@etcd-ts/api";
+import { readOptions } from "../../harness/options.js";
 import { codecOf, encodeAlone, mutate, randomMessage, SeededRandom } from "../../harness/random-messages.js";
 
 /** One frame for Go, and what is expected of its answer. */
@@ -35,8 +36,7 @@ interface Probe {
 const internal = codecOf("etcdserverpb.InternalRaftRequest");
 
 export async function run(args: readonly string[]): Promise<{ passed: number; failed: number }> {
-  const count = numberArgument(args, "--count", 100_000);
-  const seed = numberArgument(args, "--seed", 1);
+  const { count, seed } = readOptions(args, { count: 100_000, seed: 1 });
   const root = process.cwd();
   const program = join(root, "tests/interop/bin/codecheck");
   // With the options of tests/interop/build.sh, so that Go reuses the packages that it has compiled.
@@ -163,11 +163,6 @@ function parseResponses(output: Buffer): GoResponse[] {
     at = end;
   }
   return responses;
-}
-
-function numberArgument(args: readonly string[], name: string, fallback: number): number {
-  const at = args.indexOf(name);
-  return at < 0 ? fallback : Number(args[at + 1]);
 }
 
 if (process.argv[1]?.endsWith("soak/codec.js")) {

@@ -18,7 +18,7 @@ import { benchmarkKeys } from "../../harness/generator/key-space.js";
 import { PutWork, Steps } from "../../harness/generator/kv-work.js";
 import { Revisions } from "../../harness/generator/revisions.js";
 import { Member } from "../../harness/member.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { repository } from "../../harness/repository.js";
 
 const openMsMax = 1000;
@@ -34,9 +34,7 @@ const folders = [
 ] as const;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const keys = option(args, "--keys", 1_000_000);
-  const rounds = option(args, "--rounds", 5);
-  const openings = option(args, "--openings", 10);
+  const { keys, rounds, openings } = readOptions(args, { keys: 1_000_000, rounds: 5, openings: 10 });
   const directory = join(repository, "build", "soak-data");
   mkdirSync(directory, { recursive: true });
   const member = await Member.start({

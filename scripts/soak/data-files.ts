@@ -8,14 +8,16 @@
 
 import { origins } from "../../harness/data-files/histories.js";
 import { FaultTable, faults } from "../../harness/data-files/table.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 
 const columnWidth = 14;
 const pathWidth = 52;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
   const named = origins.filter((origin) => args.includes(origin));
-  const sizes = args.includes("--size") ? [option(args, "--size", 1)] : [1, 3];
+  const flags = args.filter((word) => !named.some((origin) => origin === word));
+  const options = readOptions(flags, { size: 0, verbose: false });
+  const sizes = options.size === 0 ? [1, 3] : [options.size];
   const result = { passed: 0, failed: 0 };
   for (const origin of named.length > 0 ? named : origins) {
     for (const size of sizes) {
@@ -26,7 +28,7 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
           const outcome = await table.run(cell);
           result[outcome.kind === "wrong" ? "failed" : "passed"]++;
           if (outcome.kind === "wrong") console.log(`WRONG ${cell.path}, ${cell.fault}: ${outcome.reason}`);
-          if (outcome.kind === "refuses" && args.includes("--verbose")) {
+          if (outcome.kind === "refuses" && options.verbose) {
             console.log(`${cell.path}, ${cell.fault}: ${outcome.message}`);
           }
           const row = rows.get(cell.path) ?? faults.map(() => "-");

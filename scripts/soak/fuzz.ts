@@ -27,6 +27,7 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
       case: { type: "string" },
     },
   });
+  if (!values.target.every((name) => name in targets)) throw new Error(`targets: ${Object.keys(targets).join(", ")}`);
   const only = values.case === undefined ? undefined : Number(values.case);
   const hunter = new Hunter();
   let failed = 0;
@@ -37,11 +38,12 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
       count: only === undefined ? Number(values.count) : 1,
       seconds: Number(values.seconds),
     });
-    console.log(`${faults.length === 0 ? "✓" : "✗"} ${name}: ${cases} cases, ${faults.length} faults`);
+    const hasPassed = cases > 0 && faults.length === 0;
+    console.log(`${hasPassed ? "✓" : "✗"} ${name}: ${cases} cases, ${faults.length} faults`);
     for (const { number, what } of faults) {
       console.log(`    node build/scripts/soak.js fuzz --target ${name} --case ${number}\n      ${what}`);
     }
-    if (faults.length > 0) failed++;
+    if (!hasPassed) failed++;
   }
   await hunter.close();
   return { passed: values.target.length - failed, failed };

@@ -5,11 +5,11 @@
  */
 
 import { GrantsHunt, programsPerRound } from "../../harness/grants/hunt.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const rounds = Math.ceil(option(args, "--count", 100_000) / programsPerRound);
-  const first = option(args, "--seed", 1);
+  const { count, seed: first } = readOptions(args, { count: 100_000, seed: 1 });
+  const rounds = Math.ceil(count / programsPerRound);
   const hunt = await GrantsHunt.start();
   let failed = 0;
   let showing = 0;

@@ -14,7 +14,7 @@ import { PutWork, Steps } from "../../harness/generator/kv-work.js";
 import { MessageWriter } from "../../harness/generator/message.js";
 import { callOnce } from "../../harness/generator/one-call.js";
 import { Member } from "../../harness/member.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { Side } from "../../harness/side.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
@@ -28,8 +28,7 @@ const segmentsMax = maxWals + 2;
 const growthMax = 1.25;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const puts = option(args, "--puts", 5_000_000);
-  const keys = option(args, "--keys", 100_000);
+  const { puts, keys } = readOptions(args, { puts: 5_000_000, keys: 100_000 });
   const directory = join(root, "build", "soak-data");
   mkdirSync(directory, { recursive: true });
   const member = await Member.start({

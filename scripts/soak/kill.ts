@@ -5,17 +5,17 @@
  */
 
 import { killMember } from "../../harness/disk-faults/member-faults.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { seededDraw } from "../../harness/random.js";
 
 /** Kills of one data directory, before a new one is begun. */
 const killsPerMember = 100;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const kills = option(args, "--kills", 2000);
+  const { kills, seed: firstSeed } = readOptions(args, { kills: 2000, seed: 1 });
   let passed = 0;
   let failed = 0;
-  for (let seed = option(args, "--seed", 1); passed + failed < kills; seed++) {
+  for (let seed = firstSeed; passed + failed < kills; seed++) {
     await killMember({
       count: Math.min(killsPerMember, kills - passed - failed),
       draw: seededDraw(seed),

@@ -8,15 +8,16 @@
 
 import { Cluster, type ClusterMember, delay } from "../../harness/cluster/cluster.js";
 import { SteadyLoad } from "../../harness/cluster/steady-load.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 
 /** Time for the client to connect to a restarted member again. */
 const settleMs = 1500;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
+  const { kills, freezes, restarts } = readOptions(args, { kills: 100, freezes: 20, restarts: 100 });
   const faults = [
-    ...Array.from({ length: option(args, "--kills", 100) }, () => "kill" as const),
-    ...Array.from({ length: option(args, "--freezes", 20) }, () => "freeze" as const),
+    ...Array.from({ length: kills }, () => "kill" as const),
+    ...Array.from({ length: freezes }, () => "freeze" as const),
   ];
   await SteadyLoad.build();
   const cluster = await Cluster.start({ kinds: ["ours", "ours", "ours"] });
@@ -29,11 +30,12 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
       repeated += result.repeated;
       console.log(`${result.hasPassed ? "✓" : "✗"} ${fault} ${round + 1}: ${result.repeated} proposals repeated`);
     }
-    if (!(await restartInTurn(cluster, option(args, "--restarts", 100)))) failed++;
+    if (restarts > 0 && !(await restartInTurn(cluster, restarts))) failed++;
   } finally {
     await cluster.close();
   }
-  if (repeated > 0 || faults.length === 0) return { passed: faults.length + 1 - failed, failed };
+  const checks = faults.length + Math.min(restarts, 1);
+  if (repeated > 0 || faults.length === 0) return { passed: checks - failed, failed };
   console.log("✗ no write was in flight at any fault");
   return { passed: 0, failed: failed + 1 };
 }

@@ -11,14 +11,14 @@ import { fileURLToPath } from "node:url";
 import { MessageWriter } from "../../harness/generator/message.js";
 import { callOnce } from "../../harness/generator/one-call.js";
 import type { Member } from "../../harness/member.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { Side } from "../../harness/side.js";
 import { Trio } from "../../harness/trio.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const keys = option(args, "--keys", 1_000_000);
+  const { keys } = readOptions(args, { keys: 1_000_000 });
   const directory = join(root, "build", "soak-data");
   mkdirSync(directory, { recursive: true });
   const trio = await Trio.start({

@@ -19,6 +19,7 @@ import { spaceRows } from "../../harness/operate/space.js";
 import { startingRows } from "../../harness/operate/starting.js";
 import { tracingRows } from "../../harness/operate/tracing.js";
 import { versionRows } from "../../harness/operate/versions.js";
+import { readOptions } from "../../harness/options.js";
 
 const rows: readonly Row[] = [
   ...startingRows,
@@ -44,9 +45,8 @@ async function seen(row: Row, kind: Kind): Promise<string> {
 }
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const isSample = args.includes("--sample");
-  const kinds: readonly Kind[] = isSample || args.includes("--ours") ? ["ours"] : ["ours", "go"];
-  const only = args.includes("--only") ? (args[args.indexOf("--only") + 1] ?? "") : "";
+  const { sample: isSample, ours, only } = readOptions(args, { sample: false, ours: false, only: "" });
+  const kinds: readonly Kind[] = isSample || ours ? ["ours"] : ["ours", "go"];
   const counts = { passed: 0, failed: 0 };
   for (const row of rows) {
     if ((isSample && row.isSample !== true) || !row.name.includes(only)) continue;

@@ -11,7 +11,7 @@
 
 import { Lives } from "../../harness/disk-faults/lives.js";
 import { cutMember, failDisk } from "../../harness/disk-faults/member-faults.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { seededDraw } from "../../harness/random.js";
 
 const cutsPerSeed = 25;
@@ -20,14 +20,14 @@ const memberCutsPerRun = 50;
 const writesOfNewDatabase = 10;
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const seed = option(args, "--seed", 1);
-  const failures = option(args, "--failures", 100);
+  const options = readOptions(args, { seed: 1, failures: 100, "member-cuts": 500, cuts: 1000 });
+  const { seed, failures } = options;
   const results = [
     await cutWithoutSync(seed),
     await failDisks(failures, "failSync"),
     await failDisks(failures, "fullAt"),
-    await cutMembers(option(args, "--member-cuts", 500), seed),
-    await cutWriters(option(args, "--cuts", 1000), seed),
+    await cutMembers(options["member-cuts"], seed),
+    await cutWriters(options.cuts, seed),
   ];
   return {
     passed: results.reduce((sum, { passed }) => sum + passed, 0),

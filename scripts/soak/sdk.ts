@@ -9,19 +9,18 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient, toText } from "@etcd-ts/client";
 import { Member } from "../../harness/member.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { CuttableProxy } from "../../harness/proxy.js";
 import { foreignPrograms, repository } from "../../harness/repository.js";
 import type { SoakResult } from "../soak.js";
 
 export async function run(args: string[]): Promise<SoakResult> {
-  const calls = option(args, "--calls", 100_000);
+  const { calls, only } = readOptions(args, { calls: 100_000, only: "" });
   const oracle = join(foreignPrograms, "etcd");
   const servers = { ours: [process.execPath, join(repository, "bin/etcd")], go: [oracle] };
   const totals = { passed: 0, failed: 0, skipped: 0 };
-  const only = args[args.indexOf("--only") + 1];
   for (const [name, command] of Object.entries(servers)) {
-    if (args.includes("--only") && name !== only) continue;
+    if (only !== "" && name !== only) continue;
     if (name === "go" && !existsSync(oracle)) {
       totals.skipped++;
       console.log("go: skipped, because tests/interop/build.sh has not built it");

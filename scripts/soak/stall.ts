@@ -12,7 +12,7 @@ import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Member } from "../../harness/member.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { Side } from "../../harness/side.js";
 import type { LoopLog } from "../../harness/stall/loop-probe.js";
 import {
@@ -36,9 +36,9 @@ interface Phase extends Interval {
 }
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const keys = option(args, "--keys", 1_000_000);
-  const limitMs = option(args, "--limit-ms", 50);
-  const only = args.includes("--only") ? args[args.indexOf("--only") + 1]?.split(",") : undefined;
+  const options = readOptions(args, { keys: 1_000_000, "limit-ms": 50, only: "" });
+  const { keys, "limit-ms": limitMs } = options;
+  const only = options.only === "" ? undefined : options.only.split(",");
   const directory = join(root, "build", "soak-data");
   mkdirSync(directory, { recursive: true });
   const log = join(directory, `loop-${process.pid}.json`);

@@ -12,7 +12,7 @@ import { startBusy, stopBusy } from "../../harness/busy.js";
 import { Cluster, type Kind } from "../../harness/cluster/cluster.js";
 import { Load } from "../../harness/cluster/load.js";
 import { readExposition } from "../../harness/exposition.js";
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 
 const kinds = ["ours", "go"] as const satisfies readonly Kind[];
 const writers = 10;
@@ -28,10 +28,8 @@ interface Report {
 }
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
-  const minutes = option(args, "--minutes", 10);
-  const levels = (args.includes("--busy") ? (args[args.indexOf("--busy") + 1] ?? "") : "0,16,40")
-    .split(",")
-    .map(Number);
+  const { minutes, busy } = readOptions(args, { minutes: 10, busy: "0,16,40" });
+  const levels = busy.split(",").map(Number);
   const totals = { passed: 0, failed: 0 };
   for (const level of levels) {
     console.log(`beside ${level} busy processes, ${minutes} minutes`);

@@ -6,7 +6,7 @@
  * `--bytes` is the size of a segment.
  */
 
-import { option } from "../../harness/options.js";
+import { readOptions } from "../../harness/options.js";
 import { DamageCheck, sectorBytes } from "../../harness/wal/wal-damage.js";
 import { writeSample } from "../../harness/wal/wal-sample.js";
 
@@ -15,11 +15,12 @@ const reportedFailuresMax = 20;
 const typeNames = ["", "metadata", "entry", "state", "crc", "snapshot"];
 
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
+  const { bytes, seed } = readOptions(args, { bytes: 10_000, seed: 1 });
   const sample = await writeSample({
-    segmentSizeBytes: option(args, "--bytes", 10_000),
+    segmentSizeBytes: bytes,
     segments: 3,
     entryBytesMax: 3000,
-    seed: option(args, "--seed", 1),
+    seed,
   });
   const check = await DamageCheck.of(sample);
   const counts = typeNames.flatMap((name, type) => (name === "" ? [] : `${check.recordCounts.get(type) ?? 0} ${name}`));

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { defaultSeconds, describeOptions, drawOptions, hasDrawn, type Overrides } from "./options.js";
+import { checkOverrides, defaultSeconds, describeOptions, drawOptions, hasDrawn, type Overrides } from "./options.js";
 import { runOnWorkers, type SeedReport, serveSeeds } from "./runner.js";
 import { describeSteps, replayCommand, shrink } from "./shrink.js";
 import { type RunResult, simulate } from "./simulation.js";
@@ -55,6 +55,8 @@ async function main(): Promise<number> {
     return 0;
   }
   const overrides = parseOverrides();
+  checkOverrides(overrides);
+  checkOverrides(JSON.parse(values.having));
   if (values.worker) {
     await serveSeeds((seed) => runForParent(seed, overrides));
     return 0;

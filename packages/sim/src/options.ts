@@ -213,6 +213,16 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   return { ...drawn, ...(overrides.everything === true ? drawEverything(drawn) : {}), ...overrides };
 }
 
+/** Throws at an option that does not exist, and at values with which a run would check nothing. */
+export function checkOverrides(overrides: Overrides): void {
+  const known = drawOptions(1, { everything: true, restored: false });
+  const unknown = Object.keys(overrides).find((name) => !(name in known));
+  if (unknown !== undefined) throw new Error(`no option is named ${unknown}`);
+  for (const name of ["seconds", "clients"] as const) {
+    if (!((overrides[name] ?? 1) > 0)) throw new Error(`${name} must be a number above 0`);
+  }
+}
+
 /** What differs in a run with everything on. */
 function drawEverything(drawn: SimOptions): Overrides {
   const { draw, pick, choose } = drawsOf(drawn.seed);

@@ -260,4 +260,23 @@ describe("the auditor of members", () => {
     c.turn();
     expect(seen.violations).toEqual([]);
   });
+
+  test.each([
+    { ledTerm: 3, violations: [] },
+    { ledTerm: 1, violations: ["m3 lost entry 3 of term 2: it has term 1"] },
+  ])("lets an entry of an earlier term replace one only if a later leader has it: term $ledTerm", (expected) => {
+    const { seen, members } = settled();
+    const [, b, c] = members;
+    c.log.append([entry(3, 2)]);
+    c.turn();
+    b.log.append([entry(3, 1)]);
+    b.hardState = { term: expected.ledTerm, vote: 2n, commit: 0 };
+    b.isLeader = true;
+    b.turn();
+    const log = new MemoryStorage();
+    log.append([entry(1, 1), entry(2, 1), entry(3, 1)]);
+    c.restart(log);
+    c.turn();
+    expect(seen.violations).toEqual(expected.violations);
+  });
 });
