@@ -209,6 +209,19 @@ describe("a history is continued only when data proves it", () => {
     expect([(await backUp()).history, (await historyIds()).length]).toEqual([history, 2]);
   });
 
+  test("an emptied cluster is refused, although an earlier history without keys fits it", async () => {
+    await backUp();
+    await subject.wipe().then(() => subject.start());
+    await put("a").then(() => put("b"));
+    await backUp({ newHistory: "allow" });
+    expect(await historyIds()).toHaveLength(2);
+    await subject.wipe().then(() => subject.start());
+    for (const name of "cdefgh") await put(name);
+    // After a restart, the journal no longer shows that the member began with less than the first history has.
+    await subject.stop().then(() => subject.start());
+    await expect(backUp()).rejects.toThrow("has backups of another history");
+  });
+
   test("an earlier release's encrypted history is kept, and succeeded by a new one", async () => {
     await put("a");
     await firstTimestamp();

@@ -18,7 +18,7 @@ export interface Candidate extends EndFacts {
 export interface Survey {
   readonly histories: readonly History[];
   readonly member: SourceMember;
-  /** The one that was backed up last comes first. Those without keys fit every cluster, and come after all others. */
+  /** The one that was backed up last comes first, but those without keys come after all others. */
   readonly candidates: readonly Candidate[];
 }
 
@@ -45,8 +45,18 @@ export function survey(
       const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
       candidates.push({ history, header, fullHeader, position: header?.end ?? positionOf(newest) });
     }
-    return { histories, member, candidates: candidates.sort((a, b) => Number(isEmpty(a)) - Number(isEmpty(b))) };
+    return { histories, member, candidates: inOrderOfTrial(candidates) };
   });
+}
+
+/**
+ * A history without keys fits every cluster. It is left out once one with keys was backed up later, or it would hide for
+ * good that a cluster has been emptied.
+ */
+function inOrderOfTrial(latestFirst: readonly Candidate[]): readonly Candidate[] {
+  const withKeys = latestFirst.filter((candidate) => !isEmpty(candidate));
+  const [latest] = withKeys;
+  return latest === undefined ? latestFirst : [...withKeys, ...latestFirst.slice(0, latestFirst.indexOf(latest))];
 }
 
 /** From the name. */
