@@ -77,6 +77,7 @@ test("it notes the time at most once a second, and only after a change; pages ha
   const { journal, store, write, seal } = setUp({ pageBytes: 100 });
   journal.noteTime(0);
   seal();
+  journal.noteTime(4000);
   journal.noteTime(5000);
   write("lease", "a", "60");
   seal();
@@ -86,7 +87,7 @@ test("it notes the time at most once a second, and only after a change; pages ha
   journal.noteTime(6500);
   journal.noteTime(7000);
   expect(journal.timestamps.map(({ timeMs, position }) => [timeMs, position.index])).toEqual([
-    [0, 0],
+    [4000, 1],
     [6000, 2],
     [7000, 3],
   ]);
@@ -104,7 +105,7 @@ test("it notes the time at most once a second, and only after a change; pages ha
     after = Math.max(page.changes.at(-1)?.index ?? 0, page.timestamps.at(-1)?.position.index ?? 0);
     more = page.more;
   }
-  expect(seen.timestamps).toEqual(journal.timestamps.slice(1));
+  expect(seen.timestamps).toEqual(journal.timestamps);
   expect(seen.changes).toHaveLength(1 + 22 + 2);
 });
 

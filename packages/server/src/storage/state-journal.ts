@@ -126,6 +126,8 @@ export class StateJournal implements BackendObserver {
 
   /** To be called several times a second, with the wall time. */
   noteTime(timeMs: number): void {
+    // No page has a position before the first entry.
+    if (this.#index === 0) return;
     const last = this.#timestamps.at(-1);
     if (last !== undefined) {
       const hasChanged =

@@ -224,7 +224,8 @@ export class BackupChecker {
     const subject = history === undefined ? "a founder has restored" : `history ${history} restores`;
     if (moment === undefined)
       this.#site.report(`${subject} a state that revision ${revision} never had: ${results.join("; ")}`);
-    if (history !== undefined) {
+    // A history that has never had a key fits every cluster.
+    if (history !== undefined && revision > 1) {
       const others = timelines.filter((_, at) => typeof results[at] === "string");
       const strangers = new Set([...(this.#strangers.get(history) ?? []), ...others]);
       this.#strangers.set(history, strangers);
