@@ -14,6 +14,7 @@ test.each([
   ["that the clock has shown twice", [10, 60, 50, 70], 55, [1, 3]],
   ["before the step", [10, 60, 50], 40, [1]],
   ["that the clock has shown before the first backup, and again", [60, 50, 70], 55, [1, 2]],
+  ["that the clock has shown between two steps, before a change", [600, 60, 50], 59, [2, 3]],
   ["long before a first backup whose clock was far ahead", [6000, 50, 70], 55, [2]],
   ["long after the step", [10, 60, 50, 90], 100, [4]],
   ["after a step between two files", ["10", "60", "50"], 60, [2, 3]],

@@ -16,17 +16,17 @@ const unseenMsMax = 3_600_000;
 /** One stamp for each period in which the clock may have shown the time: the last one that is not after it. Oldest first. */
 export function candidatesAt(stamps: readonly Stamp[], timeMs: number): readonly Stamp[] {
   const runs = runsOf(stamps);
-  const candidates = runs.flatMap((run, i) => {
+  const shown = runs.map((run, i) => {
     const endMs = run.reduce((latest, stamp) => Math.max(latest, stamp.timeMs), 0);
     const nextMs = runs[i + 1]?.[0]?.timeMs;
     // The clock went on for an unknown time after the run's last change. It is taken to be as long as the step that shows.
-    if (nextMs !== undefined && timeMs > endMs + Math.min(unseenMsMax, endMs - nextMs)) return [];
-    return run.findLast((stamp) => stamp.timeMs <= timeMs) ?? [];
+    if (nextMs !== undefined && timeMs > endMs + Math.min(unseenMsMax, endMs - nextMs)) return undefined;
+    return run.findLast((stamp) => stamp.timeMs <= timeMs);
   });
-  // The clock may also have shown the time before the first stamp, which then stands for that period.
-  const first = runs[0]?.[0];
-  const isJustBefore = first !== undefined && timeMs < first.timeMs && first.timeMs - timeMs <= unseenMsMax;
-  if (isJustBefore && runs.length > 1 && candidates.length > 0) candidates.unshift(first);
+  // The clock may also have shown the time before the first stamp of an earlier run, which then stands for that period.
+  const lastShown = shown.findLastIndex((stamp) => stamp !== undefined);
+  const isJustBefore = (first: Stamp): boolean => timeMs < first.timeMs && first.timeMs - timeMs <= unseenMsMax;
+  const candidates = runs.slice(0, lastShown + 1).flatMap((run, i) => shown[i] ?? run.slice(0, 1).filter(isJustBefore));
   return candidates.filter(
     (stamp, i) => stamp.index !== candidates[i - 1]?.index || stamp.revision !== candidates[i - 1]?.revision,
   );
