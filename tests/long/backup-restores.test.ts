@@ -1,9 +1,9 @@
 /** Restores that follow each other, from one store. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findRestorePoint, historiesIn, listBackups, takeBackup } from "@etcd-ts/backup";
+import { findRestorePoint, historiesIn, listBackups, Repository, takeBackup } from "@etcd-ts/backup";
 import { startEtcd } from "@etcd-ts/server";
 import { expect, onTestFinished, test } from "vitest";
 import { runTool, Subject } from "../../harness/backups/subject.js";
@@ -63,6 +63,18 @@ test("founders are told how to restore a cluster that has gone on beside its cop
   await expect(found({})).rejects.toThrow("choose one with --restore-history");
   await expect(found({ "restore-history": history })).rejects.toThrow("add --restore-revision=5");
   await found({ "restore-history": history, "restore-revision": "5" });
+  expect((await state())[0]).toBe("5");
+});
+
+test("founders restore a history that has gone on after the same cluster had begun another", async () => {
+  const { root, store, subject, backUp, state, history } = await backedUpMember();
+  const other = join(root, "other");
+  await takeBackup(subject.client, other, { fullIntervalMs: 1e12, keptMs: 0 });
+  await subject.client.kv.put("a", "5").then(backUp);
+  const [{ id: successor }] = await historiesIn(other);
+  cpSync(other, store, { recursive: true });
+  await Repository.use(store, {}, (repository) => repository.recordSuccession(successor, history));
+  await subject.wipe().then(() => subject.start({ "restore-from": store, "restore-history": history }));
   expect((await state())[0]).toBe("5");
 });
 

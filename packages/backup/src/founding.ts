@@ -68,6 +68,8 @@ async function refuseStaleChoice(
     if ((choice.revision ?? choice.time) !== undefined && restored !== revision) continue;
     const { last, takenAt } = successor.newest;
     const hasGoneOn = history.newest.last !== restored && !replaces(successor, history, histories);
+    // One leader began a history for lack of a proof, and the next one continued the old history. Nothing was restored.
+    if (hasGoneOn && successor.clusterId === history.clusterId) continue;
     // Without the flags the start would be refused as well, since neither history is the default.
     const advice = hasGoneOn
       ? `history ${history.id} has gone on too; to restore its latest backup, add --restore-revision=${history.newest.last}`
