@@ -16,6 +16,7 @@ class FakeMember {
   committedIndex = 0;
   appliedIndex = 0;
   revision = 1;
+  voters = [1n, 2n, 3n];
   hardState = { term: 1, vote: 0n, commit: 0 };
   readonly #auditor: RaftAuditor;
   readonly #id: bigint;
@@ -54,7 +55,7 @@ class FakeMember {
       get appliedIndex() {
         return self.appliedIndex;
       },
-      raftStatus: () => ({ hardState: self.hardState, confState: { voters: [1n, 2n, 3n] } }),
+      raftStatus: () => ({ hardState: self.hardState, confState: { voters: self.voters } }),
     };
     return { member, log: this.log } as unknown as Running;
   }
@@ -107,6 +108,28 @@ describe("the auditor of members", () => {
     members[0].committedIndex = 5;
     members[0].turn();
     expect(seen).toEqual({ violations: [], committed: [1, 2, 3, 4, 5] });
+  });
+
+  test("knows entries that a sole voter has also appended in that turn", () => {
+    const { seen, members } = settled();
+    members[0].voters = [1n];
+    members[0].log.append([entry(3, 1), entry(4, 1), entry(5, 1)]);
+    members[0].log.compact(4);
+    members[0].committedIndex = 5;
+    members[0].turn();
+    expect(seen).toEqual({ violations: [], committed: [1, 2, 3, 4, 5] });
+  });
+
+  test("takes the voters from a member that has applied its log again since its last turn", () => {
+    const { seen, members } = settled();
+    members[1].appliedIndex = 1;
+    members[1].turn();
+    members[0].restart();
+    members[0].turn();
+    members[0].log.append([entry(3, 1)]);
+    Object.assign(members[0], { voters: [1n], appliedIndex: 2, committedIndex: 3 });
+    members[0].turn();
+    expect(seen).toEqual({ violations: [], committed: [1, 2, 3] });
   });
 
   test("lets a log be cut off where it conflicts", () => {

@@ -15,7 +15,7 @@
  */
 
 import { emptyBytes } from "@etcd-ts/api";
-import type { ConfState, Entry, HardState } from "@etcd-ts/raft";
+import type { ConfState, Entry, HardState, MemoryStorage } from "@etcd-ts/raft";
 import { EntryType, noLimit } from "@etcd-ts/raft";
 import type { Node, Running } from "./cluster.js";
 
@@ -95,6 +95,7 @@ export class RaftAuditor {
         last: 0,
       };
       this.#seen.set(node, seen);
+      this.#observeBeforeCompaction(node, seen, log as MemoryStorage);
     }
     if (member.isLeader !== seen.isLeader) {
       seen.isLeader = member.isLeader;
@@ -122,6 +123,16 @@ export class RaftAuditor {
 
   #fail(reason: string): void {
     this.#ports.violation(reason);
+  }
+
+  /** A sole voter may append, commit and compact an entry within one iteration. */
+  #observeBeforeCompaction(node: Node, seen: Seen, log: MemoryStorage): void {
+    const compact = log.compact.bind(log);
+    log.compact = (index) => {
+      this.#observeTail(node, seen);
+      this.#observeEnd(node, seen);
+      return compact(index);
+    };
   }
 
   #elected(node: Node, term: number): void {
@@ -222,7 +233,8 @@ export class RaftAuditor {
     if (entry.index <= this.#founders) return;
     // One that has just joined still goes through the configurations of the past.
     let latest = seen;
-    for (const other of this.#seen.values()) if (other.applied > latest.applied) latest = other;
+    const appliedBy = ({ running, applied }: Seen): number => running.member?.appliedIndex ?? applied;
+    for (const other of this.#seen.values()) if (appliedBy(other) > appliedBy(latest)) latest = other;
     const voters = latest.running.member?.raftStatus().confState.voters ?? [];
     let holders = 0;
     for (const other of this.#seen.values()) {

@@ -181,7 +181,9 @@ export class BackupChecker {
     const [history, ...others] = await repository.histories();
     if (shipped.length === 0 || history === undefined || others.length > 0 || timelines.length > 1) return;
     for (let i = 0; i < 3; i++) {
-      const { wallMs } = random.pick(shipped);
+      const sample = random.pick(shipped);
+      if (!this.#isOfLastingSetting(sample)) continue;
+      const { wallMs } = sample;
       const point = await this.#restore(backup, repository, undefined, { time: new Date(wallMs) });
       const shownAtMs = Math.max(
         ...this.#samples.filter((each) => Math.abs(each.wallMs - wallMs) < timeToleranceMs).map(({ atMs }) => atMs),
@@ -194,6 +196,14 @@ export class BackupChecker {
           `the time ${new Date(wallMs).toISOString()} restores revision ${point.revision}, but the cluster had at most ${latest} then`,
         );
     }
+  }
+
+  /** A clock that steps again within a second may leave no time in the backups. */
+  #isOfLastingSetting({ member, atMs, wallMs }: Sample): boolean {
+    const same = this.#samples.filter(
+      (each) => each.member === member && Math.abs(each.wallMs - wallMs - (each.atMs - atMs)) < timeToleranceMs,
+    );
+    return (same.at(-1)?.atMs ?? atMs) - (same[0]?.atMs ?? atMs) >= 1000;
   }
 
   /** Compares what is restored with the model. Returns the words of a refusal. */

@@ -314,7 +314,8 @@ export class Site {
       // An old copy may catch up under its id. The auditors then judge its log.
       this.staleIds.delete(node);
       process.isOutsider = false;
-    } else if (process.isServing && !this.toleratesOutsider) {
+    } else if (process.isServing && !this.toleratesOutsider && member?.quarantine.isActive !== true) {
+      // In quarantine the client port is open, but serves no data.
       this.report(`${node.name} serves clients under an identity that is not a member's`);
     }
   }

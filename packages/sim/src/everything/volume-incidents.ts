@@ -172,7 +172,9 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
 
   async "lose-quorum"({ site, random, calm, operator }) {
     if (!(await calm())) return;
-    const survivor = random.pick(site.members.filter((node) => site.autoOperator?.isFounder(node)));
+    const founders = site.members.filter((node) => site.autoOperator?.isFounder(node));
+    if (founders.length === 0) return;
+    const survivor = random.pick(founders);
     site.note(`only ${survivor.name} keeps its volume`);
     for (const node of site.members) if (node !== survivor) site.autoOperator?.replace(node, random.exponential(1000));
     await operator.makeWhole({ mayHelp: true, patienceMs: 5000 });
