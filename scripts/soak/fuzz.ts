@@ -27,7 +27,8 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
       case: { type: "string" },
     },
   });
-  if (!values.target.every((name) => name in targets)) throw new Error(`targets: ${Object.keys(targets).join(", ")}`);
+  if (!values.target.every((name) => Object.hasOwn(targets, name)))
+    throw new Error(`targets: ${Object.keys(targets).join(", ")}`);
   const only = values.case === undefined ? undefined : Number(values.case);
   const hunter = new Hunter();
   let failed = 0;

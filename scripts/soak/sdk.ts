@@ -16,6 +16,7 @@ import type { SoakResult } from "../soak.js";
 
 export async function run(args: string[]): Promise<SoakResult> {
   const { calls, only } = readOptions(args, { calls: 100_000, only: "" });
+  if (calls === 0) throw new Error("--calls needs a number above 0");
   const oracle = join(foreignPrograms, "etcd");
   const servers = { ours: [process.execPath, join(repository, "bin/etcd")], go: [oracle] };
   const totals = { passed: 0, failed: 0, skipped: 0 };

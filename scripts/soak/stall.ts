@@ -39,6 +39,8 @@ export async function run(args: string[]): Promise<{ passed: number; failed: num
   const options = readOptions(args, { keys: 1_000_000, "limit-ms": 50, only: "" });
   const { keys, "limit-ms": limitMs } = options;
   const only = options.only === "" ? undefined : options.only.split(",");
+  const unknown = only?.find((text) => !stallWorks.some(({ name }) => name.includes(text)));
+  if (unknown !== undefined) throw new Error(`--only: no work has "${unknown}" in its name`);
   const directory = join(root, "build", "soak-data");
   mkdirSync(directory, { recursive: true });
   const log = join(directory, `loop-${process.pid}.json`);

@@ -30,6 +30,7 @@ interface Report {
 export async function run(args: string[]): Promise<{ passed: number; failed: number }> {
   const { minutes, busy } = readOptions(args, { minutes: 10, busy: "0,16,40" });
   const levels = busy.split(",").map(Number);
+  if (!/^\d+(,\d+)*$/.test(busy)) throw new Error("--busy needs whole numbers, separated by commas");
   const totals = { passed: 0, failed: 0 };
   for (const level of levels) {
     console.log(`beside ${level} busy processes, ${minutes} minutes`);

@@ -64,6 +64,7 @@ async function main(): Promise<number> {
   const log = values.verbose ? { log: (line: string) => console.log(line) } : {};
   if (values.replay !== undefined) {
     const replay = JSON.parse(readFileSync(values.replay, "utf8")) as { seed: number; overrides: Overrides };
+    checkOverrides(replay.overrides ?? {});
     return report(await timed(drawOptions(replay.seed, replay.overrides), replay.overrides, log));
   }
   if (values.shrink !== undefined) return shrinkAndPrint(Number(values.shrink), overrides, shrinkRunsMax.asked);

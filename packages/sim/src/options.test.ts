@@ -6,6 +6,8 @@ test.each([
   [{ secnds: 1 }, "no option is named secnds"],
   [{ seconds: 0 }, "seconds must be a number above 0"],
   [{ seconds: Number.NaN }, "seconds must be a number above 0"],
+  [{ faults: ["kill", "kil"] }, "faults has no kind kil;"],
+  [{ incidents: ["wype"] }, "incidents has no kind wype;"],
   [{ clients: 0 }, "clients must be a number above 0"],
 ])("the overrides %j are refused", (overrides, message) => {
   expect(() => checkOverrides(overrides)).toThrow(message);

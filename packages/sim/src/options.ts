@@ -1,6 +1,6 @@
 /** What a run does, all drawn from its seed. */
 
-import { type IncidentKind, possibleIncidents } from "./everything/guarantees.js";
+import { type IncidentKind, incidentKinds, possibleIncidents } from "./everything/guarantees.js";
 import { SimRandom } from "./random.js";
 
 /** Kinds of faults; a run has a random subset of them. */
@@ -26,8 +26,9 @@ export const faultKinds = [
   "reject",
   "damage",
 ] as const;
-/** Only `overrides` choose `lose-database` and `lose-current`, which also strike a member that has no peer to be repaired from. */
-export type FaultKind = (typeof faultKinds)[number] | "lose-database" | "lose-current";
+/** Only `overrides` choose these, which also strike a member that has no peer to be repaired from. */
+const chosenFaultKinds = ["lose-database", "lose-current"] as const;
+export type FaultKind = (typeof faultKinds)[number] | (typeof chosenFaultKinds)[number];
 
 /** Those under which a leader that still takes itself for one has not been replaced. */
 const sureFaults: ReadonlySet<FaultKind> = new Set([
@@ -216,10 +217,21 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
 /** Throws at an option that does not exist, and at values with which a run would check nothing. */
 export function checkOverrides(overrides: Overrides): void {
   const known = drawOptions(1, { everything: true, restored: false });
-  const unknown = Object.keys(overrides).find((name) => !(name in known));
+  const unknown = Object.keys(overrides).find((name) => !Object.hasOwn(known, name));
   if (unknown !== undefined) throw new Error(`no option is named ${unknown}`);
   for (const name of ["seconds", "clients"] as const) {
     if (!((overrides[name] ?? 1) > 0)) throw new Error(`${name} must be a number above 0`);
+  }
+  const lists = {
+    faults: [...faultKinds, ...chosenFaultKinds],
+    operations: operationKinds,
+    features: featureKinds,
+    incidents: incidentKinds,
+  };
+  for (const name of Object.keys(lists) as (keyof typeof lists)[]) {
+    const kinds: readonly string[] = lists[name];
+    const wrong = [...(overrides[name] ?? [])].find((kind) => !kinds.includes(kind));
+    if (wrong !== undefined) throw new Error(`${name} has no kind ${wrong}; there are ${kinds.join(", ")}`);
   }
 }
 
