@@ -78,6 +78,22 @@ test("founders restore a history that has gone on after the same cluster had beg
   expect((await state())[0]).toBe("5");
 });
 
+test("the advice for a leftover history names its successor if the store has no default", async () => {
+  const { root, store, subject, state, history } = await backedUpMember();
+  const other = join(root, "other");
+  await takeBackup(subject.client, other, { fullIntervalMs: 1e12, keptMs: 0 });
+  cpSync(other, store, { recursive: true });
+  const found = (id) =>
+    subject.wipe().then(() => subject.start({ "restore-from": store, "backup-url": store, "restore-history": id }));
+  await found(history);
+  const { id } = await until("a successor", 60_000, async () =>
+    (await historiesIn(store)).find(({ newest }) => newest.last > step),
+  );
+  await expect(found(history)).rejects.toThrow(`set --restore-history=${id}`);
+  await found(id);
+  expect((await state())[0]).toBe("4");
+});
+
 test("a founder's scheduled backup succeeds the history that it has restored", async () => {
   const { store, subject, history } = await backedUpMember();
   await subject.wipe().then(() => subject.start({ "restore-from": store, "backup-dir": store }));

@@ -8,7 +8,7 @@ import { OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
 import { readText } from "./records.js";
 import { type Repository, successionNameOf } from "./repository.js";
-import { type FoundRestorePoint, findRestorePoint, replaces } from "./restoring.js";
+import { defaultHistory, type FoundRestorePoint, findRestorePoint, replaces } from "./restoring.js";
 import { bumpAbove, bumpStep } from "./revision-bump.js";
 
 export interface FoundingBackup {
@@ -70,10 +70,14 @@ async function refuseStaleChoice(
     const hasGoneOn = history.newest.last !== restored && !replaces(successor, history, histories);
     // One leader began a history for lack of a proof, and the next one continued the old history. Nothing was restored.
     if (hasGoneOn && successor.clusterId === history.clusterId) continue;
+    const latest =
+      defaultHistory(histories) === undefined
+        ? `to restore the successor, set --restore-history=${successor.id} and remove --restore-revision and --restore-time`
+        : "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time";
     // Without the flags the start would be refused as well, since neither history is the default.
     const advice = hasGoneOn
       ? `history ${history.id} has gone on too; to restore its latest backup, add --restore-revision=${history.newest.last}`
-      : "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time";
+      : latest;
     throw new BackupError(
       `history ${history.id} was restored before, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
         `${takenAt.toISOString()}; ${advice}; ` +
