@@ -205,11 +205,13 @@ export class Operator {
       site.cluster.crash(node, { losesPower: false, downMs: 100 });
     }
     await site.until(deadlines.wholeMs, () => nodes.every(({ serving }) => serving));
-    for (const words of [
-      ["alarm", "disarm"],
-      ["put", canaryKey, canaryValue],
-    ])
-      await site.tool().etcdctl([endpointsFlag(nodes), ...words]);
+    const etcdctl = (...words: string[]) => site.tool().etcdctl([endpointsFlag(nodes), ...words]);
+    await etcdctl("alarm", "disarm");
+    // A full database refuses the write until automatic maintenance has made room.
+    for (let round = 0; round < roundsMax; round++) {
+      if (!(await etcdctl("put", canaryKey, canaryValue)).output.includes("database space exceeded")) break;
+      await site.sleep(1000);
+    }
     return "wait";
   }
 

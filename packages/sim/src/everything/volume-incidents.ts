@@ -75,7 +75,9 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     // doctor must be critical. Only the operator can know which of the two clusters is the right one.
     await site.sleep(deadlines.reportMs + 1000);
     await scene.operator.diagnose();
-    site.autoOperator?.replace(node, 100);
+    // Machines that were waiting for a place may have joined the second cluster.
+    const joiners = site.processes.filter((each) => each.isOutsider && each.node !== node).map((each) => each.node);
+    for (const outsider of [node, ...joiners]) site.autoOperator?.replace(outsider, 100);
     site.toleratesOutsider = false;
   },
 
