@@ -60,7 +60,7 @@ export const diagnosisWords = {
   keepVote: (member: string, missing: string): string =>
     `Do not stop ${member} yet: the quorum needs its vote. First bring back ${missing}. To check:`,
   checkLink: (member: string): string =>
-    `Check firewalls and peer certificates. On the host of ${member}, this must respond:`,
+    `A member that has just started or joined needs some seconds to connect. If it lasts, check firewalls and peer certificates. On the host of ${member}, this must respond:`,
   moveLeaderToJoin: (leader: string, member: string): string =>
     `The leader ${leader} runs without --join, so it adds no member. Make ${member} the leader:`,
   noLeaderWithJoin: (leader: string): string =>

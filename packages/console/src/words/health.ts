@@ -202,7 +202,11 @@ export const healthWords = {
     (member, { isAutomatic }) =>
       `仅当无法连接的成员已永久丢失（而不只是与这里断开）时：停止所有成员，以已知提交索引最高的 ${member} 建立新集群。它尚未得知已提交的写入会丢失。请在其主机上设置 DATA_DIR，并加上平时使用的 URL 和 TLS 参数。之后去掉 --force-new-cluster，再以空数据目录${isAutomatic ? "启动" : "添加"}其他成员。`,
   ),
-  checkLink: both(english.checkLink, (member) => `请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`),
+  checkLink: both(
+    english.checkLink,
+    (member) =>
+      `刚启动或刚加入的成员需要几秒钟才能建立连接。如果问题持续，请检查防火墙和 peer 证书。在 ${member} 的主机上，以下命令应有响应：`,
+  ),
   keepVote: both(
     english.keepVote,
     (member, missing) => `暂时不要停止 ${member}：多数派需要它的投票。请先恢复 ${missing}。检查命令：`,
