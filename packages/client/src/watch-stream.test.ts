@@ -282,6 +282,22 @@ describe("watches", () => {
     expect((await watcher.created).revision).toBe(5);
   });
 
+  it("wait for the promotion when their only endpoint has become a learner", async () => {
+    const server = new ScriptedServer();
+    const streams = server.stream(watch.watch);
+    const watcher = server.client.watch("k");
+    await settle();
+    accept(streams[0]!, creates(streams[0]!)[0]!.watchId, 5);
+    streams[0]!.end({ code: 14, message: "the member has stopped" });
+    for (const attempt of [1, 2]) {
+      await server.clock.advance(1000);
+      streams[attempt]!.end({ code: 9, message: "etcdserver: rpc not supported for learner" });
+    }
+    await server.clock.advance(1000);
+    expect(watcher.ended).toBe(false);
+    expect(creates(streams[3]!)).toMatchObject([{ startRevision: 6 }]);
+  });
+
   it("end when the client is closed", async () => {
     const server = new ScriptedServer();
     server.stream(watch.watch);

@@ -57,6 +57,8 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   #call: ConnectionCall | undefined;
   #opening = false;
   #failures = 0;
+  /** Whether a server has ever registered a watch of this stream. */
+  #wasServed = false;
   #progressTimer: Timer | undefined;
   #healthTimer: Timer | undefined;
   /** When the first request since the last response was sent. */
@@ -246,6 +248,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     const watcher = id === undefined ? undefined : this.#byId.get(id);
     if (response.canceled || response.watchId !== id) return this.#onCanceled(watcher, response);
     this.#failures = 0;
+    this.#wasServed = true;
     watcher?.registered(response.header ?? createResponseHeader());
   }
 
@@ -305,7 +308,9 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
     if (this.#caller.closing.aborted) return this.endAll(closedError());
     const cured = this.#caller.curedByToken(error);
     const isFinal = isHalt(error, this.#caller.transport.endpoints.length) || error instanceof UnreachableError;
-    const mayPass = isOfLogin && isTransient(error);
+    // An endpoint that has served watches and is a learner now is being replaced, or is a proxy in front of such a member.
+    const isReplaced = this.#wasServed && error.reason === "notSupportedForLearner";
+    const mayPass = isReplaced || (isOfLogin && isTransient(error));
     if (!cured && !mayPass && isFinal) return this.endAll(error);
     this.#opening = true;
     for (const watcher of [...this.#watchers.keys()]) watcher.interrupted(error);
