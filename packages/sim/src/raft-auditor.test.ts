@@ -110,11 +110,11 @@ describe("the auditor of members", () => {
     expect(seen).toEqual({ violations: [], committed: [1, 2, 3, 4, 5] });
   });
 
-  test("knows entries that a sole voter has also appended in that turn", () => {
+  test.each([4, 5])("knows entries that a sole voter has also appended in that turn, compacted to %i", (index) => {
     const { seen, members } = settled();
     members[0].voters = [1n];
     members[0].log.append([entry(3, 1), entry(4, 1), entry(5, 1)]);
-    members[0].log.compact(4);
+    members[0].log.compact(index);
     members[0].committedIndex = 5;
     members[0].turn();
     expect(seen).toEqual({ violations: [], committed: [1, 2, 3, 4, 5] });

@@ -159,7 +159,9 @@ export class RaftAuditor {
   #observeCommit(node: Node, seen: Seen, to: number): void {
     const { log } = seen.running;
     if (log === undefined) return;
-    const entries = log.entries(Math.max(seen.committed + 1, log.firstIndex()), to + 1, noLimit);
+    const from = Math.max(seen.committed + 1, log.firstIndex());
+    // A log that is compacted to its end refuses even an empty range.
+    const entries = from > to ? [] : log.entries(from, to + 1, noLimit);
     seen.committed = to;
     if (typeof entries === "string") return;
     for (const entry of [...this.#compactedUnseen(seen, log.firstIndex()), ...entries]) {

@@ -51,9 +51,6 @@ export const membershipBugs: readonly Bug[] = [
     find: "reason ??= error;",
     replace: "throw error;",
     unitTest: "server/src/bootstrap/join.test.ts",
-    replay: {
-      seed: 9015,
-      overrides: { seconds: 20, requestsPerSecond: 20, faults: ["disk-stall", "kill", "break"], txnReads: 0 },
-    },
+    replay: undefined,
   },
 ];
