@@ -6,7 +6,8 @@ import type { Below } from "./operations.js";
 
 /** Removes, truncates or changes one or two backup files. Returns the names of those that are still there. */
 export function damageFiles(directory: string, below: Below): ReadonlySet<string> {
-  const names = readdirSync(directory).filter((name) => /\.[dp]b/.test(name));
+  // The name of a history's record is a dot and its id, which may begin with "db".
+  const names = readdirSync(directory).filter((name) => /.\.[dp]b/.test(name));
   const damaged = new Set<string>();
   for (const name of new Set([0, 1].map(() => names[below(names.length)] ?? ""))) {
     const path = join(directory, name);
