@@ -28,7 +28,7 @@ async function check(etcd, endpoint) {
   const { revision } = await colors.put("sky", ["blue"]);
   deepStrictEqual((await colors.get("sky"))?.value, ["blue"]);
   for await (const change of colors.watch({ fromRevision: revision })) {
-    strictEqual(change.key, "sky");
+    strictEqual(change.entry.key, "sky");
     break;
   }
   const lock = await etcd.lock("locks/one");

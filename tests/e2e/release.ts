@@ -15,6 +15,7 @@ import { dirname, join } from "node:path";
 import { build, formatBuild } from "@etcd-ts/api/internal/build";
 import { parse } from "yaml";
 import { Checks, report } from "../../harness/checks.js";
+import { until } from "../../harness/cluster/cluster.js";
 import { environmentOf, filesOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { repository } from "../../harness/repository.js";
 
@@ -106,6 +107,9 @@ async function runCluster(containers: Containers): Promise<void> {
     const [first = "", second = ""] = hosts.map(({ name }) => `--endpoints=${name}:2379`);
     // The first call waits until there is a majority.
     strictEqual(call("etcdctl", first, `--command-timeout=${readyTimeoutMs}ms`, "put", "color", "green"), "OK\n");
+    // With `--join`, the members that did not found the cluster may still be on their way in.
+    const voters = (): number => call("etcdctl", first, "member", "list").match(/, started, .*, false$/gm)?.length ?? 0;
+    await until("complete cluster", readyTimeoutMs, async () => voters() === hosts.length || undefined);
     strictEqual(call("etcdctl", second, "get", "color"), "color\ngreen\n");
     const states = call("etcdctl", first, "endpoint", "health", "--cluster").trim().split("\n");
     strictEqual(states.length, hosts.length);
