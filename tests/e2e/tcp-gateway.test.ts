@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { EtcdClient } from "@etcd-ts/client";
 import { GrpcChannel, GrpcServer } from "@etcd-ts/grpc";
 import { afterEach, expect, it } from "vitest";
+import { Cluster } from "../../harness/cluster/cluster.js";
 import { ourServer } from "../../harness/comparison.js";
 import { Member, splitCommand } from "../../harness/member.js";
 import { freePort, freePorts } from "../../harness/ports.js";
@@ -63,6 +64,27 @@ it("offers a connection that one member refuses to the next, and passes the refu
   await expect(new GrpcChannel({ target }).connect()).rejects.toThrow(/the (first|second) refuses/);
   reasons[0] = undefined;
   for (let i = 0; i < 3; i++) await new GrpcChannel({ target }).connect();
+});
+
+it("leads the SDK from a learner to a voter, because the SDK connects anew", async () => {
+  const cluster = await Cluster.start({ kinds: ["ours"] });
+  closers.push(() => cluster.close());
+  const voter = await cluster.leader();
+  const learner = await cluster.add("ours", { learner: true });
+  const port = await freePort();
+  await startGateway(port, `--endpoints=${cluster.endpoints}`);
+  /** The gateway takes the members in turn. A learner serves the status call. */
+  const clientAtLearner = async (): Promise<EtcdClient> => {
+    const client = new EtcdClient({ endpoints: [`127.0.0.1:${port}`] });
+    closers.push(() => client.close());
+    return (await client.maintenance.status()).isLearner ? client : clientAtLearner();
+  };
+  await (await clientAtLearner()).kv.put("key", "value");
+  expect(await voter.client.kv.getText("key")).toBe("value");
+  const { id } = await voter.client.lease.grant(600);
+  const renewals = (await clientAtLearner()).lease.keepAlive(id, { ttl: 600 });
+  expect((await renewals.next()).value).toMatchObject({ id, ttl: 600 });
+  await expect(learner.client.kv.put("key", "other")).rejects.toMatchObject({ reason: "notSupportedForLearner" });
 });
 
 it("does not wait for the retry delay when no other member is left", async () => {

@@ -73,6 +73,8 @@ const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
  * The most token renewals for one call. Permissions may change while it is in flight, but it must not retry forever.
  */
 const renewalsMax = 3;
+/** The most new connections on which one call tries to get past a learner. */
+const redialsMax = 2;
 /** Longer than the default PING interval and timeout together, so that a probe lets the transport find a dead connection. */
 const probeTimeoutMs = 20_000;
 /** The speed of a slow link. A hedged copy of a write that is still being sent would take half of that bandwidth. */
@@ -173,7 +175,9 @@ export class Caller {
             : send({ connection, opener: connection, attempts }, method.path, wire, sending));
           return withHeader(message);
         } catch (thrown) {
-          await this.#prepareRetry(failureOf(thrown), state, carried);
+          const failure = failureOf(thrown);
+          const isRedialled = rules.endpoint === undefined && this.#leaveLearner(connection, failure.error);
+          await this.#prepareRetry({ ...failure, isRedialled }, state, carried);
         }
       }
     } catch (error) {
@@ -183,6 +187,15 @@ export class Caller {
       attempts?.end();
       this.setBusy(false);
     }
+  }
+
+  /**
+   * A single endpoint that leads to a learner may be a gateway or a load balancer, where a new connection reaches
+   * another member. Returns whether later calls use a new connection.
+   */
+  #leaveLearner(connection: Connection, { reason }: EtcdError): boolean {
+    if (reason !== "notSupportedForLearner" || this.health.hasChoice) return false;
+    return this.transport.redial?.(connection) === true;
   }
 
   /** A key that the program has set itself is left to the program. */
@@ -257,7 +270,17 @@ export class Caller {
       ...(options.metadata ?? []),
     ];
     const left = { timeoutMs: this.#remainingMs({ deadline, signal }), signal };
-    return connection.open(method.path, { metadata, ...left }, receiver);
+    const observed: CallReceiver = {
+      onMessage: (message, mayKeep) => receiver.onMessage(message, mayKeep),
+      onDrain: () => receiver.onDrain?.(),
+      onEnd: (status) => {
+        if (options.endpoint === undefined && status.code !== StatusCode.ok) {
+          this.#leaveLearner(connection, new EtcdError(status));
+        }
+        receiver.onEnd(status);
+      },
+    };
+    return connection.open(method.path, { metadata, ...left }, observed);
   }
 
   /**
@@ -380,8 +403,10 @@ export class Caller {
     }
     if (over) throw error;
     const endpointCount = rules.endpoint === undefined ? this.transport.endpoints.length : 1;
-    if (!(attempts?.goesOn(error) ?? mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt })))
-      throw error;
+    const mayRepeat =
+      (failure.isRedialled === true && attempt < redialsMax) ||
+      mayRetry(failure, { repeatable: rules.repeatable, endpointCount, attempt });
+    if (!(attempts?.goesOn(error) ?? mayRepeat)) throw error;
     const delayMs = retryDelayMs(attempt + 1, endpointCount, this.clock.random());
     if (deadline !== undefined && this.clock.now() + delayMs >= deadline) throw error;
     if (delayMs > 0) await this.sleep(delayMs, signal);
@@ -391,6 +416,8 @@ export class Caller {
 interface Failure {
   readonly error: EtcdError;
   readonly unprocessed: boolean;
+  /** A learner has refused the call, and the next attempt has a new connection. */
+  readonly isRedialled?: boolean;
 }
 
 /** A call with all its attempts. */

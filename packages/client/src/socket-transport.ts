@@ -59,6 +59,8 @@ export interface SocketTransportOptions {
 const backoffMs = 100;
 const backoffMaxMs = 5_000;
 const backoffFactor = 1.6;
+/** The least time between two replacements of a working connection. */
+const redialMsMin = 250;
 
 /** How a connection ends when the server refuses the client's certificate. */
 const refusalSigns =
@@ -144,6 +146,11 @@ export class SocketTransport implements Transport {
     const server = known ?? this.#serverOf(endpoint);
     if (known === undefined) this.#others.set(endpoint, server);
     return server.connection();
+  }
+
+  /** @internal */
+  redial(connection: Connection): boolean {
+    return this.#servers.find((server) => server.ready() === connection)?.redial() ?? true;
   }
 
   close(): void {
@@ -255,6 +262,7 @@ class Server {
   #channel: GrpcChannel | undefined;
   #timer: Timer | undefined;
   #failures = 0;
+  #redialledAt = Number.NEGATIVE_INFINITY;
   #over = false;
   /** What the last attempt ended with. */
   why = "";
@@ -294,6 +302,17 @@ class Server {
       this.#connect();
     }
     return this.#channel ?? closedConnection;
+  }
+
+  redial(): boolean {
+    const now = this.#options.clock.now();
+    if (now - this.#redialledAt < redialMsMin) return false;
+    this.#redialledAt = now;
+    const former = this.#channel;
+    // Replaced first, so that the end of the former channel is not reported as an outage.
+    this.#connect();
+    former?.drain();
+    return true;
   }
 
   drain(): void {

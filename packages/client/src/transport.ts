@@ -73,6 +73,13 @@ export interface Transport {
   connect(timeoutMs: number | undefined, signal: CancelSignal | undefined): Connection | Promise<Connection>;
   /** A server by its endpoint, which need not be one of `endpoints`. */
   connectTo(endpoint: string): Connection;
+  /**
+   * Replaces a connection with a new one to the same endpoint; its open calls go on. Returns whether later calls use
+   * another connection, which is not so when the endpoint was redialled a moment ago.
+   *
+   * @internal
+   */
+  redial?(connection: Connection): boolean;
   /** Closes all connections; their calls end with UNAVAILABLE. */
   close(): void;
 }
