@@ -7,10 +7,12 @@ const begun: string[] = [];
 /** Connections that never come about. */
 vi.mock("@etcd-ts/grpc", () => ({
   GrpcChannel: class {
+    state = "connecting";
     constructor({ target, authority }: { readonly target: { readonly host?: string }; readonly authority?: string }) {
       begun.push(authority ?? target.host ?? "");
     }
     connect = () => new Promise(() => {});
+    drain = () => {};
     close = () => {};
   },
 }));
@@ -37,6 +39,24 @@ it("begins to connect at any of its endpoints", async () => {
   expect(await connectTo(endpoints, 0)).toEqual(["a", "b", "c"]);
   expect(await connectTo(endpoints, 0.5)).toEqual(["b", "c", "a"]);
   expect(await connectTo(endpoints, 0.9)).toEqual(["c", "a", "b"]);
+});
+
+it("replaces a connection twice in a row, and then four times a second", () => {
+  let nowMs = 0;
+  const transport = new SocketTransport({
+    endpoints: ["a:1"],
+    clock: { ...nodeClock, now: () => nowMs },
+    dialTimeoutMs: 1,
+    waitForReady: true,
+    keepaliveTimeMs: 0,
+    keepaliveTimeoutMs: 0,
+  });
+  const redialAt = (atMs: number): boolean => {
+    nowMs = atMs;
+    return transport.redial(Object.assign(transport.connectTo("a:1"), { state: "ready" }));
+  };
+  expect([0, 1, 2, 249, 250, 499, 500].map(redialAt)).toEqual([true, true, false, false, true, false, true]);
+  expect(begun.splice(0)).toHaveLength(5);
 });
 
 it("calls a server behind a unix socket by the last part of the path", async () => {

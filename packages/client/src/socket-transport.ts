@@ -59,8 +59,8 @@ export interface SocketTransportOptions {
 const backoffMs = 100;
 const backoffMaxMs = 5_000;
 const backoffFactor = 1.6;
-/** The least time between two replacements of a working connection. */
-const redialMsMin = 250;
+/** A working connection is replaced at most once in this time on average, and at most twice in a row. */
+const redialIntervalMs = 250;
 
 /** How a connection ends when the server refuses the client's certificate. */
 const refusalSigns =
@@ -262,7 +262,7 @@ class Server {
   #channel: GrpcChannel | undefined;
   #timer: Timer | undefined;
   #failures = 0;
-  #redialledAt = Number.NEGATIVE_INFINITY;
+  #nextRedialAt = Number.NEGATIVE_INFINITY;
   #over = false;
   /** What the last attempt ended with. */
   why = "";
@@ -306,8 +306,8 @@ class Server {
 
   redial(): boolean {
     const now = this.#options.clock.now();
-    if (now - this.#redialledAt < redialMsMin) return false;
-    this.#redialledAt = now;
+    if (now < this.#nextRedialAt) return false;
+    this.#nextRedialAt = Math.max(this.#nextRedialAt + redialIntervalMs, now);
     const former = this.#channel;
     // Replaced first, so that the end of the former channel is not reported as an outage.
     this.#connect();

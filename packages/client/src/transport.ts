@@ -75,7 +75,7 @@ export interface Transport {
   connectTo(endpoint: string): Connection;
   /**
    * Replaces a connection with a new one to the same endpoint; its open calls go on. Returns whether later calls use
-   * another connection, which is not so when the endpoint was redialled a moment ago.
+   * another connection, which is not so when the endpoint was redialled too often.
    *
    * @internal
    */
