@@ -84,7 +84,10 @@ function noMember(survey: Survey, context: RemedyContext): CheckResult {
     const message = `Of ${state.members.length} members, these respond at their peer ports: ${running.join(", ")}. Go etcd does not give its state there.`;
     return result("quorum", "critical", message, { text: "Start the others, or give client URLs.", commands: [] });
   }
-  const errors = given.map(({ endpoint, error = "it is not a member" }) => `${endpoint}: ${error}`);
+  const shared = "several members share this address, so give their own client URLs";
+  const errors = given.map(
+    ({ endpoint, error, isShared }) => `${endpoint}: ${error ?? (isShared ? shared : "it is not a member")}`,
+  );
   if (given.some(({ error }) => error?.startsWith(heldAtStart))) {
     return result("quorum", "critical", `No member responds. ${errors.join("; ")}.`);
   }

@@ -10,8 +10,10 @@ import {
   type ClusterMember,
   type ClusterReport,
   type CommandLine,
+  formatId,
   heldAtStart,
   type MemberView,
+  samples,
   viewIn,
   waitingToJoin,
 } from "@etcd-ts/api/internal";
@@ -26,6 +28,8 @@ export interface EndpointProbe {
   readonly endpoint: string;
   readonly error?: string | undefined;
   readonly isPeerPort?: boolean;
+  /** Several members respond here, as behind a gateway, so only what holds for the whole cluster is kept. */
+  readonly isShared?: boolean;
   readonly view?: MemberView | undefined;
   /** The view comes from the status, which does not list the member's connections. */
   readonly lacksConnections?: boolean;
@@ -61,6 +65,7 @@ export async function probeEndpoint(endpoint: string, connected: Connected): Pro
   }
   if (http.isPeerPort === true) return { endpoint, ...http };
   const grpc = await probeGrpc(endpoint, connected);
+  if (http.isShared === true) return { endpoint, ...grpc, ...http, view: undefined, error: undefined };
   if (http.view !== undefined) return { endpoint, ...grpc, ...http, error: undefined };
   return { endpoint, ...grpc, lacksConnections: true, error: grpc.view ? undefined : (http.error ?? grpc.error) };
 }
@@ -96,7 +101,10 @@ async function probeHttp(endpoint: string, connected: Connected): Promise<Parts>
   const [metrics, report] = await Promise.all([get("/metrics"), getJson<ClusterReport>("/console/cluster.json")]);
   if (metrics === undefined) return {};
   const { cmdline } = JSON.parse(variables) as { readonly cmdline?: readonly string[] };
-  return { view: viewIn(variables, metrics), metrics, arguments: cmdline, report };
+  const view = viewIn(variables, metrics);
+  const metricsId = samples(metrics, "etcd_server_id")[0]?.("server_id");
+  if (metricsId !== undefined && metricsId !== formatId(view.id)) return { isShared: true, report };
+  return { view, metrics, arguments: cmdline, report };
 }
 
 interface PeerListEntry {
