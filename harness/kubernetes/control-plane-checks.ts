@@ -68,6 +68,13 @@ async function upgrades({ apply, expect, setBroken }: Release): Promise<void> {
   await expect("a? a a");
   await assert.rejects(apply(tag("bad")), /restarting etcd-2 would leave 1 of 3 members.*Not ready: etcd-0/);
   await assert.rejects(apply({ config: { "log-level": "warn" } }), /restarting etcd-2/);
+  setBroken();
+  await expect("a a a");
+  // Kubernetes refuses the StatefulSet of this upgrade, after Helm has changed the other objects.
+  await assert.rejects(apply({ config: { "log-level": "warn" }, persistence: { size: "99Gi" } }), /Forbidden/);
+  setBroken(0);
+  await expect("a? a a");
+  await assert.rejects(apply({ config: { "log-level": "warn" } }), /restarting etcd-2/);
   await assert.rejects(apply({ replicas: 2 }), /removing pods would leave 1 of 3/);
   await apply({ networkPolicy: { enabled: true } });
   await apply({ ...tag("bad"), allowQuorumLoss: true });
@@ -133,6 +140,17 @@ async function rollbacks({ plane, apply, rollBack, expect, setBroken }: Release)
   await expect("a a a");
 }
 
+async function heldBack({ plane, apply, rollBack, expect, setBroken }: Release): Promise<void> {
+  await apply({});
+  await apply(tag("b"));
+  await expect("b b b");
+  await apply({ updateStrategy: { type: "OnDelete" } });
+  setBroken(0);
+  await expect("b? b b");
+  await assert.rejects(rollBack(1));
+  assert.match(plane.jobOutput, /Restarting etcd-2 would leave 1 of 3 members/);
+}
+
 /** Waits until the scheduler has decided on `count` pods, and gives the number of pods on each node. */
 function placement({ pods }: Release, count: number, scheduled: number): Promise<readonly number[]> {
   return until(`${scheduled} of ${count} scheduled pods`, 120_000, async () => {
@@ -173,4 +191,5 @@ const checks = {
   upgrades,
   strategies,
   rollbacks,
+  "rollback-of-held-back-change": heldBack,
 };

@@ -43,5 +43,5 @@ const manifestHead = `# Three members, each with a volume of its own; clients co
 /** What deploy/kubernetes.yaml must hold. It can have no secret in it, and nothing that only Helm reads. */
 export async function plainManifest(): Promise<string> {
   const rendered = await render({ joinToken: { existingSecret: "etcd-join" }, rollbackCheck: { enabled: false } });
-  return `${manifestHead}${rendered.replace(/^(# Source: .*| {2}pod-template: .*)?\n/gm, "")}`;
+  return `${manifestHead}${rendered.replace(/^(# Source: .*| {2}(annotations: \{ etcd-ts\/)?pod-template: .*)?\n/gm, "")}`;
 }

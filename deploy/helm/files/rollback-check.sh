@@ -4,7 +4,7 @@ SIZE=${SIZE:-0}
 
 refuse() {
   echo "$1 would leave $2 of $voters members, which is no quorum. Nothing was changed."
-  echo "End the pending rollback with a rollback to the revision that runs. To skip this check, use --no-hooks."
+  echo "End the pending rollback with a rollback to the revision that runs, with --no-hooks. That flag skips this check."
   exit 1
 }
 

@@ -16,7 +16,8 @@ files/rollback-check.sh applies the same rules to a rollback.
 {{- if and $size $replicas -}}
 {{- $set = lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- end -}}
-{{- $isChanged := ne (get $before "pod-template") (include "etcd-ts.podTemplate" . | sha256sum) -}}
+{{- /* The ConfigMap's hash will not do: an upgrade that Kubernetes refused for the StatefulSet has changed it. */ -}}
+{{- $isChanged := ne (dig "metadata" "annotations" "etcd-ts/pod-template" "" $set) (include "etcd-ts.podTemplate" . | sha256sum) -}}
 {{- $voters := $size -}}
 {{- $ready := list -}}
 {{- $unready := list -}}

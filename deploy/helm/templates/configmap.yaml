@@ -7,4 +7,5 @@ metadata:
 data:
   cluster-size: {{ include "etcd-ts.size" . | quote }}
   peer-url: {{ get (include "etcd-ts.flags" . | fromYaml) "initial-advertise-peer-urls" | quote }}
-  pod-template: {{ include "etcd-ts.podTemplate" . | sha256sum | quote }}
+  {{- /* For the rollback check. Where updateStrategy holds changes back, the pods may run any earlier template. */}}
+  pod-template: {{ ternary (include "etcd-ts.podTemplate" . | sha256sum) "unknown" (eq (include "etcd-ts.partition" .) "0") | quote }}

@@ -2,6 +2,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "etcd-ts.metadata" (list . (include "etcd-ts.name" .)) | nindent 2 }}
+  annotations: { etcd-ts/pod-template: {{ include "etcd-ts.podTemplate" . | sha256sum | quote }} }
 spec:
   serviceName: {{ include "etcd-ts.headless" . | quote }}
   replicas: {{ int .Values.replicas }}
