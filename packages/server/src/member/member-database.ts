@@ -168,7 +168,6 @@ export class MemberDatabase {
   #observe(database: Live["database"]): void {
     const { diskSpace } = this.#parts;
     database.onDamage = (error) => this.#ports.quarantine.damaged(error);
-    database.isCongested = () => this.backend.isCongested;
     database.beforeCommit = (batchBytes) => this.images.readers.beforeCommit(batchBytes);
     if (diskSpace !== undefined) database.makeRoom = () => diskSpace.reclaim();
   }

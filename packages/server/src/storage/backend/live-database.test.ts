@@ -223,14 +223,3 @@ test.each([
     expect(contentOf(copy)).toHaveLength(34);
   },
 );
-
-test("chunks are small while writers wait", async () => {
-  const live = new LiveDatabase(new MemoryDatabase(turn));
-  await live.commit(largeRows());
-  vi.spyOn(live, "size").mockReturnValue({ sizeBytes: 1 << 30, sizeInUseBytes: 1 << 30 });
-  live.isCongested = () => true;
-  const copy = new MemoryDatabase(turn);
-  const commit = vi.spyOn(copy, "commit");
-  await live.moveTo(copy, { ...plainMove, chunkBytesMax: 8 << 20 });
-  expect(commit).toHaveBeenCalledTimes(7);
-});

@@ -113,8 +113,6 @@ export class LiveDatabase implements Database {
   beforeCommit: (batchBytes: number) => void = () => {};
   /** Called when a commit does not fit on the disk. The commit is tried once more when this has resolved. */
   makeRoom: () => Promise<void> = () => Promise.resolve();
-  /** @internal Whether writers wait for a commit. A chunk then ends at the smallest size, so a move cannot starve them. */
-  isCongested: () => boolean = () => false;
   #place: Place;
   /** Where transactions go as well, while a move is under way. */
   #copy: Database | undefined;
@@ -284,7 +282,7 @@ export class LiveDatabase implements Database {
     database.refresh();
     const writer = new BatchWriter();
     let position = from;
-    while (position.table < tableNames.length && writer.size < (this.isCongested() ? chunk.bytesMin : chunkBytes)) {
+    while (position.table < tableNames.length && writer.size < chunkBytes) {
       if (pace.isOver) await pace.next();
       position = addRows(database, position, writer);
     }
