@@ -71,7 +71,8 @@ async function upgrades({ apply, expect, setBroken }: Release): Promise<void> {
   setBroken();
   await expect("a a a");
   // Kubernetes refuses the StatefulSet of this upgrade, after Helm has changed the other objects.
-  await assert.rejects(apply({ config: { "log-level": "warn" }, persistence: { size: "99Gi" } }), /Forbidden/);
+  const refused = { config: { "log-level": "warn" }, replicas: 5, persistence: { size: "99Gi" } };
+  await assert.rejects(apply(refused), /Forbidden/);
   setBroken(0);
   await expect("a? a a");
   await assert.rejects(apply({ config: { "log-level": "warn" } }), /restarting etcd-2/);

@@ -37,6 +37,8 @@ export class ControlPlane {
   jobOutput = "";
   readonly #server: ApiServer;
   readonly #directory: string;
+  /** By namespace. A cluster has no more voters than it ever had pods. */
+  readonly #podsMax: Map<string, number> = new Map();
   #isRunning = true;
 
   constructor(server: ApiServer) {
@@ -113,7 +115,10 @@ export class ControlPlane {
 
   /** A request that loses against a controller's is made again in the next round. */
   async #synchronise(pods: readonly LivePod[], map: LiveMap): Promise<void> {
-    const size = Number(map.data?.["cluster-size"]);
+    const memberCount = pods.filter(({ metadata }) => metadata.labels["app"] === "etcd").length;
+    const podsMax = Math.max(memberCount, this.#podsMax.get(map.metadata.namespace) ?? 0);
+    this.#podsMax.set(map.metadata.namespace, podsMax);
+    const size = Math.min(podsMax, Number(map.data?.["cluster-size"]));
     const working = pods.filter(({ metadata, spec }) => {
       const isBroken =
         this.broken.has(`${metadata.namespace}/${metadata.name}`) || /:bad$/.test(spec.containers[0].image);

@@ -38,6 +38,11 @@ files/rollback-check.sh applies the same rules to a rollback.
 {{- $unready = append $unready (printf "%s-%d" $name $ordinal) -}}
 {{- end -}}
 {{- end -}}
+{{- /* A failed upgrade may have raised the size without adding pods. Ready pods then have a quorum among those that exist. */ -}}
+{{- if le (len $ready) (div $voters 2) -}}
+{{- $size = min $size (dig "spec" "replicas" $size $set) | int -}}
+{{- $voters = $size -}}
+{{- end -}}
 {{- /* Without a quorum there is none to lose, and the upgrade may be the repair. */ -}}
 {{- if gt (len $ready) (div $voters 2) -}}
 {{- $advice := "Wait until the cluster has shrunk, and change other values after that" -}}
