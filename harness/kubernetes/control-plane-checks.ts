@@ -68,6 +68,7 @@ async function upgrades({ apply, expect, setBroken }: Release): Promise<void> {
   await expect("a? a a");
   await assert.rejects(apply(tag("bad")), /restarting etcd-2 would leave 1 of 3 members.*Not ready: etcd-0/);
   await assert.rejects(apply({ config: { "log-level": "warn" } }), /restarting etcd-2/);
+  await assert.rejects(apply({ replicas: 2 }), /removing pods would leave 1 of 3/);
   setBroken();
   await expect("a a a");
   // Kubernetes refuses the StatefulSet of this upgrade, after Helm has changed the other objects.
@@ -76,7 +77,6 @@ async function upgrades({ apply, expect, setBroken }: Release): Promise<void> {
   setBroken(0);
   await expect("a? a a");
   await assert.rejects(apply({ config: { "log-level": "warn" } }), /restarting etcd-2/);
-  await assert.rejects(apply({ replicas: 2 }), /removing pods would leave 1 of 3/);
   await apply({ networkPolicy: { enabled: true } });
   await apply({ ...tag("bad"), allowQuorumLoss: true });
   await expect("a? a? bad?");
