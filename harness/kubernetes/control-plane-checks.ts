@@ -152,6 +152,19 @@ async function heldBack({ plane, apply, rollBack, expect, setBroken }: Release):
   assert.match(plane.jobOutput, /Restarting etcd-2 would leave 1 of 3 members/);
 }
 
+async function afterFailedUpgrade({ plane, apply, rollBack, expect, setBroken }: Release): Promise<void> {
+  await apply({});
+  await apply(tag("b"));
+  await expect("b b b");
+  await assert.rejects(apply({ ...tag("b"), replicas: 5, persistence: { size: "99Gi" } }), /Forbidden/);
+  setBroken(0);
+  await expect("b? b b");
+  await assert.rejects(rollBack(1));
+  assert.match(plane.jobOutput, /Restarting etcd-2 would leave 1 of 3 members/);
+  await rollBack(2);
+  await expect("b? b b");
+}
+
 /** Waits until the scheduler has decided on `count` pods, and gives the number of pods on each node. */
 function placement({ pods }: Release, count: number, scheduled: number): Promise<readonly number[]> {
   return until(`${scheduled} of ${count} scheduled pods`, 120_000, async () => {
@@ -193,4 +206,5 @@ const checks = {
   strategies,
   rollbacks,
   "rollback-of-held-back-change": heldBack,
+  "rollback-after-failed-upgrade": afterFailedUpgrade,
 };

@@ -25,7 +25,10 @@ for ordinal in 0 1 2 3 4 5 6 7 8; do
   [ $ordinal -ge "$TARGET_REPLICAS" ] || kept=$((kept + 1))
 done
 echo "The ready ordinals are:$ready"
-[ $count -gt $((voters / 2)) ] || exit 0
+# Without a quorum there is none to lose, and the rollback may be the repair.
+[ $count -gt 0 ] || exit 0
+# A failed upgrade may have raised the size without adding pods. Ready pods have a quorum, which bounds the number of voters.
+[ $count -gt $((voters / 2)) ] || SIZE=$((2 * count - 1)) voters=$((2 * count - 1))
 [ $kept -gt $((voters / 2)) ] || refuse "Removing pods" $kept
 [ "$TEMPLATE" != "$TARGET_TEMPLATE" ] || exit 0
 
