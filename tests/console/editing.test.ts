@@ -175,11 +175,11 @@ test("YAML and .env files are imported into a prefix", async () => {
   await click("Import");
   await choose(".env", "A=1\nB\n");
   await shown("Line 2: Expected NAME=value");
-  await choose(".env", 'TOOLS="C:\\tools\\bin"\nNEW="C:\\new"\nTAB=a\tb\x1b\nPASSWORD=a#b\n');
+  await choose(".env", 'TOOLS="C:\\tools\\bin"\nNEW="C:\\new"\nTAB=a\tb\x1b\nPASSWORD=a#b\nPADDED=" a b "\n');
   await shown(/# begins a comment.*PASSWORD/);
   await shown(/is a line break.*NEW/);
   const previews = await page.locator(".plan .value-preview").allTextContents();
-  expect(previews.sort()).toEqual(["C:LFew", "C:\\tools\\bin", "a", "aTABbU+001B"]);
+  expect(previews.sort()).toEqual(["C:LFew", "C:\\tools\\bin", "SPACEa bSPACE", "a", "aTABbU+001B"]);
   await choose("a.yaml", "db:\r\n  version: 1.10\r\n  hosts: [a, b]\r\n");
   await shown("files/db/version");
   await page.getByLabel("Into the prefix").fill("imported");

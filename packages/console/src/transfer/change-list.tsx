@@ -45,7 +45,7 @@ function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
   const words = useWords();
   const [isOpen, setOpen] = useState(false);
   const kind = changeKind(change);
-  const preview = useMemo(() => spelledOut(beginningOf(value ?? "") ?? ""), [value]);
+  const preview = useMemo(() => spelledOut(beginningOf(value ?? "") ?? "", { namesOuterSpaces: true }), [value]);
   return (
     <li>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>

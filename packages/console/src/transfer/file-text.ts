@@ -9,7 +9,7 @@ export function decodeFile(bytes: Uint8Array): string {
   if (text === undefined) throw new ImportError({ kind: "encoding" }, lineOfInvalidByte(bytes, encoding));
   // UTF-32 and most binary files decode without an error, but into text with zeros.
   const zero = text.indexOf("\0");
-  if (zero >= 0) throw new ImportError({ kind: "encoding" }, lineAt(text, zero));
+  if (zero >= 0) throw new ImportError({ kind: "zeroByte" }, lineAt(text, zero));
   return text;
 }
 

@@ -1,7 +1,7 @@
 /** Why a file cannot be imported. The dialog turns the problem into a sentence in the user's language. */
 
 export type ImportProblem =
-  | { readonly kind: "encoding" | "tooLarge" | "notKeyFile" | "noKeys" | "keysOnly" | "notEntry" }
+  | { readonly kind: "encoding" | "zeroByte" | "tooLarge" | "notKeyFile" | "noKeys" | "keysOnly" | "notEntry" }
   | {
       readonly kind: "notMapping" | "badName" | "severalDocuments" | "yamlTooLarge" | "expandsTooFar" | "notAssignment";
     }

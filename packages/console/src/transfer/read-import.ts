@@ -46,7 +46,7 @@ export async function readImport(
 
 function guessFormat(name: string, text: string): ImportFormat {
   if (/\.ya?ml$/i.test(name)) return "yaml";
-  if (/\.json$/i.test(name) || /^\s*[[{]/.test(text)) return "json";
+  if (/\.json$/i.test(name) || /^\s*\{/.test(text)) return "json";
   const firstLine = /^[ \t]*[^\s#].*/m.exec(text)?.[0] ?? "";
   return /(^|\.)env(\.|$)/i.test(name) || /^\s*(export\s+)?[^\s:=]+\s*=/.test(firstLine) ? "env" : "yaml";
 }

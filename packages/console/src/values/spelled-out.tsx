@@ -3,11 +3,12 @@
 import type { ComponentChildren } from "preact";
 
 const invisible = /((?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}])/u;
-const names: Readonly<Record<string, string>> = { "\t": "TAB", "\n": "LF", "\r": "CR" };
+const invisibleOrOuterSpace = /((?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}]|^ | $)/u;
+const names: Readonly<Record<string, string>> = { " ": "SPACE", "\t": "TAB", "\n": "LF", "\r": "CR" };
 
 /** With `keepsTabs` a tab keeps its width, for indented lines, and the style sheet draws an arrow in it. */
-export function spelledOut(text: string, { keepsTabs = false } = {}): ComponentChildren {
-  return text.split(invisible).map((part, index) => {
+export function spelledOut(text: string, { keepsTabs = false, namesOuterSpaces = false } = {}): ComponentChildren {
+  return text.split(namesOuterSpaces ? invisibleOrOuterSpace : invisible).map((part, index) => {
     if (index % 2 === 0) return part;
     const isKept = keepsTabs && part === "\t";
     const code = (part.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");

@@ -53,6 +53,7 @@ export const transferWords = {
   importProblems: both(
     {
       encoding: "The file is not valid UTF-8 or UTF-16 text. If it is in GBK or Windows-1252, save it as UTF-8.",
+      zeroByte: "The file contains a NUL character. Remove it, or save the file as UTF-8 if it is in UTF-32.",
       tooLarge: "The file is larger than 256 MB. Split it, or restore a snapshot instead.",
       notKeyFile: 'Expected {"keys": [{"key": "…", "value": "…"}]}, or the output of etcdctl get --write-out=json.',
       noKeys: "The file contains no keys.",
@@ -69,6 +70,7 @@ export const transferWords = {
     },
     {
       encoding: "文件不是有效的 UTF-8 或 UTF-16 文本。如果是 GBK 或 Windows-1252 编码，请另存为 UTF-8。",
+      zeroByte: "文件含有 NUL 字符。请删除该字符；如果文件是 UTF-32 编码，请另存为 UTF-8。",
       tooLarge: "文件超过 256 MB。请拆分文件，或改用快照恢复。",
       notKeyFile: '文件应为 {"keys": [{"key": "…", "value": "…"}]}，或 etcdctl get --write-out=json 的输出。',
       noKeys: "文件中没有键。",
