@@ -18,8 +18,8 @@ if (name === undefined) throw new Error("usage: keep-data.js NAME [DIRECTORY]");
 const flags = ["--snapshot-count", "100", "--snapshot-catchup-entries", "10"];
 const member = await Member.start({ name: "kept", command: ["node", join(program, "bin/etcd")], flags });
 const url = `http://${member.endpoint}`;
-const ask = async (path: string, body: object): Promise<void> => {
-  const { status } = await fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
+const ask = async (path: string, body: object, headers: Record<string, string> = {}): Promise<void> => {
+  const { status } = await fetch(`${url}/v3/${path}`, { method: "POST", headers, body: JSON.stringify(body) });
   if (status !== 200) throw new Error(`${path}: ${status}`);
 };
 const saved = join(member.directory, "saved");
@@ -45,7 +45,10 @@ for (let i = 0; i < 250; i++) {
 await ask("kv/deleterange", { key: btoa("k1"), range_end: btoa("k2") });
 await ask("kv/compaction", { revision: "200", physical: true });
 backUp();
-for (let i = 0; i < 20; i++) await ask("kv/put", { key: btoa(`last${i}`), value: btoa("x") });
+// A write with an idempotency key has further fields in its log entry.
+for (let i = 0; i < 20; i++) {
+  await ask("kv/put", { key: btoa(`last${i}`), value: btoa("x") }, i % 2 === 0 ? { "Idempotency-Key": `${i}` } : {});
+}
 const contents = { ...((await contentsOf(url)) as object), ...(!hasAuth && { users: {} }) };
 backUp();
 etcdctl("snapshot", "save", join(saved, "saved.db"));
