@@ -18,7 +18,7 @@ import { repository } from "../harness/repository.js";
 import { writeArchive } from "./release/archive.js";
 import { licensesFile } from "./release/licenses.js";
 import { condaNode, type NodeRuntime, officialNode } from "./release/node.js";
-import { changelogForRelease, changesForVersion, isVersion } from "./release/version.js";
+import { changelogForRelease, changesForVersion, isOlder, isVersion, versionOf } from "./release/version.js";
 
 const output = join(repository, "build/release");
 
@@ -37,6 +37,8 @@ function checkReleasable(version: string): void {
   if (existsSync(join(repository, "tests/releases/testdata", version))) {
     throw new Error(`${version} has been released; to write its files again, run this without --version`);
   }
+  const current = versionOf(repository);
+  if (isOlder(version, current)) throw new Error(`${version} is older than this checkout's version, ${current}`);
   const changed = execFileSync("git", ["status", "--porcelain"], { cwd: repository, encoding: "utf8" });
   if (changed !== "") throw new Error(`commit or remove these changes first:\n${changed.trimEnd()}`);
 }
@@ -126,7 +128,10 @@ function main(): void {
   const runtimes = nodeRuntimes(values.arch, values.node);
   if (version !== undefined) commitRelease(version);
   writeFiles(runtimes);
-  if (version !== undefined) console.log(`Run .ci/run and .ci/full on this commit. If they pass: git tag v${version}`);
+  if (version === undefined) return;
+  console.log("Copy build/release to a safe place, since .ci/full writes it again. Then run on this commit:");
+  console.log("  .ci/run\n  .ci/full\n  node build/tests/e2e/fresh-install.js --all");
+  console.log(`If they pass: git tag v${version}`);
 }
 
 try {

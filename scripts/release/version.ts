@@ -26,6 +26,12 @@ export function isVersion(text: string): boolean {
   return new RegExp(`^${versionPattern}$`).test(text);
 }
 
+/** Pre-releases of one version are in no order, so that `1.2.4-alpha.1` may follow `1.2.4-dev`. */
+export function isOlder(version: string, other: string): boolean {
+  const rank = (text: string): string => (text.includes("-") ? text.replace(/-.*/, ".0") : `${text}.1`);
+  return rank(version).localeCompare(rank(other), "en", { numeric: true }) < 0;
+}
+
 export function versionOf(checkout: string): string {
   return (JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as { readonly version: string }).version;
 }

@@ -63,7 +63,7 @@ function fillRoot(): void {
   }
   const page = readFileSync(join(repository, "docs/operations/archive.md"), "utf8");
   const commands = /^```sh\n(.*?)^```$/ms.exec(page)?.[1] ?? "exit 1";
-  const script = commands.replace(/\/(opt|usr)\//g, `${root}/$1/`);
+  const script = commands.replace(/\/(opt|usr)\//g, `${root}/$1/`).replaceAll("linux-x64", `linux-${process.arch}`);
   execFileSync("sh", ["-euc", script], { cwd: join(repository, "build/release") });
   const tools = ["sh", "readlink"].map((name) => execFileSync("which", [name], { encoding: "utf8" }).trim());
   for (const tool of tools) copyFileSync(tool, join(root, "bin", tool.replace(/^.*\//, "")));

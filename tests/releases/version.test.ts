@@ -6,7 +6,13 @@ import { build } from "@etcd-ts/api/internal/build";
 import { expect, onTestFinished, test } from "vitest";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
-import { changelogForRelease, changesForVersion, isVersion, versionOf } from "../../scripts/release/version.js";
+import {
+  changelogForRelease,
+  changesForVersion,
+  isOlder,
+  isVersion,
+  versionOf,
+} from "../../scripts/release/version.js";
 
 const version = versionOf(repository);
 
@@ -30,6 +36,14 @@ test("another version replaces this one in all of those files", () => {
 test("only versions that npm, Helm and an image tag all accept are versions", () => {
   expect(["1.0.0", "10.20.30-rc.1", "1.0.1-dev"].filter((each) => !isVersion(each))).toEqual([]);
   expect(["", "1.0", "v1.0.0", "01.0.0", "1.0.0-", "1.0.0-rc.01", "1.0.0+a", "1.0.0\n"].filter(isVersion)).toEqual([]);
+});
+
+test("versions are ordered by their numbers, and a pre-release is older than its version", () => {
+  const ordered = ["0.9.0", "1.0.0-rc.1", "1.0.0", "1.0.1-dev", "1.9.0", "1.10.0", "2.0.0-dev"];
+  for (const [index, each] of ordered.entries()) {
+    expect(ordered.filter((other) => isOlder(other, each))).toEqual(ordered.slice(0, index));
+  }
+  expect(isOlder("1.2.4-alpha.1", "1.2.4-dev")).toBe(false);
 });
 
 test("a release takes the unreleased changes of the changelog, and needs some", () => {
