@@ -58,10 +58,7 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     }
     return result(
       checkNames[finding.kind] ?? "members",
-      // Clients can use the other members while one is isolated.
-      (isSevere(finding.kind) && finding.kind !== "isolated") || finding.kind === "backupLagging"
-        ? "critical"
-        : "warning",
+      isCritical(finding) ? "critical" : "warning",
       sentence(finding, state, words).trim() + (error ? ` The error was: ${error}.` : ""),
       ...steps,
     );
@@ -75,6 +72,11 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
     ...checkEndpoints(survey),
     ...checkSize(context),
   ];
+}
+
+/** Clients can use the other members while one is isolated. A leader without the backup ships nothing, and reports no lag. */
+function isCritical({ kind }: Finding): boolean {
+  return (isSevere(kind) && kind !== "isolated") || kind === "backupLagging" || kind === "backupMissing";
 }
 
 function noMember(survey: Survey, context: RemedyContext): CheckResult {

@@ -36,3 +36,11 @@ test("doctor says which members wait, and which have another size", () => {
   const sizes = resultsFor([running("1", "1", ["2"], 1), running("2", "1", ["1"], 2)]);
   expect(sizes).toMatch(/"warning"[^}]*the largest counts: m1 has 1, m2 has 2/);
 });
+
+test("a leader without the continuous backup of the other members is critical", () => {
+  const [leader, follower] = [running("1", "1", ["2"], 2), running("2", "1", ["1"], 2)];
+  follower.view.backup = { kind: "continuous", lagSeconds: 0 };
+  expect(JSON.parse(resultsFor([leader, follower]))).toContainEqual(
+    expect.objectContaining({ check: "backup", severity: "critical" }),
+  );
+});
