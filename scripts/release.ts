@@ -37,6 +37,7 @@ function checkReleasable(version: string): void {
   if (existsSync(join(repository, "tests/releases/testdata", version))) {
     throw new Error(`${version} has been released; to write its files again, run this without --version`);
   }
+  if (version.endsWith("-dev")) throw new Error(`${version} is not a release; to set it, add --version-only`);
   const current = versionOf(repository);
   if (isOlder(version, current)) throw new Error(`${version} is older than this checkout's version, ${current}`);
   const changed = execFileSync("git", ["status", "--porcelain"], { cwd: repository, encoding: "utf8" });

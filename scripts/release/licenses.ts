@@ -8,14 +8,21 @@ import { repository } from "../../harness/repository.js";
 export const licensesFile = "THIRD-PARTY-LICENSES";
 export const bundleDirectories: readonly string[] = ["packages/server/bundle", "packages/ctl/bundle"];
 
-const licenseName = /^(licen[cs]e|copying|notice)/i;
+const licenseName = /^(licen[cs]e|copying|copyright|notice)/i;
+
+/** By package, the directories of the C libraries that are compiled into its native module. */
+const compiledIn: Readonly<Record<string, readonly string[]>> = {
+  lmdb: ["dependencies/lmdb/libraries/liblmdb", "dependencies/lz4/lib"],
+};
 
 /** The licence files of the package in a directory. If it has none, what its manifest says. */
 export function licensesOf(directory: string): string {
   const { name, version, license, author } = readJson<Record<string, unknown>>(join(directory, "package.json"));
-  const texts = readdirSync(directory)
-    .filter((file) => licenseName.test(file))
-    .map((file) => readFileSync(join(directory, file), "utf8").trim());
+  const texts = [".", ...(compiledIn[String(name)] ?? [])].flatMap((part) =>
+    readdirSync(join(directory, part))
+      .filter((file) => licenseName.test(file))
+      .map((file) => readFileSync(join(directory, part, file), "utf8").trim()),
+  );
   const declared = `${license}, ${typeof author === "string" ? author : JSON.stringify(author ?? "its authors")}`;
   return `== ${name} ${version}\n\n${texts.length === 0 ? declared : texts.join("\n\n")}\n`;
 }

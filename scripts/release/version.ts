@@ -65,10 +65,11 @@ export function changesForVersion(checkout: string, version: string): ReadonlyMa
   return changes;
 }
 
-/** Moves the unreleased changes under the version's own heading. */
+/** Moves the unreleased changes under the version's own heading. A pre-release leaves them for the final version. */
 export function changelogForRelease(changelog: string, version: string, date: Date): string {
   const heading = /^## Unreleased\n(?=\n*[^\n#]|\n*###)/m;
   if (!heading.test(changelog)) throw new Error('CHANGELOG.md lists no changes under "## Unreleased"');
+  if (version.includes("-")) return changelog;
   return changelog.replace(heading, `$&\n## ${version} (${date.toISOString().slice(0, 10)})\n`);
 }
 

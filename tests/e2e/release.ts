@@ -6,10 +6,10 @@
  *   npm run release && node build/tests/e2e/release.js
  */
 
-import { match, strictEqual } from "node:assert";
+import { match, ok, strictEqual } from "node:assert";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { build, formatBuild } from "@etcd-ts/api/internal/build";
@@ -132,10 +132,19 @@ function checkVersions(): void {
     );
 }
 
+function checkLicenses(): void {
+  const licenses = readFileSync(join(root, "opt/etcd-ts/THIRD-PARTY-LICENSES"), "utf8");
+  for (const text of ["The OpenLDAP Public License", "Yann Collet", "Node.js is licensed"])
+    ok(licenses.includes(text), text);
+  if (!existsSync(join(root, "opt/etcd-ts/lib/libgcc_s.so.1"))) return;
+  for (const text of ["GCC RUNTIME LIBRARY EXCEPTION", "GNU GENERAL PUBLIC LICENSE"]) ok(licenses.includes(text), text);
+}
+
 try {
   fillRoot();
   const checks = new Checks();
   await checks.run("versions", checkVersions);
+  await checks.run("the licences of the native code", checkLicenses);
   await checks.run("the compose file's cluster", () => runCluster(composition()));
   await checks.run("the StatefulSet's cluster", () => runCluster(statefulSet()));
   await checks.run("restoring a snapshot", () => {

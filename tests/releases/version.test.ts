@@ -51,6 +51,7 @@ test("a release takes the unreleased changes of the changelog, and needs some", 
   const released = changelogForRelease("## Unreleased\n\n### SDK\n\n- New.\n\n## 1.0.0\n", "1.1.0", date);
   expect(released).toBe("## Unreleased\n\n## 1.1.0 (2030-01-02)\n\n### SDK\n\n- New.\n\n## 1.0.0\n");
   expect(() => changelogForRelease(released, "1.2.0", date)).toThrow("lists no changes");
+  expect(changelogForRelease("## Unreleased\n\n- New.\n", "1.1.0-rc.1", date)).toBe("## Unreleased\n\n- New.\n");
 });
 
 test("the programs, the metrics and doctor show the build", async () => {
