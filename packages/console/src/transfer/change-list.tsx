@@ -2,13 +2,13 @@
 
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { type ByteText, showKey } from "../basics/bytes.js";
+import { type ByteText, decodeText, showKey } from "../basics/bytes.js";
 import { formatId } from "../basics/format.js";
 import { useWords } from "../context.js";
 import type { KeyValue } from "../gateway/api.js";
 import { DiffView } from "../values/diff-view.js";
 import { beginningOf } from "../values/preview.js";
-import { spelledOut } from "../values/spelled-out.js";
+import { invisibleKindsIn, spelledOut } from "../values/spelled-out.js";
 import type { EntryLease } from "./key-file.js";
 
 export interface ListedChange {
@@ -40,12 +40,19 @@ export function ChangeList({ changes }: { readonly changes: readonly ListedChang
   );
 }
 
+/** A row may cut off a longer value, so its invisible characters are named again beside it. */
+const uncutBytesMax = 16;
+
 function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
   const { key, value, lease, current } = change;
   const words = useWords();
   const [isOpen, setOpen] = useState(false);
   const kind = changeKind(change);
   const preview = useMemo(() => spelledOut(beginningOf(value ?? "") ?? "", { namesOuterSpaces: true }), [value]);
+  const invisibleKinds = useMemo(
+    () => (value === undefined || value.length <= uncutBytesMax ? [] : invisibleKindsIn(decodeText(value) ?? "")),
+    [value],
+  );
   return (
     <li>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
@@ -53,6 +60,11 @@ function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
           <span class={kind}>{words.changeKinds[kind]}</span>
           <span class="mono">{showKey(key)}</span>
           <span class="value-preview mono quiet-text">{preview}</span>
+          {invisibleKinds.length > 0 && (
+            <span class="invisible-kinds mono">
+              {invisibleKinds.map((character) => spelledOut(character, { namesOuterSpaces: true }))}
+            </span>
+          )}
           {lease !== undefined && <span class="hint">{`${words.lease} ${formatId(lease.id)}`}</span>}
         </summary>
         {isOpen && <DiffView before={current?.value} after={value} />}
