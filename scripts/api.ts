@@ -16,7 +16,7 @@ import { compareReports } from "./api/compare.js";
 import { readPackages } from "./api/read-packages.js";
 import { readPrograms } from "./api/read-programs.js";
 import { formatReport, type Report } from "./api/report.js";
-import { accidentalAdditions } from "./api/surface.js";
+import { accidentalAdditions, type Manual } from "./api/surface.js";
 
 const releases = join(repository, "tests/releases/testdata");
 
@@ -51,10 +51,11 @@ function releasedReports(): readonly Report[] {
 }
 
 /** The pages that describe the libraries to their users. */
-function manual(): readonly string[] {
+function manual(): Manual {
+  const read = (page: string): string => readFileSync(join(repository, page), "utf8");
   const guides = readdirSync(join(repository, "docs/guides")).map((file) => `docs/guides/${file}`);
-  const pages = [...guides, "docs/reference/api.md", "packages/client/README.md", "packages/raft/README.md"];
-  return pages.filter((page) => page.endsWith(".md")).map((page) => readFileSync(join(repository, page), "utf8"));
+  const pages = [...guides, "packages/client/README.md", "packages/raft/README.md"];
+  return { apiPage: read("docs/reference/api.md"), guides: pages.filter((page) => page.endsWith(".md")).map(read) };
 }
 
 async function check(): Promise<void> {

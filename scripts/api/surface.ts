@@ -20,13 +20,24 @@ export interface Surfaces {
   readonly promised: readonly Report[];
 }
 
-/** One line for each export or member that no release had, and that the manual's pages do not show as code. */
+export interface Manual {
+  /** It must name each new export. In the other pages a word such as `value` occurs by chance. */
+  readonly apiPage: string;
+  readonly guides: readonly string[];
+}
+
+function wordsInCode(pages: readonly string[]): ReadonlySet<string> {
+  const code = pages.flatMap((page) => page.match(/^```.*?^```|`[^`]+`/gms) ?? []);
+  return new Set(code.flatMap((text) => text.match(/[\w$]+/g) ?? []));
+}
+
+/** One line for each export or member that no release had, and that the manual does not show as code. */
 export function accidentalAdditions(
   { released, exported, promised }: Surfaces,
-  pages: readonly string[],
+  { apiPage, guides }: Manual,
 ): readonly string[] {
-  const code = pages.flatMap((page) => page.match(/^```.*?^```|`[^`]+`/gms) ?? []);
-  const mentioned = new Set(code.flatMap((text) => text.match(/[\w$]+/g) ?? []));
+  const listed = wordsInCode([apiPage]);
+  const mentioned = wordsInCode([apiPage, ...guides]);
   const oldExports = new Set(released.flatMap((report) => Object.keys(report.exports)));
   const oldMembers = new Set(released.flatMap(membersIn).map(([, name]) => name));
   const protocolFields = new Set(exported.flatMap(generatedMembersIn));
@@ -36,9 +47,9 @@ export function accidentalAdditions(
     if (oldExports.has(key) || generatedEntryPoint.test(entry)) continue;
     if (!supportedEntryPoints.includes(entry)) {
       lines.add(`${entry} ${name}: is new in a deprecated entry point; export it from ./internal`);
-    } else if (!mentioned.has(name)) {
+    } else if (!listed.has(name)) {
       lines.add(
-        `${entry} ${name}: is new, and the manual does not mention it; document it, or export it from ./internal`,
+        `${entry} ${name}: is new, and docs/reference/api.md does not name it; document it, or do not export it there`,
       );
     }
   }

@@ -7,17 +7,21 @@ import { accidentalAdditions } from "../../scripts/api/surface.js";
 const old = { "client value connect": "*", "store value Mvcc": "*" };
 const released = [{ exports: old, types: { Etcd: { members: { close: "*" } } } }];
 
-function additions({ exports = {}, types = {} }, page = "") {
+function additions({ exports = {}, types = {} }, apiPage = "", guide = "") {
   const exported = [{ exports: { ...old, ...exports }, types }];
-  const lines = accidentalAdditions({ released, exported, promised: [{ exports: {}, types }] }, [page]);
+  const lines = accidentalAdditions(
+    { released, exported, promised: [{ exports: {}, types }] },
+    { apiPage, guides: [guide] },
+  );
   return lines.map((line) => line.split(":")[0]);
 }
 
-test("a new export must be shown as code in the manual", () => {
+test("a new export must be shown as code on the API page", () => {
   const exports = { "client value drain": "*" };
   expect(additions({})).toEqual([]);
   expect(additions({ exports })).toEqual(["client drain"]);
   expect(additions({ exports }, "`drained` calls drain `first`")).toEqual(["client drain"]);
+  expect(additions({ exports }, "", "`server.drain`")).toEqual(["client drain"]);
   expect(additions({ exports }, "Call `drain(etcd)`.")).toEqual([]);
   expect(additions({ exports }, "```ts\nlog(`a`);\ndrain();\n```")).toEqual([]);
 });
@@ -31,7 +35,7 @@ test("a new member of a promised type must be in the manual, also inside an argu
   const options = { union: ["undefined", { members: { "force?": "boolean" } }] };
   const types = { "Etcd~2": { members: { close: { calls: [{ takes: { options }, returns: "void" }] }, queue: "*" } } };
   expect(additions({ types })).toEqual(["Etcd.force", "Etcd.queue"]);
-  expect(additions({ types }, "`close({ force })`")).toEqual(["Etcd.queue"]);
+  expect(additions({ types }, "", "`close({ force })`")).toEqual(["Etcd.queue"]);
 });
 
 test("a new field of a generated message needs no mention", () => {
