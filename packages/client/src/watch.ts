@@ -66,7 +66,7 @@ export class WatchClient {
       remove: (removed) => {
         signal?.removeEventListener("abort", onAbort);
         stream.remove(removed);
-        // Metadata such as tokens come and go: streams that carry nothing are not kept.
+        // There is a stream for each set of metadata, and tokens change, so empty streams would pile up.
         if (stream.isEmpty && this.#streams.get(name) === stream) this.#streams.delete(name);
       },
       requestProgress: () => stream.requestProgress(),

@@ -113,7 +113,8 @@ export interface ServerCall {
   /** Bytes accepted by `send` and not yet handed to the socket. */
   readonly unsentBytes: number;
   /**
-   * The same for all calls of the connection, plus the bytes in its socket. Undefined where calls share no connection.
+   * The sum of `unsentBytes` over the connection's calls, plus the bytes in its socket.
+   * Undefined where calls share no connection.
    */
   readonly connectionUnsentBytes?: number;
   /** Response bytes that the connection has sent so far. It grows while the client reads. */

@@ -7,7 +7,7 @@
 
 /** Who waits for fetches. */
 export interface RowReader {
-  /** The flow in whose share they are read; undefined for apply, which goes first. */
+  /** The flow whose fair share of the disk the reads count towards. Undefined for apply, whose reads go first. */
   readonly flow: string | undefined;
   /** Once this is true, the fetches that have not begun end without a read. */
   hasEnded?(): boolean;

@@ -225,7 +225,7 @@ export class Keyspace<T> {
   async deleteAll(options: PrefixOptions = {}): Promise<number> {
     check("the options of deleteAll", options, is.object);
     const { prefix = "", signal, timeoutMs, ...others } = checkOptions("deleteAll", options, prefixRules);
-    // Neither a missing variable nor an option that was meant to narrow the deletion may delete everything.
+    // Refuse `prefix: undefined` and unknown options, because ignoring them would delete the whole keyspace.
     if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
     const [other] = Object.keys(others);
     if (other !== undefined) throw new TypeError(`deleteAll has no option ${JSON.stringify(other)}`);

@@ -108,9 +108,9 @@ export class LogKeeper {
   #bytesSinceCut = 0;
   /** Oldest first. They give the size of the retained entries without visiting each entry. */
   readonly #stretches: Stretch[] = [];
-  /** The snapshot record that is being made. Neither this nor the next rejects. */
+  /** Resolves when the current snapshot record has been written. It never rejects. */
   #marking: Promise<void> | undefined;
-  /** The part of the latest one that no longer waits for the database. */
+  /** The last step of `#marking`, which begins after the database has committed. It never rejects. */
   #releasing: Promise<unknown> | undefined;
   /** While a snapshot is being sent to a follower, the entries after it must be kept. */
   #holds = 0;
@@ -170,8 +170,8 @@ export class LogKeeper {
   }
 
   /**
-   * Deletes all segments that a restart does not need, unless the flags keep all. It does not wait for the database, so a
-   * commit may wait for it.
+   * Deletes all segments that a restart does not need, unless the flags keep all. It never waits for a commit of the
+   * database, so a commit can await it without a deadlock.
    */
   async purgeReleased(): Promise<void> {
     await this.#releasing;

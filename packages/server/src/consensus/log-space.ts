@@ -24,7 +24,7 @@ export interface LogSpaceOptions {
 const checkIntervalBytes = 1 << 20;
 /** Eight full commits. Where the WAL's limit is lower, so are the commits (bootstrap/wal-size.ts). */
 const reserveBytesMax = 64 << 20;
-/** A damaged database commits nothing until it is replaced, which takes a write to the WAL. */
+/** The wait needs a limit: a damaged database never commits, and its replacement must first be recorded in the WAL. */
 const commitWaitMsMax = 30_000;
 const quietMs = 60_000;
 

@@ -24,7 +24,8 @@ export function* indexPieces(index: KeyIndex, revision: number, pieceBytes: numb
   const parts = KeyIndex.partsOf(index);
   const { rows, keys, history } = parts;
   const { firstId } = history;
-  // A key that existed at the revision has a slot below this end. Only those with a history are entered.
+  // Maps the slot of each key that has a history to the key's number in the image. Keys that are created while the image is
+  // written may lie beyond `rows.end`, but they did not exist at `revision` and are left out.
   const numbers = { bySlot: new Uint32Array(rows.end), next: 0 };
   const writer = new PieceWriter();
   writer.number(headPiece);

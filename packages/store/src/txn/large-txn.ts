@@ -14,7 +14,7 @@ const tags = { success: 0x12, failure: 0x1a, requestTxn: 0x22 } as const;
 /** Deeper transactions are left to the generated decoder, which limits the depth. */
 const depthMax = 128;
 
-/** Units for the beginning of a transaction. They cover any without nested ones, at the default `--max-txn-ops`. */
+/** The budget of `decodeTxnStart`. At the default `--max-txn-ops` it decodes all of a transaction that has no nested ones. */
 const startUnits = 1024;
 
 type Mutable = { readonly compare: Compare[]; readonly success: RequestOp[]; readonly failure: RequestOp[] };

@@ -239,7 +239,10 @@ export class WatchHub {
 
   // Driven by the server.
 
-  /** @internal From now on a step may only begin fetches, and the next one should wait for them. */
+  /**
+   * @internal Makes catch-up fetch its rows before it reads them. A `syncStep` may then start fetches and deliver nothing,
+   * so the caller should wait for `fetches` before the next step.
+   */
   fetchWith(fetches: Fetches): void {
     this.#fetcher = new CatchUpFetcher(this.#source, fetches, this.#syncBytesMax);
   }
