@@ -73,7 +73,7 @@ function nodeRuntimes(
   return new Map(
     architectures.map((arch) => {
       if (arch !== "x64" && arch !== "arm64") throw new Error(`--arch is x64 or arm64, not ${arch}`);
-      return [`linux-${arch}`, directory === undefined ? condaNode(arch) : officialNode(directory)];
+      return [`linux-${arch}`, directory === undefined ? condaNode(arch) : officialNode(directory, arch)];
     }),
   );
 }

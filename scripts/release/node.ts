@@ -23,10 +23,21 @@ interface CondaPackage {
 
 const condaPlatforms = { x64: "linux-64", arm64: "linux-aarch64" } as const;
 
-export function officialNode(directory: string): NodeRuntime {
-  const missing = ["bin/node", "LICENSE"].find((file) => !existsSync(join(directory, file)));
+/** The field `e_machine` of an ELF header. */
+const elfMachines = { x64: 62, arm64: 183 } as const;
+const elfMachineOffset = 18;
+const versionHeader = "include/node/node_version.h";
+
+/** The program may be for another architecture, so it is read and not run. */
+export function officialNode(directory: string, architecture: keyof typeof elfMachines): NodeRuntime {
+  const missing = ["bin/node", "LICENSE", versionHeader].find((file) => !existsSync(join(directory, file)));
   if (missing !== undefined)
     throw new Error(`${directory} is not an unpacked archive of Node.js: it has no ${missing}`);
+  const major = /^#define NODE_MAJOR_VERSION (\d+)/m.exec(readFileSync(join(directory, versionHeader), "utf8"))?.[1];
+  if (major !== "24") throw new Error(`${directory} has Node.js ${major ?? "of an unknown version"}, not 24`);
+  const program = readFileSync(join(directory, "bin/node"));
+  if (program.toString("latin1", 0, 4) !== "\x7fELF" || program[elfMachineOffset] !== elfMachines[architecture])
+    throw new Error(`${join(directory, "bin/node")} is not a program for Linux on ${architecture}`);
   return {
     files: [join(directory, "bin/node")],
     licenses: [`== Node.js\n\n${readFileSync(join(directory, "LICENSE"), "utf8")}`],
