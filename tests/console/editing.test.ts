@@ -182,7 +182,7 @@ test("YAML and .env files are imported into a prefix", async () => {
   expect(previews.sort()).toEqual(["C:LFew", "C:\\tools\\bin", "SPACEa bSPACE", "a", "aTABbU+001B"]);
   await choose(".env", `LONG="${"x".repeat(300)}\t\t "\nPLAIN=${"x y".repeat(100)}\nSHORT=a\tb\n`);
   await shown("files/LONG");
-  expect(await page.locator(".plan .invisible-kinds").allTextContents()).toEqual(["TABSPACE"]);
+  expect(await page.locator(".plan .invisible-kinds").allTextContents()).toEqual(["TABSPACE", "TAB"]);
   await choose("a.yaml", "db:\r\n  version: 1.10\r\n  hosts: [a, b]\r\n");
   await shown("files/db/version");
   await page.getByLabel("Into the prefix").fill("imported");

@@ -40,19 +40,14 @@ export function ChangeList({ changes }: { readonly changes: readonly ListedChang
   );
 }
 
-/** A row may cut off a longer value, so its invisible characters are named again beside it. */
-const uncutBytesMax = 16;
-
 function ChangeRow({ change }: { readonly change: ListedChange }): JSX.Element {
   const { key, value, lease, current } = change;
   const words = useWords();
   const [isOpen, setOpen] = useState(false);
   const kind = changeKind(change);
   const preview = useMemo(() => spelledOut(beginningOf(value ?? "") ?? "", { namesOuterSpaces: true }), [value]);
-  const invisibleKinds = useMemo(
-    () => (value === undefined || value.length <= uncutBytesMax ? [] : invisibleKindsIn(decodeText(value) ?? "")),
-    [value],
-  );
+  // A narrow row can cut off any value, so its invisible characters are named again beside it.
+  const invisibleKinds = useMemo(() => invisibleKindsIn(decodeText(value ?? "") ?? ""), [value]);
   return (
     <li>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
