@@ -31,12 +31,17 @@ function wordsInCode(pages: readonly string[]): ReadonlySet<string> {
   return new Set(code.flatMap((text) => text.match(/[\w$]+/g) ?? []));
 }
 
+/** Code that is a name alone or a call of it. A part of a path, as `raft` in `@etcd-ts/raft`, names no export. */
+function namesListedIn(page: string): ReadonlySet<string> {
+  return new Set(page.match(/(?<=`)[\w$]+(?=[`(])/g));
+}
+
 /** One line for each export or member that no release had, and that the manual does not show as code. */
 export function accidentalAdditions(
   { released, exported, promised }: Surfaces,
   { apiPage, guides }: Manual,
 ): readonly string[] {
-  const listed = wordsInCode([apiPage]);
+  const listed = namesListedIn(apiPage);
   const mentioned = wordsInCode([apiPage, ...guides]);
   const oldExports = new Set(released.flatMap((report) => Object.keys(report.exports)));
   const oldMembers = new Set(released.flatMap(membersIn).map(([, name]) => name));

@@ -23,7 +23,8 @@ test("a new export must be shown as code on the API page", () => {
   expect(additions({ exports }, "`drained` calls drain `first`")).toEqual(["client drain"]);
   expect(additions({ exports }, "", "`server.drain`")).toEqual(["client drain"]);
   expect(additions({ exports }, "Call `drain(etcd)`.")).toEqual([]);
-  expect(additions({ exports }, "```ts\nlog(`a`);\ndrain();\n```")).toEqual([]);
+  expect(additions({ exports }, "`other`, `drain`")).toEqual([]);
+  expect(additions({ exports }, "`@etcd-ts/drain`, `drain-*`")).toEqual(["client drain"]);
 });
 
 test("a deprecated entry point gains only what is generated", () => {
