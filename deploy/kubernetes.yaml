@@ -139,7 +139,7 @@ spec:
               app: "etcd"
       containers:
         - name: etcd
-          image: "etcd-ts:1.0.0-rc.1"
+          image: "etcd-ts:1.0.0"
           imagePullPolicy: IfNotPresent
           command: [etcd]
           env:
