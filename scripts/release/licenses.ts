@@ -23,6 +23,11 @@ const compiledIn: Readonly<Record<string, readonly string[]>> = {
   lmdb: ["dependencies/lmdb/libraries/liblmdb", "dependencies/lz4/lib"],
 };
 
+/** The text of each licence that an SPDX expression names. */
+export function standardTexts(expression: string): readonly string[] {
+  return expression.split(/[ ()]/).flatMap((id) => standardLicenses[id]?.licenseText.trim() ?? []);
+}
+
 /** The licence files of the package in a directory. If it has none, what its manifest says, and that licence's standard text. */
 export function licensesOf(directory: string): string {
   const {
@@ -38,7 +43,7 @@ export function licensesOf(directory: string): string {
   );
   if (texts.length === 0) {
     texts.push(`${license}, ${(typeof author === "string" ? author : author?.name) ?? "its authors"}`);
-    texts.push(...license.split(/[ ()]/).flatMap((id) => standardLicenses[id]?.licenseText.trim() ?? []));
+    texts.push(...standardTexts(license));
   }
   return `== ${name} ${version}\n\n${texts.join("\n\n")}\n`;
 }
