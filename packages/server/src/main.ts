@@ -10,11 +10,14 @@ import type { MemberConfig } from "./config/member-config.js";
 import type { Etcd } from "./embed/embed.js";
 import type { Env } from "./env.js";
 import type { NodeEnv } from "./platform/env.js";
-import { blockingCalls, pooledCalls } from "./platform/file-calls.js";
+import { blockingCalls, offLoopCalls } from "./platform/file-calls.js";
+import { fileThreads } from "./platform/file-threads.js";
 import { setHeapGrowth } from "./platform/heap-growth.js";
 import { defaultHost } from "./platform/host.js";
 import { memoryLimits } from "./platform/memory-limits.js";
 import { serverVersion } from "./version.js";
+
+const fileThreadsDelayMs = 250;
 
 /** A function of its own, since what is bundled for `require` cannot use top-level await. */
 async function main(): Promise<void> {
@@ -131,9 +134,11 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
     limitGarbage(memoryBytes);
     env.disk.calls = blockingCalls;
     const onOpened = (): void => {
-      env.disk.calls = pooledCalls;
+      env.disk.calls = offLoopCalls;
+      // Nothing in this program fills Node's pool so soon, and a thread that starts would take CPU time from the start.
+      setTimeout(() => void fileThreads.retain(), fileThreadsDelayMs).unref();
     };
-    etcd = await startMember(config, { env, onOpened });
+    etcd = await startMember(config, { env, onOpened, hasFileThreads: true });
     if (process.env["NOTIFY_SOCKET"]) {
       const { notifyReady } = await import("./platform/service-manager.js");
       await notifyReady(process.env["NOTIFY_SOCKET"], env.logger);

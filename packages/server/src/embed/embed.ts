@@ -14,7 +14,9 @@ import { migrateFormat } from "../maintenance/format-migration.js";
 import type { Member } from "../member/member.js";
 import { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { discoveryService } from "../platform/discovery-client.js";
+import { NodeDisk } from "../platform/disk.js";
 import { createNodeEnv } from "../platform/env.js";
+import { fileThreads } from "../platform/file-threads.js";
 import { LineWriter } from "../platform/line-writer.js";
 import { probeLmdb } from "../platform/lmdb-probe.js";
 import { createNetwork, type PeerTls } from "../platform/peer-http.js";
@@ -54,10 +56,25 @@ export interface StartOptions {
   readonly onFailure?: (error: Error) => void;
   /** @internal Called when the member's data are open, before it joins its peers. */
   readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
+  /** @internal The caller starts the threads of platform/file-threads.ts. */
+  readonly hasFileThreads?: boolean;
 }
 
 /** Starts a member and resolves when it is ready. Rejects with the fault that kept it from starting. @hidden */
 export async function startMember(given: GivenConfig, options: StartOptions = {}): Promise<Etcd> {
+  const hasRealDisk = !given.memory && (options.env === undefined || options.env.disk instanceof NodeDisk);
+  if (!hasRealDisk || options.hasFileThreads === true) return runMember(given, options);
+  const release = once(async () => fileThreads.release());
+  try {
+    const [, etcd] = await Promise.all([fileThreads.retain(), runMember(given, options)]);
+    return { ...etcd, close: once(() => etcd.close().finally(release)) };
+  } catch (error) {
+    await release();
+    throw error;
+  }
+}
+
+async function runMember(given: GivenConfig, options: StartOptions): Promise<Etcd> {
   const { world, config, access, rootPassword } = await worldOf(completeConfig(given), options);
   let close = (): Promise<void> => access.ports.close();
   const end = new MemberEnd(world, { onFailure: options.onFailure, close: () => close() });

@@ -1,10 +1,11 @@
 /** Starts the thread of commit.worker.ts, and defines its messages. */
 
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { Batch, ScrubPosition } from "../storage/backend/database.js";
 import type { Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
 import type { CommitTimes, TableStats } from "./lmdb-commit.js";
+import { startWorker } from "./start-worker.js";
 
 export interface CommitOptions {
   readonly directory: string;
@@ -53,8 +54,7 @@ export function startCommitWorker(file: string, options: CommitOptions): Worker 
   const gate = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
   holdExitFor(gate);
   const workerData: WorkerData = { ...options, gate };
-  // Options of the process such as --input-type, or conditions that select sources, do not apply to this file.
-  const worker = new Worker(file, { workerData, execArgv: [] });
+  const worker = startWorker(file, { workerData });
   worker.once("exit", () => releaseExit(gate));
   return worker;
 }

@@ -2,9 +2,10 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { DiskError } from "../env.js";
 import { NodeDisk } from "./disk.js";
+import { fileThreads } from "./file-threads.js";
 
 let root: string;
 const disk = new NodeDisk();
@@ -17,7 +18,20 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-describe("a file", () => {
+const places = ["Node's pool", "the file threads"];
+
+function callOn(place: string): void {
+  if (place === places[0]) return;
+  beforeAll(async () => {
+    await fileThreads.retain();
+    expect(fileThreads.isRunning).toBe(true);
+    return () => fileThreads.release();
+  });
+}
+
+describe.each(places)("a file on %s", (place) => {
+  callOn(place);
+
   test("is written in parts, by each of the ways", async () => {
     const path = join(root, "a");
     const file = await disk.open(path, "write");
@@ -58,7 +72,9 @@ describe("a file", () => {
   });
 });
 
-describe("a failure is told by the system's name of it", () => {
+describe.each(places)("a failure on %s has the system's name of it", (place) => {
+  callOn(place);
+
   test("missing and forbidden", async () => {
     await expect(disk.open(join(root, "none"), "read")).rejects.toMatchObject({ code: "ENOENT" });
     expect(await disk.readFile(join(root, "none"))).toBeUndefined();
@@ -106,6 +122,8 @@ test("what is written durably goes to the file that was opened, whatever its nam
 test("a closed file does not keep a process from ending", () => {
   const program = `
     import { NodeDisk } from ${JSON.stringify(new URL("../../dist/platform/disk.js", import.meta.url).href)};
+    import { fileThreads } from ${JSON.stringify(new URL("../../dist/platform/file-threads.js", import.meta.url).href)};
+    await fileThreads.retain();
     const file = await new NodeDisk().open(${JSON.stringify(join(root, "a"))}, "write");
     await file.writeAndSync(0, [new Uint8Array(10)]);
     await file.close();`;

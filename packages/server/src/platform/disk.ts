@@ -2,27 +2,28 @@
 
 import fs from "node:fs";
 import { dirname, resolve } from "node:path";
-import { promisify } from "node:util";
 import { concatBytes } from "@etcd-ts/api";
 import { tryLock, unlock } from "fs-native-extensions";
 import { type Disk, DiskError, type DiskFile, type DiskLock, type OnSynced, type OpenMode } from "../env.js";
-import { type FileCalls, pooledCalls, unlessMissing } from "./file-calls.js";
+import {
+  append,
+  callOffLoop,
+  type FileCalls,
+  offLoopCalls,
+  readAt,
+  unlessMissing,
+  writeAll,
+  writeZeros,
+} from "./file-calls.js";
+import { type SyncTimes, totalSize } from "./file-thread.js";
 import { diskFreeBytes } from "./lmdb-commit.js";
 import { placeCheck } from "./place-check.js";
-import { SyncWorker, totalSize } from "./sync-worker.js";
 
-const read = promisify(fs.read);
-const writev = promisify(fs.writev);
-const fdatasync = promisify(fs.fdatasync);
-const ftruncate = promisify(fs.ftruncate);
-const fstat = promisify(fs.fstat);
-const close = promisify(fs.close);
-
+const { close } = offLoopCalls;
 const directoryMode = 0o700;
 const fileMode = 0o600;
 /** How many directories of a path are synced to its parents although they were there: a member's own and its parent. */
 const existingLevelsSynced = 2;
-const zeros = new Uint8Array(1 << 20);
 
 const openFlags: Readonly<Record<OpenMode, number>> = {
   read: fs.constants.O_RDONLY,
@@ -32,14 +33,13 @@ const openFlags: Readonly<Record<OpenMode, number>> = {
 
 export class NodeDisk implements Disk {
   onSynced: OnSynced = () => {};
-  /** Only for names and directories: they do not change where an open file is read, written and synced. */
-  calls: FileCalls = pooledCalls;
-  readonly #syncWorker = new SyncWorker();
+  /** These are only for names and directories: they do not change where an open file is read, written and synced. */
+  calls: FileCalls = offLoopCalls;
   readonly #reportSync: OnSynced = (bytes, writeMs, syncMs) => this.onSynced(bytes, writeMs, syncMs);
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const fd = await attempt("open", path, () => this.calls.open(path, openFlags[mode], fileMode));
-    return new NodeDiskFile(fd, path, mode === "read" ? undefined : this.#syncWorker, this.#reportSync);
+    return new NodeDiskFile(fd, path, this.#reportSync);
   }
 
   async readFile(path: string): Promise<Uint8Array | undefined> {
@@ -153,7 +153,7 @@ export class NodeDisk implements Disk {
  * Makes a directory and its parents, mode 0700; returns the first that was made. `mkdir` with `recursive` would go on for
  * ever where a directory takes no other, as /proc does. Rejects with the system's error, which names the one at fault.
  */
-export async function makeDirectories(path: string, calls: FileCalls = pooledCalls): Promise<string | undefined> {
+export async function makeDirectories(path: string, calls: FileCalls = offLoopCalls): Promise<string | undefined> {
   const missing: string[] = [];
   for (let at = resolve(path); !(await isDirectory(at, calls)); at = dirname(at)) missing.push(at);
   for (const directory of missing.toReversed()) {
@@ -165,10 +165,10 @@ export async function makeDirectories(path: string, calls: FileCalls = pooledCal
   return missing.at(-1);
 }
 
-/** False when there is nothing. */
+/** Returns false when the path does not exist. */
 async function isDirectory(path: string, calls: FileCalls): Promise<boolean> {
   const stat = await calls.stat(path);
-  if (stat === undefined || stat.isDirectory()) return stat !== undefined;
+  if (stat === undefined || (stat.mode & fs.constants.S_IFMT) === fs.constants.S_IFDIR) return stat !== undefined;
   throw Object.assign(new Error(`${path} is no directory`), { code: "ENOTDIR", path });
 }
 
@@ -189,43 +189,28 @@ class NodeDiskFile implements DiskFile {
   /** Changes that only a sync makes durable: how many have begun or ended, and of these how many one has covered. */
   #changes = 0;
   #syncedChanges = 0;
-  /** Absent for a file that is only read. */
-  readonly #syncWorker: SyncWorker | undefined;
   readonly #onSynced: OnSynced;
   #closed = false;
 
-  constructor(fd: number, path: string, syncWorker: SyncWorker | undefined, onSynced: OnSynced) {
+  constructor(fd: number, path: string, onSynced: OnSynced) {
     this.#onSynced = onSynced;
     this.#fd = fd;
     this.#path = path;
-    this.#syncWorker = syncWorker;
-    syncWorker?.addFile();
   }
 
   async read(offset: number, length: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(length);
-    let done = 0;
-    while (done < length) {
-      const { bytesRead } = await attempt("read", this.#path, () =>
-        read(this.#fd, bytes, done, length - done, offset + done),
-      );
-      if (bytesRead === 0) break;
-      done += bytesRead;
+    const pieces: Uint8Array[] = [];
+    for (let done = 0; done < length; ) {
+      const piece = await attempt("read", this.#path, () => readAt(this.#fd, offset + done, length - done));
+      if (piece.length === 0) break;
+      pieces.push(piece);
+      done += piece.length;
     }
-    return bytes.subarray(0, done);
+    return pieces.length === 1 ? (pieces[0] as Uint8Array) : concatBytes(pieces);
   }
 
-  async write(offset: number, bytes: readonly Uint8Array[]): Promise<void> {
-    await this.#change(() => this.#write(this.#fd, offset, bytes));
-  }
-
-  async #write(fd: number, offset: number, bytes: readonly Uint8Array[]): Promise<void> {
-    let rest = bytes;
-    for (let at = offset; rest.length > 0; ) {
-      const { bytesWritten } = await attempt("write", this.#path, () => writev(fd, rest, at));
-      at += bytesWritten;
-      rest = skipBytes(rest, bytesWritten);
-    }
+  async write(offset: number, parts: readonly Uint8Array[]): Promise<void> {
+    await this.#change("write", () => writeAll({ fd: this.#fd, offset, parts, needsSync: false }));
   }
 
   writeAndSyncNow(offset: number, bytes: readonly Uint8Array[]): void {
@@ -251,16 +236,18 @@ class NodeDiskFile implements DiskFile {
 
   async writeAndSync(offset: number, bytes: readonly Uint8Array[]): Promise<void> {
     const durableFd = this.#forDurableWrite();
-    if (this.#syncWorker?.takesNext() === true) {
-      const file = { fd: durableFd ?? this.#fd, path: this.#path, needsSync: durableFd === undefined };
-      const { writeMs, syncMs } = await this.#syncWorker.writeAndSync(file, offset, bytes);
-      return this.#onSynced(totalSize(bytes), writeMs, syncMs);
+    const needsSync = durableFd === undefined;
+    const changes = this.#changes;
+    let took: SyncTimes;
+    try {
+      took = await append({ fd: durableFd ?? this.#fd, offset, parts: bytes, needsSync });
+    } catch (error) {
+      throw new DiskError((error as NodeJS.ErrnoException).syscall ?? "write", this.#path, codeOf(error), error);
     }
-    const beganMs = performance.now();
-    await this.#write(durableFd ?? this.#fd, offset, bytes);
-    const writtenMs = durableFd === undefined ? performance.now() : beganMs;
-    if (durableFd === undefined) await this.syncData();
-    this.#onSynced(totalSize(bytes), writtenMs - beganMs, performance.now() - writtenMs);
+    // All the time of a write that is durable by itself counts as its sync.
+    if (!needsSync) return this.#onSynced(totalSize(bytes), 0, took.writeMs + took.syncMs);
+    this.#syncedChanges = changes;
+    this.#onSynced(totalSize(bytes), took.writeMs, took.syncMs);
   }
 
   /** The descriptor whose writes are durable; undefined when a sync must cover earlier changes, or there is none. */
@@ -270,30 +257,30 @@ class NodeDiskFile implements DiskFile {
     return this.#durableFd;
   }
 
-  async #change(work: () => Promise<void>): Promise<void> {
+  async #change(operation: string, work: () => Promise<unknown>): Promise<void> {
     this.#changes++;
-    await work();
+    await attempt(operation, this.#path, work);
     this.#changes++;
   }
 
   async syncData(): Promise<void> {
     const changes = this.#changes;
-    await attempt("fdatasync", this.#path, () => fdatasync(this.#fd));
+    await attempt("fdatasync", this.#path, () => callOffLoop("fdatasync", this.#fd));
     this.#syncedChanges = changes;
   }
 
   async truncate(length: number): Promise<void> {
-    await this.#change(() => attempt("truncate", this.#path, () => ftruncate(this.#fd, length)));
+    await this.#change("truncate", () => callOffLoop("ftruncate", this.#fd, length));
   }
 
   async zero(offset: number, length: number): Promise<void> {
-    for (let at = offset; at < offset + length; at += zeros.length) {
-      await this.#write(this.#fd, at, [zeros.subarray(0, Math.min(zeros.length, offset + length - at))]);
+    for (let done = 0; done < length; ) {
+      done += await attempt("write", this.#path, () => writeZeros(this.#fd, offset + done, length - done));
     }
   }
 
   async size(): Promise<number> {
-    const stat = await attempt("stat", this.#path, () => fstat(this.#fd));
+    const stat = await attempt("stat", this.#path, () => callOffLoop<fs.Stats>("fstat", this.#fd));
     return stat.size;
   }
 
@@ -303,30 +290,16 @@ class NodeDiskFile implements DiskFile {
     const durableFd = this.#durableFd ?? undefined;
     if (durableFd !== undefined) await attempt("close", this.#path, () => close(durableFd));
     await attempt("close", this.#path, () => close(this.#fd));
-    this.#syncWorker?.removeFile();
   }
 }
 
-/** By way of the open descriptor, as the file may have been renamed; undefined without /proc. */
+/** Opens the file through its descriptor, as it may have been renamed. Returns undefined without /proc. */
 function openDurable(fd: number): number | undefined {
   try {
     return fs.openSync(`/proc/self/fd/${fd}`, fs.constants.O_WRONLY | fs.constants.O_DSYNC);
   } catch {
     return undefined;
   }
-}
-
-/** What remains of `parts` behind their first `count` bytes. */
-function skipBytes(parts: readonly Uint8Array[], count: number): readonly Uint8Array[] {
-  let rest = count;
-  let first = 0;
-  for (const part of parts) {
-    if (rest < part.length) break;
-    rest -= part.length;
-    first++;
-  }
-  const [partial, ...others] = parts.slice(first);
-  return partial === undefined ? [] : [partial.subarray(rest), ...others];
 }
 
 async function attempt<T>(operation: string, path: string, work: () => Promise<T>): Promise<T> {

@@ -3,9 +3,11 @@
  * would be a task of its own. A thread takes about 8 MB, so it ends when it has been idle for a while.
  */
 
-import { Worker } from "node:worker_threads";
+import { setImmediate } from "node:timers";
+import type { Worker } from "node:worker_threads";
 import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
 import { workerFile } from "./bundled-file.js";
+import { startWorker } from "./start-worker.js";
 
 export interface FetchOptions {
   readonly path: string;
@@ -13,6 +15,8 @@ export interface FetchOptions {
 }
 
 const idleMsMax = 30_000;
+/** Touching cached pages takes microseconds, so a fetch that takes this long on Node's pool has probably not begun. */
+const poolWaitMsMax = 20;
 
 interface Thread {
   readonly worker: Worker;
@@ -25,6 +29,8 @@ export class FetchThreads {
   readonly #options: FetchOptions;
   readonly #threads = new Set<Thread>();
   #isUsable = true;
+  /** How many fetches are still on Node's pool after `poolWaitMsMax`. */
+  #overdueCount = 0;
 
   constructor(options: FetchOptions) {
     this.#options = options;
@@ -41,6 +47,16 @@ export class FetchThreads {
     });
   }
 
+  /** Fetches by `touch`, which is cheaper but needs Node's pool, and by `fetch` while that pool is held up. */
+  async fetchOnPool(keys: readonly Uint8Array[], touch: () => Promise<unknown>): Promise<unknown> {
+    if (this.#overdueCount > 0) return this.fetch(keys) ?? touch();
+    const touching = touch();
+    if (await endsSoon(touching)) return;
+    this.#overdueCount++;
+    void Promise.allSettled([touching]).then(() => this.#overdueCount--);
+    return this.fetch(keys) ?? touching;
+  }
+
   async close(): Promise<void> {
     this.#isUsable = false;
     await Promise.all([...this.#threads].map((thread) => this.#end(thread)));
@@ -52,7 +68,7 @@ export class FetchThreads {
     const file = workerFile("fetch");
     if (file === undefined) return undefined;
     const resourceLimits = { maxYoungGenerationSizeMb: 2 };
-    const worker = new Worker(file, { workerData: this.#options, execArgv: [], resourceLimits });
+    const worker = startWorker(file, { workerData: this.#options, resourceLimits });
     const idleTimer = setTimeout(() => thread.resolve ?? this.#end(thread), idleMsMax).unref();
     const thread: Thread = { worker, resolve: undefined, idleTimer };
     worker.on("message", () => {
@@ -72,4 +88,15 @@ export class FetchThreads {
     await thread.worker.terminate();
     thread.resolve?.();
   }
+}
+
+function endsSoon(work: Promise<unknown>): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    // After a long iteration of the loop, timers fire before the pool's results are seen.
+    const timer = setTimeout(() => setImmediate(resolve, false), poolWaitMsMax);
+    work.then(() => {
+      clearTimeout(timer);
+      resolve(true);
+    }, reject);
+  });
 }

@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { NodeDisk } from "./disk.js";
-import { blockingCalls, type FileCalls, pooledCalls } from "./file-calls.js";
+import { blockingCalls, type FileCalls, offLoopCalls } from "./file-calls.js";
+import { fileThreads } from "./file-threads.js";
 
 type Operation = (disk: NodeDisk, path: string) => Promise<unknown>;
 
@@ -35,8 +36,12 @@ async function outcome(calls: FileCalls, operation: Operation, name: string): Pr
   }
 }
 
-test.each(Object.entries(operations))("%s does the same in the loop as on a thread", async (_name, operation) => {
-  for (const name of ["tree", "file", "link", "missing", "missing/below", "file/below"]) {
-    expect(await outcome(blockingCalls, operation, name)).toEqual(await outcome(pooledCalls, operation, name));
-  }
+test.each(Object.entries(operations))("%s does the same wherever it is called", async (_name, operation) => {
+  const names = ["tree", "file", "link", "missing", "missing/below", "file/below"];
+  const outcomes = (calls: FileCalls) => Promise.all(names.map((name) => outcome(calls, operation, name)));
+  const onPool = await outcomes(offLoopCalls);
+  expect(await outcomes(blockingCalls)).toEqual(onPool);
+  await fileThreads.retain();
+  onTestFinished(() => fileThreads.release());
+  expect(await outcomes(offLoopCalls)).toEqual(onPool);
 });

@@ -8,10 +8,9 @@
  * is seen. No iterator outlives `scan`, as an open one would keep its own.
  */
 
-import { constants, unlink, writeFile } from "node:fs";
+import { constants } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { promisify } from "node:util";
 import { assert } from "@etcd-ts/api";
 import { type Database as LmdbTable, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from "lmdb";
 import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
@@ -36,7 +35,7 @@ import { keyTable, type StampedDatabase } from "../storage/checksums/verify-tabl
 import { workerFile } from "./bundled-file.js";
 import { CommitThread } from "./commit-thread.js";
 import { FetchThreads } from "./fetch-threads.js";
-import { pooledCalls, unlessMissing } from "./file-calls.js";
+import { callOffLoop, offLoopCalls, unlessMissing } from "./file-calls.js";
 import { checkSpace, commitBatch, diskFreeBytes, type TableStats } from "./lmdb-commit.js";
 import { databaseError } from "./lmdb-errors.js";
 import { checkLmdbFiles, dataFile } from "./lmdb-files.js";
@@ -182,19 +181,19 @@ async function reasonOf(directory: string, error: unknown): Promise<unknown> {
 /** lmdb-js crashes the process when a full disk does not take the first pages of a new file. */
 async function probeSpace(path: string): Promise<void> {
   try {
-    await promisify(writeFile)(path, new Uint8Array(probeBytes), { mode: 0o600, flush: true });
+    await callOffLoop("writeFile", path, new Uint8Array(probeBytes), { mode: 0o600, flush: true });
   } finally {
-    await unlessMissing(promisify(unlink)(path), undefined);
+    await unlessMissing(callOffLoop("unlink", path), undefined);
   }
 }
 
 /** lmdb-js makes a file without a sync. */
 async function syncFile(path: string): Promise<void> {
-  const fd = await pooledCalls.open(path, constants.O_RDWR);
+  const fd = await offLoopCalls.open(path, constants.O_RDWR);
   try {
-    await pooledCalls.fsync(fd);
+    await offLoopCalls.fsync(fd);
   } finally {
-    await pooledCalls.close(fd);
+    await offLoopCalls.close(fd);
   }
 }
 
@@ -276,9 +275,11 @@ class LmdbDatabase implements RawLmdb {
         this.#guard.check();
         pageCache.countFetch(keys.length);
         // Touching the map costs a tenth of a plain read while the pages are cached, and far more when they are not.
+        const touch = (): Promise<void> => this.#table(table).prefetch([...keys]);
         // Each thread reserves address space, and V8 aborts when it gets none.
-        const read = pageCache.isMissing && !this.#hasAddressLimit ? fetchThreads.fetch(keys) : undefined;
-        await pageCache.yieldTo(read ?? this.#table(table).prefetch([...keys]));
+        if (this.#hasAddressLimit) return pageCache.yieldTo(touch());
+        const read = pageCache.isMissing ? fetchThreads.fetch(keys) : undefined;
+        await pageCache.yieldTo(read ?? fetchThreads.fetchOnPool(keys, touch));
       },
     };
     pageCache.check();

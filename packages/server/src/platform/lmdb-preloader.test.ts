@@ -82,3 +82,15 @@ test("fetches end when their threads have read, are closed, or cannot open the f
   await failing.fetch(keys);
   expect(failing.fetch(keys)).toBeUndefined();
 });
+
+test("fetches leave Node's pool while it is held up, and then return to it", async () => {
+  const threads = new FetchThreads({ path, table: "blocks" });
+  const touches: (() => void)[] = [];
+  const fetch = () => threads.fetchOnPool([blockKey(0)], () => new Promise<void>((end) => touches.push(end)));
+  await fetch();
+  await fetch();
+  expect(touches).toHaveLength(1);
+  touches[0]?.();
+  await expect.poll(() => fetch().then(() => touches.length)).toBe(2);
+  await threads.close();
+});
