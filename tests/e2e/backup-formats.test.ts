@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findRestorePoint, historiesIn, listBackups, Repository, takeBackup, verifyBackups } from "@etcd-ts/backup";
+import { identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { missingLeases, restoredStateOf, stateOf } from "../../harness/backups/state.js";
 import { Subject } from "../../harness/backups/subject.js";
@@ -42,7 +43,7 @@ test("format 2 restores every revision exactly", async () => {
   expect(await verifyBackups(directory)).toMatchObject([{ problems: [], ranges: [{ format: 2 }, { format: 2 }] }]);
 });
 
-test.each(["format-2-encoded", "format-2-85653a8c", "format-2-proofs"])(
+test.each(["format-2-encoded", "format-2-85653a8c", "format-2-proofs", "format-2-1.0.0", "format-2-keyed"])(
   "%s, encrypted and merged, restores exactly",
   async (fixture) => {
     const { identity, states } = unpack(fixture);
@@ -69,6 +70,25 @@ test("a store's record, and the proof beside its encrypted files, are read witho
     expect([newest.path.slice(-4), proof.revision, proof.sample.length]).toEqual([".age", states.at(-1).revision, 4]);
     expect(await readRetention(backups.store, id)).toEqual({ keptMs: 0 });
   });
+});
+
+test("the retention that 1.0.0 has recorded is read", async () => {
+  unpack("format-2-1.0.0");
+  await Repository.use(directory, {}, async (backups) => {
+    const [{ id }] = await backups.histories();
+    expect(await readRetention(backups.store, id)).toEqual({ keptMs: 1e15 });
+  });
+});
+
+test("a keyed proof can be checked only with its recipients", async () => {
+  const { identity } = unpack("format-2-keyed");
+  const proofFor = (recipients) =>
+    Repository.use(directory, { recipients }, async (backups) => {
+      const [{ newest }] = await backups.histories();
+      return (await backups.headerOf(newest)).proof;
+    });
+  expect((await proofFor([await identityToRecipient(identity)])).sample).toHaveLength(4);
+  expect(await proofFor([])).toBeUndefined();
 });
 
 test("format 1 restores the keys of every revision, and says what else is approximate", async () => {

@@ -41,8 +41,10 @@ export interface FileContent {
   /** Counts the file among those that will be downloaded. */
   expect(): void;
   stream(signal?: CancelSignal): AsyncIterable<Uint8Array>;
-  /** Of a copy, which is made once. */
+  /** Returns the path of a copy in clear, which is made once. */
   localPath(signal?: CancelSignal): Promise<string>;
+  /** @internal As `localPath`, but the copy may be encrypted (scratch.ts). */
+  scratchPath?(signal?: CancelSignal): Promise<string>;
 }
 
 /** Where in which cluster's history a file belongs. */
@@ -83,7 +85,7 @@ export function parseFileName(name: string): FileDescription | undefined {
   return { ...described, origin: { clusterId: BigInt(`0x${cluster}`), history, ...indexes } };
 }
 
-/** In format 2. */
+/** Returns the name in format 2. */
 export function fileNameOf(file: FileDescription & { readonly origin: FileOrigin }): string {
   const { kind, takenAt, first, last, origin } = file;
   const isChanges = kind === "changes";
@@ -97,6 +99,11 @@ export function fileNameOf(file: FileDescription & { readonly origin: FileOrigin
     ...(isChanges && first <= last ? [first] : []),
     `${last}.${kind === "full" ? "db" : "pb"}`,
   ].join("-");
+}
+
+/** Returns the path of a local copy that `openFile` of scratch.ts can read. */
+export function copyOf(content: FileContent, signal: CancelSignal | undefined): Promise<string> {
+  return content.scratchPath?.(signal) ?? content.localPath(signal);
 }
 
 export function nameOf({ path }: Pick<BackupFile, "path">): string {

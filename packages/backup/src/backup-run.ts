@@ -24,6 +24,7 @@ import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
 import { extendedState, ProofBuilder } from "./proof.js";
 import { type Finding, silent } from "./proof-check.js";
+import type { ProofKeys } from "./proof-keys.js";
 import { openLastReadable, type ReadableChain, type ReadableEnd } from "./readable-chain.js";
 import type { MemberJournal } from "./source-member.js";
 import { type Journal, timelineBefore, timelineSince } from "./timeline.js";
@@ -48,6 +49,7 @@ export interface RunOptions extends Survey {
   /** Where the histories are, for messages. */
   readonly location: string;
   readonly pacer: Pacer;
+  readonly proofKeys: ProofKeys;
   readonly isFull: boolean;
   readonly fullIntervalMs: number;
   readonly newHistory: NewHistoryPolicy;
@@ -74,7 +76,7 @@ export interface RunResult {
   readonly revision: number;
   /** Whether the backup began a history beside others. */
   readonly isNewHistory: boolean;
-  /** @internal Whether the member of a new history has older keys in common with the history that was backed up last. */
+  /** @internal Whether the member of a new history has older keys or revisions in common with the history that was backed up last. */
   readonly isRelated?: boolean | undefined;
   /** Whether the member confirmed the hash of the backup's keys. If not, only the snapshot's checksum was verified. */
   readonly isCompared: boolean;
@@ -164,7 +166,7 @@ export class BackupRun {
       // The proof is in the file's header, so the changes are read twice.
       const builder = ProofBuilder.after(base);
       if (position.revision > end.position.revision) await eachRecord((record) => void builder.add(record));
-      const state = extendedState(base.state, { after: end.position.index, last: position.index }, changes);
+      const state = extendedState(base, { after: end.position.index, last: position.index }, changes);
       const proof = builder.finish(position.revision, state);
       const written = await writeChanges(directory, end, { ...content, proof }, eachRecord);
       return written && { ...unchanged(history, proof), ...written, revision: position.revision };
@@ -236,7 +238,13 @@ export class BackupRun {
     }
     const isCompared = expected !== undefined;
     const capture = { snapshot, state, position, source: member.source, journal };
-    return { ...capture, takenAt, keyHash, isCompared, proof: await proofOfSnapshot(capture) };
+    return {
+      ...capture,
+      takenAt,
+      keyHash,
+      isCompared,
+      proof: await proofOfSnapshot(capture, this.#options.proofKeys.create()),
+    };
   }
 
   /** Adds a snapshot to the history that it continues, or to a new one. The earlier one is used wherever it is late enough. */
@@ -263,7 +271,8 @@ export class BackupRun {
     const isNewHistory = histories.length > 0;
     const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
     const saved = await this.#saveFull(randomBytes(4).toString("hex"), earlier, undefined);
-    return { ...saved, reason, isNewHistory, ...(first?.kind === "related" && { isRelated: true }) };
+    const isRelated = first?.kind === "related" || first?.kind === "resembles";
+    return { ...saved, reason, isNewHistory, ...(isRelated && { isRelated }) };
   }
 
   async #continue(target: Target, taken: Taken): Promise<ProvenResult> {
@@ -317,8 +326,13 @@ export class BackupRun {
 
   /** Why the changes since the last backup would not do. */
   #reasonForFull({ history, readable, unreadable }: Target): string | undefined {
-    const { isFull, fullIntervalMs } = this.#options;
+    const { isFull, fullIntervalMs, candidates, proofKeys } = this.#options;
     if (isFull) return "requested";
+    // Otherwise a restore would need the private key of the earlier recipients too, which may be lost.
+    if (!this.#options.hasRecipientsOf(history)) return "the recipients have changed";
+    const proof = (readable?.header ?? candidates.find((each) => each.history === history)?.header)?.proof;
+    if (proof !== undefined && !proofKeys.canExtend(proof))
+      return "the last backup is of version 1.0.0, or has other recipients";
     if (unreadable instanceof EncryptedFileError)
       return "the last backup is encrypted, so the changes cannot be verified";
     if (unreadable !== undefined) return unreadable.message;
@@ -327,8 +341,6 @@ export class BackupRun {
     }
     const { full, changes } = readable.backup.chain;
     if (full.origin === undefined) return "the last backup is in format 1";
-    // Otherwise a restore would need the private key of the earlier recipients too, which may be lost.
-    if (!this.#options.hasRecipientsOf(history)) return "the recipients have changed";
     if (isOld(full, fullIntervalMs)) return "the last full one is old";
     if (totalBytesOf(changes) > Math.max(full.sizeBytes, full.content === undefined ? 0 : outgrownBytesMin))
       return "the changes have outgrown the last full one";

@@ -24,6 +24,8 @@ export interface Survey {
 
 /** Comparing a member with a history may take a download of its last chain. */
 const candidateCountMax = 8;
+/** A timer may have taken any number of backups of an idle cluster's state. */
+const headerCountMax = 16;
 
 /** The headers are read at once, because a continuous backup soon merges the last file of its history. */
 export function survey(
@@ -59,19 +61,22 @@ function inOrderOfTrial(latestFirst: readonly Candidate[]): readonly Candidate[]
   return latest === undefined ? latestFirst : [...withKeys, ...latestFirst.slice(0, latestFirst.indexOf(latest))];
 }
 
-/** From the name. */
+/** Returns the position that the file's name gives. */
 export function positionOf(file: Pick<NamedFile, "origin" | "last"> | undefined): Position {
   return { index: file?.origin?.index ?? 0, term: 0, revision: file?.last ?? 0 };
 }
 
+/** Prefers a header whose proof can be checked: a manual backup of the same state may have other recipients. */
 async function firstHeader(
   repository: Repository,
   files: readonly NamedFile[],
   signal: CancelSignal | undefined,
 ): Promise<FileHeader | undefined> {
-  for (const file of files) {
+  let first: FileHeader | undefined;
+  for (const file of files.slice(0, headerCountMax)) {
     const header = await repository.headerOf(file, signal);
-    if (header !== undefined) return header;
+    if (header?.proof !== undefined) return header;
+    first ??= header;
   }
-  return undefined;
+  return first;
 }

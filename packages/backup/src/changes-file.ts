@@ -69,7 +69,9 @@ export async function writeChangesFile(
 ): Promise<void> {
   const writer = await MessageWriter.create(path, format2);
   try {
-    await writer.add(headerEncoder, header);
+    const { proof } = header;
+    const isKeyed = proof !== undefined && proof.digestKey.length > 0;
+    await writer.add(headerEncoder, isKeyed ? { ...header, proof: undefined, keyedProof: proof } : header);
     await writer.endSection();
     for (const change of changes) await writer.add(changeEncoder, change);
     await writer.endSection();
@@ -147,7 +149,8 @@ async function begin(
   }
   const [header] = reader.firstLine === format2 ? await all(reader.section(decodeFileHeader)) : [];
   if (!fitsName(header, file)) throw new UnreadableFileError(`${file.path} has the content of another backup`);
-  return { reader, header };
+  // Inside the file a keyed proof has its key, so it is used like any other.
+  return { reader, header: header && { ...header, proof: header.proof ?? header.keyedProof } };
 }
 
 function fitsName(header: FileHeader | undefined, { origin, first, last }: BackupFile): boolean {

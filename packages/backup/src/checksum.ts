@@ -1,11 +1,11 @@
 /** Files of backups end with the SHA-256 of all before it, as etcd's snapshots do. */
 
 import { createHash } from "node:crypto";
-import { type FileHandle, open } from "node:fs/promises";
 import type { ReadableFile } from "@etcd-ts/bbolt";
 import type { CancelSignal } from "@etcd-ts/client";
-import type { BackupFile } from "./backup-file.js";
+import { type BackupFile, copyOf } from "./backup-file.js";
 import { UnreadableFileError } from "./error.js";
+import { type FileReader, openFile } from "./scratch.js";
 
 export const checksumBytes = 32;
 const pieceBytes = 1 << 20;
@@ -21,14 +21,14 @@ type FileSource = Pick<BackupFile, "path" | "content">;
 /** Rejects with `UnreadableFileError` when the file is not what was written, and with the signal's reason. */
 export async function openChecked(source: FileSource, signal?: CancelSignal): Promise<CheckedFile> {
   const { path } = source;
-  const { handle, file } = await openFile(source, signal);
+  const { handle, file } = await openSource(source, signal);
   try {
     const { sizeBytes } = file;
     const sum = createHash("sha256");
     const piece = new Uint8Array(Math.min(pieceBytes, sizeBytes));
     for (let at = 0; at < sizeBytes; at += pieceBytes) {
       throwIfAborted(signal);
-      sum.update(await fill(handle, piece.subarray(0, Math.min(pieceBytes, sizeBytes - at)), at));
+      sum.update(await handle.fill(piece.subarray(0, Math.min(pieceBytes, sizeBytes - at)), at));
     }
     if (!sum.digest().equals(await file.read(sizeBytes, checksumBytes))) throw damaged(path);
     return file;
@@ -40,29 +40,28 @@ export async function openChecked(source: FileSource, signal?: CancelSignal): Pr
 
 /** For a file that was checked before, or of which only a description is wanted. */
 export async function openUnchecked(source: FileSource): Promise<CheckedFile> {
-  return (await openFile(source)).file;
+  return (await openSource(source)).file;
 }
 
-async function openFile(
+async function openSource(
   { path, content }: FileSource,
   signal?: CancelSignal,
-): Promise<{ readonly handle: FileHandle; readonly file: CheckedFile }> {
+): Promise<{ readonly handle: FileReader; readonly file: CheckedFile }> {
   const encoding = /\.[dp]b((?:\.\w+)+)$/.exec(path)?.[1];
   if (encoding !== undefined && content === undefined) {
     throw new UnreadableFileError(`${path} is encoded as ${encoding}, which this version cannot read in place`);
   }
-  const handle = await open((await content?.localPath(signal)) ?? path, "r").catch((error: NodeJS.ErrnoException) => {
+  const local = content === undefined ? path : await copyOf(content, signal);
+  const handle = await openFile(local).catch((error: NodeJS.ErrnoException) => {
     throw error.code === "ENOENT" || error.code === "EIO" ? unreadable(path, error) : error;
   });
-  try {
-    const sizeBytes = (await handle.stat()).size - checksumBytes;
-    if (sizeBytes < 0) throw damaged(path);
-    const read = (offset: number, length: number): Promise<Uint8Array> => fill(handle, new Uint8Array(length), offset);
-    return { handle, file: { sizeBytes, read, close: () => handle.close() } };
-  } catch (error) {
+  const sizeBytes = handle.sizeBytes - checksumBytes;
+  if (sizeBytes < 0) {
     await handle.close();
-    throw error;
+    throw damaged(path);
   }
+  const read = (offset: number, length: number): Promise<Uint8Array> => handle.fill(new Uint8Array(length), offset);
+  return { handle, file: { sizeBytes, read, close: () => handle.close() } };
 }
 
 function damaged(path: string): UnreadableFileError {
@@ -75,15 +74,4 @@ function unreadable(path: string, cause: unknown): UnreadableFileError {
 
 export function throwIfAborted(signal: CancelSignal | undefined): void {
   if (signal?.aborted === true) throw signal.reason;
-}
-
-/** The part of `bytes` that there was something for: less at the end of the file. */
-async function fill(file: FileHandle, bytes: Uint8Array, offset: number): Promise<Uint8Array> {
-  let size = 0;
-  while (size < bytes.length) {
-    const { bytesRead } = await file.read(bytes, size, bytes.length - size, offset + size);
-    if (bytesRead === 0) break;
-    size += bytesRead;
-  }
-  return bytes.subarray(0, size);
 }

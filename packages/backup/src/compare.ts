@@ -4,10 +4,11 @@ import type { Proof, SnapshotDigests } from "@etcd-ts/api/backuppb";
 import { isLater } from "./backup-file.js";
 import type { Candidate } from "./candidates.js";
 import { lastFileOf } from "./catalogue.js";
+import { type DigestKey, digesterOf, isUserOrRole, unkeyed } from "./digester.js";
 import { hashOf } from "./key-hash.js";
 import { checkPositions, isEmpty, type Lineage, lineageFrom } from "./lineage.js";
 import type { OpenChain } from "./open-chain.js";
-import { digestOfRow, extendedState, isUserOrRole, ProofBuilder, sum } from "./proof.js";
+import { extendedState, ProofBuilder, sum } from "./proof.js";
 import {
   checkState,
   confirms,
@@ -16,6 +17,7 @@ import {
   keysDiffer,
   LiveKeysDigest,
   ProofCheck,
+  RevisionCheck,
   silent,
   suggests,
 } from "./proof-check.js";
@@ -32,7 +34,9 @@ export interface Capture extends Moment {
   readonly journal: MemberJournal | undefined;
 }
 
+const authUndone = contradicts("changes to users and roles have been undone");
 const nothingLeft = "no key of the last backup is left to recognize its history by";
+const otherRecipients = "the last backup has other recipients, so its digests cannot be compared";
 const noProof = "the last backup cannot be read, and has no digests to recognize its history by";
 
 /** `end` is undefined when nothing of the history can be read. `known` is what the caller has found out already. */
@@ -57,7 +61,11 @@ export async function lineageOf(
   }
   // What precedes the last file can refute the history. It does not show that the member has the history's end.
   const findings = [byData.kind === "contradicts" ? byData : silent, given];
-  if (header?.proof === undefined) return lineageFrom(findings, noProof);
+  if (header?.proof === undefined) {
+    if (header?.keyedProof === undefined) return lineageFrom(findings, noProof);
+    const lineage = lineageFrom([...findings, await compareRevisions(capture, header.keyedProof)], otherRecipients);
+    return lineage.kind === "related" ? { kind: "resembles", reason: otherRecipients } : lineage;
+  }
   findings.push(await compareProof(capture, header.proof));
   if (fullHeader?.proof !== undefined && fullHeader.end?.index !== position.index) {
     const byFull = await compareProof(capture, fullHeader.proof);
@@ -71,16 +79,14 @@ export async function lineageOf(
 }
 
 /** The proof for a file that ends with this snapshot's state. */
-export async function proofOfSnapshot({ snapshot, state, position, journal }: Capture): Promise<Proof> {
-  const [builder, keys] = [ProofBuilder.of(state.compactRevision), new LiveKeysDigest()];
-  await snapshot.eachRecord(position.revision, (record) => {
-    builder.add(record);
-    keys.add(record);
-    return undefined;
-  });
-  const spans =
-    journal && extendedState(undefined, { after: journal.start.index, last: position.index }, journal.changes);
-  return { ...builder.finish(position.revision, spans), snapshot: { keys: keys.finish(), ...authDigestsOf(state) } };
+export async function proofOfSnapshot({ snapshot, state, position, journal }: Capture, key: DigestKey): Promise<Proof> {
+  const [builder, keys] = [ProofBuilder.of(key, state.compactRevision), new LiveKeysDigest()];
+  await snapshot.eachRecord(position.revision, (record) => void keys.add(record, builder.add(record)));
+  const spans = journal && extendedState(key, { after: journal.start.index, last: position.index }, journal.changes);
+  return {
+    ...builder.finish(position.revision, spans),
+    snapshot: { keys: keys.finish(), ...authDigestsOf(state, key) },
+  };
 }
 
 /** `compactRevision` is that of the records in `backup`. */
@@ -93,21 +99,29 @@ export async function checkKeys(backup: OpenChain, compactRevision: number, proo
 async function compareProof({ snapshot, state, journal }: Capture, proof: Proof): Promise<Finding> {
   const byJournal = journal === undefined ? silent : checkState(proof, journal.start.index, journal.changes);
   if (byJournal.kind === "contradicts") return byJournal;
-  const [now, then] = [authDigestsOf(state), proof.snapshot];
-  if (now.authRevision < (then?.authRevision ?? 0)) return contradicts("changes to users and roles have been undone");
+  const [now, then] = [authDigestsOf(state, proof), proof.snapshot];
+  if (now.authRevision < (then?.authRevision ?? 0)) return authUndone;
   if (now.authRevision === then?.authRevision && now.auth !== then.auth) return contradicts("users or roles differ");
   return checkKeys(snapshot, state.compactRevision, proof);
 }
 
-function authDigestsOf(state: UnversionedState): Omit<SnapshotDigests, "keys"> {
+async function compareRevisions({ snapshot, state }: Capture, proof: Proof): Promise<Finding> {
+  if (state.authRevision < (proof.snapshot?.authRevision ?? 0)) return authUndone;
+  const check = new RevisionCheck(proof, state.compactRevision);
+  await snapshot.eachRecord(proof.revision, (record) => void check.add(record));
+  return check.finish();
+}
+
+function authDigestsOf(state: UnversionedState, digestKey: DigestKey): Omit<SnapshotDigests, "keys"> {
+  const digester = digesterOf(digestKey);
   let auth = 0;
-  for (const { key, value } of state.rows(isUserOrRole)) auth = sum(auth, digestOfRow(key, value));
+  for (const { key, value } of state.rows(isUserOrRole)) auth = sum(auth, digester.ofRow(key, value));
   return { authRevision: state.authRevision, auth };
 }
 
 async function compareData(capture: Capture, end: ReadableChain): Promise<Finding> {
   const { snapshot, state } = capture;
-  if (state.authRevision < end.state.authRevision) return contradicts("changes to users and roles have been undone");
+  if (state.authRevision < end.state.authRevision) return authUndone;
   if (state.compactRevision < end.state.compactRevision) return contradicts("a compaction has been undone");
   const reason = await stateContradiction(capture, end);
   if (reason !== undefined) return contradicts(reason);
@@ -149,7 +163,7 @@ async function haveSameKeys({ snapshot, state }: Capture, end: ReadableChain, re
 /** The member has compacted the history's last revision. Its keys are compared with a proof that has every key. */
 async function compareSurvivors(snapshot: OpenChain, compactRevision: number, end: ReadableChain): Promise<Finding> {
   const { revision } = end.position;
-  const builder = ProofBuilder.of(revision, Number.POSITIVE_INFINITY);
+  const builder = ProofBuilder.of(unkeyed, revision, Number.POSITIVE_INFINITY);
   await end.backup.eachRecord(revision, (record) => void builder.add(record));
   return checkKeys(snapshot, compactRevision, builder.finish(revision, undefined));
 }

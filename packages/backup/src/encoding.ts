@@ -6,13 +6,13 @@
  */
 
 import { createHash } from "node:crypto";
-import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { pipeline, Readable } from "node:stream";
 import { constants, createGunzip, createGzip } from "node:zlib";
 import type { Decrypter, Encrypter } from "age-encryption";
 import { withDigest, withHeader } from "./age-digest.js";
 import { BackupError, EncryptedFileError, UnreadableFileError } from "./error.js";
+import { piecesOf } from "./scratch.js";
 
 type Bytes = AsyncIterable<Uint8Array>;
 
@@ -25,8 +25,9 @@ export interface EncodingOptions {
 
 const chunkSize = 64 << 10;
 const fileKeyBytes = 16;
-const noteType = "etcd-ts/proof";
-const notePattern = new RegExp(`^-> ${noteType} (\\w+)\n([A-Za-z0-9+/\n]*)`, "m");
+/** 1.0.0 wrote `etcd-ts/proof`. It records a succession only where it finds no note, so it must not find one that it cannot check. */
+const noteType = "etcd-ts/keyed-proof";
+const notePattern = /^-> etcd-ts\/(?:keyed-)?proof (\w+)\n([A-Za-z0-9+/\n]*)/m;
 
 export class Encoding {
   /** A digest of the recipients, which an encrypted file does not reveal. Undefined without encryption. */
@@ -71,7 +72,7 @@ export class Encoding {
     });
     // Errors of a pipeline reach the reader of its last stream.
     const compressed = pipeline(
-      createReadStream(path),
+      Readable.from(piecesOf(path), { objectMode: false }),
       createGzip({ level: constants.Z_BEST_SPEED, chunkSize }),
       ignore,
     );
@@ -84,7 +85,7 @@ export class Encoding {
     }
   }
 
-  /** By the extensions of `path`. Throws `UnreadableFileError`, and what `stored` throws. */
+  /** Decodes by the extensions of `path`. Throws `UnreadableFileError`, and what `stored` throws. */
   async *decode(path: string, stored: Bytes): AsyncGenerator<Uint8Array> {
     const extensions = extensionsOf(path);
     if (!/^(\.gz)?(\.age)?$/.test(extensions)) {
@@ -120,7 +121,7 @@ export class Encoding {
   }
 }
 
-/** Those after `.db` or `.pb`; empty for a plain file. */
+/** Returns the extensions after `.db` or `.pb`. A plain file has none. */
 export function extensionsOf(path: string): string {
   return /\.[dp]b((?:\.\w+)+)$/.exec(path)?.[1] ?? "";
 }
@@ -129,7 +130,7 @@ export function isEncrypted({ path }: { readonly path: string }): boolean {
   return path.endsWith(".age");
 }
 
-/** Of an encrypted file; undefined when it has none, or a damaged one. Source: c2sp.org/age, "Header". */
+/** Returns the note of an encrypted file, or undefined when it has none, or a damaged one. Source: c2sp.org/age, "Header". */
 export async function noteIn(stored: Bytes): Promise<Uint8Array | undefined> {
   const [, checksum, text = ""] = (await withHeader(stored, (header) => notePattern.exec(header))) ?? [];
   const note = Buffer.from(text, "base64");

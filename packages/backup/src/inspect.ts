@@ -197,7 +197,8 @@ class Inspection {
   async #oldestRevisionOf({ full, state }: Chain): Promise<number | undefined> {
     if (full.content === undefined) return oldestRevisionOf(full);
     if (state !== undefined && this.#encrypted.has(state) && typeof this.#backups !== "string") {
-      return (await this.#backups.headerOf({ ...state, kind: "state" }))?.proof?.records?.after;
+      const clear = await this.#backups.headerOf({ ...state, kind: "state" });
+      return (clear?.proof ?? clear?.keyedProof)?.records?.after;
     }
     const header = state && this.#headers.get(state);
     return header && Math.max(1, header.hashCompactRevision);

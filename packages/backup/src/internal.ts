@@ -2,3 +2,4 @@
 
 export { OtherHistoryError } from "./error.js";
 export { bumpForRestore } from "./revision-bump.js";
+export { removeAllScratch } from "./scratch.js";

@@ -30,7 +30,7 @@ const operations = fc.array(
 async function backedUp(cluster, earlier, { kind, timeMs }) {
   const capture = cluster.capture();
   const isFull = kind === "full" || earlier === undefined || cluster.compactRevision > earlier.position.revision;
-  let proof = await proofOfSnapshot(capture);
+  let proof = await proofOfSnapshot(capture, { digestKey: Buffer.alloc(32, 1), salt: Buffer.alloc(16) });
   if (!isFull) {
     const builder = ProofBuilder.after(earlier.header.proof);
     for (const record of cluster.records) if (record.main > earlier.position.revision) builder.add(record);

@@ -16,8 +16,11 @@ export type Lineage =
   /** The member has an earlier state of the history: the last backup was taken from another one. */
   | { readonly kind: "behind" }
   | { readonly kind: "differs"; readonly reason: string }
-  /** Nothing contradicts the history, and nothing confirms it. A `related` member has older keys in common with it. */
-  | { readonly kind: "unknown" | "related"; readonly reason: string };
+  /**
+   * Nothing contradicts the history, and nothing confirms it. A `related` member has older keys in common with it. One that
+   * `resembles` it has the same revisions, but other recipients, so that no data can be compared.
+   */
+  | { readonly kind: "unknown" | "related" | "resembles"; readonly reason: string };
 
 export interface MemberFacts {
   /** An index of 0 is not known. */

@@ -5,11 +5,11 @@
  */
 
 import { createHash } from "node:crypto";
-import { type FileHandle, open } from "node:fs/promises";
 import { encodeUtf8, latin1FromBytes, sizeVarint32, writeVarint32 } from "@etcd-ts/api";
 import type { CheckedFile } from "./checksum.js";
 import { UnreadableFileError } from "./error.js";
 import { roomCheck } from "./free-space.js";
+import { createFile, type FileWriter } from "./scratch.js";
 
 const bufferBytes = 256 << 10;
 const firstLineBytesMax = 64;
@@ -22,21 +22,21 @@ export interface Encoder<Message> {
 const nothing: Encoder<undefined> = { size: () => 0, encode: (_message, _target, offset) => offset };
 
 export class MessageWriter {
-  readonly #file: FileHandle;
+  readonly #file: FileWriter;
   readonly #sum = createHash("sha256");
   readonly #checkRoom: (sizeBytes: number) => void;
   #flushedBytes = 0;
   #buffer = new Uint8Array(bufferBytes);
   #size = 0;
 
-  private constructor(file: FileHandle, path: string) {
+  private constructor(file: FileWriter, path: string) {
     this.#file = file;
     this.#checkRoom = roomCheck(path);
   }
 
   /** The file must not be there yet. */
   static async create(path: string, firstLine: string): Promise<MessageWriter> {
-    const writer = new MessageWriter(await open(path, "wx", 0o600), path);
+    const writer = new MessageWriter(await createFile(path), path);
     const line = encodeUtf8(`${firstLine}\n`);
     writer.#buffer.set(line);
     writer.#size = line.length;

@@ -3,7 +3,8 @@
 import { latin1FromBytes } from "@etcd-ts/api";
 import type { KeyDigest, KeyRecord, Proof, Spans, StateChange } from "@etcd-ts/api/backuppb";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
-import { digestOfChange, digestOfRecord, keyDigestMax, Sample, sum } from "./proof.js";
+import { type Digester, digesterOf, keyDigestMax } from "./digester.js";
+import { Sample, sum } from "./proof.js";
 
 /**
  * What one comparison has shown. It is `silent` when there was nothing to compare. It `suggests` the history when the data has a
@@ -60,10 +61,11 @@ export class SpanCheck {
 }
 
 /** `changes` are all that followed the Raft entry `knownAfter`. They can contradict a proof, but do not confirm its keys. */
-export function checkState({ state }: Proof, knownAfter: number, changes: readonly StateChange[]): Finding {
-  if (state === undefined) return silent;
-  const check = new SpanCheck(state, knownAfter);
-  for (const change of changes) check.add(change.index, digestOfChange(change));
+export function checkState(proof: Proof, knownAfter: number, changes: readonly StateChange[]): Finding {
+  if (proof.state === undefined) return silent;
+  const digester = digesterOf(proof);
+  const check = new SpanCheck(proof.state, knownAfter);
+  for (const change of changes) check.add(change.index, digester.ofChange(change));
   return check.isMatching ? silent : contradicts("the changes to users, roles or leases differ");
 }
 
@@ -71,10 +73,11 @@ export function checkState({ state }: Proof, knownAfter: number, changes: readon
 export class LiveKeysDigest {
   readonly #digests = new Map<string, number>();
 
-  add(record: KeyRecord): void {
+  /** `digest` is that of the record. */
+  add(record: KeyRecord, digest: number): void {
     const key = latin1FromBytes(decodeKeyValue(record.value).key);
     if (record.isTombstone || key === "") this.#digests.delete(key);
-    else this.#digests.set(key, digestOfRecord(record));
+    else this.#digests.set(key, digest);
   }
 
   finish(): number {
@@ -89,27 +92,29 @@ export class ProofCheck {
   /** Later records are not needed. */
   readonly lastRevision: number;
   readonly #proof: Proof;
+  readonly #digester: Digester;
   readonly #spans: SpanCheck;
   readonly #sample: Sample;
   readonly #keys: LiveKeysDigest | undefined;
-  /** Of the records of the proof's own revision. */
+  /** The digest of the records of the proof's own revision. */
   #endDigest: number | undefined;
 
   constructor(proof: Proof, compactRevision: number) {
     this.lastRevision = Math.max(proof.revision, compactRevision);
     this.#proof = proof;
+    this.#digester = digesterOf(proof);
     this.#spans = new SpanCheck(proof.records ?? { after: proof.revision, spans: [] }, compactRevision);
-    this.#sample = new Sample(proof.sampledDigestMax, Number.POSITIVE_INFINITY);
+    this.#sample = new Sample(this.#digester, proof.sampledDigestMax, Number.POSITIVE_INFINITY);
     this.#keys = proof.snapshot !== undefined && compactRevision <= proof.revision ? new LiveKeysDigest() : undefined;
   }
 
   add(record: KeyRecord): void {
     if (record.main > this.lastRevision) return;
-    const digest = digestOfRecord(record);
+    const digest = this.#digester.ofRecord(record);
     if (record.main === this.#proof.revision) this.#endDigest = sum(this.#endDigest ?? 0, digest);
     this.#spans.add(record.main, digest);
     this.#sample.add(record, digest);
-    this.#keys?.add(record);
+    this.#keys?.add(record, digest);
   }
 
   finish(): Finding {
@@ -138,5 +143,34 @@ export class ProofCheck {
     if (sample.some(({ modRevision }) => modRevision === revision)) return confirms;
     // A key that was overwritten shows only that both stores created it at one revision, as a program does after every wipe.
     return sample.some(({ modRevision }) => modRevision < revision) ? suggests : silent;
+  }
+}
+
+/**
+ * Compares all records of a store with a proof whose key is not known. Only the revisions of the sampled keys can be compared, and
+ * a program that writes other values in the same order has the same ones, so this never confirms a history.
+ */
+export class RevisionCheck {
+  readonly #revision: number;
+  readonly #missing: Set<string>;
+  #hasPast: boolean;
+
+  constructor({ revision, sample }: Proof, compactRevision: number) {
+    // A later compaction may have removed any of the sampled records.
+    const kept = compactRevision <= revision ? sample : [];
+    this.#revision = revision;
+    this.#missing = new Set(kept.map(({ createRevision, modRevision }) => `${createRevision} ${modRevision}`));
+    this.#hasPast = compactRevision <= revision;
+  }
+
+  /** The record is not later than the proof. */
+  add({ main, value }: KeyRecord): void {
+    this.#hasPast = true;
+    if (this.#missing.size > 0) this.#missing.delete(`${decodeKeyValue(value).createRevision} ${main}`);
+  }
+
+  finish(): Finding {
+    if (this.#missing.size > 0) return keysDiffer(this.#revision);
+    return this.#hasPast ? suggests : silent;
   }
 }

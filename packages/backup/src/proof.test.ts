@@ -7,6 +7,7 @@ import { extendedState, ProofBuilder } from "./proof.js";
 import { checkState, SpanCheck } from "./proof-check.js";
 import { ModelCluster } from "./testing/model.js";
 
+const key = { digestKey: Buffer.alloc(32, 1), salt: Buffer.alloc(16) };
 const count = 2000;
 
 function clusterOf(changedAt) {
@@ -17,7 +18,7 @@ function clusterOf(changedAt) {
 
 /** As continuous backup makes it: a few revisions at a time. */
 function shippedProofOf({ records }) {
-  let proof = ProofBuilder.of(0).finish(1, undefined);
+  let proof = ProofBuilder.of(key, 0).finish(1, undefined);
   for (let at = 0; at < records.length; at += 7) {
     const [builder, part] = [ProofBuilder.after(proof), records.slice(at, at + 7)];
     for (const record of part) builder.add(record);
@@ -44,7 +45,7 @@ test("half of any recent range can be checked", () => {
 });
 
 test("one different value among more keys than the sample has is found", async () => {
-  const ofSnapshot = await proofOfSnapshot(original.capture());
+  const ofSnapshot = await proofOfSnapshot(original.capture(), key);
   expect([await check(original, shipped), await check(original, ofSnapshot)]).toEqual(["confirms", "confirms"]);
   const property = fc.asyncProperty(fc.nat(count - 1), async (changedAt) => {
     const twin = clusterOf(changedAt);
@@ -70,8 +71,9 @@ test("other users contradict a proof, and another time to live of a lease does n
     return { index, bucket, key: bytesFromLatin1("k"), existed: false, exists: true, value: bytesFromLatin1(value) };
   };
   const [user, lease] = [change(4, "authUsers", "hash"), change(6, "lease", "60")];
-  const state = extendedState(extendedState(undefined, { after: 0, last: 5 }, [user]), { after: 5, last: 9 }, [lease]);
-  const kindOf = (knownAfter, changes) => checkState({ state }, knownAfter, changes).kind;
+  const first = extendedState(key, { after: 0, last: 5 }, [user]);
+  const state = extendedState({ ...key, state: first }, { after: 5, last: 9 }, [lease]);
+  const kindOf = (knownAfter, changes) => checkState({ ...key, state }, knownAfter, changes).kind;
   expect(kindOf(0, [user, change(6, "lease", "61"), change(10, "authUsers", "later")])).toBe("silent");
   expect(kindOf(5, [lease])).toBe("silent");
   expect(kindOf(0, [change(4, "authUsers", "other"), lease])).toBe("contradicts");

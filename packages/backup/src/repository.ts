@@ -8,16 +8,14 @@
  */
 
 import { createHash, type Hash, randomBytes } from "node:crypto";
-import { createWriteStream } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pipeline } from "node:stream/promises";
-import { emptyBytes, messageBytes } from "@etcd-ts/api";
-import { decodeFileHeader, encodeFileHeader, type FileHeader, sizeFileHeader } from "@etcd-ts/api/backuppb";
+import { emptyBytes } from "@etcd-ts/api";
+import type { FileHeader } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { checkDigest } from "./age-digest.js";
-import { type BackupFile, type FileContent, type NamedFile, nameOf, parseFileName } from "./backup-file.js";
+import { type BackupFile, copyOf, type FileContent, type NamedFile, nameOf, parseFileName } from "./backup-file.js";
 import { type Chain, type History, historiesOf } from "./catalogue.js";
 import { peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
@@ -26,6 +24,8 @@ import { Encoding, type EncodingOptions, extensionsOf, isEncrypted, noteIn } fro
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
 import { whileRoom } from "./free-space.js";
 import { MissingObjectError, type ObjectStore, parseStoreUrl } from "./object-store.js";
+import { ProofKeys } from "./proof-keys.js";
+import { createFile, makeScratch, removeScratch } from "./scratch.js";
 
 export interface RepositoryOptions extends EncodingOptions {
   /** Where the scratch directory is made. Default: the system's directory for temporary files. */
@@ -39,6 +39,8 @@ export interface RepositoryOptions extends EncodingOptions {
 /** A directory of plain files, or an opened repository. */
 export type Backups = string | Repository;
 
+type FileCreator = typeof createFile;
+
 const timeoutMsDefault = 10_000;
 const successionPattern = /^([0-9a-f]{8})-succeeds-([0-9a-f]{8})$/;
 const recipientsPattern = /^([0-9a-f]{8})-recipients-([0-9a-f]{16})$/;
@@ -47,6 +49,8 @@ const digestsMax = 10_000;
 
 export class Repository {
   readonly store: ObjectStore;
+  /** @internal */
+  readonly proofKeys: ProofKeys;
   readonly #encoding: Encoding;
   readonly #options: RepositoryOptions;
   /** By name. */
@@ -62,6 +66,7 @@ export class Repository {
 
   private constructor(store: ObjectStore, encoding: Encoding, options: RepositoryOptions) {
     this.store = store;
+    this.proofKeys = new ProofKeys(options.recipients ?? []);
     this.#encoding = encoding;
     this.#options = options;
   }
@@ -157,7 +162,7 @@ export class Repository {
   async damageOfFull({ full, state }: Chain, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
     const isUnknown = state !== undefined && isEncrypted(state) && this.#digests.get(full.path) === undefined;
     const header = isUnknown ? await this.headerOf({ ...state, kind: "state" }, signal) : undefined;
-    const recorded = Buffer.from(header?.proof?.fullSha256 ?? emptyBytes).toString("hex");
+    const recorded = Buffer.from((header?.proof ?? header?.keyedProof)?.fullSha256 ?? emptyBytes).toString("hex");
     return this.#damageOf(full, recorded || this.#digests.get(full.path)?.sha256, signal);
   }
 
@@ -236,7 +241,9 @@ export class Repository {
 
   /** A directory that only the owner can read. It is removed with all its content when the repository is closed. */
   scratch(): Promise<string> {
-    this.#scratch ??= mkdtemp(join(this.#options.scratchParent ?? tmpdir(), "etcd-backup-")).catch((error: unknown) => {
+    const { scratchParent = tmpdir(), identityFile } = this.#options;
+    const hasSecrets = this.isEncrypting || identityFile !== undefined;
+    this.#scratch ??= makeScratch(scratchParent, { isEncrypted: hasSecrets }).catch((error: unknown) => {
       this.#scratch = undefined;
       throw error;
     });
@@ -264,7 +271,7 @@ export class Repository {
     const scratch = this.#scratch;
     this.#scratch = undefined;
     await this.clearDownloads();
-    if (scratch !== undefined) await rm(await scratch, { recursive: true, force: true });
+    if (scratch !== undefined) await removeScratch(await scratch);
   }
 
   async close(): Promise<void> {
@@ -278,7 +285,7 @@ export class Repository {
     // A second copy of a full backup may not fit on the disk. Its state file has its digest instead.
     const hasOwnDigest = this.isEncrypting && file.kind !== "full";
     const partPath = hasOwnDigest ? join(await this.scratch(), `upload-${randomBytes(8).toString("hex")}`) : undefined;
-    const content = this.#encoding.encode(file.path, header && clearPartOf(header), partPath);
+    const content = this.#encoding.encode(file.path, header && this.proofKeys.clearPartOf(header), partPath);
     // A listing may show the file before the store has responded.
     this.#digests.set(this.#stored(name, 0).path, undefined);
     const [oldest = ""] = this.#digests.keys();
@@ -290,7 +297,7 @@ export class Repository {
 
   async #clearHeaderOf(file: BackupFile, signal: CancelSignal | undefined): Promise<FileHeader | undefined> {
     const note = await noteIn(this.#read(nameOf(file), signal));
-    const header = note && decodeFileHeader(note);
+    const header = note && this.proofKeys.headerFrom(note);
     const { history, index } = file.origin ?? {};
     return header?.history === history && header?.end?.index === index ? header : undefined;
   }
@@ -303,15 +310,17 @@ export class Repository {
       if (!this.#expected.has(name)) this.#progress.totalBytes += sizeBytes;
       this.#expected.add(name);
     };
+    const copy = (id: string, create: FileCreator, signal: CancelSignal | undefined): Promise<string> => {
+      expect();
+      const download = this.#downloads.get(id) ?? this.#download(id, content.stream(signal), create);
+      this.#downloads.set(id, download);
+      return download;
+    };
     const content: FileContent = {
       expect,
       stream: (signal) => this.#encoding.decode(path, this.#read(name, signal)),
-      localPath: (signal) => {
-        expect();
-        const download = this.#downloads.get(name) ?? this.#download(name, content.stream(signal));
-        this.#downloads.set(name, download);
-        return download;
-      },
+      scratchPath: (signal) => copy(name, createFile, signal),
+      localPath: (signal) => copy(`${name} in clear`, (local) => open(local, "wx", 0o600), signal),
     };
     return { path, sizeBytes, content };
   }
@@ -332,10 +341,15 @@ export class Repository {
     }
   }
 
-  async #download(name: string, content: AsyncIterable<Uint8Array>): Promise<string> {
+  async #download(name: string, content: AsyncIterable<Uint8Array>, create: FileCreator): Promise<string> {
     const path = join(await this.scratch(), `download-${randomBytes(8).toString("hex")}`);
     try {
-      await pipeline(whileRoom(path, content), createWriteStream(path, { flags: "wx", mode: 0o600 }));
+      const file = await create(path);
+      try {
+        for await (const piece of whileRoom(path, content)) await file.appendFile(piece);
+      } finally {
+        await file.close();
+      }
       return path;
     } catch (error) {
       if (!isUnreadable(error)) this.#downloads.delete(name);
@@ -380,7 +394,8 @@ export async function prefetch(files: readonly BackupFile[], signal?: CancelSign
   for (const { content } of files) content?.expect();
   // The newest files are the first to be merged and removed.
   await eachConcurrently(files.toReversed(), async ({ content }) => {
-    await content?.localPath(signal).catch((error: unknown) => {
+    if (content === undefined) return;
+    await copyOf(content, signal).catch((error: unknown) => {
       if (!isUnreadable(error)) throw error;
     });
   });
@@ -400,11 +415,6 @@ export async function eachConcurrently<Item>(
   };
   await Promise.all(Array.from({ length: concurrentDownloadsMax }, work));
   if (errors.length > 0) throw errors[0];
-}
-
-/** What a writer without the private key needs to continue a history. */
-function clearPartOf({ history, memberId, journalId, end, proof }: FileHeader): Uint8Array {
-  return messageBytes({ size: sizeFileHeader, encode: encodeFileHeader }, { history, memberId, journalId, end, proof });
 }
 
 async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGenerator<Uint8Array> {

@@ -1,6 +1,6 @@
 /** The member that a backup is taken from. Every call to it has a time limit, and none needs a quorum. */
 
-import { open, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import type { KeyRecord, Position, StateChange, Timestamp } from "@etcd-ts/api/backuppb";
 import { type CancelSignal, type EtcdClient, isEtcdError } from "@etcd-ts/client";
 import { type RecordVisitor, recordOfEvent } from "./changes-file.js";
@@ -8,6 +8,7 @@ import { BackupError } from "./error.js";
 import { roomCheck } from "./free-space.js";
 import type { KeyHash } from "./key-hash.js";
 import { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
+import { createFile } from "./scratch.js";
 import { withTimeLimit } from "./time-limit.js";
 import type { Journal } from "./timeline.js";
 import { watchMember } from "./watch-member.js";
@@ -102,7 +103,7 @@ export class SourceMember {
 
   /** The file must not be there yet; it is durable when the promise resolves. */
   async saveSnapshot(path: string): Promise<void> {
-    const file = await open(path, "wx", 0o600);
+    const file = await createFile(path);
     const checkRoom = roomCheck(path);
     try {
       await this.#whileResponding("its snapshot", (signal, progressed) => {

@@ -102,7 +102,7 @@ async function take(
   const { isFull = false, timeoutMs = timeoutMsDefault } = options;
   if (copyCommand !== "" && plainDirectory === undefined)
     throw new BackupError("a copy command needs a directory of plain backups");
-  const { store } = repository;
+  const { store, proofKeys } = repository;
   const found = await survey(repository, () => SourceMember.open(client, { signal, onProgress, timeoutMs }), signal);
   const { histories, member } = found;
   refuseClearText(repository, histories);
@@ -111,7 +111,7 @@ async function take(
   const hasRecipientsOf = (history: History): boolean => repository.hasRecipientsOf(history);
   const newHistory = policyFor(options, found, options.newHistory ?? "same-cluster");
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
-  const { proof: _, ...written } = await new BackupRun({ ...run, pacer: new Pacer(signal) }).run();
+  const { proof: _, ...written } = await new BackupRun({ ...run, proofKeys, pacer: new Pacer(signal) }).run();
   const prepare = async (): Promise<void> => {
     if (histories.some(({ id }) => id === written.history)) return;
     await recordSuccession(repository, written, found, options, signal);

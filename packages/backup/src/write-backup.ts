@@ -90,5 +90,6 @@ function headerOf(content: BackupContent, previous: Position | undefined): FileH
     uncertainties: timeline.uncertainties,
     timestamps: [...timestamps, { timeMs: takenAt.getTime(), position }],
     proof,
+    keyedProof: undefined,
   };
 }

@@ -704,8 +704,10 @@ export interface FileHeader {
   readonly uncertainties: readonly Uncertainty[];
   /** When the member had reached which position, oldest first. The last one is `end`. */
   readonly timestamps: readonly Timestamp[];
-  /** Absent in the files of earlier releases. */
+  /** A proof with unkeyed digests, as in plain files and in all files of 1.0.0. Earlier releases wrote no proof. */
   readonly proof: Proof | undefined;
+  /** A proof with keyed digests. It has a field of its own, because 1.0.0 would take its digests for those of other data. */
+  readonly keyedProof: Proof | undefined;
 }
 
 export interface FileHeaderInit {
@@ -720,6 +722,7 @@ export interface FileHeaderInit {
   readonly uncertainties?: readonly UncertaintyInit[] | undefined;
   readonly timestamps?: readonly TimestampInit[] | undefined;
   readonly proof?: ProofInit | undefined;
+  readonly keyedProof?: ProofInit | undefined;
 }
 
 export function createFileHeader(fields: FileHeaderInit = {}): FileHeader {
@@ -735,6 +738,7 @@ export function createFileHeader(fields: FileHeaderInit = {}): FileHeader {
     uncertainties: fields.uncertainties?.map((item) => createUncertainty(item)) ?? [],
     timestamps: fields.timestamps?.map((item) => createTimestamp(item)) ?? [],
     proof: fields.proof === undefined ? undefined : createProof(fields.proof),
+    keyedProof: fields.keyedProof === undefined ? undefined : createProof(fields.keyedProof),
   };
 }
 
@@ -760,6 +764,8 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
   let timestamps: Timestamp[] | undefined;
   let proofStart = -1;
   let proofEnd = -1;
+  let keyedProofStart = -1;
+  let keyedProofEnd = -1;
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -843,6 +849,12 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
         proofStart = cursor;
         pos = proofEnd += cursor;
         break;
+      case 98: // keyed_proof = 12
+        if (keyedProofStart >= 0) twice = true;
+        keyedProofEnd = readLength(bytes, pos, end);
+        keyedProofStart = cursor;
+        pos = keyedProofEnd += cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -861,10 +873,11 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
     uncertainties: uncertainties ?? [],
     timestamps: timestamps ?? [],
     proof: proofStart < 0 ? undefined : readProof(bytes, proofStart, proofEnd),
+    keyedProof: keyedProofStart < 0 ? undefined : readProof(bytes, keyedProofStart, keyedProofEnd),
   };
 }
 
-const mergeRulesFileHeader: readonly MergeRule[] = [[5, 0], [6, 0], [11, 0]];
+const mergeRulesFileHeader: readonly MergeRule[] = [[5, 0], [6, 0], [11, 0], [12, 0]];
 
 function readFileHeaderMerged(merged: Uint8Array): FileHeader {
   return readFileHeader(merged, 0, merged.length);
@@ -899,6 +912,8 @@ export function sizeFileHeader(message: FileHeaderInit): number {
   }
   const proof = message.proof;
   if (proof !== undefined) size += 1 + sizeLengthPrefixed(sizeProof(proof));
+  const keyedProof = message.keyedProof;
+  if (keyedProof !== undefined) size += 1 + sizeLengthPrefixed(sizeProof(keyedProof));
   return size;
 }
 
@@ -972,11 +987,17 @@ export function encodeFileHeader(message: FileHeaderInit, target: Uint8Array, of
     at = writeVarint32(target, at, sizeProof(proof));
     at = encodeProof(proof, target, at);
   }
+  const keyedProof = message.keyedProof;
+  if (keyedProof !== undefined) {
+    target[at++] = 98;
+    at = writeVarint32(target, at, sizeProof(keyedProof));
+    at = encodeProof(keyedProof, target, at);
+  }
   checkFits(target, at);
   return at;
 }
 
-/** Digests of a history up to a file's end. A member shows with them that it has the same data. They hold no key and no value. */
+/** Digests of a history up to a file's end. A member shows with them that it has the same data. */
 export interface Proof {
   readonly revision: number;
   /** Of the key records, by revision. */
@@ -990,6 +1011,12 @@ export interface Proof {
   readonly snapshot: SnapshotDigests | undefined;
   /** Only beside the encrypted state file of a full backup: the SHA-256 of the full backup as it is stored. */
   readonly fullSha256: Uint8Array;
+  /** The HMAC key of a keyed proof. It is stored only inside the encrypted file, where a restore finds it. */
+  readonly digestKey: Uint8Array;
+  /** A writer derives the key from this salt and its recipients. */
+  readonly salt: Uint8Array;
+  /** It is stored in clear in place of the key, and shows a writer whether it has the same recipients. */
+  readonly keyCheck: Uint8Array;
 }
 
 export interface ProofInit {
@@ -1000,6 +1027,9 @@ export interface ProofInit {
   readonly sampledDigestMax?: number | undefined;
   readonly snapshot?: SnapshotDigestsInit | undefined;
   readonly fullSha256?: Uint8Array | undefined;
+  readonly digestKey?: Uint8Array | undefined;
+  readonly salt?: Uint8Array | undefined;
+  readonly keyCheck?: Uint8Array | undefined;
 }
 
 export function createProof(fields: ProofInit = {}): Proof {
@@ -1011,6 +1041,9 @@ export function createProof(fields: ProofInit = {}): Proof {
     sampledDigestMax: fields.sampledDigestMax ?? 0,
     snapshot: fields.snapshot === undefined ? undefined : createSnapshotDigests(fields.snapshot),
     fullSha256: fields.fullSha256 ?? emptyBytes,
+    digestKey: fields.digestKey ?? emptyBytes,
+    salt: fields.salt ?? emptyBytes,
+    keyCheck: fields.keyCheck ?? emptyBytes,
   };
 }
 
@@ -1032,6 +1065,9 @@ export function readProof(bytes: Uint8Array, start: number, end: number): Proof 
   let snapshotStart = -1;
   let snapshotEnd = -1;
   let fullSha256: Uint8Array = emptyBytes;
+  let digestKey: Uint8Array = emptyBytes;
+  let salt: Uint8Array = emptyBytes;
+  let keyCheck: Uint8Array = emptyBytes;
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -1088,6 +1124,24 @@ export function readProof(bytes: Uint8Array, start: number, end: number): Proof 
         fullSha256 = readBytes(bytes, pos, end);
         pos = cursor;
         break;
+      case 66: // digest_key = 8
+        repeated |= seen & 8;
+        seen |= 8;
+        digestKey = readBytes(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 74: // salt = 9
+        repeated |= seen & 16;
+        seen |= 16;
+        salt = readBytes(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 82: // key_check = 10
+        repeated |= seen & 32;
+        seen |= 32;
+        keyCheck = readBytes(bytes, pos, end);
+        pos = cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -1102,6 +1156,9 @@ export function readProof(bytes: Uint8Array, start: number, end: number): Proof 
     sampledDigestMax,
     snapshot: snapshotStart < 0 ? undefined : readSnapshotDigests(bytes, snapshotStart, snapshotEnd),
     fullSha256,
+    digestKey,
+    salt,
+    keyCheck,
   };
 }
 
@@ -1130,6 +1187,12 @@ export function sizeProof(message: ProofInit): number {
   if (snapshot !== undefined) size += 1 + sizeLengthPrefixed(sizeSnapshotDigests(snapshot));
   const fullSha256 = message.fullSha256;
   if (fullSha256 !== undefined && fullSha256.length !== 0) size += 1 + sizeLengthPrefixed(fullSha256.length);
+  const digestKey = message.digestKey;
+  if (digestKey !== undefined && digestKey.length !== 0) size += 1 + sizeLengthPrefixed(digestKey.length);
+  const salt = message.salt;
+  if (salt !== undefined && salt.length !== 0) size += 1 + sizeLengthPrefixed(salt.length);
+  const keyCheck = message.keyCheck;
+  if (keyCheck !== undefined && keyCheck.length !== 0) size += 1 + sizeLengthPrefixed(keyCheck.length);
   return size;
 }
 
@@ -1178,6 +1241,21 @@ export function encodeProof(message: ProofInit, target: Uint8Array, offset: numb
   if (fullSha256 !== undefined && fullSha256.length !== 0) {
     target[at++] = 58;
     at = writeBytes(target, at, fullSha256);
+  }
+  const digestKey = message.digestKey;
+  if (digestKey !== undefined && digestKey.length !== 0) {
+    target[at++] = 66;
+    at = writeBytes(target, at, digestKey);
+  }
+  const salt = message.salt;
+  if (salt !== undefined && salt.length !== 0) {
+    target[at++] = 74;
+    at = writeBytes(target, at, salt);
+  }
+  const keyCheck = message.keyCheck;
+  if (keyCheck !== undefined && keyCheck.length !== 0) {
+    target[at++] = 82;
+    at = writeBytes(target, at, keyCheck);
   }
   checkFits(target, at);
   return at;

@@ -82,6 +82,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "uncertainties", jsonName: "uncertainties", property: "uncertainties", number: 9, kind: "message", repeated: true, type: "backuppb.Uncertainty" },
     { name: "timestamps", jsonName: "timestamps", property: "timestamps", number: 10, kind: "message", repeated: true, type: "backuppb.Timestamp" },
     { name: "proof", jsonName: "proof", property: "proof", number: 11, kind: "message", presence: true, type: "backuppb.Proof" },
+    { name: "keyed_proof", jsonName: "keyedProof", property: "keyedProof", number: 12, kind: "message", presence: true, type: "backuppb.Proof" },
   ],
   "backuppb.Proof": [
     { name: "revision", jsonName: "revision", property: "revision", number: 1, kind: "int64" },
@@ -91,6 +92,9 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "sampled_digest_max", jsonName: "sampledDigestMax", property: "sampledDigestMax", number: 5, kind: "uint64" },
     { name: "snapshot", jsonName: "snapshot", property: "snapshot", number: 6, kind: "message", presence: true, type: "backuppb.SnapshotDigests" },
     { name: "full_sha256", jsonName: "fullSha256", property: "fullSha256", number: 7, kind: "bytes" },
+    { name: "digest_key", jsonName: "digestKey", property: "digestKey", number: 8, kind: "bytes" },
+    { name: "salt", jsonName: "salt", property: "salt", number: 9, kind: "bytes" },
+    { name: "key_check", jsonName: "keyCheck", property: "keyCheck", number: 10, kind: "bytes" },
   ],
   "backuppb.Spans": [
     { name: "after", jsonName: "after", property: "after", number: 1, kind: "int64" },

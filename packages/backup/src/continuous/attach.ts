@@ -183,6 +183,7 @@ export class Attacher {
       fullReason === undefined &&
       (position.revision >= savedRevision || this.#standby.holding(position.revision) !== undefined) &&
       header?.proof !== undefined &&
+      this.#repository.proofKeys.canExtend(header.proof) &&
       journal !== undefined &&
       journal.start.index <= position.index &&
       isRestorable(history);
@@ -220,6 +221,7 @@ export class Attacher {
       ...{ ...found, directory: await this.#repository.scratch(), location: this.#repository.store.location },
       ...{ fullIntervalMs, pacer: this.#pacer, isFull: false, recordsIndex: true },
       newHistory: policyFor(this.#options, found, this.#newHistory),
+      proofKeys: this.#repository.proofKeys,
       hasRecipientsOf: (history) => this.#repository.hasRecipientsOf(history),
     };
   }

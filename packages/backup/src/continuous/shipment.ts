@@ -99,7 +99,7 @@ export class Shipment {
     const proof = await this.#proofAt(advance, pacer);
     const file = await writeScratchChanges(
       directory,
-      { ...header, proof },
+      { ...header, proof, keyedProof: undefined },
       await this.#changesOf(advance, pacer),
       (visit) => this.#buffer.each(previous.revision, end.revision, pacer, visit),
     );
@@ -129,7 +129,7 @@ export class Shipment {
     await this.#buffer.each(this.#position.revision, end.revision, pacer, (record) => void builder.add(record));
     if (this.#options.source.journalId === 0n) return this.#confirmed(builder.finish(end.revision, undefined), pacer);
     const entries = { after: this.#position.index, last: end.index };
-    return builder.finish(end.revision, extendedState(this.#proof.state, entries, changes));
+    return builder.finish(end.revision, extendedState(this.#proof, entries, changes));
   }
 
   /** A watch reconnects unnoticed, also to a member that has started again with other data. Go etcd has no journal to tell. */

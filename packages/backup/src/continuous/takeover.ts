@@ -7,9 +7,9 @@ import type { FileHeader, Position, Proof } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
 import { type History, lastFileOf } from "../catalogue.js";
 import type { RecordVisitor } from "../changes-file.js";
+import { digesterOf } from "../digester.js";
 import { checkPositions } from "../lineage.js";
 import type { Pacer } from "../pacer.js";
-import { digestOfRecord } from "../proof.js";
 import { checkState, combined, confirms, type Finding, keysDiffer, SpanCheck, silent } from "../proof-check.js";
 import type { MemberJournal, SourceMember } from "../source-member.js";
 import type { RecordBuffer } from "./record-buffer.js";
@@ -66,10 +66,11 @@ export async function checkRecords(
   since: number,
   pacer: Pacer,
 ): Promise<SpanCheck> {
+  const digester = digesterOf(proof);
   for (let knownAfter = Math.max(since, buffer?.after ?? 0); ; ) {
     const check = new SpanCheck(proof.records ?? { after: proof.revision, spans: [] }, knownAfter);
     const visit: RecordVisitor = (record) => {
-      check.add(record.main, digestOfRecord(record));
+      check.add(record.main, digester.ofRecord(record));
       return pacer.step();
     };
     try {

@@ -2,6 +2,7 @@
 
 import type { Repository } from "@etcd-ts/backup";
 import { type FlagSpec, stringFlag } from "@etcd-ts/cli";
+import { beforeFatalSignal } from "../fatal-signals.js";
 
 export const identityFlag: FlagSpec = stringFlag("identity-file", "file with the private age key of encrypted backups");
 
@@ -11,5 +12,7 @@ export async function withRepository<Result>(
   use: (repository: Repository) => Promise<Result>,
 ): Promise<Result> {
   const { Repository } = await import("@etcd-ts/backup");
-  return Repository.use(location, { ...keys, identityFile: keys.identityFile || undefined }, use);
+  const { removeAllScratch } = await import("@etcd-ts/backup/internal");
+  const release = beforeFatalSignal(removeAllScratch);
+  return Repository.use(location, { ...keys, identityFile: keys.identityFile || undefined }, use).finally(release);
 }

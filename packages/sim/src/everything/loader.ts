@@ -50,7 +50,7 @@ const perProcess = /^(backup|ctl)\/|^server\/embed\/(embed|client-ports|waiting-
 const lazyImport = /^import (?!type)[^;]*"@etcd-ts\/backup"|import\("(@etcd-ts\/backup|prom-client)"\)/m;
 const harmless = /^node:(buffer|crypto|events|path|stream|stream\/promises|url|util)$/;
 const neverLoaded =
-  /^(node:|age-encryption$|backup\/s3-store$|ctl\/(diagnostic-transport|member-http)$|server\/platform\/span-exporter$)/;
+  /^(node:|age-encryption$|backup\/s3-store$|ctl\/(diagnostic-transport|fatal-signals|member-http)$|server\/platform\/span-exporter$)/;
 
 /** Tests run the sources, and the program runs the build. */
 const [tree, extension] = import.meta.url.endsWith(".ts") ? ["src", ".ts"] : ["dist", ".js"];

@@ -47,6 +47,7 @@ export function nodeHost({ clock, disk, random }: Env): Host {
         createGzip: () => whole((bytes) => gzipSync(bytes, { level: 0 })),
         createGunzip: () => whole(gunzipSync),
       },
+      "ctl/fatal-signals": { beforeFatalSignal: () => () => {} },
       "age-encryption": { Encrypter, Decrypter, Stanza },
     },
     globals: {
