@@ -10,6 +10,7 @@
 #   build.sh prometheus   besides, Debian's promtool, and etcd's own alert rules and dashboard as JSON: prometheus/
 #   build.sh otlp         besides, the OpenTelemetry collector's receiver of traces, of otlp/go.mod: otlp
 #   build.sh chromium     besides, Debian's browser for the tests of the console; installed, so it needs root
+#   build.sh fuse         besides, the file system with a bad sector: bad-sector; installs libfuse, so it needs root
 set -eu
 
 cd "$(dirname "$0")"
@@ -60,6 +61,14 @@ install_chromium() {
   fi
   apt-get update >/dev/null
   apt-get install --yes --no-install-recommends chromium >/dev/null
+}
+
+build_fuse() {
+  if [ ! -e /usr/include/fuse3/fuse.h ]; then
+    apt-get update >/dev/null
+    apt-get install --yes --no-install-recommends libfuse3-dev >/dev/null
+  fi
+  gcc -O2 -Wall -Werror -I/usr/include/fuse3 -o "$bin/bad-sector" ../../harness/disk-faults/shim/bad-sector.c -lfuse3
 }
 
 # The rules are compiled as the mixin's own Makefile does.
@@ -128,6 +137,7 @@ for part in "$@"; do
   case $part in
   debian) unpack_debian ;;
   chromium) install_chromium ;;
+  fuse) build_fuse ;;
   3.6) build_line_before ;;
   otlp) build_otlp ;;
   prometheus) build_prometheus ;;

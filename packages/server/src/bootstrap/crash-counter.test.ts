@@ -7,7 +7,7 @@ import { BatchWriter } from "../storage/backend/batch.js";
 import { tableNames } from "../storage/backend/database.js";
 import { CrashCounter } from "./crash-counter.js";
 
-test("a database is probed after three abrupt ends, and refused as long as it crashes the probe", async () => {
+test("a database is probed after three abrupt ends, and refused as long as it fails the probe", async () => {
   const env = createNodeEnv({ logLevel: "error" });
   const member = mkdtempSync(`${tmpdir()}/crashes-`);
   onTestFinished(() => rmSync(member, { recursive: true }));
@@ -33,5 +33,5 @@ test("a database is probed after three abrupt ends, and refused as long as it cr
   truncateSync(path, statSync(path).size >> 2);
   await start("crash");
   await start("crash");
-  for (let i = 0; i < 2; i++) await expect(start("stop")).rejects.toThrow(/data.mdb is damaged: .* with SIG/);
+  for (let i = 0; i < 2; i++) await expect(start("stop")).rejects.toThrow(/data.mdb is damaged: it is truncated/);
 });

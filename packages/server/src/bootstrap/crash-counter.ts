@@ -1,7 +1,7 @@
 /**
  * Notices a database that crashes the process. LMDB trusts its pages, so damage can end a member with a signal, again
  * after each restart. The file `member/STARTS` counts the starts in a row that ended abruptly and soon. That is only a
- * suspicion, since a member may be killed for other reasons: a probe in a child process decides.
+ * suspicion, since a member may be killed for other reasons: a probe that reads the whole database decides.
  *
  * The file is not synced, since it has to outlast a process and not a machine. No failure to write it stops the member.
  */
@@ -44,7 +44,7 @@ export class CrashCounter {
     this.#path = path;
     const directory = crashes >= crashesMax ? await currentDatabase(disk, memberDirectory) : undefined;
     if (directory !== undefined) {
-      logger.log("warn", "the last starts ended abruptly; reading the database in a child process", { crashes });
+      logger.log("warn", "the last starts ended abruptly; reading the whole database", { crashes });
       this.#isConfirmed = true;
       await this.#probe(directory);
       this.#isConfirmed = false;
@@ -68,6 +68,8 @@ export class CrashCounter {
   }
 
   async #write(path: string, count: number): Promise<void> {
+    // A new file does not share a bad sector with the old one.
+    await this.#env.disk.remove(path);
     const file = await this.#env.disk.open(path, "write");
     await file.write(0, [bytesFromLatin1(`${count}\n`)]).finally(() => file.close());
   }

@@ -14,6 +14,7 @@ import { latin1FromBytes } from "@etcd-ts/api";
 import { LostRecordsError } from "../config/bootstrap-error.js";
 import type { Disk, Env } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
+import { readOptionalFile } from "../storage/optional-file.js";
 import { replaceOrForce, withAdvice } from "../storage/recovery-advice.js";
 import type { LogContents } from "../storage/wal/log-reader.js";
 import type { LogPosition } from "../storage/wal/wal.js";
@@ -31,7 +32,7 @@ export interface LossEvidence {
 export async function readLossEvidence(disk: Disk, directories: MemberDirectories): Promise<LossEvidence> {
   const { memberDirectory, walDirectory } = directories;
   const isLost = await disk.exists(`${memberDirectory}/${lostName}`);
-  const bytes = await disk.readFile(`${memberDirectory}/${endName}`);
+  const bytes = await readOptionalFile(disk, `${memberDirectory}/${endName}`);
   const [, owner, sequence, offset] = /^([0-9a-f]+) (\d+) (\d+)\n$/.exec(bytes ? latin1FromBytes(bytes) : "") ?? [];
   const refusal = (finding: string): Error =>
     new LostRecordsError(withAdvice(`${finding}, so this member must not vote again`, replaceOrForce));

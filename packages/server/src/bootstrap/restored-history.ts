@@ -3,6 +3,7 @@
 import { latin1FromBytes } from "@etcd-ts/api";
 import type { Disk } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
+import { readOptionalFile } from "../storage/optional-file.js";
 
 const name = "restored-from";
 
@@ -22,7 +23,7 @@ export function writeRestoredHistory(
 
 /** Undefined when the cluster was not founded from a backup, or this member joined it later. */
 export async function readRestoredHistory(disk: Disk, memberDirectory: string): Promise<RestoredHistory | undefined> {
-  const bytes = await disk.readFile(`${memberDirectory}/${name}`);
+  const bytes = await readOptionalFile(disk, `${memberDirectory}/${name}`);
   const [, history, revision] = (bytes && /^([0-9a-f]{8})$(?:\nrevision (\d+)$)?/m.exec(latin1FromBytes(bytes))) ?? [];
   return history === undefined
     ? undefined

@@ -34,7 +34,7 @@ const source: BlockSource = {
   raw: {
     get(table, key) {
       // A compaction reads blocks from all over the file.
-      preloader.load(key);
+      if (!preloader.load(key)) throw new BlockDamage("the disk cannot read a block (input/output error)");
       // The buffer is lmdb-js's own and longer than the value; `length` on it is what was set last.
       const shared = lmdb.tables[table]?.getBinaryFast(key);
       return shared && new Uint8Array(shared.buffer, shared.byteOffset, shared.length);

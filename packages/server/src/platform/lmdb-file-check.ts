@@ -40,18 +40,28 @@ const unwrittenPagesMax = 2 ** 20;
 const smallFileBytes = 128 << 20;
 /** A few milliseconds of reading. */
 const readsPerIteration = 512;
+/** Nobody looks at the bytes of values, so they are read in pieces of this size into one buffer. */
+const valuePieceBytes = 64 << 10;
+
+export interface FileCheckOptions {
+  /** Visit the overflow runs of a large file too. */
+  readonly isThorough?: boolean;
+  /** Read all of each run that is visited. A bad sector then gives EIO here, instead of SIGBUS in the map. */
+  readonly readsValues?: boolean;
+}
 
 /** What is wrong with the file, as the end of a sentence about it; undefined when LMDB can open it. */
 export async function findLmdbDamage(
   path: string,
-  { isThorough = false }: { readonly isThorough?: boolean } = {},
+  { isThorough = false, readsValues = false }: FileCheckOptions = {},
 ): Promise<string | undefined> {
   const fd = openSync(path, "r");
   try {
     const sizeBytes = fstatSync(fd).size;
     if (sizeBytes === 0) return "it is empty";
     if (!isKnownLayout) return undefined;
-    const check = new FileCheck(fd, sizeBytes, latestMeta(fd, sizeBytes), isThorough || sizeBytes <= smallFileBytes);
+    const readsOverflow = isThorough || sizeBytes <= smallFileBytes;
+    const check = new FileCheck(fd, sizeBytes, latestMeta(fd, sizeBytes), { readsOverflow, readsValues });
     for (const _ of check.run()) await setImmediate();
     return undefined;
   } catch (error) {
@@ -134,9 +144,16 @@ class FileCheck {
   readonly #tables: { readonly name: string; readonly tree: Tree }[] = [];
   readonly #freeLists: Buffer[] = [];
   readonly #readsOverflow: boolean;
+  readonly #valuePiece: Buffer | undefined;
   #reads = 0;
 
-  constructor(fd: number, sizeBytes: number, meta: Meta, readsOverflow: boolean) {
+  constructor(
+    fd: number,
+    sizeBytes: number,
+    meta: Meta,
+    { readsOverflow, readsValues }: { readonly readsOverflow: boolean; readonly readsValues: boolean },
+  ) {
+    this.#valuePiece = readsValues ? Buffer.alloc(valuePieceBytes) : undefined;
     this.#readsOverflow = readsOverflow;
     this.#fd = fd;
     this.#sizeBytes = sizeBytes;
@@ -226,8 +243,18 @@ class FileCheck {
     if (this.#overflowHeader.readUInt32LE(pageHeader.overflowPages) !== pages) throw badPage(number, walk);
     if (walk.kind === "free") {
       this.#freeLists.push(read(this.#fd, number * pageSize + pageHeader.bytes, Buffer.alloc(valueBytes)));
+    } else {
+      this.#readValue(number * pageSize + pageHeader.bytes, valueBytes);
     }
     return true;
+  }
+
+  #readValue(offset: number, sizeBytes: number): void {
+    const piece = this.#valuePiece;
+    for (let at = 0; piece !== undefined && at < sizeBytes; at += piece.length) {
+      read(this.#fd, offset + at, piece.subarray(0, sizeBytes - at));
+      this.#reads++;
+    }
   }
 
   /** Reads the beginning of consecutive pages that nothing else may use, and checks the header. */

@@ -2,11 +2,11 @@
  * The files of an LMDB directory, examined before lmdb-js opens them: it crashes the process on any failure to open.
  */
 
-import { accessSync, constants, statSync } from "node:fs";
+import { accessSync, constants, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { DiskError } from "../env.js";
 import { DatabaseFileError } from "../storage/backend/database-file-error.js";
-import { findLmdbDamage } from "./lmdb-file-check.js";
+import { type FileCheckOptions, findLmdbDamage } from "./lmdb-file-check.js";
 
 export const dataFile = "data.mdb";
 const lockFile = "lock.mdb";
@@ -23,26 +23,44 @@ export async function checkLmdbFiles(
   if (sizeBytes === undefined && mustExist) throw new DatabaseFileError(path, "is missing");
   if (writableFileSize(join(directory, lockFile)) === undefined && sizeBytes !== undefined) checkWritable(directory);
   if (sizeBytes === undefined) return 0;
-  await checkStructure(path, { isThorough });
+  await checkStructure(path, { isThorough, readsValues: true });
+  removeIfUnreadable(join(directory, lockFile));
   return sizeBytes;
 }
 
 /** As `checkLmdbFiles`, for a database that must exist and is only read. */
-export async function checkReadableLmdb(directory: string, options: { readonly isThorough: boolean }): Promise<void> {
+export async function checkReadableLmdb(directory: string, options: FileCheckOptions): Promise<void> {
   const path = join(directory, dataFile);
   await checkStructure(path, options).catch((error: unknown) => {
     throw error instanceof DiskError && error.code === "ENOENT" ? new DatabaseFileError(path, "is missing") : error;
   });
 }
 
-async function checkStructure(path: string, { isThorough }: { readonly isThorough: boolean }): Promise<void> {
-  const damage = await findLmdbDamage(path, { isThorough }).catch((error: unknown) => {
+async function checkStructure(path: string, options: FileCheckOptions): Promise<void> {
+  const damage = await findLmdbDamage(path, options).catch((error: unknown) => {
+    if (isIoError(error)) return "the disk cannot read a part of it (input/output error)";
     throw diskError("read", path, error);
   });
   if (damage !== undefined) throw new DatabaseFileError(path, `is damaged: ${damage}`);
 }
 
-/** Undefined when there is no such file. It is not opened: closing it would drop this process's locks on it. */
+/**
+ * LMDB maps its lock file too. The file holds nothing that outlasts a process, and LMDB creates it again. No other
+ * process uses it, because the caller holds the data directory's lock.
+ */
+function removeIfUnreadable(lockPath: string): void {
+  try {
+    readFileSync(lockPath);
+  } catch (error) {
+    if (isIoError(error)) rmSync(lockPath);
+  }
+}
+
+function isIoError(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).code === "EIO";
+}
+
+/** Undefined when there is no such file. */
 function writableFileSize(path: string): number | undefined {
   let stats: ReturnType<typeof statSync>;
   try {

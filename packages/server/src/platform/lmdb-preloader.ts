@@ -55,17 +55,22 @@ export class LmdbPreloader {
     for (const level of this.#path) level.number = undefined;
   }
 
-  /** A small value lies in its leaf, which the search reads. Never throws. */
-  load(key: Uint8Array): void {
+  /**
+   * A small value lies in its leaf, which the search reads. Never throws. Returns false when the disk cannot read a page,
+   * which would end the process if it were read through the map.
+   */
+  load(key: Uint8Array): boolean {
     try {
       this.#root ??= this.#tableRoot();
       const node = this.#find(this.#root, key);
-      if (node?.page.readUInt16LE(node.at + nodeField.flags) !== nodeKind.overflow) return;
+      if (node?.page.readUInt16LE(node.at + nodeField.flags) !== nodeKind.overflow) return true;
       const offset = word(node.page, node.valueAt + overflowField.page) * this.#pageSize;
       const length = Math.min(valueBytesMax, pageHeader.bytes + node.page.readUInt32LE(node.at));
       for (let at = 0; at < length; at += sink.length) this.#read(offset + at, sink.subarray(0, length - at));
-    } catch {
-      // The read through LMDB that follows reports a damaged or unreadable file.
+      return true;
+    } catch (error) {
+      // The read through LMDB that follows reports any other damage.
+      return (error as NodeJS.ErrnoException).code !== "EIO";
     }
   }
 
@@ -101,7 +106,10 @@ export class LmdbPreloader {
   }
 
   #read(offset: number, into: Buffer): Buffer {
-    fs.readSync(this.#fd, into, 0, into.length, offset);
+    // A read ends early before a bad sector, and only the next one fails.
+    for (let done = 0; done < into.length; ) {
+      done += fs.readSync(this.#fd, into, done, into.length - done, offset + done) || into.length;
+    }
     return into;
   }
 }

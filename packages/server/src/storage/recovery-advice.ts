@@ -1,5 +1,6 @@
 /** What an operator can do about a data directory that a member refuses: the last sentence of each such error. */
 
+import { DiskError } from "../env.js";
 import { WalError } from "./wal/errors.js";
 
 const guide = "docs/operations/troubleshooting.md";
@@ -33,7 +34,8 @@ export function withAdvice(finding: string, advice: string = replaceOrRestore): 
 
 /** Adds the advice to the error of a damaged log; returns any other error as it is. */
 export function explainWalError(error: unknown): unknown {
-  if (error instanceof WalError && error.code !== "locked" && error.code !== "exists") {
+  const isUnreadable = error instanceof DiskError && error.code === "EIO" && error.path.endsWith(".wal");
+  if (isUnreadable || (error instanceof WalError && error.code !== "locked" && error.code !== "exists")) {
     error.message = withAdvice(error.message, replaceOrKeepDatabase);
   }
   return error;

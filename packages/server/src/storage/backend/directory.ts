@@ -5,7 +5,7 @@
  */
 
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
-import type { Disk } from "../../env.js";
+import { type Disk, DiskError } from "../../env.js";
 import { pointCurrent, withAdvice } from "../recovery-advice.js";
 import type { DataFormat } from "./database.js";
 
@@ -38,7 +38,11 @@ const receivedFormat = `format${dataFormat}`;
  * a newer build has written the data.
  */
 export async function currentDatabase(disk: Disk, member: string): Promise<string | undefined> {
-  const bytes = await disk.readFile(`${member}/${currentName}`);
+  const bytes = await disk.readFile(`${member}/${currentName}`).catch(async (error: unknown) => {
+    if (!(error instanceof DiskError && error.code === "EIO")) throw error;
+    const advice = `remove the file, then ${pointCurrent(member, await listDatabases(disk, member))}`;
+    throw new Error(withAdvice(error.message, advice), { cause: error });
+  });
   if (bytes === undefined) return undefined;
   const [name = "", format = "1"] = latin1FromBytes(bytes).trim().split(" ");
   if (!isDatabaseName(name)) {
