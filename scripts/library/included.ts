@@ -3,5 +3,7 @@
  * member loads them only when they are used. Bundled into the modules that import them, they take 3 MB.
  */
 export function isIncluded(specifier: string): boolean {
-  return /^(@aws-sdk\/|@opentelemetry\/|(age-encryption|prom-client|yaml)$)/.test(specifier);
+  return /^(@aws-sdk\/|@opentelemetry\/|(age-encryption|agent-base|https?-proxy-agent|prom-client|yaml)$)/.test(
+    specifier,
+  );
 }

@@ -2,11 +2,12 @@
 
 import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
-import { S3 } from "@aws-sdk/client-s3";
+import { S3, type S3ServiceException } from "@aws-sdk/client-s3";
 import type { CancelSignal } from "@etcd-ts/client";
 import { throwIfAborted } from "./checksum.js";
 import { BackupError } from "./error.js";
 import { MissingObjectError, type ObjectStore, type S3Address, type StoredObject } from "./object-store.js";
+import { proxyAgents } from "./proxy-agents.js";
 import { withTimeLimit } from "./time-limit.js";
 
 /** S3 allows 10,000 parts, so an object can have 156 GiB. An upload holds one part in memory. */
@@ -32,19 +33,21 @@ export class S3Store implements ObjectStore {
     this.#timeoutMs = timeoutMs;
     // The warning is about later versions of the SDK than the pinned one, and would break a member's JSON log.
     env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
-    const isCustom = Boolean(endpoint ?? env["AWS_ENDPOINT_URL_S3"] ?? env["AWS_ENDPOINT_URL"]);
+    const { endpointProvider } = new S3({}).config;
     let found: Promise<string> | undefined;
     this.#s3 = new S3({
       ...(endpoint === undefined ? {} : { endpoint }),
       // The SDK does not read AWS_DEFAULT_REGION, but the AWS command line does.
       region: region || env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || (() => (found ??= configuredRegion())),
       followRegionRedirects: true,
-      forcePathStyle: isPathStyle ?? isCustom,
+      // `Endpoint` is set for a service other than AWS, whether the URL, a variable or the configuration file names it.
+      endpointProvider: (parameters, context) =>
+        endpointProvider({ ...parameters, ForcePathStyle: isPathStyle ?? Boolean(parameters.Endpoint) }, context),
       maxAttempts: attemptsMax,
       // Many compatible services lack the newer checksums. Uploads have Content-MD5, and files their own SHA-256.
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
-      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs },
+      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, ...proxyAgents(env, timeoutMs) },
     });
   }
 
@@ -195,6 +198,9 @@ export class S3Store implements ObjectStore {
     const what = name === "" ? this.location : `${this.location}/${name}`;
     const { name: kind, message, code } = cause as NodeJS.ErrnoException;
     if (kind === "NoSuchKey") return new MissingObjectError(`${what} is missing`);
+    if ((cause as Partial<S3ServiceException>).$metadata?.httpStatusCode === 407) {
+      return new BackupError(`cannot ${verb} ${what}: the proxy requires authentication (status 407)`, { cause });
+    }
     const detail = (message || code || "").split("\n")[0];
     const isPlain = kind === "Error" || kind === "BackupError";
     return new BackupError(`cannot ${verb} ${what}: ${isPlain ? "" : `${kind}: `}${detail}`, { cause });

@@ -5,6 +5,7 @@
  * Source: github.com/spf13/pflag, whose texts users meet. commander has no bools with values.
  */
 
+import { daysAsHours } from "./days.js";
 import { formatDuration, parseBool, parseDurationMs, parseInt64, parseUint64, quote } from "./go-text.js";
 import { shownArgument } from "./secrets.js";
 
@@ -20,6 +21,8 @@ export interface FlagSpec {
   readonly hidden?: boolean;
   /** Refused when missing. */
   readonly required?: true;
+  /** @internal The duration may also be given in days. */
+  readonly takesDays?: true;
   /** Values that shells may offer. */
   readonly values?: readonly string[];
 }
@@ -55,8 +58,9 @@ export class FlagValues {
   }
 
   /** Throws FlagError for a value that is not of the flag's type. */
-  set(name: string, value: string): void {
+  set(name: string, text: string): void {
     const spec = this.#spec(name);
+    const value = spec.takesDays === true ? daysAsHours(text) : text;
     try {
       check(spec.type, value);
     } catch (error) {

@@ -65,6 +65,7 @@ All backup commands take s3://bucket/prefix or file:///path in place of the dire
     {
       name: "retention",
       type: "duration",
+      takesDays: true,
       default: "168h0m0s",
       help: "how far back any revision can be restored; older backups of the same history are removed. 0 keeps all. The store records it; without the flag, the recorded one applies",
     },
