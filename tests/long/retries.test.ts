@@ -117,6 +117,33 @@ test("the HTTP header is the same key", async () => {
   expect(await response.json()).toMatchObject({ header: { revision: String(header.revision) } });
 });
 
+test.each([1, 20_000])(
+  "the order of JSON fields does not make another request, with values of %i bytes",
+  async (size) => {
+    const [key, value] = [btoa(`order ${size}`), btoa("x".repeat(size))];
+    const reversed = (_name: string, item: unknown) =>
+      item?.constructor === Object ? Object.fromEntries(Object.entries(item).reverse()) : item;
+    const success = [{ request_put: { key, value } }, { request_range: { key, count_only: true } }];
+    const requests = {
+      "kv/put": { key, value },
+      "kv/txn": { compare: [{ target: "VERSION", key, version: 1 }], success },
+      "kv/deleterange": { key, prev_kv: true },
+      "lease/grant": { TTL: 600, ID: size },
+    };
+    const post = async (path: string, body: string) => {
+      const headers = { "Idempotency-Key": `${path} ${size}` };
+      const response = await fetch(`http://${cluster.endpoints[0]}/v3/${path}`, { method: "POST", headers, body });
+      return [response.status, await response.text()];
+    };
+    for (const [path, request] of Object.entries(requests)) {
+      const [, first] = await post(path, JSON.stringify(request, reversed));
+      expect(await post(path, JSON.stringify(request))).toEqual([200, first]);
+    }
+    const other = JSON.stringify({ ...requests["kv/txn"], success: success.toReversed() });
+    expect(await post("kv/txn", other)).toEqual([400, expect.stringContaining("another request")]);
+  },
+);
+
 test("the name of the metadata may be spelt as the HTTP header is", async () => {
   const put = () => direct.kv.put("spelling", "x", { metadata: [["Idempotency-Key", "spelling"]] });
   expect((await put()).header.revision).toBe((await put()).header.revision);

@@ -771,11 +771,14 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "term", jsonName: "term", property: "term", number: 3, kind: "uint64" },
   ],
   "retrypb.PositionRequest": [
+    { name: "sent_key", jsonName: "sentKey", property: "sentKey", number: 1, kind: "string" },
+    { name: "sent_position", jsonName: "sentPosition", property: "sentPosition", number: 2, kind: "string" },
   ],
   "retrypb.PositionResponse": [
     { name: "header", jsonName: "header", property: "header", number: 1, kind: "message", presence: true, type: "etcdserverpb.ResponseHeader" },
     { name: "position", jsonName: "position", property: "position", number: 2, kind: "string" },
     { name: "key_prefix", jsonName: "keyPrefix", property: "keyPrefix", number: 3, kind: "string" },
+    { name: "headers_match", jsonName: "headersMatch", property: "headersMatch", number: 4, kind: "bool" },
   ],
   "retrypb.WriteId": [
     { name: "name", jsonName: "name", property: "name", number: 1, kind: "string" },
@@ -784,6 +787,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "flow", jsonName: "flow", property: "flow", number: 4, kind: "uint32" },
     { name: "position_index", jsonName: "positionIndex", property: "positionIndex", number: 5, kind: "int64" },
     { name: "position_revision", jsonName: "positionRevision", property: "positionRevision", number: 6, kind: "int64" },
+    { name: "canonical_fingerprint", jsonName: "canonicalFingerprint", property: "canonicalFingerprint", number: 7, kind: "uint32" },
   ],
   "retrypb.Repeat": [
     { name: "request_id", jsonName: "requestId", property: "requestId", number: 1, kind: "uint64", exact: true },

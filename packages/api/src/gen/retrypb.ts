@@ -7,6 +7,7 @@ import {
   emptyBytes,
   mergeRepeated,
   noteNotCanonical,
+  readBool,
   readBytes,
   readInt64Number,
   readLength,
@@ -36,14 +37,22 @@ import {
   sizeResponseHeader,
 } from "./etcdserverpb.js";
 
+/** The values that the call's two headers were sent with. Empty stands for "-", which release 1.0.0 sends. */
 export interface PositionRequest {
+  readonly sentKey: string;
+  readonly sentPosition: string;
 }
 
 export interface PositionRequestInit {
+  readonly sentKey?: string | undefined;
+  readonly sentPosition?: string | undefined;
 }
 
-export function createPositionRequest(_fields: PositionRequestInit = {}): PositionRequest {
-  return {};
+export function createPositionRequest(fields: PositionRequestInit = {}): PositionRequest {
+  return {
+    sentKey: fields.sentKey ?? "",
+    sentPosition: fields.sentPosition ?? "",
+  };
 }
 
 /** Byte fields are views of `bytes`. Throws DecodeError. */
@@ -54,6 +63,10 @@ export function decodePositionRequest(bytes: Uint8Array, start = 0, end: number 
 
 /** Reads a message that is part of another one. */
 export function readPositionRequest(bytes: Uint8Array, start: number, end: number): PositionRequest {
+  let sentKey: string = "";
+  let sentPosition: string = "";
+  let seen = 0;
+  let repeated = 0;
   let pos = start;
   while (pos < end) {
     let tag = bytes[pos++] as number;
@@ -61,19 +74,55 @@ export function readPositionRequest(bytes: Uint8Array, start: number, end: numbe
       tag = readTag(bytes, pos - 1, end);
       pos = cursor;
     }
-    pos = skipField(bytes, tag, pos, end);
+    switch (tag) {
+      case 10: // sent_key = 1
+        repeated |= seen & 1;
+        seen |= 1;
+        sentKey = readString(bytes, pos, end);
+        pos = cursor;
+        break;
+      case 18: // sent_position = 2
+        repeated |= seen & 2;
+        seen |= 2;
+        sentPosition = readString(bytes, pos, end);
+        pos = cursor;
+        break;
+      default:
+        pos = skipField(bytes, tag, pos, end);
+    }
   }
-  return {};
+  if (repeated !== 0) noteNotCanonical();
+  return {
+    sentKey,
+    sentPosition,
+  };
 }
 
 /** Bytes that `encodePositionRequest` writes. */
-export function sizePositionRequest(_message: PositionRequestInit): number {
-  return 0;
+export function sizePositionRequest(message: PositionRequestInit): number {
+  let size = 0;
+  const sentKey = message.sentKey;
+  if (sentKey !== undefined && sentKey !== "") size += 1 + sizeString(sentKey);
+  const sentPosition = message.sentPosition;
+  if (sentPosition !== undefined && sentPosition !== "") size += 1 + sizeString(sentPosition);
+  return size;
 }
 
-/** Writes nothing: the message has no fields. Returns `offset`. */
-export function encodePositionRequest(_message: PositionRequestInit, _target: Uint8Array, offset: number): number {
-  return offset;
+/** Writes the message at `offset`; returns the offset after it. `target` must have room for `sizePositionRequest` bytes. */
+export function encodePositionRequest(message: PositionRequestInit, target: Uint8Array, offset: number): number {
+  let at = offset;
+  const sentKey = message.sentKey;
+  if (sentKey !== undefined && sentKey !== "") {
+    target[at++] = 10;
+    at = writeString(target, at, sentKey);
+  }
+  const sentPosition = message.sentPosition;
+  if (sentPosition !== undefined && sentPosition !== "") {
+    target[at++] = 18;
+    at = writeString(target, at, sentPosition);
+  }
+  checkFits(target, at);
+  return at;
 }
 
 export interface PositionResponse {
@@ -82,12 +131,15 @@ export interface PositionResponse {
   readonly position: string;
   /** Random. The client makes its keys of this, a dot and a number that it uses once. */
   readonly keyPrefix: string;
+  /** The headers arrived with the values in the request. Release 1.0.0 gives a position without comparing them. */
+  readonly headersMatch: boolean;
 }
 
 export interface PositionResponseInit {
   readonly header?: ResponseHeaderInit | undefined;
   readonly position?: string | undefined;
   readonly keyPrefix?: string | undefined;
+  readonly headersMatch?: boolean | undefined;
 }
 
 export function createPositionResponse(fields: PositionResponseInit = {}): PositionResponse {
@@ -95,6 +147,7 @@ export function createPositionResponse(fields: PositionResponseInit = {}): Posit
     header: fields.header === undefined ? undefined : createResponseHeader(fields.header),
     position: fields.position ?? "",
     keyPrefix: fields.keyPrefix ?? "",
+    headersMatch: fields.headersMatch ?? false,
   };
 }
 
@@ -110,6 +163,7 @@ export function readPositionResponse(bytes: Uint8Array, start: number, end: numb
   let headerEnd = -1;
   let position: string = "";
   let keyPrefix: string = "";
+  let headersMatch: boolean = false;
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -139,6 +193,12 @@ export function readPositionResponse(bytes: Uint8Array, start: number, end: numb
         keyPrefix = readString(bytes, pos, end);
         pos = cursor;
         break;
+      case 32: // headers_match = 4
+        repeated |= seen & 4;
+        seen |= 4;
+        headersMatch = readBool(bytes, pos, end);
+        pos = cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -149,6 +209,7 @@ export function readPositionResponse(bytes: Uint8Array, start: number, end: numb
     header: headerStart < 0 ? undefined : readResponseHeader(bytes, headerStart, headerEnd),
     position,
     keyPrefix,
+    headersMatch,
   };
 }
 
@@ -167,6 +228,8 @@ export function sizePositionResponse(message: PositionResponseInit): number {
   if (position !== undefined && position !== "") size += 1 + sizeString(position);
   const keyPrefix = message.keyPrefix;
   if (keyPrefix !== undefined && keyPrefix !== "") size += 1 + sizeString(keyPrefix);
+  const headersMatch = message.headersMatch;
+  if (headersMatch === true) size += 1 + 1;
   return size;
 }
 
@@ -190,6 +253,11 @@ export function encodePositionResponse(message: PositionResponseInit, target: Ui
     target[at++] = 26;
     at = writeString(target, at, keyPrefix);
   }
+  const headersMatch = message.headersMatch;
+  if (headersMatch === true) {
+    target[at++] = 32;
+    target[at++] = 1;
+  }
   checkFits(target, at);
   return at;
 }
@@ -207,6 +275,8 @@ export interface WriteId {
   /** 0 without a position. */
   readonly positionIndex: number;
   readonly positionRevision: number;
+  /** As `fingerprint`, of the request when it is decoded and encoded again. 0 if that is the same, or with a position. */
+  readonly canonicalFingerprint: number;
 }
 
 export interface WriteIdInit {
@@ -216,6 +286,7 @@ export interface WriteIdInit {
   readonly flow?: number | undefined;
   readonly positionIndex?: number | undefined;
   readonly positionRevision?: number | undefined;
+  readonly canonicalFingerprint?: number | undefined;
 }
 
 export function createWriteId(fields: WriteIdInit = {}): WriteId {
@@ -226,6 +297,7 @@ export function createWriteId(fields: WriteIdInit = {}): WriteId {
     flow: fields.flow ?? 0,
     positionIndex: fields.positionIndex ?? 0,
     positionRevision: fields.positionRevision ?? 0,
+    canonicalFingerprint: fields.canonicalFingerprint ?? 0,
   };
 }
 
@@ -243,6 +315,7 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
   let flow: number = 0;
   let positionIndex: number = 0;
   let positionRevision: number = 0;
+  let canonicalFingerprint: number = 0;
   let seen = 0;
   let repeated = 0;
   let pos = start;
@@ -289,6 +362,12 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
         positionRevision = readInt64Number(bytes, pos, end);
         pos = cursor;
         break;
+      case 56: // canonical_fingerprint = 7
+        repeated |= seen & 64;
+        seen |= 64;
+        canonicalFingerprint = readUint32(bytes, pos, end);
+        pos = cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -301,6 +380,7 @@ export function readWriteId(bytes: Uint8Array, start: number, end: number): Writ
     flow,
     positionIndex,
     positionRevision,
+    canonicalFingerprint,
   };
 }
 
@@ -319,6 +399,8 @@ export function sizeWriteId(message: WriteIdInit): number {
   if (positionIndex !== undefined && positionIndex !== 0) size += 1 + sizeNumber(positionIndex);
   const positionRevision = message.positionRevision;
   if (positionRevision !== undefined && positionRevision !== 0) size += 1 + sizeNumber(positionRevision);
+  const canonicalFingerprint = message.canonicalFingerprint;
+  if (canonicalFingerprint !== undefined && canonicalFingerprint !== 0) size += 1 + sizeNumber(canonicalFingerprint);
   return size;
 }
 
@@ -354,6 +436,11 @@ export function encodeWriteId(message: WriteIdInit, target: Uint8Array, offset: 
   if (positionRevision !== undefined && positionRevision !== 0) {
     target[at++] = 48;
     at = writeNumber(target, at, positionRevision);
+  }
+  const canonicalFingerprint = message.canonicalFingerprint;
+  if (canonicalFingerprint !== undefined && canonicalFingerprint !== 0) {
+    target[at++] = 56;
+    at = writeNumber(target, at, canonicalFingerprint);
   }
   checkFits(target, at);
   return at;

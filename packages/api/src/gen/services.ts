@@ -1365,7 +1365,7 @@ export const load: {
 export const retries: {
   /**
    * What a client sends as `retry-position` with every attempt of a later write. The call must carry `idempotency-key` and
-   * `retry-position` itself, with any values, to show that they reach the member.
+   * `retry-position` itself, to show that they reach the member unchanged.
    */
   readonly position: Method<retrypb.PositionRequest, retrypb.PositionRequestInit, retrypb.PositionResponse, retrypb.PositionResponseInit>;
 } = {

@@ -57,6 +57,7 @@ export class Consensus {
   readonly #clientActivity: ClientActivity;
   #committedIndex: number;
   #eventsBefore = 0;
+  #leaderlessAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ConsensusParts, ports: ConsensusPorts) {
     this.#parts = parts;
@@ -115,6 +116,11 @@ export class Consensus {
   /** Milliseconds a request may take. Source: etcd config.go ReqTimeout. */
   get requestTimeoutMs(): number {
     return 5000 + 2 * this.electionTimeoutMs;
+  }
+
+  /** The time of the last tick at which no leader was known, or its first entry was not applied. */
+  get leaderlessAtMs(): number {
+    return this.#leaderlessAtMs;
   }
 
   /** Proposals that wait for their result. */
@@ -420,7 +426,8 @@ export class Consensus {
         if (ending === "failure") metrics.proposalsFailed++;
         this.#times.requested(field, ending, ms);
       },
-      takesConfChanges: () => this.#takesConfChanges,
+      // Until a new leader has applied the entries of earlier terms, Raft would replace the change with an empty entry.
+      takesConfChanges: () => this.#hasWorkingLeader,
       timeoutReason: (startedAt): Refusal => this.leadership.timeoutReason(startedAt),
     });
   }
@@ -445,7 +452,8 @@ export class Consensus {
     this.#campaigns.headStart.ticked();
     const now = this.#parts.clock.now();
     this.#appliedWaits.tick(now);
-    this.#proposals.tick(now);
+    if (!this.#hasWorkingLeader) this.#leaderlessAtMs = now;
+    this.#proposals.tick(now, this.#leaderlessAtMs);
     this.retries.tick(now);
     this.#retention.tick(now);
     const { clientReceivedBytes } = this.#parts.metrics;
@@ -453,13 +461,10 @@ export class Consensus {
     this.#ports.ticked(now);
   }
 
-  /**
-   * A new leader accepts no configuration change until it has applied the entries of earlier terms. Raft would replace
-   * the change with an empty entry, and its client would never get a result.
-   */
-  get #takesConfChanges(): boolean {
-    const { softState, hardState } = this.#parts.raft.basicStatus();
-    return softState.lead !== none && hardState.term === this.applier.term;
+  /** Whether a leader is known, and an entry of its term has been applied. */
+  get #hasWorkingLeader(): boolean {
+    const { lead, term } = this.#parts.raft;
+    return lead !== none && term === this.applier.term;
   }
 
   #lookForPeers(): void {

@@ -3,7 +3,8 @@
  *
  * The number of pending proposals is limited, and so is the lag of apply behind the commit index. Beyond either limit a
  * proposal is refused at once. A proposal that times out fails with "deadline exceeded" if Raft has not seen it.
- * Otherwise it fails with the likely reason, and may still be applied later.
+ * Otherwise it fails with the likely reason, and may still be applied later. For a writer that awaits an election, the timeout
+ * begins again when that ends.
  *
  * All entries that a new leader inherits are applied before its own first entry. A proposal that was bound to an
  * earlier term and has not been applied by then never will be, so it is proposed again (docs/internals/retries.md). Any
@@ -20,7 +21,7 @@ import type { Outcome, Sender } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
 import { deadlineExceeded, proposalDropped, type Refusal } from "../refusal.js";
 import { type AppliedWrite, conflictOf } from "../retries/deduplicator.js";
-import { forgotten, type WriteResult } from "../retries/results.js";
+import { forgotten, refusedEarlier, type WriteResult } from "../retries/results.js";
 import { sizeInEntry, writeToEntry } from "../retries/write-id.js";
 import { waitLimits } from "../scheduler/limits.js";
 import type { ConfChangeOutcome } from "./applier.js";
@@ -44,6 +45,8 @@ export interface Attempt {
 export interface Writer {
   readonly ended: boolean;
   readonly attempt?: Attempt | undefined;
+  /** Whether only the call's own deadline limits its wait for a leader. */
+  readonly awaitsElection?: boolean;
 }
 
 export interface ProposalPorts {
@@ -276,7 +279,8 @@ export class Proposals {
     for (const { key, term, writer } of named) {
       if (key === ownKey || writer?.attempt === undefined) continue;
       if (term === 0) this.#ports.loop.withdraw(key);
-      const conflict = conflictOf(writer.attempt.id, id);
+      // An entry that was refused for its token has not used up the id, so no request conflicts with it.
+      const conflict = result === refusedEarlier ? undefined : conflictOf(writer.attempt.id, id);
       if (conflict !== undefined || outcome === undefined) this.#repeat(key, conflict ?? result);
       else if (this.#waiting.settle(key, outcome)) this.#ports.counts.writesDeduplicated++;
     }
@@ -314,8 +318,8 @@ export class Proposals {
     proposal.done(outcome);
   }
 
-  /** To be called at every tick. */
-  tick(now: number): void {
+  /** To be called at every tick. `leaderlessAtMs`: when this member was last seen without a working leader. */
+  tick(now: number, leaderlessAtMs: number = Number.NEGATIVE_INFINITY): void {
     const { loop, timeoutMs, strayMs } = this.#ports;
     if (loop.isSuspended) {
       for (const { key } of this.#pendingConfChanges.splice(0)) {
@@ -335,8 +339,10 @@ export class Proposals {
       () => ({ kind: "refused", reason: "timeoutDueToLeaderFail" }),
     );
     const isLost = (proposal: Proposal): boolean => isSettled && proposal.term > 0 && proposal.term < term;
+    const isOverdue = ({ startedAt, writer }: Proposal): boolean =>
+      startedAt <= now - timeoutMs && (leaderlessAtMs <= now - timeoutMs || writer?.awaitsElection !== true);
     this.#waiting.end(
-      (proposal) => proposal.startedAt <= now - timeoutMs || isLost(proposal),
+      (proposal) => isOverdue(proposal) || isLost(proposal),
       (_key, proposal) => {
         this.#ports.ended(proposal.field, "failure", now - proposal.startedAt);
         return isLost(proposal) ? lostWithLeader : { kind: "failed", refusal: this.#timeoutOf(proposal) };

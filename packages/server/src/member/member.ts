@@ -545,7 +545,7 @@ export class Member {
       flushResponses: () => this.#parts.flushResponses(),
       ticked: (now) => {
         this.#expiryClock.ticked(now);
-        this.#writes.tick(now, this.requestTimeoutMs);
+        this.#writes.tick(now, this.requestTimeoutMs, this.#consensus.leaderlessAtMs);
         this.#notifyProgress(now);
         this.lastHour.ticked(now);
         this.#database.updateCheckpoint();

@@ -83,6 +83,10 @@ export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite 
     return this.#requester.arrivedMs;
   }
 
+  get awaitsElection(): boolean {
+    return this.#requester.awaitsElection === true;
+  }
+
   isAbandoned(): boolean {
     return this.#requester.ended;
   }

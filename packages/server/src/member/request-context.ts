@@ -23,6 +23,8 @@ export interface RequestContext {
   isProposed?: boolean;
   /** @internal Set for a write with an id. */
   readonly attempt?: Attempt | undefined;
+  /** @internal See `Writer`. */
+  readonly awaitsElection?: boolean;
   /** Whether the response budget allows one more response. */
   readonly hasRoom: boolean;
   /**

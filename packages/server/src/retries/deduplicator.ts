@@ -49,8 +49,11 @@ export class Deduplicator {
   /** The id of the entry that is being applied, and what is left for its ranges. */
   #applying: WriteId | undefined;
   readonly #rangeBudget = new Budget(0);
-  /** Ids in the leader's log after the applied index; valid for one term. */
-  readonly #unapplied = new Set<string>();
+  /**
+   * The ids in the leader's log after the applied index, each with the index of its last entry; valid for one term. An id has several
+   * entries when the earlier ones were refused for their token.
+   */
+  readonly #unapplied = new Map<string, number>();
   #scanned = { term: 0, index: 0 };
 
   constructor(ports: DeduplicatorPorts, since: Position) {
@@ -77,7 +80,7 @@ export class Deduplicator {
     const id = this.#applying;
     if (id === undefined) return undefined;
     this.#applying = undefined;
-    this.#unapplied.delete(id.name);
+    if (this.#unapplied.get(id.name) === index) this.#unapplied.delete(id.name);
     const isWhole = outcome.kind !== "skipped" && !this.#rangeBudget.spent;
     const result = isWhole ? resultOf(outcome) : responseNotKept;
     // Another attempt may still be on its way, so its client must not hear that nothing was done.
@@ -100,7 +103,7 @@ export class Deduplicator {
     if (recorded !== undefined) return recorded;
     const isScanned = this.#scan();
     if (this.#unapplied.has(id.name)) return "unapplied";
-    return id.positionIndex === 0 || (isScanned && this.#remembersAllAfter(id)) ? "new" : unknownOutcome;
+    return isScanned && (id.positionIndex === 0 || this.#remembersAllAfter(id)) ? "new" : unknownOutcome;
   }
 
   /** The entries up to `index` were not applied here. */
@@ -148,7 +151,7 @@ export class Deduplicator {
     if (entries === "compacted") return false;
     for (const entry of entries) {
       const id = writeIdOf(entry);
-      if (id !== undefined) this.#unapplied.add(id.name);
+      if (id !== undefined) this.#unapplied.set(id.name, entry.index);
     }
     this.#scanned.index = log.lastIndex;
     return true;
@@ -156,7 +159,13 @@ export class Deduplicator {
 }
 
 /** What a request gets whose name is that of another write; undefined when it is the same write. */
-export function conflictOf(id: WriteId, first: Pick<WriteId, "fingerprint" | "user">): WriteResult | undefined {
+export function conflictOf(
+  id: WriteId,
+  first: Pick<WriteId, "canonicalFingerprint" | "fingerprint" | "user">,
+): WriteResult | undefined {
   if (id.user !== first.user) return responseNotKept;
-  return id.fingerprint === first.fingerprint ? undefined : otherRequest;
+  // An id that release 1.0.0 has made has only the fingerprint of the bytes as they were sent.
+  if (id.fingerprint === first.fingerprint) return undefined;
+  const isSame = (id.canonicalFingerprint || id.fingerprint) === (first.canonicalFingerprint || first.fingerprint);
+  return isSame ? undefined : otherRequest;
 }

@@ -15,7 +15,7 @@ import {
 import type { PlainStatus, Refusal } from "../refusal.js";
 
 export interface WriteResult {
-  /** Of the response's header. */
+  /** The revision in the response's header. */
   readonly revision: number;
   /** The encoded fields of the response after its header; owned. */
   readonly fields: Uint8Array;

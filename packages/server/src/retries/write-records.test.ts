@@ -1,11 +1,12 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { responseNotKept } from "./results.js";
 import { sizeInEntry, writeIdOf, writeToEntry } from "./write-id.js";
 import { recordSecondsMax, WriteRecords } from "./write-records.js";
 
 const result = (size = 0) => ({ revision: 2, fields: new Uint8Array(size), refusal: undefined });
 const id = (name: string, flow: number, positionIndex = 1) => ({
-  ...{ name, user: "", fingerprint: 7, flow },
+  ...{ name, user: "", fingerprint: 7, canonicalFingerprint: 0, flow },
   ...{ positionIndex, positionRevision: 1 },
 });
 
@@ -17,6 +18,20 @@ test("a flood evicts its own records, and not those of a quiet client", () => {
   expect([records.get("quiet.1")?.index, records.forgottenIndex("quiet.1")]).toEqual([1, 0]);
   expect([records.get("flood.9000"), records.get("flood.10000")?.index]).toEqual([undefined, 10_000]);
   expect(records.forgottenIndex("flood.new")).toBeGreaterThan(9000);
+});
+
+test("a quiet client with one large response loses that response, and keeps its id", () => {
+  const records = new WriteRecords(1_000_000);
+  records.add(id("quiet", 1000, 0), 1, result(150_000), 0);
+  for (let index = 2; index < 10_000; index++) records.add(id(`flood.${index}`, index % 100), index, result(), 0);
+  expect(records.get("quiet")).toMatchObject({ index: 1, ...responseNotKept });
+});
+
+test("a flow loses its oldest large responses before any id or small response", () => {
+  const records = new WriteRecords(100_000);
+  const sizes = [100, 40_000, 40_000, 40_000];
+  for (const [at, size] of sizes.entries()) expect(records.add(id(`a.${at}`, 1), at + 1, result(size), 0)).toBe(0);
+  expect(sizes.map((_, at) => records.get(`a.${at}`)?.fields.length)).toEqual([100, 0, 40_000, 40_000]);
 });
 
 test("among clients of equal size the oldest goes first", () => {

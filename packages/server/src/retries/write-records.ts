@@ -1,17 +1,18 @@
 /**
  * The results of recently applied writes, by id, within a limit of age and of memory. When memory is full, the flows that
- * hold the most lose their oldest records. The table remembers how far it has forgotten, so that it can tell an id that is
- * new from one that may be lost.
+ * hold the most lose their large responses, and then their oldest records. The table remembers how far it has forgotten, so that it
+ * can tell an id that is new from one that may be lost.
  */
 
 import type { WriteId } from "@etcd-ts/api/internal";
-import type { WriteResult } from "./results.js";
+import { responseNotKept, type WriteResult } from "./results.js";
 import { hashText } from "./write-id.js";
 
 export interface WriteRecord extends WriteResult {
   readonly user: string;
   readonly fingerprint: number;
-  /** Of the write's entry. */
+  readonly canonicalFingerprint: number;
+  /** The index of the write's entry. */
   readonly index: number;
 }
 
@@ -31,6 +32,8 @@ interface FlowRecords {
   bytes: number;
   oldest: Stored | undefined;
   newest: Stored | undefined;
+  /** The records with a large response, oldest first. Most flows never have one. */
+  large: Set<Stored> | undefined;
 }
 
 export const recordSecondsMax = 600;
@@ -38,6 +41,8 @@ export const recordSecondsMax = 600;
 const recordBytes = 200;
 const fieldsBytes = 200;
 const flowBytes = 150;
+/** A response above this size takes the room of several ids. */
+const smallResponseBytesMax = 1024;
 const clientCounters = 4096;
 /** A full table frees this part of its memory at once. */
 const evictedPart = 1 / 64;
@@ -45,7 +50,7 @@ const expiredPerCallMax = 5000;
 
 export class WriteRecords {
   readonly #bytesMax: number;
-  /** In the order of their age. */
+  /** The oldest record comes first. */
   readonly #records = new Map<string, Stored>();
   readonly #flows = new Map<number, FlowRecords>();
   /** The flows by the number of binary digits in their size. */
@@ -73,7 +78,7 @@ export class WriteRecords {
 
   /** Replaces an earlier record of the same name. Returns how many records were evicted to make room. */
   add(id: WriteId, index: number, { revision, fields, refusal }: WriteResult, nowMs: number): number {
-    const { name, user, fingerprint } = id;
+    const { name, user, fingerprint, canonicalFingerprint } = id;
     const replaced = this.#records.get(name);
     if (replaced !== undefined) this.#drop(replaced);
     const flow = this.#flowOf(id.flow);
@@ -81,6 +86,7 @@ export class WriteRecords {
       name,
       user,
       fingerprint,
+      canonicalFingerprint,
       index,
       revision,
       fields,
@@ -94,6 +100,7 @@ export class WriteRecords {
     if (flow.newest === undefined) flow.oldest = record;
     else flow.newest.newer = record;
     flow.newest = record;
+    if (fields.length > smallResponseBytesMax) flow.large = (flow.large ?? new Set()).add(record);
     this.#records.set(name, record);
     this.#resize(flow, bytesOf(record));
     return this.bytes > this.#bytesMax ? this.#evict() : 0;
@@ -115,7 +122,7 @@ export class WriteRecords {
   #flowOf(hash: number): FlowRecords {
     let flow = this.#flows.get(hash);
     if (flow === undefined) {
-      flow = { hash, bytes: 0, oldest: undefined, newest: undefined };
+      flow = { hash, bytes: 0, oldest: undefined, newest: undefined, large: undefined };
       this.#flows.set(hash, flow);
     }
     return flow;
@@ -126,16 +133,26 @@ export class WriteRecords {
     const target = this.#bytesMax * (1 - evictedPart);
     while (this.bytes > target) {
       for (const flow of this.#bySize.findLast((flows) => flows !== undefined && flows.size > 0) ?? []) {
-        this.#drop(flow.oldest as Stored);
+        const [large] = flow.large ?? [];
+        if (large === undefined) this.#drop(flow.oldest as Stored);
+        else this.#dropResponse(large);
         if (this.bytes <= target) break;
       }
     }
     return before - this.#records.size;
   }
 
+  #dropResponse(record: Stored): void {
+    const before = bytesOf(record);
+    Object.assign(record, responseNotKept);
+    record.flow.large?.delete(record);
+    this.#resize(record.flow, bytesOf(record) - before);
+  }
+
   #drop(record: Stored): void {
     const { name, flow, older, newer } = record;
     this.#records.delete(name);
+    flow.large?.delete(record);
     if (older === undefined) flow.oldest = newer;
     else older.newer = newer;
     if (newer === undefined) flow.newest = older;

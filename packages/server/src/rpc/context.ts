@@ -89,6 +89,18 @@ export class Context implements RequestContext {
     return this.call.ended;
   }
 
+  /**
+   * A call without a deadline keeps the member's timeout, as in etcd. So does an attempt with a position, because its client sends
+   * it again, perhaps to a member that has a leader.
+   *
+   * @internal
+   */
+  get awaitsElection(): boolean {
+    const { call, attempt } = this;
+    if (call.ended || call.timeoutMs === undefined || call.header("hasleader") === "true") return false;
+    return attempt === undefined || attempt.id.positionIndex === 0;
+  }
+
   get hasRoom(): boolean {
     const { room } = this.#member;
     return room === undefined || room.hasRoomFor(this.call);

@@ -3,34 +3,31 @@
  * otherwise takes its id into the log. See docs/internals/retries.md.
  */
 
-import { encodeBase64, kv, lease } from "@etcd-ts/api";
+import { type AnyMethod, encodeBase64, kv, lease } from "@etcd-ts/api";
 import type { WriteId } from "@etcd-ts/api/internal";
 import { retries } from "@etcd-ts/api/internal/services";
 import { encodeHeaderResponse, sizeHeaderResponse } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import type { Refusal } from "../refusal.js";
 import type { Position } from "../retries/deduplicator.js";
-import { forgotten, responseNotKept, type WriteResult } from "../retries/results.js";
+import { forgotten, refusedEarlier, responseNotKept, type WriteResult } from "../retries/results.js";
 import { hashText } from "../retries/write-id.js";
+import { canonicalize } from "./canonical-request.js";
 import type { Context } from "./context.js";
 import { type Handler, type Handlers, unary } from "./method.js";
 
 const keyHeader = "idempotency-key";
 const positionHeader = "retry-position";
+/** The key and the position as the SDK has sent them, with a space between them. */
+const checkHeader = "retry-check";
 
 type RetryMember = Pick<
   Member,
   "auth" | "clusterId" | "digest" | "headerFields" | "headers" | "metrics" | "mvcc" | "random" | "requests" | "retries"
 >;
 
-/** The methods that take an id. Each has a number, which goes into the fingerprint of its requests. */
-const methodNumbers: ReadonlyMap<string, number> = new Map([
-  [kv.put.path, 1],
-  [kv.deleteRange.path, 2],
-  [kv.txn.path, 3],
-  [lease.leaseGrant.path, 4],
-  [lease.leaseRevoke.path, 5],
-]);
+/** The methods that take an id. A method's place, counted from 1, goes into the fingerprints in the log and must not change. */
+const methods: readonly AnyMethod[] = [kv.put, kv.deleteRange, kv.txn, lease.leaseGrant, lease.leaseRevoke];
 
 const keyPrefixBytes = 12;
 const validKey = /^[\x20-\x7e]{1,255}$/;
@@ -41,36 +38,52 @@ const noPosition: Position = { index: 0, revision: 0 };
 
 export function retryServices(member: RetryMember): Handlers {
   return new Map([
-    unary(retries.position, ({ call }, _request, respond) => {
-      const hasHeaders = call.header(keyHeader) !== undefined && call.header(positionHeader) !== undefined;
-      const index = hasHeaders ? member.retries.positionIndex() : 0;
+    unary(retries.position, ({ call }, { sentKey, sentPosition }, respond) => {
+      const headersMatch =
+        call.header(keyHeader) === (sentKey || "-") && call.header(positionHeader) === (sentPosition || "-");
+      const index = headersMatch ? member.retries.positionIndex() : 0;
       const revision = member.mvcc.currentRevision();
       const header = member.headerFields(revision);
       if (index === 0) return respond({ header });
       const position = `${member.clusterId.toString(16)}.${index}.${revision}`;
-      respond({ header, position, keyPrefix: encodeBase64(member.random.bytes(keyPrefixBytes)) });
+      respond({ header, position, headersMatch, keyPrefix: encodeBase64(member.random.bytes(keyPrefixBytes)) });
     }),
   ]);
 }
 
 /** Goes in front of the quota checks: a repeat needs no room. */
-export function withWriteIds(member: RetryMember, handlers: Handlers): Handlers {
-  const guarded = (handler: Handler, method: number | undefined): Handler => {
+export function withWriteIds(member: RetryMember, handlers: Handlers, maxTxnOps: number): Handlers {
+  const guarded = (path: string, handler: Handler): Handler => {
+    const method = methods.find((each) => each.path === path);
     if (handler.kind !== "request" || method === undefined) return handler;
+    const fingerprintOf = (request: Uint8Array): number => member.digest.crc32c(methods.indexOf(method) + 1, request);
+    const handleWithKey = (context: Context, key: string, request: Uint8Array, canonical?: Uint8Array): void => {
+      identify(member, context, key, fingerprintOf(request), canonical === undefined ? 0 : fingerprintOf(canonical));
+      if (!context.ended) handler.handle(context, request);
+    };
     return {
       ...handler,
       handle: (context, request) => {
+        if (isRewritten(context)) return respondAgain(member, context, forgotten);
         const key = context.call.header(keyHeader);
-        if (key !== undefined) identify(member, context, key, member.digest.crc32c(method, request));
-        if (key === undefined || !context.ended) handler.handle(context, request);
+        if (key === undefined) return handler.handle(context, request);
+        // The SDK sends the same bytes in each attempt.
+        if (context.call.header(positionHeader) !== undefined) return handleWithKey(context, key, request);
+        const ports = { requests: member.requests, maxTxnOps };
+        canonicalize(ports, context, method, request, handleWithKey.bind(undefined, context, key));
       },
     };
   };
-  return new Map([...handlers].map(([path, handler]) => [path, guarded(handler, methodNumbers.get(path))]));
+  return new Map([...handlers].map(([path, handler]) => [path, guarded(path, handler)]));
+}
+
+function isRewritten({ call }: Context): boolean {
+  const sent = call.header(checkHeader);
+  return sent !== undefined && sent !== `${call.header(keyHeader)} ${call.header(positionHeader)}`;
 }
 
 /** Gives the context its id, or ends the call. */
-function identify(member: RetryMember, context: Context, key: string, fingerprint: number): void {
+function identify(member: RetryMember, context: Context, key: string, fingerprint: number, canonical: number): void {
   if (!validKey.test(key)) return context.refuse(badKey);
   const repeat = (result: WriteResult): void => respondAgain(member, context, result);
   const position = positionIn(context.call.header(positionHeader), member.clusterId);
@@ -81,6 +94,7 @@ function identify(member: RetryMember, context: Context, key: string, fingerprin
     name: position === noPosition ? `${key}\n${user}` : key,
     user: position === noPosition ? readDigestOf(member, context) : user,
     fingerprint,
+    canonicalFingerprint: canonical === fingerprint ? 0 : canonical,
     flow: hashText(context.flow),
     positionIndex: position.index,
     positionRevision: position.revision,
@@ -112,9 +126,11 @@ function positionIn(text: string | undefined, clusterId: bigint): Position | "fo
 
 function respondAgain({ headers, requests }: RetryMember, context: Context, result: WriteResult): void {
   const { revision, fields } = result;
+  // This attempt may still be applied then, so its client must not hear of an invalid token, which means that nothing was done.
+  const isOpen = result === refusedEarlier;
   // A caller who is nobody must learn nothing of what was recorded while authentication was off. Its write has an id all the
   // same, because authentication may be off again when it is applied.
-  const refusal = requests.refusalTo(context, "user") ?? result.refusal;
+  const refusal = (isOpen ? undefined : requests.refusalTo(context, "user")) ?? result.refusal;
   if (refusal !== undefined) return context.refuse(refusal);
   const { parts } = headers;
   context.call.respond(sizeHeaderResponse(parts, revision) + fields.length, (target, offset) => {

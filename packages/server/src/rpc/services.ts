@@ -50,7 +50,7 @@ export function memberServices(member: Member, health: HealthService, options: S
   const client = ownClient(admission.admitOwn(data.map((handlers) => checks.guard(handlers, "own"))), member.clock);
   return admission.admit([
     ...[...data, lockServices(client), electionServices(client)].map((handlers) =>
-      withWriteIds(member, checks.guard(handlers, "client")),
+      withWriteIds(member, checks.guard(handlers, "client"), options.maxTxnOps),
     ),
     retryServices(member),
     loadServices(member, quotas, meter),

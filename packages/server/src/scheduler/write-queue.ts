@@ -27,6 +27,8 @@ export interface WriteTicket {
 export interface WaitingWrite {
   readonly bytes: number;
   readonly arrivedMs: number;
+  /** Whether its timeout begins again when an election ends. */
+  readonly awaitsElection?: boolean;
   isAbandoned(): boolean;
   /** Must lead to one call of `finished`, and must not throw. */
   propose(ticket: WriteTicket): void;
@@ -115,9 +117,12 @@ export class WriteQueue {
     this.#window.shared(nowMs);
   }
 
-  /** To be called at every tick. */
-  tick(nowMs: number, timeoutMs: number): void {
-    const expired = this.#waiting.shiftWhile(({ item }) => this.#timeoutFrom(item) <= nowMs - timeoutMs);
+  /** To be called at every tick. `leaderlessAtMs`: when this member was last seen without a working leader. */
+  tick(nowMs: number, timeoutMs: number, leaderlessAtMs: number = Number.NEGATIVE_INFINITY): void {
+    const dueMs = nowMs - timeoutMs;
+    const expired = this.#waiting.shiftWhile(
+      ({ item }) => this.#timeoutFrom(item) <= dueMs && (leaderlessAtMs <= dueMs || item.awaitsElection !== true),
+    );
     for (const { item } of expired) item.refuse(deadlineExceeded);
     this.#drain();
   }
