@@ -141,7 +141,7 @@ describe("a call", () => {
   it("that was repeated may have happened the first time, whatever it ends with", async () => {
     const server = new ScriptedServer();
     server.unary(lease.leaseRevoke, unavailable, refusal("leaseNotFound"));
-    const revoked = expect(server.client.lease.revoke(1n)).rejects.toMatchObject({
+    const revoked = expect(server.client.lease.revokeForSession(1n, {})).rejects.toMatchObject({
       reason: "leaseNotFound",
       outcome: "unknown",
     });

@@ -14,7 +14,7 @@ import { attemptsMax, mayRetry, retryDelayMs } from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
 import { Tokens } from "./tokens.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
-import { isFailureOfCopy, type Sending, WriteAttempts } from "./write-attempts.js";
+import { judgeAttempt, type Sending, WriteAttempts } from "./write-attempts.js";
 
 /** What every method of the client takes. */
 export interface CallOptions {
@@ -234,7 +234,7 @@ export class Caller {
     if (attempts === undefined) return hedge(first, request);
     const sentByMs = clock.now() + wire.sizeBytes / slowLinkBytesPerMs;
     const maySend = (): boolean => attempts.maySend && clock.now() >= sentByMs;
-    return hedge(first, { ...request, maySend, isInconclusive: isFailureOfCopy });
+    return hedge(first, { ...request, maySend, judge: judgeAttempt });
   }
 
   /** A linearizable read, which a member cannot serve while it is cut off from the leader. */

@@ -13,6 +13,12 @@ const busyMsMax = 5_000;
 /** A shorter silence says nothing about a member, however near the deadline is. */
 const delayMsMin = 50;
 
+/**
+ * What follows the error of one copy while others are open: the request fails unless they respond soon, it waits for them, or it
+ * waits and may also be sent to the same member again.
+ */
+export type Verdict = "fail" | "wait" | "resend";
+
 export interface HedgedRequest<T> {
   readonly health: MemberHealth;
   readonly clock: ClientClock;
@@ -20,8 +26,8 @@ export interface HedgedRequest<T> {
   readonly timeoutMs: number | undefined;
   /** Whether it may be sent once more right now. Default: always. */
   maySend?(): boolean;
-  /** Whether a copy's error says nothing about the response that the first member will give. */
-  isInconclusive?(error: GrpcError): boolean;
+  /** Default: it waits after a copy that no server has processed, and fails after any other. */
+  judge?(error: GrpcError): Verdict;
   /** Sends the request to `connection`, opening the call through `opener`. */
   send(connection: Connection, opener: Connection, timeoutMs: number | undefined): Promise<T>;
 }
@@ -34,14 +40,14 @@ export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<
   const busyMs = Math.min(busyMsMax, (timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
   return new Promise((resolve, reject) => {
     const used: Connection[] = [];
-    const calls: ConnectionCall[] = [];
+    const calls = new Map<Connection, ConnectionCall>();
     let pending = 0;
     let failure: { readonly error: unknown } | undefined;
     let timer: Timer | undefined;
 
     function finish(): void {
       timer?.cancel();
-      for (const call of calls) if (!call.ended) call.cancel();
+      for (const call of calls.values()) if (!call.ended) call.cancel();
     }
 
     function sendTo(connection: Connection): void {
@@ -50,7 +56,7 @@ export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<
       const opener: Connection = {
         open(path, options, receiver) {
           const call = connection.open(path, options, receiver);
-          calls.push(call);
+          calls.set(connection, call);
           return call;
         },
       };
@@ -61,9 +67,11 @@ export function hedge<T>(first: Connection, request: HedgedRequest<T>): Promise<
           finish();
         },
         (error: unknown) => {
-          // A copy that no server has processed is no reason to give up the others.
+          calls.delete(connection);
           if (--pending > 0 && error instanceof GrpcError) {
-            if (error.unprocessed || (connection !== first && request.isInconclusive?.(error) === true)) return;
+            const verdict = request.judge?.(error) ?? (error.unprocessed ? "wait" : "fail");
+            if (verdict === "resend") used.splice(used.indexOf(connection), 1);
+            if (verdict !== "fail") return;
           }
           failure ??= { error };
           if (pending > 0) return;

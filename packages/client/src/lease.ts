@@ -8,15 +8,19 @@ import type {
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
 } from "@etcd-ts/api/etcdserverpb";
-import { type Caller, type CallOptions, type WithHeader, withHeader } from "./caller.js";
+import { type Caller, type CallOptions, type CallRules, type WithHeader, withHeader } from "./caller.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import { type KeepAlive, type KeepAliveOptions, KeepAliveStream } from "./keep-alive.js";
 import { callRules, check, checkOptions, is, type Rules } from "./options.js";
-import { isHalt } from "./retry.js";
+import { isHalt, isUnresolved } from "./retry.js";
 
 const repeatable = { repeatable: true };
-/** Without deduplication, a repeat leaves an unused lease to expire, or finds the lease gone. */
-const write = { repeatable: true, takesKey: true };
+const write = { repeatable: false, takesKey: true };
+/**
+ * The server chooses the id of a session's lease, and nobody else uses it. Where writes get no id, a repeat therefore only leaves an
+ * unused lease to expire, or finds the lease gone.
+ */
+const sessionWrite = { repeatable: true, takesKey: true };
 /** The pause before a failed renewal is retried. */
 const retryMs = 25;
 /** The most grants that one call makes, if each lease has expired before its response arrived. */
@@ -39,19 +43,49 @@ export class LeaseClient {
     options: CallOptions & { readonly id?: bigint } = {},
   ): Promise<WithHeader<LeaseGrantResponse>> {
     const { id, ...call } = checkOptions("grant", options, grantRules);
-    const request = { ttl: check("the TTL", ttl, is.number), id };
+    return this.#grant({ ttl: check("the TTL", ttl, is.number), id }, write, call);
+  }
+
+  /** @internal Grants the lease of a session. */
+  grantForSession(ttl: number, options: CallOptions): Promise<WithHeader<LeaseGrantResponse>> {
+    return this.#grant({ ttl }, sessionWrite, options);
+  }
+
+  /** @internal Revokes a lease of `grantForSession`. It insists, because the session's locks are held until the lease ends. */
+  async revokeForSession(id: bigint, options: CallOptions): Promise<void> {
+    const timeLeft = this.#timeLeftOf(options);
+    try {
+      await this.#caller.unary(lease.leaseRevoke, { id }, sessionWrite, options);
+    } catch (error) {
+      if (!(error instanceof EtcdError) || !isUnresolved(error)) throw error;
+      if ((await this.timeToLive(id, timeLeft())).ttl >= 0) await this.revoke(id, timeLeft());
+    }
+  }
+
+  /** Returns a function that gives the options for a later step of a call that begins now. */
+  #timeLeftOf(call: CallOptions): () => CallOptions {
+    const { clock, timeoutMs } = this.#caller;
+    const deadline = clock.now() + (call.timeoutMs ?? timeoutMs ?? Number.POSITIVE_INFINITY);
+    return () => (Number.isFinite(deadline) ? { ...call, timeoutMs: Math.max(1, deadline - clock.now()) } : call);
+  }
+
+  async #grant(
+    request: { readonly ttl: number; readonly id?: bigint | undefined },
+    rules: CallRules,
+    call: CallOptions,
+  ): Promise<WithHeader<LeaseGrantResponse>> {
     const { clock, retriesWrites } = this.#caller;
-    const deadline = clock.now() + (call.timeoutMs ?? this.#caller.timeoutMs ?? Number.POSITIVE_INFINITY);
-    const timeLeft = (): CallOptions =>
-      Number.isFinite(deadline) ? { ...call, timeoutMs: Math.max(1, deadline - clock.now()) } : call;
+    const timeLeft = this.#timeLeftOf(call);
+    // An id that the program has chosen may have been revoked on purpose since, and may have another owner.
+    const mayRefresh = retriesWrites && (request.id ?? 0n) === 0n;
     let sentAt = 0;
     const onSend = (nowMs: number): void => {
       sentAt = nowMs;
     };
     for (let options: CallOptions = call, grants = 1; ; options = timeLeft(), grants++) {
-      const response = await this.#caller.unary(lease.leaseGrant, request, { ...write, onSend }, options);
+      const response = await this.#caller.unary(lease.leaseGrant, request, { ...rules, onSend }, options);
       // The response may be that of a much earlier attempt, whose lease has aged or expired since.
-      if (retriesWrites && clock.now() - sentAt > (response.ttl * 1000) / 3) {
+      if (mayRefresh && clock.now() - sentAt > (response.ttl * 1000) / 3) {
         const renewedAt = clock.now();
         const error = await this.keepAliveOnce(response.id, timeLeft()).then(
           () => undefined,

@@ -1,7 +1,7 @@
 /**
  * Finds out, for each connection, whether writes can be retried safely over it, and keeps the position that their attempts
- * carry. Go etcd and its proxy ignore the headers of a retry, so no write relies on them before a member has confirmed them on
- * that very connection. See docs/internals/retries.md.
+ * carry. Go etcd and its proxy ignore the headers of a retry, and other proxies may rewrite them, so no write relies on them
+ * before a member has confirmed their values on that very connection. See docs/internals/retries.md.
  */
 
 import { retries } from "@etcd-ts/api/internal/services";
@@ -10,7 +10,9 @@ import { Code } from "./errors.js";
 import type { ClientClock, Connection } from "./transport.js";
 
 export const keyHeader = "idempotency-key";
-export const positionHeader = "retry-position";
+const positionHeader = "retry-position";
+/** Repeats the other two, for a proxy that rewrites them in writes and not in the call for a position. */
+const checkHeader = "retry-check";
 
 /** What a member has given for the writes over one connection. */
 export interface RetryGrant {
@@ -32,17 +34,22 @@ const freshMs = 2_000;
 const usableMs = 60_000;
 /** Longer than the default PING interval and timeout together, so that the transport finds a dead connection first. */
 const fetchTimeoutMs = 20_000;
-const echoed: MetadataEntries = [
-  [keyHeader, "-"],
-  [positionHeader, "-"],
+/** As long as real values can be, and with each kind of character that they have. */
+const samples = {
+  sentKey: "AZaz09+/AZaz09+/.0123456789z",
+  sentPosition: "0123456789abcdef.123456789012345.1234567890123456",
+};
+const sampleHeaders: MetadataEntries = [
+  [keyHeader, samples.sentKey],
+  [positionHeader, samples.sentPosition],
 ];
 
 const request: UnaryRequest<RetryGrant | undefined> = {
-  sizeBytes: 0,
-  write: () => {},
+  sizeBytes: retries.position.request.size(samples),
+  write: (target, offset) => void retries.position.request.encode(samples, target, offset),
   decode: (message) => {
-    const { position, keyPrefix } = retries.position.response.decode(message);
-    return position === "" ? undefined : { position, keyPrefix };
+    const { position, keyPrefix, headersMatch } = retries.position.response.decode(message);
+    return headersMatch && position !== "" ? { position, keyPrefix } : undefined;
   },
 };
 
@@ -80,8 +87,14 @@ export class RetryPositions {
     path.usableUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  nextKey({ keyPrefix }: RetryGrant): string {
-    return `${keyPrefix}.${(++this.#keyCount).toString(36)}`;
+  /** The headers of a new id. */
+  nextId({ keyPrefix, position }: RetryGrant): MetadataEntries {
+    const key = `${keyPrefix}.${(++this.#keyCount).toString(36)}`;
+    return [
+      [keyHeader, key],
+      [positionHeader, position],
+      [checkHeader, `${key} ${position}`],
+    ];
   }
 
   #pathOf(connection: Connection): Path {
@@ -95,7 +108,7 @@ export class RetryPositions {
   }
 
   async #fetch(connection: Connection, path: Path, metadata: MetadataEntries): Promise<RetryGrant | undefined> {
-    const options = { metadata: [...metadata, ...echoed], timeoutMs: fetchTimeoutMs };
+    const options = { metadata: [...metadata, ...sampleHeaders], timeoutMs: fetchTimeoutMs };
     const ask = (): Promise<{ readonly message: RetryGrant | undefined }> =>
       unary(connection, retries.position.path, request, options);
     let keptMs = freshMs;

@@ -23,6 +23,17 @@ const waitJitter = 0.1;
 /** Texts that a request is refused with before it is proposed or served, where another server may do better. */
 const refusedHere: ReadonlySet<Reason> = new Set(["notSupportedForLearner"]);
 
+/** Whether a member has refused an attempt because it cannot tell what became of earlier ones. */
+export function isForgotten({ message }: Error): boolean {
+  return message.startsWith("etcdserver: this attempt was not applied");
+}
+
+/** Whether a member cannot give the result of a repeated write, although another one might. */
+export function isUnresolved(error: Error & { readonly code: number }): boolean {
+  const isNotKept = error.message.startsWith("etcdserver: a request with this idempotency key was processed before");
+  return error.code === Code.dataLoss || isForgotten(error) || isNotKept;
+}
+
 export interface Failure {
   readonly error: EtcdError;
   /** The server has certainly not processed the call. */
@@ -78,5 +89,5 @@ export function isTransient(error: unknown): error is EtcdError {
   const { code, reason, message } = error;
   if (reason !== undefined && refusedHere.has(reason)) return true;
   if (reason === "requestTooManyRequests" || message === "context deadline exceeded") return true;
-  return isUnserved(code);
+  return isUnserved(code) || isUnresolved(error);
 }

@@ -10,7 +10,8 @@ import type { Transport } from "./transport.js";
 function slowMemberAndAnother(delayMs: number) {
   const [slow, other] = [new ScriptedServer(), new ScriptedServer()];
   const { clock } = slow;
-  for (const server of [slow, other]) server.unary(retries.position, { position: "1.1.1", keyPrefix: "p" });
+  for (const server of [slow, other])
+    server.unary(retries.position, { position: "1.1.1", keyPrefix: "p", headersMatch: true });
   slow.unary(kv.range, "never");
   slow.handle(kv.put, (respond) => void clock.setTimer(delayMs, () => respond({ header: { revision: 7 } })));
   let calls = 0;
@@ -28,7 +29,7 @@ function slowMemberAndAnother(delayMs: number) {
     for (let step = 0; step < 101; step++) await clock.advance(100);
     return result;
   };
-  return { other, put };
+  return { slow, other, put };
 }
 
 describe("a write to a slow member", () => {
@@ -43,6 +44,33 @@ describe("a write to a slow member", () => {
     const copies = other.unary(kv.put, { status });
     expect(await put("v")).toBe(7);
     expect(copies).toHaveLength(1);
+  });
+
+  it.each<[string, Status]>([
+    ["finds the response not kept", { code: 6, message: notKept }],
+    ["loses its connection", { code: 14, message: "connection reset" }],
+  ])("gets the slow response of its copy although the first attempt %s", async (_, status) => {
+    const { slow, other, put } = slowMemberAndAnother(0);
+    const attempts = slow.stream(kv.put);
+    slow.clock.setTimer(1_500, () => attempts[0]!.end(status));
+    const copies = other.stream(kv.put);
+    slow.clock.setTimer(5_000, () => {
+      copies[0]!.send({ header: { revision: 8 } });
+      copies[0]!.end({ code: 0, message: "" });
+    });
+    expect(await put("v")).toBe(8);
+  });
+
+  it("gets another copy after one that met an election", async () => {
+    const { other, put } = slowMemberAndAnother(60_000);
+    other.unary(kv.put, { status: { code: 14, message: etcdError("noLeader").message } }, { header: { revision: 8 } });
+    expect(await put("v")).toBe(8);
+  });
+
+  it("fails with the refusal of its copy", async () => {
+    const { other, put } = slowMemberAndAnother(60_000);
+    other.unary(kv.put, { status: { code: 5, message: etcdError("leaseNotFound").message } });
+    expect(await put("v")).toMatchObject({ reason: "leaseNotFound", outcome: "unknown" });
   });
 
   it("gets no copy while a slow link may still be carrying it", async () => {

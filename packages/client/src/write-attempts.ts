@@ -1,6 +1,6 @@
 /**
- * The attempts of one write. An attempt is in doubt from when it is sent until it is certainly refused. While one is, all others
- * carry its key and position, so that the cluster applies only one of them; if it had none, there is no other.
+ * The attempts of one write. An attempt is in doubt from when it leaves the process until a member refuses it. While one is, all
+ * others carry its key and position, so that the cluster applies only one of them; if it had none, there is no other.
  * See docs/internals/retries.md.
  */
 
@@ -8,8 +8,9 @@ import { EtcdError } from "@etcd-ts/api";
 import { GrpcError, type MetadataEntries } from "@etcd-ts/grpc";
 import { bounded, type Wait } from "./bounds.js";
 import { Code } from "./errors.js";
-import { isTransient } from "./retry.js";
-import { keyHeader, positionHeader, type RetryGrant, type RetryPositions } from "./retry-positions.js";
+import type { Verdict } from "./hedge.js";
+import { isForgotten, isTransient, isUnresolved } from "./retry.js";
+import type { RetryGrant, RetryPositions } from "./retry-positions.js";
 import type { ClientClock, Connection } from "./transport.js";
 
 /** How one attempt is sent. */
@@ -18,14 +19,10 @@ export interface Sending extends Wait {
 }
 
 export interface WriteRules {
-  /** Without a key it may be repeated all the same, because doing it twice does little harm. */
+  /** An attempt without an id may be followed by others without one, because doing it twice does no harm. */
   readonly repeatable: boolean;
   readonly endpointCount: number;
 }
-
-/** The statuses of a member that cannot tell what became of earlier attempts, or no longer has their response. */
-const forgottenText = "etcdserver: this attempt was not applied";
-const notKeptText = "etcdserver: a request with this idempotency key was processed before";
 
 export class WriteAttempts {
   readonly #positions: RetryPositions;
@@ -33,6 +30,8 @@ export class WriteAttempts {
   readonly #rules: WriteRules;
   /** The key and position of the attempts in doubt, or of the last one; undefined for attempts without. */
   #id: MetadataEntries | undefined;
+  /** A member has refused the position of `#id`. Nothing else is a reason to take another id. */
+  #isIdOutdated = false;
   #inDoubt = 0;
   /**
    * How many more attempts may end with a member that cannot tell their outcome. Another member may know it, and while
@@ -59,7 +58,7 @@ export class WriteAttempts {
 
   /** Whether another attempt may be sent now, beside or after the others. */
   get maySend(): boolean {
-    return this.#rules.repeatable || this.#inDoubt === 0 || (this.#id !== undefined && this.#unresolvedLeft > 0);
+    return this.#inDoubt === 0 || (this.#id === undefined ? this.#rules.repeatable : this.#unresolvedLeft > 0);
   }
 
   /** Sends one attempt by `call`, if that is safe on this connection. Otherwise it fails as an unprocessed one. */
@@ -90,7 +89,7 @@ export class WriteAttempts {
     if (!this.maySend) return false;
     if (this.#id !== undefined && isUnresolved(error)) return true;
     if (!this.isRepeat) return undefined;
-    return error.code === Code.internal || error.message === "raft proposal dropped" || isTransient(error);
+    return isFailureOfAttempt(error);
   }
 
   /** The call has ended. An attempt that still waits for its grant is not sent. */
@@ -101,38 +100,41 @@ export class WriteAttempts {
   /** False when no attempt may be sent with this grant. */
   #chooseId(grant: RetryGrant | undefined): boolean {
     if (this.#isOver) return false;
-    if (this.#inDoubt === 0) {
-      this.#id = grant && [
-        [keyHeader, this.#positions.nextKey(grant)],
-        [positionHeader, grant.position],
-      ];
-      return true;
-    }
-    if (this.#id !== undefined && grant !== undefined) return true;
-    if (this.#rules.repeatable) this.#id = undefined;
-    return this.#rules.repeatable;
+    if (this.#inDoubt > 0) return this.#id === undefined ? this.#rules.repeatable : grant !== undefined;
+    const kept = this.#isIdOutdated ? undefined : this.#id;
+    this.#id = grant && (kept ?? this.#positions.nextId(grant));
+    this.#isIdOutdated = false;
+    return true;
   }
 
+  /** Returns the error with `unprocessed` as this write has to see it. */
   #failed(connection: Connection, error: GrpcError): GrpcError {
-    const isForgotten = error.message.startsWith(forgottenText);
     if (isUnresolved(error)) this.#unresolvedLeft--;
-    if (isForgotten) this.#positions.expire(connection);
-    const { outcome, reason } = new EtcdError(error);
+    if (isForgotten(error)) {
+      this.#positions.expire(connection);
+      this.#isIdOutdated = true;
+    }
+    const unprocessed = this.#id === undefined ? error.unprocessed : !error.wasSent || isForgotten(error);
+    const status = { code: error.code, message: error.message, unprocessed };
+    const { outcome, reason } = new EtcdError(status);
     // Learners of etcd 3.4 refuse with UNAVAILABLE.
-    if (isForgotten || outcome === "notDone" || reason === "notSupportedForLearner") this.#inDoubt--;
-    return isForgotten ? new GrpcError({ code: error.code, message: error.message, unprocessed: true }) : error;
+    if (outcome === "notDone" || reason === "notSupportedForLearner") this.#inDoubt--;
+    return unprocessed === error.unprocessed ? error : new GrpcError(status);
   }
 }
 
-/** Whether the error of a hedged copy says nothing about the outcome of the original attempt. */
-export function isFailureOfCopy(error: GrpcError): boolean {
-  const { quota, reason } = new EtcdError(error);
-  return quota !== undefined || reason === "noSpace" || error.message.startsWith(notKeptText);
+/**
+ * What the error of one attempt means while others are open. One of them may be receiving the only copy of a large response, so
+ * they are given up only for a refusal of the write itself.
+ */
+export function judgeAttempt(thrown: GrpcError): Verdict {
+  const error = new EtcdError(thrown);
+  if (isUnresolved(error) || error.quota !== undefined || error.reason === "noSpace") return "wait";
+  return isFailureOfAttempt(error) ? "resend" : "fail";
 }
 
-/** Whether this member cannot give the write's result, although another one might. */
-function isUnresolved({ code, message }: { readonly code: number; readonly message: string }): boolean {
-  return code === Code.dataLoss || message.startsWith(forgottenText) || message.startsWith(notKeptText);
+function isFailureOfAttempt(error: EtcdError): boolean {
+  return error.code === Code.internal || error.message === "raft proposal dropped" || isTransient(error);
 }
 
 /** The wait for a grant has ended, so nothing was sent. An aborted call gets the signal's reason from its caller. */

@@ -9,12 +9,15 @@ export class GrpcError extends Error {
   readonly trailers: MetadataEntries;
   /** See `ClientStatus`. */
   readonly unprocessed: boolean;
+  /** @internal See `ClientStatus`. */
+  readonly wasSent: boolean;
 
   constructor(status: ClientStatus) {
     super(status.message);
     this.code = status.code;
     this.trailers = status.trailers ?? [];
     this.unprocessed = status.unprocessed;
+    this.wasSent = status.wasSent ?? !status.unprocessed;
   }
 }
 

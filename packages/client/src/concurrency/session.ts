@@ -30,6 +30,8 @@ export class Session implements LeaseHolder {
   readonly client: EtcdClient;
   readonly leaseId: bigint;
   readonly #keepAlive: KeepAlive;
+  /** Whether the lease was granted for this session. */
+  #ownsLease = false;
 
   private constructor(client: EtcdClient, leaseId: bigint, keepAlive: KeepAlive) {
     this.client = client;
@@ -45,7 +47,7 @@ export class Session implements LeaseHolder {
     const rules = { ...callRules, ttl: is.number, leaseId: is.id };
     const { ttl = defaultSessionTtl, leaseId, ...call } = checkOptions("Session.create", options, rules);
     if (leaseId !== undefined) return new Session(client, leaseId, client.lease.keepAlive(leaseId));
-    const { id } = await client.lease.grant(ttl, call);
+    const { id } = await client.lease.grantForSession(ttl, call);
     const keepAlive = client.lease.keepAlive(id);
     try {
       // The grant took longer than the TTL: only a renewal shows that the lease is still there.
@@ -54,7 +56,9 @@ export class Session implements LeaseHolder {
       keepAlive.stop();
       throw error;
     }
-    return new Session(client, id, keepAlive);
+    const session = new Session(client, id, keepAlive);
+    session.#ownsLease = true;
+    return session;
   }
 
   /** Whether the lease is being renewed and has time left. Checks the clock, so it is right after a pause of the process too. */
@@ -78,6 +82,7 @@ export class Session implements LeaseHolder {
   /** Ends the lease, and with it all locks and candidacies of the session. */
   async close(options: CallOptions = {}): Promise<void> {
     this.orphan();
-    await this.client.lease.revoke(this.leaseId, options);
+    if (this.#ownsLease) await this.client.lease.revokeForSession(this.leaseId, options);
+    else await this.client.lease.revoke(this.leaseId, options);
   }
 }

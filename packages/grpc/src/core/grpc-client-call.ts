@@ -174,14 +174,15 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
     switch (closure.kind) {
       case "reset": {
         if (closure.code === ErrorCode.cancel && this.#isDeadlineDue()) return this.fail(deadlineStatus, false);
-        const refused = closure.code === ErrorCode.refusedStream;
-        return this.fail(statusOfResetCode(closure.code), refused);
+        // REFUSED_STREAM is no exception. In spite of RFC 9113 §8.7, haproxy sends it for a request that it has forwarded.
+        return this.fail(statusOfResetCode(closure.code), false);
       }
       case "failed":
         return this.fail({ code: StatusCode.internal, message: closure.why }, false);
       case "unprocessed": {
         const message = "the stream is rejected because server is draining the connection";
-        return this.fail({ code: StatusCode.unavailable, message }, true);
+        if (!this.ended) this.#finish({ code: StatusCode.unavailable, message, unprocessed: true, wasSent: true });
+        return;
       }
       case "lost":
         return this.fail({ code: StatusCode.unavailable, message: closure.why }, false);

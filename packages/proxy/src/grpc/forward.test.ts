@@ -83,3 +83,18 @@ it("passes an attempt with a position only to a member that has given one", asyn
   }
   expect(members.map(({ calls }) => calls)).toEqual([["Position", "Put", "Put"], [], ["Position", "Position"]]);
 });
+
+it("leaves it to the client to repeat an attempt with a position after a GOAWAY", async () => {
+  const member = new FakeMember(5, "1.1.1");
+  const disowned = { code: 14, message: "draining", unprocessed: true, wasSent: true } as const;
+  const open: Connection["open"] = (path, options, receiver) =>
+    member.connection.open(
+      path,
+      options,
+      path === kv.put.path ? { ...receiver, onEnd: () => receiver.onEnd(disowned) } : receiver,
+    );
+  const client = through([{ calls: [], connection: { open } }], undefined);
+  const put = client.kv.put("k", "v", { metadata: [["retry-position", "1.1.1"]] });
+  await expect(put).rejects.toMatchObject({ code: 14, outcome: "unknown" });
+  expect(member.calls).toEqual(["Position", "Put"]);
+});

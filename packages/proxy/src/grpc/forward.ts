@@ -35,6 +35,7 @@ const carried: ReadonlySet<string> = new Set([
   "hasleader",
   "idempotency-key",
   positionHeader,
+  "retry-check",
   "token",
   "traceparent",
   "tracestate",
@@ -110,7 +111,7 @@ class Upstream {
 
 type UpstreamResponse = {
   readonly message: Uint8Array | undefined;
-  readonly status: Status & { readonly unprocessed: boolean };
+  readonly status: Status & { readonly unprocessed: boolean; readonly wasSent?: boolean };
 };
 
 /** A unary call. */
@@ -146,7 +147,9 @@ async function relay(
   let staleCount = 0;
   for (let attempt = 1; !call.ended; attempt++) {
     const { message, status } = await askOnce(upstream, request);
-    if (status.unprocessed && attempt < attemptsMax) continue;
+    // The client would take the refusal of a second copy for that of its whole attempt, so it has to send the copy itself.
+    const isInDoubt = status.wasSent === true && upstream.hasPosition;
+    if (status.unprocessed && !isInDoubt && attempt < attemptsMax) continue;
     if (status.code !== StatusCode.ok || message === undefined) return call.end(status);
     if (!fits(message.length)) return;
     if (order === undefined || order.accepts(path, request, message, before)) {
