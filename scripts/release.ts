@@ -1,12 +1,4 @@
-/**
- * Prepares a release. It publishes and pushes nothing. CONTRIBUTING.md describes the steps.
- *
- *   npm run release -- --version X.Y.Z                  commit the release, and write its files to build/release
- *   npm run release                                     only write the files, for the checkout as it is
- *   npm run release -- --version X.Y.Z --version-only   only set the version
- *
- * The archives: [--arch x64|arm64]... [--node UNPACKED_ARCHIVE_OF_NODEJS_ORG]
- */
+/** Prepares a release. It publishes and pushes nothing. CONTRIBUTING.md describes the steps. */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -19,6 +11,15 @@ import { writeArchive } from "./release/archive.js";
 import { licensesFile } from "./release/licenses.js";
 import { condaNode, type NodeRuntime, officialNode } from "./release/node.js";
 import { changelogForRelease, changesForVersion, isOlder, isVersion, versionOf } from "./release/version.js";
+
+const usage = `Prepares a release. It publishes and pushes nothing. CONTRIBUTING.md describes the steps.
+
+  npm run release -- --version X.Y.Z                  commit the release, and write its files to build/release
+  npm run release                                     only write the files, for the checkout as it is
+  npm run release -- --version X.Y.Z --version-only   only set the version
+
+  --arch x64|arm64   the architecture of an archive; may be repeated (default: this machine's)
+  --node DIRECTORY   an unpacked archive from nodejs.org to embed (default: Node.js from conda-forge)`;
 
 const output = join(repository, "build/release");
 
@@ -114,8 +115,10 @@ function main(): void {
       "version-only": { type: "boolean" },
       arch: { type: "string", multiple: true, default: [process.arch] },
       node: { type: "string" },
+      help: { type: "boolean" },
     },
   });
+  if (values.help) return console.log(usage);
   const { version } = values;
   if (version !== undefined && !isVersion(version)) {
     throw new Error(`--version is a version such as 1.2.3 or 1.2.3-rc.1, not ${JSON.stringify(version)}`);
