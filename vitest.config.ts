@@ -13,7 +13,7 @@ const long = [
   "tests/long/**/*.test.ts",
   "tests/contract/{certificates,examples,sdk-faults,sdk-outages}.test.ts",
   "packages/raft/src/testing/model.slow.test.ts",
-  "packages/sim/src/{identity,runner}.slow.test.ts",
+  "packages/sim/src/{identity,neighbours,runner}.slow.test.ts",
   "packages/store/src/watch/watch-hub.slow.test.ts",
 ];
 /** Contracts that our member meets, and Go etcd in the foreign tests: they hold what we think of etcd to it. */

@@ -312,18 +312,20 @@ describe("the only founder of three members", () => {
     expect(await scenario.startsWithin(a, 15_000)).toBe(false);
   });
 
-  test("gives way when the cluster that it could not reach returns", async () => {
+  test("is reported by both sides when the cluster that it could not reach returns", async () => {
     const [scenario, a, b] = await three("one-url");
     scenario.isolate(a);
     scenario.mount(a);
     scenario.start(a);
     await scenario.until("a second cluster", 20_000, () => a.serving);
     scenario.cluster.fabric.heal();
-    await scenario.until("it stops", 2000, () => !a.serving);
-    expect([await scenario.startsWithin(a, 10_000), scenario.hasSetAside(a)]).toEqual([false, false]);
-    expect([rivalsOf(b), (await scenario.put(b)).kind]).toEqual([["other-cluster"], "ok"]);
-    scenario.isolate(a);
-    await expectOnlyOverrideStarts(scenario, a);
+    await scenario.run(2000);
+    expect([rivalsOf(a)[0], rivalsOf(b), (await scenario.put(b)).kind]).toEqual([
+      "other-cluster",
+      ["other-cluster"],
+      "ok",
+    ]);
+    await scenario.replace(a);
   });
 });
 

@@ -64,6 +64,8 @@ export class SimNetworkFabric {
   /** What waits for a cut link, in order. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #hosts = new Map<string, { readonly host: string; readonly target: string }>();
+  /** The machines to which names lead instead of their own, by `from>name`. */
+  readonly #resolved = new Map<string, string>();
   faults: NetworkFaults = quietNetwork;
 
   constructor(world: World, random: SimRandom) {
@@ -98,6 +100,11 @@ export class SimNetworkFabric {
   /** Ends `reject`. */
   accept(from: string, to: string): void {
     this.#rejected.delete(`${from}>${to}`);
+  }
+
+  /** From now on, new connections from one machine to a name arrive at another machine, as DNS decides. */
+  resolve({ at, name, to }: { readonly at: string; readonly name: string; readonly to: string }): void {
+    this.#resolved.set(`${at}>${name}`, to);
   }
 
   isCut(from: string, to: string): boolean {
@@ -170,7 +177,7 @@ export class SimNetworkFabric {
 
   #serverAt(host: string, caller: string): Serving | undefined {
     if (this.#rejected.size > 0 && this.#rejected.has(`${caller}>${host}`)) return undefined;
-    const serving = this.#serving.get(host);
+    const serving = this.#serving.get(this.#resolved.get(`${caller}>${host}`) ?? host);
     return serving?.incarnation.alive === true ? serving : undefined;
   }
 

@@ -12,8 +12,10 @@ import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
 import { WalError } from "../storage/wal/errors.js";
 import { Callers } from "./callers.js";
+import { clusterNameOf } from "./cluster-name.js";
 import { ClusterSize } from "./cluster-size.js";
 import { hex, readToken, StatusExchange } from "./exchange.js";
+import { ForceHistory } from "./force-history.js";
 import { clearForceSpent, isForceNeeded, markForceSpent } from "./forced-start.js";
 import { judgeIdentity } from "./identity.js";
 import {
@@ -26,7 +28,8 @@ import {
   writeRecord,
 } from "./join-record.js";
 import { type Checked, MemberDuties } from "./member-duties.js";
-import { memberFiles, setAside } from "./member-files.js";
+import { loggedClusterId, memberFiles, setAside } from "./member-files.js";
+import { hasLeftLocalUrl } from "./member-move.js";
 import { type Founding, idOf, type Status, type StatusRequest, tableOf } from "./messages.js";
 import { Newcomer, type NewcomerOptions } from "./newcomer.js";
 import { claimOf, ownIdentity } from "./own-identity.js";
@@ -50,7 +53,7 @@ export interface OpenPorts<Opened> {
 
 type Decision = FoundedRecord | AdmittedRecord;
 
-/** Enough for a name lookup and a TLS handshake on a busy machine. */
+/** This is enough for a name lookup and a TLS handshake on a busy machine. */
 const timeoutMsMin = 5000;
 const intervalMsMax = 1000;
 const intervalMsMin = 50;
@@ -90,12 +93,14 @@ export class AutoMembership {
     const token = await readToken(env.disk, join.tokenFile);
     const size = await ClusterSize.open(env, join.size);
     metrics.autoMembership.clusterSize = size.value;
-    const exchange = new StatusExchange(env, token, Math.max(timeoutMsMin, 2 * config.electionMs));
+    const clusterName = clusterNameOf(env.digest, config.initialClusterToken, join.target);
+    const exchange = new StatusExchange(env, { token, clusterName }, Math.max(timeoutMsMin, 2 * config.electionMs));
     const intervalMs = Math.min(intervalMsMax, Math.max(intervalMsMin, join.stableMs / 4));
     return new AutoMembership({
-      ...{ env, config, join, size, exchange, intervalMs },
+      ...{ env, config, join, size, exchange, intervalMs, clusterName },
+      history: new ForceHistory(env.disk, config.dataDir),
       steps: new StepLog(env, metrics.autoMembership.steps),
-      callers: new Callers(env.clock, longListenMs({ exchange, intervalMs })),
+      callers: new Callers(env.clock, longListenMs({ exchange, intervalMs }), clusterName),
       instance: hex(env.random.bytes(16)),
     });
   }
@@ -120,7 +125,7 @@ export class AutoMembership {
     }
   }
 
-  /** After the member has been started. */
+  /** Is called after the member has been started. */
   start(): void {
     this.#duties?.start();
   }
@@ -141,7 +146,8 @@ export class AutoMembership {
   }
 
   async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Checked<Opened>> {
-    const { env, config } = this.#parts;
+    const { env, config, history } = this.#parts;
+    await history.load();
     const record = await readRecord(env.disk, config.dataDir);
     const files = await memberFiles(env.disk, config);
     const decision = record?.kind === "founded" || record?.kind === "admitted" ? record : undefined;
@@ -157,6 +163,7 @@ export class AutoMembership {
       return this.#enterAgain(ports, record.finding, record.contacts);
     }
     if (record !== undefined && isForced) await removeRecord(env.disk, config.dataDir);
+    if (this.#isForcing) await history.begin(hex(env.random.bytes(8)));
     let opened: Opened;
     try {
       opened = await this.#assemble(ports, isForced ? undefined : decision);
@@ -180,7 +187,8 @@ export class AutoMembership {
 
   async #forced<Opened extends RunningMember>(ports: OpenPorts<Opened>, opened: Opened): Promise<Checked<Opened>> {
     await orAbandon(ports, opened, markForceSpent(this.#parts));
-    const hasMoved = judgeIdentity(ownIdentity(this.#parts, opened, []), []).kind === "elsewhere";
+    const own = ownIdentity(this.#parts, opened, []);
+    const hasMoved = judgeIdentity(own, []).kind === "elsewhere" || hasLeftLocalUrl(own);
     return { opened, admitted: [], hasMoved };
   }
 
@@ -194,18 +202,25 @@ export class AutoMembership {
     const { env, config } = this.#parts;
     const admitted = record?.kind === "admitted" ? tableOf(record) : [];
     const checking = { opened, heldFor: undefined as string | undefined };
+    let hasRecordedFinding = false;
     const check = async (): Promise<StartOutcome> => {
       await this.#listen(ports);
       const outcome = await checkAtStart(this.#parts, {
         own: () => ownIdentity(this.#parts, opened, admitted),
         contacts: record?.kind === "removed" ? record.contacts : [],
         displacement: record?.kind === "duplicate" || record?.kind === "superseded" ? record : undefined,
-        noteDisplacement: (found) => writeRecord(env.disk, config.dataDir, found),
+        noteDisplacement: (found) => {
+          hasRecordedFinding = true;
+          return writeRecord(env.disk, config.dataDir, found);
+        },
         held: (reason) => {
           checking.heldFor = reason;
           env.logger.log("warn", "automatic membership: this member waits, and sends no Raft message", { reason });
         },
       });
+      // The finding has ended, so the record that it has replaced holds again.
+      if (outcome.kind === "start" && hasRecordedFinding)
+        await (record ? writeRecord(env.disk, config.dataDir, record) : removeRecord(env.disk, config.dataDir));
       if (outcome.kind === "start") await beforeStart();
       else await writeRecord(env.disk, config.dataDir, removedRecord(opened.member, outcome.urls, outcome.reason));
       return outcome;
@@ -221,14 +236,15 @@ export class AutoMembership {
     return this.#enterAgain(ports, outcome.reason, outcome.urls);
   }
 
-  #enterAgain<Opened extends RunningMember>(
+  async #enterAgain<Opened extends RunningMember>(
     ports: OpenPorts<Opened>,
     reason: string,
     contacts: readonly string[] = [],
   ): Promise<Checked<Opened>> {
     const message = "automatic membership: this member needs a new id; its files stay until the cluster admits it";
-    this.#parts.env.logger.log("warn", message, { reason });
-    return this.#enter(ports, { isEmpty: false, contacts });
+    const { env, config } = this.#parts;
+    env.logger.log("warn", message, { reason });
+    return this.#enter(ports, { isEmpty: false, contacts, formerClusterId: await loggedClusterId(env, config) });
   }
 
   async #enter<Opened extends RunningMember>(
@@ -252,6 +268,7 @@ export class AutoMembership {
     this.#founding = recorded.kind === "founded" ? recorded.founding : undefined;
     await this.#listen(ports);
     const decision = recorded.kind === "admitted" && recorded.mustSetAside ? await this.#setAside(recorded) : recorded;
+    await this.#parts.history.begin(decision.kind === "admitted" ? (decision.forceId ?? "") : "");
     if (decision.kind === "founded") await ports.restore(founderConfig(this.#config, decision.founding));
     const opened = await this.#assemble(ports, decision);
     const begin = async (): Promise<void> => {

@@ -14,34 +14,48 @@ const urlLengthMax = 1024;
 export class Callers {
   readonly #clock: Pick<Clock, "now">;
   readonly #keptMs: number;
+  readonly #clusterName: string;
   /** The times of the last calls, by URL. */
   readonly #announced = new Map<string, number>();
   readonly #dialled = new Map<string, number>();
-  readonly #reached = new Set<string>();
+  readonly #strangers = new Map<string, number>();
+  readonly #reached = new Map<string, number>();
 
-  constructor(clock: Pick<Clock, "now">, keptMs: number) {
+  constructor(clock: Pick<Clock, "now">, keptMs: number, clusterName: string) {
+    this.#clusterName = clusterName;
     this.#clock = clock;
     this.#keptMs = keptMs;
   }
 
-  /** Of processes that hold a member's files, from their signed requests. */
+  /** The URLs in the signed requests of processes that hold a member's files. */
   get announcedUrls(): readonly string[] {
+    return [...this.sameNameUrls, ...this.#recent(this.#strangers)];
+  }
+
+  /** The announced URLs of the processes that have this cluster name, or none. */
+  get sameNameUrls(): readonly string[] {
     return this.#recent(this.#announced);
   }
 
-  /** Those, and the URLs in Raft's requests, which Go etcd and earlier releases send too. */
+  /** The announced URLs, and those in Raft's requests, which Go etcd and earlier releases send too. */
   get urls(): readonly string[] {
     return [...new Set([...this.announcedUrls, ...this.#recent(this.#dialled)])];
   }
 
   /** The URLs at which signed requests have reached this process. */
   get reachedUrls(): readonly string[] {
-    return [...this.#reached];
+    return [...this.#reached.keys()];
   }
 
-  noteRequest({ senderUrl, leaderUrl, recipientUrl }: StatusRequest): void {
-    this.#note(this.#announced, senderUrl ?? leaderUrl);
-    if (recipientUrl !== undefined && this.#reached.size < urlsMax) this.#reached.add(recipientUrl);
+  wasRecentlyReachedAt(url: string): boolean {
+    return this.#clock.now() - (this.#reached.get(url) ?? Number.NEGATIVE_INFINITY) <= this.#keptMs;
+  }
+
+  noteRequest({ senderUrl, leaderUrl, recipientUrl, clusterName = this.#clusterName }: StatusRequest): void {
+    this.#note(clusterName === this.#clusterName ? this.#announced : this.#strangers, senderUrl ?? leaderUrl);
+    if (recipientUrl === undefined) return;
+    if (this.#reached.has(recipientUrl) || this.#reached.size < urlsMax)
+      this.#reached.set(recipientUrl, this.#clock.now());
   }
 
   noteDial(headers: Readonly<Record<string, string>>): void {

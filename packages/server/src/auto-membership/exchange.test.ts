@@ -9,7 +9,7 @@ const url = "http://peer:1";
 const exchangeOf = (token, post) =>
   new StatusExchange(
     { clock: nodeClock, digest: nodeDigest, random: { bytes: randomBytes }, network: { post } },
-    token,
+    { token, clusterName: "name" },
     1000,
   );
 
@@ -38,7 +38,7 @@ test("only a fresh and well-formed response under the same token counts", async 
     recorded = await serverOf("ours")(request);
     return recorded;
   };
-  expect(await contact(recording)).toEqual({ url, kind: "starting" });
+  expect(await contact(recording)).toEqual({ url, kind: "starting", clusterName: "name" });
   expect(await contact(async () => recorded)).toEqual({ url, kind: "silent", error: "its signature is wrong" });
   expect((await contact(serverOf("theirs"))).error).toBe("it has another join token");
   expect((await contact(serverOf("ours", { kind: "waiting", id: "0" }))).error).toBe("its response is malformed");

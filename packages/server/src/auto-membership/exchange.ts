@@ -25,9 +25,15 @@ type ExchangeEnv = Pick<Env, "clock" | "digest" | "network" | "random">;
 export class StatusExchange {
   readonly #env: ExchangeEnv;
   readonly #key: Uint8Array;
+  readonly #clusterName: string;
   readonly timeoutMs: number;
 
-  constructor(env: ExchangeEnv, token: string, timeoutMs: number) {
+  constructor(
+    env: ExchangeEnv,
+    { token, clusterName }: { readonly token: string; readonly clusterName: string },
+    timeoutMs: number,
+  ) {
+    this.#clusterName = clusterName;
     this.#env = env;
     this.#key = encodeUtf8(token);
     this.timeoutMs = timeoutMs;
@@ -35,7 +41,8 @@ export class StatusExchange {
 
   /** Never rejects. */
   async request(url: string, request: StatusRequest = {}): Promise<Contact> {
-    const text = JSON.stringify({ ...request, recipientUrl: url, challenge: hex(this.#env.random.bytes(16)) });
+    const challenge = hex(this.#env.random.bytes(16));
+    const text = JSON.stringify({ ...request, clusterName: this.#clusterName, recipientUrl: url, challenge });
     const signature = this.#sign(`request ${text}`);
     const silent = (error: string): Contact => ({ url, kind: "silent", error });
     try {
@@ -65,7 +72,7 @@ export class StatusExchange {
         if (!this.#isSigned(`request ${textOf(body)}`, request.headers)) {
           return request.respond(403, plainText, "wrong join token\n");
         }
-        const text = JSON.stringify(statusFor(parseRequest(textOf(body))));
+        const text = JSON.stringify({ ...statusFor(parseRequest(textOf(body))), clusterName: this.#clusterName });
         const signature = this.#sign(`response ${request.headers[signatureHeader]} ${text}`);
         request.respond(200, { "content-type": "application/json", [signatureHeader]: signature }, text);
       },

@@ -6,9 +6,10 @@
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
-import { founderUrls, higherOrdinalUrls } from "./addresses.js";
-import { listsUrl } from "./identity.js";
-import { type Claim, type Contact, tableOf } from "./messages.js";
+import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";
+import { isStranger } from "./cluster-name.js";
+import { loggedClusterId } from "./member-files.js";
+import { type Claim, type Contact, claimAt, tableOf } from "./messages.js";
 import { advertisedUrls, type JoinParts, listenMs } from "./parts.js";
 import { Poll } from "./poll.js";
 
@@ -42,11 +43,19 @@ export async function isForceNeeded(parts: JoinParts): Promise<boolean> {
   const { env, config, join, size, callers, instance } = parts;
   const isLeftOver = await env.disk.exists(`${config.dataDir}/${markerName}`);
   const ownUrls = advertisedUrls(parts);
-  const poll = new Poll(parts, {});
+  const own = { clusterName: parts.clusterName, clusterId: await loggedClusterId(env, config) };
+  const poll = new Poll(parts, () => ({}));
+  // A process that is about to force a cluster does not give its cluster id yet, so it may be no stranger.
+  const related = (): readonly Contact[] =>
+    poll.contacts.map((each) =>
+      isStranger(own, each) && !(each.kind === "starting" && each.forcing !== undefined)
+        ? { kind: "silent", url: each.url, error: "it has another cluster name" }
+        : each,
+    );
   const urls = (): readonly string[] => [
     ...founderUrls(join.target, size.value),
     ...callers.urls,
-    ...claimsIn(poll.contacts).flatMap((claim) => tableOf(claim).flatMap(({ peerUrls }) => peerUrls)),
+    ...claimsIn(related()).flatMap((claim) => tableOf(claim).flatMap(({ peerUrls }) => peerUrls)),
   ];
   const higher = higherOrdinalUrls(join.target, size.value);
   const objection = (contacts: readonly Contact[], isLeftOver: boolean): string | undefined =>
@@ -54,17 +63,17 @@ export async function isForceNeeded(parts: JoinParts): Promise<boolean> {
   // Another member that has the flag has to see this one too, so only a quorum ends the listening early.
   const hasQuorumAlready = (): boolean =>
     objection(
-      poll.contacts.filter(({ kind }) => kind === "member"),
+      related().filter(({ kind }) => kind === "member"),
       false,
     ) !== undefined;
   await poll.gather(() => [...urls(), ...higher], listenMs(parts), hasQuorumAlready);
   // Most of the higher ordinals have never existed.
   const reason = objection(
-    poll.contacts.filter(({ kind, url }) => kind !== "silent" || urls().includes(url)),
+    related().filter(({ kind, url }) => kind !== "silent" || urls().includes(url)),
     isLeftOver,
   );
   if (reason === undefined) return true;
-  const members = poll.contacts.flatMap((contact) => (contact.kind === "member" ? contact.name : []));
+  const members = related().flatMap((contact) => (contact.kind === "member" ? contact.name : []));
   const message = `automatic membership: ignoring --force-new-cluster, because ${reason}`;
   env.logger.log("warn", message, { members: [...new Set(members)] });
   return false;
@@ -75,20 +84,16 @@ export function markForceSpent({ env, config }: JoinParts): Promise<void> {
   return replaceFile(env.disk, config.dataDir, markerName, "--force-new-cluster is ignored while this file exists\n");
 }
 
-/** At a start without the flag. Rejects with `DiskError`. */
+/** Is called at a start without the flag. Rejects with `DiskError`. */
 export async function clearForceSpent({ env: { disk }, config: { dataDir } }: JoinParts): Promise<void> {
   if (!(await disk.exists(`${dataDir}/${markerName}`))) return;
   await disk.remove(`${dataDir}/${markerName}`);
   await disk.syncDirectory(dataDir);
 }
 
-/** Of the members that run, or are about to. */
+/** The claims of the members that run, or are about to. */
 function claimsIn(contacts: readonly Contact[]): readonly Claim[] {
-  return contacts
-    .flatMap((contact) =>
-      contact.kind === "member" ? contact : contact.kind === "starting" ? (contact.claim ?? []) : [],
-    )
-    .filter(({ isHeld }) => isHeld !== true);
+  return contacts.flatMap((contact) => claimAt(contact) ?? []).filter(({ isHeld }) => isHeld !== true);
 }
 
 /** Whether this process and the intact members that respond are a majority of the voters that `witness` knows. */

@@ -1,23 +1,39 @@
-/** A running member announces itself to the founders, and stops when a response shows that its identity is not current. */
+/**
+ * A running member announces itself to the founders, and stops when a response shows that its identity is not current.
+ * In a working quorum it only reports that.
+ */
 
 import type { Rival } from "@etcd-ts/api/internal";
 import { type Message, MessageType } from "@etcd-ts/raft";
-import { updateMemberChange } from "@etcd-ts/store";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
-import { founderUrls } from "./addresses.js";
-import { isSoleVoter, isVouchedFor, judgeIdentity, type OwnIdentity, rivalsOf, type Verdict } from "./identity.js";
-import type { Contact, StatusRequest } from "./messages.js";
-import { advertisedUrls, type JoinParts } from "./parts.js";
+import { founderUrls, listsAt } from "./addresses.js";
+import { judgeIdentity, type Verdict } from "./identity.js";
+import type { MemberMove } from "./member-move.js";
+import { type Contact, idOf } from "./messages.js";
+import { type OwnIdentity, requestOf } from "./own-identity.js";
+import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
 import { Poll } from "./poll.js";
+import { disputesRemoval, rivalsOf } from "./rivals.js";
+import {
+  isBelieved,
+  isForcedApart,
+  isSameCluster,
+  isSoleVoter,
+  isVouchedFor,
+  votersIn,
+  witnessesIn,
+} from "./witnesses.js";
+
+/** A leader without a quorum steps down within two election timeouts, and its followers notice within two more. */
+const leaderLossTimeouts = 4;
 
 export type StoppingVerdict = Exclude<Verdict, { readonly kind: "current" | "elsewhere" }>;
 
 export interface WatchPorts {
   own(): OwnIdentity;
-  /** The member table has to get the advertised URLs. */
-  readonly hasMoved: boolean;
+  readonly move: MemberMove;
   /** Called once: the member must stop. */
   refuted(verdict: StoppingVerdict): void;
   /** The member must stop, on a word that is not signed. Its next start looks for evidence. */
@@ -28,21 +44,30 @@ export class IdentityWatch {
   readonly #parts: JoinParts;
   readonly #member: Member;
   readonly #ports: WatchPorts;
-  readonly #request: StatusRequest;
+  readonly #peers: RunningMember["peers"];
   readonly #poll: Poll;
+  /** The member's identity at the beginning of the round. */
+  #own: OwnIdentity;
   #rivals: readonly Rival[] = [];
-  #hasMoved: boolean;
-  #withdrawMove: (() => void) | undefined;
+  /** The last leader with which it was in a quorum of two or more voters. */
+  #lastLeader: { readonly id: bigint; readonly seenAt: number } | undefined;
+  /** Since when it and another process have disagreed about a removal. */
+  #disputedSince: number | undefined;
+  #loggedKind: Verdict["kind"] = "current";
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(parts: JoinParts, member: Member, ports: WatchPorts) {
+  constructor(parts: JoinParts, { member, peers }: RunningMember, ports: WatchPorts) {
     this.#parts = parts;
     this.#member = member;
+    this.#peers = peers;
     this.#ports = ports;
-    this.#hasMoved = ports.hasMoved;
-    this.#request = { subjectId: hexId(member.memberId), senderUrl: advertisedUrls(parts)[0] };
-    this.#poll = new Poll(parts, this.#request, () => this.#judge());
+    this.#own = ports.own();
+    this.#poll = new Poll(
+      parts,
+      (url) => requestOf(this.#own, url),
+      () => this.#judge(),
+    );
   }
 
   get rivals(): readonly Rival[] {
@@ -50,15 +75,17 @@ export class IdentityWatch {
   }
 
   /**
-   * Whether the members that report this one as removed belong to a cluster that has split from this one and has no
-   * better claim. They may have stopped since, so it is enough that a member with a leader still lists this one.
+   * Whether the member goes on although Raft's transport reports its removal: it is in a working quorum, the report
+   * comes from a process that it does not believe, or a peer with a leader still lists it.
    */
   async isRemovalDisputed(): Promise<boolean> {
     const own = this.#ports.own();
-    const poll = new Poll(this.#parts, this.#request);
-    const isObsolete = (): boolean => judgeIdentity(own, poll.contacts).kind === "obsolete";
-    await poll.gather(() => own.members.flatMap(({ peerUrls }) => peerUrls), 0, isObsolete);
-    return !isObsolete() && (poll.contacts.some(reportsRemoval) || isVouchedFor(own, poll.contacts));
+    const poll = new Poll(this.#parts, (url) => requestOf(own, url));
+    const isDismissed = (): boolean => this.#isRemovedByLeader(own, poll.contacts);
+    await poll.gather(() => own.members.flatMap(({ peerUrls }) => peerUrls), 0, isDismissed);
+    if (this.#isInWorkingQuorum(own)) return !isDismissed();
+    if (judgeIdentity(own, poll.contacts).kind === "obsolete") return false;
+    return poll.contacts.some(reportsRemoval) || isVouchedFor(own, poll.contacts);
   }
 
   /**
@@ -84,23 +111,28 @@ export class IdentityWatch {
 
   start(): void {
     if (this.#isStopped) return;
-    this.#poll.ask(this.#urls());
-    if (this.#hasMoved) this.#proposeMove();
+    this.#own = this.#ports.own();
+    this.#noteLeader(this.#own);
+    this.#poll.ask(this.#urls(this.#own));
+    this.#ports.move.advance(this.#own, this.#poll.contacts);
     this.#timer = this.#member.clock.setTimer(this.#parts.intervalMs, () => this.start());
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
-    this.#withdrawMove?.();
+    this.#ports.move.stop();
   }
 
   /** Every member that leads or has no leader contacts all members, so a follower finds those among its callers. */
-  #urls(): readonly string[] {
+  #urls(own: OwnIdentity): readonly string[] {
     const { join, size, callers } = this.#parts;
     const member = this.#member;
     const follows = member.leader !== 0n && !member.isLeader && !member.quarantine.isActive;
-    const members = this.#ports.own().members.filter(({ id }) => !follows || id === member.memberId);
+    // A copy that was forced on another machine thus never calls the cluster from which it was taken.
+    const members = own.members.filter(({ id }) =>
+      id === own.id ? !this.#ports.move.isPending : !follows && !own.removedIds.includes(id),
+    );
     return [
       ...members.flatMap(({ peerUrls }) => peerUrls),
       ...founderUrls(join.target, size.value),
@@ -113,9 +145,68 @@ export class IdentityWatch {
     const [own, contacts] = [this.#ports.own(), this.#poll.contacts];
     const verdict = judgeIdentity(own, contacts);
     // "member update" comes before the restart at the new URL, so a running member goes on until another takes its place.
-    if (verdict.kind === "current" || verdict.kind === "elsewhere") return this.#noteRivals(rivalsOf(own, contacts));
-    this.stop();
-    this.#ports.refuted(verdict);
+    if (verdict.kind !== "current" && verdict.kind !== "elsewhere") {
+      if (this.#yieldsTo(verdict, own, contacts)) {
+        this.stop();
+        return this.#ports.refuted(verdict);
+      }
+      const message = "automatic membership: this member goes on in spite of a finding, because its quorum works";
+      if (verdict.kind !== this.#loggedKind) this.#member.logger.log("warn", message, { finding: verdict.reason });
+    }
+    this.#loggedKind = verdict.kind;
+    this.#noteRivals(rivalsOf(own, contacts, { isDisputeLasting: this.#noteDispute(own, contacts) }));
+  }
+
+  #yieldsTo(verdict: StoppingVerdict, own: OwnIdentity, contacts: readonly Contact[]): boolean {
+    if (!this.#isInWorkingQuorum(own)) return true;
+    if (verdict.kind === "obsolete") return this.#isRemovedByLeader(own, contacts);
+    // Of two processes with one id, the leader counts the one that the members reach at the id's URL.
+    return verdict.kind === "duplicate" && !verdict.urls.some((url) => this.#parts.callers.wasRecentlyReachedAt(url));
+  }
+
+  /** A quorum still counts as working during an election. */
+  #isInWorkingQuorum(own: OwnIdentity): boolean {
+    this.#noteLeader(own);
+    const seenAt = this.#lastLeader?.seenAt ?? Number.NEGATIVE_INFINITY;
+    return this.#member.clock.now() - seenAt <= longListenMs(this.#parts);
+  }
+
+  /** Returns whether it is one of two or more voters, and leads or is connected to its leader now. */
+  #noteLeader(own: OwnIdentity): boolean {
+    const { leader, isLeader, connections, clock } = this.#member;
+    const voters = votersIn(own.members);
+    const isConnected = isLeader || connections.isActive(leader) || this.#peers.connectedSince(leader) !== undefined;
+    if (!isConnected || voters.length < 2 || !voters.some(({ id }) => id === own.id)) return false;
+    this.#lastLeader = { id: leader, seenAt: clock.now() };
+    return true;
+  }
+
+  #isRemovedByLeader(own: OwnIdentity, contacts: readonly Contact[]): boolean {
+    return witnessesIn(own, contacts)
+      .filter((peer) => peer.isSubjectRemoved && isSameCluster(own, peer) && !isForcedApart(own, peer))
+      .some(({ id, url }) => idOf(id) === this.#lastLeader?.id && listsAt(own.members, idOf(id), url));
+  }
+
+  /**
+   * Returns whether a dispute about a removal lasts. A quorum that works beside a forced cluster acknowledges writes
+   * which that lacks, so a later restart must not decide for the forced one.
+   */
+  #noteDispute(own: OwnIdentity, contacts: readonly Contact[]): boolean {
+    const { clock, logger } = this.#member;
+    const { config, history } = this.#parts;
+    const opponents = witnessesIn(own, contacts).filter((witness) => disputesRemoval(own, witness));
+    const since = this.#disputedSince ?? clock.now();
+    this.#disputedSince = opponents.length === 0 ? undefined : since;
+    if (clock.now() - since <= leaderLossTimeouts * config.electionMs) return false;
+    const forced = opponents.find((peer) => peer.isSubjectRemoved && isForcedApart(own, peer) && isBelieved(own, peer));
+    if (forced?.forceId !== undefined && !this.#member.quarantine.isActive && this.#noteLeader(own)) {
+      history
+        .overrule(forced.forceId)
+        .catch((error: unknown) =>
+          logger.log("warn", "automatic membership: failed to record a forced cluster", { error: String(error) }),
+        );
+    }
+    return true;
   }
 
   #noteRivals(rivals: readonly Rival[]): void {
@@ -125,18 +216,6 @@ export class IdentityWatch {
       this.#member.logger.log("error", "automatic membership: there are signs of two clusters", { sign: kind, ...ids });
     }
     this.#rivals = rivals;
-  }
-
-  #proposeMove(): void {
-    const member = this.#member;
-    if (member.leader === 0n) return;
-    const urls = advertisedUrls(this.#parts).toSorted();
-    this.#withdrawMove?.();
-    this.#withdrawMove = undefined;
-    if (member.membership.member(member.memberId)?.peerUrls.join() === urls.join()) {
-      this.#hasMoved = false;
-      member.logger.log("info", "automatic membership: updated this member's peer URLs", { "peer-urls": urls });
-    } else this.#withdrawMove = member.proposeConfChange(updateMemberChange(member.memberId, urls), () => {});
   }
 }
 

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { judgeIdentity, latestCommitted, rivalsOf } from "./identity.js";
+import { judgeIdentity, judgeLeaderlessCallers, latestCommitted } from "./identity.js";
+import { hasLeftLocalUrl } from "./member-move.js";
+import { rivalsOf } from "./rivals.js";
 
 const urlOf = (id) => `http://m${id}:1`;
 const tableOf = ({ voters, learners = [], urls = {} }) =>
@@ -10,6 +12,7 @@ function self({ voters = [1, 2, 3], learners = [], urls, removed = [], pending =
   return {
     ...{ id: 1n, clusterId: 0xan, instance: "self", advertisedUrls: [urlOf(1)], reachedUrls: [], appliedIndex: 10 },
     members: tableOf({ voters, learners, urls }).map((member) => ({ ...member, id: BigInt(member.id) })),
+    ...{ clusterName: "ours", forceId: "", overruledIds: [], knownUrls: [...[1, 2, 3].map(urlOf), "http://new:1"] },
     removedIds: removed.map(BigInt),
     log: { lastIndex: 10, voterIds: [...voters, ...pending].map(BigInt), learnerIds: learners.map(BigInt) },
     ...more,
@@ -132,4 +135,65 @@ test.each([
   [peer({ id: 9, voters: [9], isSubjectRemoved: true }), ["split"]],
 ])("the signs of two clusters in %j are %j", (contact, kinds) => {
   expect(rivalsOf(self({ removed: [9] }), [contact]).map(({ kind }) => kind)).toEqual(kinds);
+});
+
+const caller = { url: "http://caller:1" };
+const apart = { ...forcedPeer, forceId: "f" };
+const heir = { clusterId: "b", voters: [2] };
+
+test.each([
+  ["a caller has removed one of three", {}, [{ ...removes, ...caller }], "current"],
+  ["a caller has removed the sole voter", { voters: [1] }, [{ ...removes, ...caller }], "obsolete"],
+  ["that caller has another name", { voters: [1] }, [{ ...removes, ...caller, clusterName: "x" }], "obsolete"],
+  ["that caller has no leader", { voters: [1] }, [{ ...removes, ...caller, hasLeader: false }], "current"],
+  ["that caller was forced since", { voters: [1] }, [{ ...removes, ...caller, forceId: "f" }], "current"],
+  ["both were forced before", { voters: [1], forceId: "f" }, [{ ...removes, ...caller, forceId: "f" }], "obsolete"],
+  ["a peer was forced in its place", {}, [apart], "obsolete"],
+  ["it has gone on beside that peer", { overruledIds: ["f"] }, [apart], "current"],
+  ["a voter with a leader still lists it", {}, [apart, { id: 3 }], "current"],
+  ["only a learner still lists it", {}, [apart, { id: 3, voters: [1, 2], learners: [3] }], "obsolete"],
+  ["a copy was forced at another member's URL", {}, [{ ...apart, url: urlOf(3) }], "current"],
+  ["its forced copy responds at its URL", { voters: [1] }, [{ id: 1, voters: [1], forceId: "f" }], "current"],
+  ["it is a copy from before its own forced start", { voters: [1] }, [{ forceId: "f" }], "obsolete"],
+  ["a larger cluster that has its URL only calls", { voters: [1] }, [{ clusterId: "b", ...caller }], "current"],
+  ["a larger stranger has its URL", { voters: [1] }, [{ clusterId: "b", clusterName: "x" }], "current"],
+  ["a new cluster has the other one of two machines", { voters: [1, 2] }, [heir], "doubtful"],
+  ["a stranger has it", { voters: [1, 2] }, [{ ...heir, clusterName: "x" }], "current"],
+  ["a stranger has it after its removal", { voters: [2], removed: [1] }, [{ ...heir, clusterName: "x" }], "doubtful"],
+  ["a new cluster has one of three machines", {}, [heir], "current"],
+])("beside a neighbour, when %s", (_, own, others, kind) => {
+  expect(judgeIdentity(self(own), others.map(peer)).kind).toBe(kind);
+});
+
+test.each([
+  [{ kind: "silent" }, "superseded"],
+  [{ kind: "unmanaged" }, "superseded"],
+  [{ kind: "starting" }, "superseded"],
+  [{ hasLeader: false }, "superseded"],
+  [{ kind: "waiting", url: urlOf(3) }, "superseded"],
+  [{ kind: "waiting" }, "current"],
+  [{ voters: [2, 3] }, "current"],
+  [{ clusterName: "x" }, "current"],
+  [{ clusterId: "a", instance: "self" }, "current"],
+])("after the response %j, a member that was superseded is %s", (change, kind) => {
+  const own = self({ voters: [1] });
+  const found = judgeIdentity(own, [peer({ clusterId: "b" })]);
+  expect(judgeIdentity(own, [peer({ clusterId: "b", ...change })], found).kind).toBe(kind);
+});
+
+test("a caller without a leader delays the start of an old copy, unless it has been forced since", () => {
+  const judge = (more) =>
+    judgeLeaderlessCallers(self({ voters: [1] }), [peer({ ...caller, hasLeader: false, ...more })])?.kind;
+  expect([judge({}), judge({ forceId: "f" }), judge({ clusterId: "b" })]).toEqual(["doubtful", undefined, undefined]);
+});
+
+test.each([
+  ["http://localhost:2380", [1], true],
+  ["http://127.0.1.1:2380", [1], true],
+  ["http://[::1]:2380", [1], true],
+  ["http://0.0.0.0:2380", [1], true],
+  ["http://proxy:2380", [1], false],
+  ["http://localhost:2380", [1, 2], false],
+])("the stored URL %s among the voters %j is replaced: %s", (url, voters, isReplaced) => {
+  expect(hasLeftLocalUrl(self({ voters, urls: { 1: url } }))).toBe(isReplaced);
 });

@@ -3,37 +3,25 @@
  * said in signed responses. Silence is no evidence. docs/internals/automatic-membership.md has the reasons.
  */
 
-import type { Rival } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { hexId } from "../peers/identity.js";
 import type { EntryId } from "../peers/message-gate.js";
-import { type Claim, type Contact, idOf, tableOf } from "./messages.js";
-
-/** What a member's flags, database and log say. */
-export interface OwnIdentity {
-  readonly id: bigint;
-  readonly clusterId: bigint;
-  /** Random for each process. */
-  readonly instance: string;
-  readonly advertisedUrls: readonly string[];
-  /** URLs to which a signed request was sent that arrived at this process. */
-  readonly reachedUrls: readonly string[];
-  readonly members: readonly ClusterMember[];
-  /** The URLs with which the log adds this member, while the database has not applied that entry. */
-  readonly loggedUrls?: readonly string[] | undefined;
-  readonly appliedIndex: number;
-  /** Removals that it knows to be committed. */
-  readonly removedIds: readonly bigint[];
-  /** The member table with the log's changes; undefined when the table is lost, or the log does not follow it. */
-  readonly log: LoggedMembers | undefined;
-}
-
-/** Every addition counts, but only a committed removal. A learner whose promotion is not committed is in both lists. */
-export interface LoggedMembers {
-  readonly lastIndex: number;
-  readonly voterIds: readonly bigint[];
-  readonly learnerIds: readonly bigint[];
-}
+import { listsAt, listsUrl, sharesUrl } from "./addresses.js";
+import { isStranger } from "./cluster-name.js";
+import { type Contact, claimAt, idOf, tableOf } from "./messages.js";
+import type { OwnIdentity } from "./own-identity.js";
+import {
+  hasDiverged,
+  isBelieved,
+  isForcedApart,
+  isSameCluster,
+  isSoleVoter,
+  isVouchedFor,
+  listsRemoved,
+  votersIn,
+  type Witness,
+  witnessesIn,
+} from "./witnesses.js";
 
 /** The URLs of a member's id, and the applied index of the table that gives them. */
 export interface Place {
@@ -44,49 +32,110 @@ export interface Place {
 /** Another process runs in the member's place. That stays true when the other one falls silent. */
 export type Displacement =
   /** It has the member's id, at the id's URL. */
-  | ({ readonly kind: "duplicate"; readonly reason: string } & Place)
-  /** A larger cluster has a member at its URL. */
-  | { readonly kind: "superseded"; readonly reason: string };
+  ({ readonly kind: "duplicate"; readonly reason: string } & Place) | Superseded;
+
+/** A larger cluster has a member at this member's URL, as the response from `url` has shown. */
+export interface Superseded {
+  readonly kind: "superseded";
+  readonly reason: string;
+  readonly url: string;
+  readonly clusterId: string;
+}
 
 export type Verdict =
   | { readonly kind: "current" }
-  /** It must never run under this id again. */
-  | { readonly kind: "obsolete"; readonly reason: string }
+  /** It must never run under this id again. `forceId` is the witness's, if a forced start lies between the two. */
+  | { readonly kind: "obsolete"; readonly reason: string; readonly forceId?: string | undefined }
   | Displacement
+  /** It waits for as long as the responses show this. Nothing is recorded. */
+  | { readonly kind: "doubtful"; readonly reason: string }
   /** Nothing shows that the URLs of its id lead to this process. */
   | { readonly kind: "elsewhere"; readonly reason: string };
 
-interface Witness extends Claim {
-  readonly url: string;
-  readonly table: readonly ClusterMember[];
-  readonly isRunning: boolean;
-}
-
 /** `earlier`: what has been found before. After a duplicate, a URL is its own only if that leads to this process. */
 export function judgeIdentity(own: OwnIdentity, contacts: readonly Contact[], earlier?: Displacement): Verdict {
-  const witnesses = witnessesIn(own, contacts);
+  const witnesses = witnessesIn(own, contacts).filter((witness) => isBelieved(own, witness));
   const peers = witnesses.filter((witness) => isSameCluster(own, witness));
-  const remover = peers.find((peer) => peer.isSubjectRemoved && (!hasDiverged(own, peer) || outranks(peer, own)));
-  if (remover !== undefined)
-    return {
-      kind: "obsolete",
-      reason: `the member has been permanently removed from the cluster, as ${nameOf(remover)} reports`,
-    };
-  const ahead = peers.find((peer) => showsLostEntries(own, peer));
-  if (ahead !== undefined) {
-    return { kind: "obsolete", reason: `its files are an old copy: ${nameOf(ahead)} has entries that they must hold` };
-  }
-  const successor = witnesses.find(
-    (other) => !isSameCluster(own, other) && outranks(other, own) && listsUrl(other.table, own.advertisedUrls),
+  const isVouched = isVouchedFor(own, contacts);
+  const obsolete = judgeId(
+    own,
+    peers.filter((peer) => !(isVouched && peer.isSubjectRemoved && isForcedApart(own, peer))),
   );
-  if (successor !== undefined) {
-    const reason =
-      `its files are of cluster ${hexId(own.clusterId)}, but its peer URL belongs to the larger cluster ${successor.clusterId} ` +
-      `at ${successor.url}; to join that one, move the data directory aside, and to keep these files, stop that cluster ` +
-      "and start this member once with --unsafe-rejoin";
-    return { kind: "superseded", reason };
-  }
-  return earlier?.kind === "superseded" ? earlier : judgeUrls(own, peers, earlier);
+  if (obsolete !== undefined) return obsolete;
+  const taken = earlier?.kind === "duplicate" ? earlier : undefined;
+  const place = judgeUrls(own, peers, taken);
+  // A finding about another cluster can end, and so must not replace that of a duplicate.
+  if (isVouched || place.kind === "duplicate" || (taken !== undefined && place.kind !== "current")) return place;
+  if (earlier?.kind === "superseded" && !isWithdrawn(own, earlier, contacts)) return earlier;
+  const others = witnesses.filter((witness) => !isSameCluster(own, witness));
+  return judgeSuccessor(own, others) ?? judgeQuorum(own, others, contacts) ?? place;
+}
+
+/** A sole voter does not begin to serve beside a caller that would prove it an old copy as soon as it had a leader. */
+export function judgeLeaderlessCallers(own: OwnIdentity, contacts: readonly Contact[]): Verdict | undefined {
+  const callers = witnessesIn(own, contacts).filter(
+    (caller) =>
+      isSameCluster(own, caller) && !isBelieved(own, caller) && isBelieved(own, { ...caller, hasLeader: true }),
+  );
+  const caller = callers.find((each) => judgeId(own, [each]) !== undefined);
+  if (caller === undefined) return undefined;
+  const reason =
+    `its files seem to be an old copy, but ${nameOf(caller)} has no leader to confirm that; start the other members, ` +
+    "or to keep these files, stop that one";
+  return { kind: "doubtful", reason };
+}
+
+function judgeId(own: OwnIdentity, peers: readonly Witness[]): Verdict | undefined {
+  const remover = peers.find((peer) => peer.isSubjectRemoved && (!hasDiverged(own, peer) || outranks(peer, own)));
+  const witness = remover ?? peers.find((peer) => showsLostEntries(own, peer));
+  if (witness === undefined) return undefined;
+  const reason =
+    remover === undefined
+      ? `its files are an old copy: ${nameOf(witness)} has entries that they must hold`
+      : `the member has been permanently removed from the cluster, as ${nameOf(witness)} reports`;
+  return { kind: "obsolete", reason, forceId: isForcedApart(own, witness) ? witness.forceId : undefined };
+}
+
+function judgeSuccessor(own: OwnIdentity, others: readonly Witness[]): Superseded | undefined {
+  const successor = others.find(
+    (other) => !other.isStranger && outranks(other, own) && listsUrl(other.table, own.advertisedUrls),
+  );
+  if (successor === undefined) return undefined;
+  const { url, clusterId } = successor;
+  const reason =
+    `its files are of cluster ${hexId(own.clusterId)}, but its peer URL belongs to the larger cluster ${clusterId} ` +
+    `at ${url}; to join that one, move the data directory aside, and to keep these files, stop that cluster ` +
+    "and start this member once with --unsafe-rejoin";
+  return { kind: "superseded", reason, url, clusterId };
+}
+
+/** Neither an election in the other cluster nor a restart of its member withdraws the finding. */
+function isWithdrawn(own: OwnIdentity, { url, clusterId }: Superseded, contacts: readonly Contact[]): boolean {
+  const contact = contacts.find((each) => each.url === url);
+  if (contact === undefined) return false;
+  if (contact.kind === "waiting" || isStranger(own, contact)) return true;
+  const claim = claimAt(contact);
+  if (claim === undefined) return false;
+  const hasTable = contact.kind === "member" && !claim.isQuarantined;
+  return claim.clusterId !== clusterId || (hasTable && !listsUrl(tableOf(claim), own.advertisedUrls));
+}
+
+/** Finds a volume that has outlived its cluster: another one has been founded on the machines that a quorum would need. */
+function judgeQuorum(own: OwnIdentity, others: readonly Witness[], contacts: readonly Contact[]): Verdict | undefined {
+  const isRemoved = own.removedIds.includes(own.id);
+  const heirs = others.filter(
+    ({ id, url, table, isStranger }) =>
+      (!isStranger || isRemoved) && listsAt(table, idOf(id), url) && listsUrl(own.members, [url]),
+  );
+  const heir = heirs.find(({ hasLeader }) => hasLeader === true);
+  const lostUrls = [...heirs, ...contacts.filter(({ kind }) => kind === "waiting")].map(({ url }) => url);
+  const voters = votersIn(own.members);
+  const left = voters.filter(({ id, peerUrls }) => id === own.id || !sharesUrl(peerUrls, lostUrls));
+  if (heir === undefined || isSoleVoter(own) || 2 * left.length > voters.length) return undefined;
+  const reason =
+    `its files are of cluster ${hexId(own.clusterId)}, which has no quorum left, and cluster ${heir.clusterId} runs in its place ` +
+    `at ${heir.url}; to join that one, move the data directory aside, and to keep these files, stop that cluster`;
+  return { kind: "doubtful", reason };
 }
 
 /** `taken`: where another process has been found under its id. */
@@ -105,8 +154,8 @@ function judgeUrls(own: OwnIdentity, peers: readonly Witness[], taken: Place | u
   if (urls.length === 0 || sharesUrl(urls, ownUrls)) return { kind: "current" };
   const reason =
     `its files are those of member ${hexId(own.id)} at ${urls.join()}, which does not lead to this process; if the member has moved, ` +
-    `run "etcdctl member update ${hexId(own.id)} --peer-urls=${own.advertisedUrls.join()}" or, without a quorum, start it once ` +
-    "with --unsafe-rejoin; if the files are a copy, move the data directory aside";
+    `run "etcdctl member update ${hexId(own.id)} --peer-urls=${own.advertisedUrls.join()}" or, without a quorum, start all members once ` +
+    "with --unsafe-rejoin and their current peer URLs in --join; if the files are a copy, move the data directory aside";
   return { kind: "elsewhere", reason };
 }
 
@@ -132,52 +181,16 @@ function currentPlace(own: OwnIdentity, peers: readonly Witness[], taken: Place 
   return [known, ...tables].filter(({ urls }) => urls.length > 0).sort((a, b) => b.index - a.index)[0] ?? known;
 }
 
-/** Signs that a second cluster, or a second process with a member's id, exists. */
-export function rivalsOf(own: OwnIdentity, contacts: readonly Contact[]): readonly Rival[] {
-  const rivals = witnessesIn(own, contacts).flatMap((witness): Rival[] => {
-    const kind = rivalKind(own, witness);
-    const [memberId, clusterId] = [String(idOf(witness.id)), String(idOf(witness.clusterId))];
-    return kind === undefined ? [] : [{ kind, memberId, clusterId }];
-  });
-  return [...new Map(rivals.map((rival) => [`${rival.kind} ${rival.memberId}`, rival])).values()];
-}
-
-function rivalKind(own: OwnIdentity, witness: Witness): Rival["kind"] | undefined {
-  if (!witness.isRunning && witness.isHeld !== true) return undefined;
-  if (!isSameCluster(own, witness)) return "other-cluster";
-  if (!witness.isRunning) return "held";
-  if (idOf(witness.id) === own.id) return "duplicate";
-  if (witness.isSubjectRemoved) return hasDiverged(own, witness) ? "split" : undefined;
-  const voters = votersIn(witness.table);
-  const leadsAlone = voters.length === 1 && voters[0]?.id === idOf(witness.id);
-  return leadsAlone && !witness.table.some(({ id }) => id === own.id) ? "split" : undefined;
-}
-
-/** Whether a running member that has a leader counts this one in. Its leader then watches over the cluster. */
-export function isVouchedFor(own: OwnIdentity, contacts: readonly Contact[]): boolean {
-  return witnessesIn(own, contacts).some(
-    (witness) =>
-      isSameCluster(own, witness) && witness.hasLeader === true && witness.table.some(({ id }) => id === own.id),
-  );
-}
-
 /** The latest entry that a peer of the same history has applied, and that every later leader must therefore have. */
 export function latestCommitted(own: OwnIdentity, contacts: readonly Contact[]): EntryId | undefined {
   return witnessesIn(own, contacts)
-    .filter((peer) => isSameCluster(own, peer) && idOf(peer.id) !== own.id && !peer.isQuarantined)
+    .filter(
+      (peer) => isSameCluster(own, peer) && isBelieved(own, peer) && idOf(peer.id) !== own.id && !peer.isQuarantined,
+    )
     .filter((peer) => peer.table.some(({ id }) => id === own.id) && !listsRemoved(own, peer))
     .map(({ appliedTerm = 0, appliedIndex = 0 }) => ({ term: appliedTerm, index: appliedIndex }))
     .filter(({ index }) => index > own.appliedIndex)
     .sort((a, b) => b.index - a.index)[0];
-}
-
-export function isSoleVoter({ id, log }: OwnIdentity): boolean {
-  return log?.voterIds.length === 1 && log.voterIds[0] === id;
-}
-
-/** Each side has removed a member that the other has kept, as only `--force-new-cluster` can bring about. */
-function hasDiverged(own: OwnIdentity, peer: Witness): boolean {
-  return !own.removedIds.includes(own.id) && listsRemoved(own, peer);
 }
 
 /** Of two clusters, at most one gives way to the other. */
@@ -195,36 +208,6 @@ function showsLostEntries(own: OwnIdentity, peer: Witness): boolean {
   if (voterIds.length > 2 || !voterIds.includes(own.id) || learnerIds.includes(own.id)) return false;
   if (voterIds.length === 1 && (peer.appliedIndex ?? 0) > lastIndex) return true;
   return peer.table.some(({ id, isLearner }) => !voterIds.includes(id) && !(isLearner && learnerIds.includes(id)));
-}
-
-function witnessesIn(own: OwnIdentity, contacts: readonly Contact[]): readonly Witness[] {
-  return contacts.flatMap((contact) => {
-    const claim = contact.kind === "member" ? contact : contact.kind === "starting" ? contact.claim : undefined;
-    if (claim === undefined || claim.instance === own.instance) return [];
-    return [{ ...claim, url: contact.url, table: tableOf(claim), isRunning: contact.kind === "member" }];
-  });
-}
-
-function isSameCluster(own: OwnIdentity, { clusterId }: Witness): boolean {
-  return idOf(clusterId) === own.clusterId;
-}
-
-function listsRemoved({ removedIds }: OwnIdentity, { table }: Witness): boolean {
-  return table.some(({ id }) => removedIds.includes(id));
-}
-
-export function listsUrl(table: readonly ClusterMember[], urls: readonly string[]): boolean {
-  return table.some(({ peerUrls }) => sharesUrl(peerUrls, urls));
-}
-
-/** Host names are the same in any case. */
-function sharesUrl(left: readonly string[], right: readonly string[]): boolean {
-  const folded = (url: string): string => (url.startsWith("http") ? url.toLowerCase() : url);
-  return left.some((url) => right.some((other) => folded(url) === folded(other)));
-}
-
-function votersIn(table: readonly ClusterMember[]): readonly ClusterMember[] {
-  return table.filter(({ isLearner }) => !isLearner);
 }
 
 function nameOf({ id, url }: Witness): string {

@@ -9,7 +9,7 @@ import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { textOf } from "./exchange.js";
 import type { Displacement } from "./identity.js";
-import { type Founding, foundingOf, isId, parseFields } from "./messages.js";
+import { type Founding, forceIdOf, foundingOf, isId, parseFields } from "./messages.js";
 
 const fileName = "JOIN";
 
@@ -35,6 +35,8 @@ export interface AdmittedRecord extends Started {
   readonly clusterId: string;
   /** The member table as `/members` gives it. */
   readonly members: string;
+  /** The cluster's force id. Release 1.0.0 neither sends nor records one. */
+  readonly forceId?: string | undefined;
   /** The files of a former member are still to be moved. */
   readonly mustSetAside: boolean;
 }
@@ -66,7 +68,16 @@ export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecor
   const { kind, id, clusterId, members, contacts, reason, urls, index } = fields;
   const [founding, hasStarted] = [foundingOf(fields["founding"]), fields["hasStarted"] !== false];
   if (kind === "founded" && founding !== undefined) return { kind, founding, hasStarted };
-  if (kind === "superseded") return { kind, reason: String(reason) };
+  if (kind === "superseded") {
+    // Release 1.0.0 recorded the other cluster and its URL only in the reason.
+    const [, namedId = "", namedUrl = ""] = /larger cluster (\w+) at (\S+);/.exec(String(reason)) ?? [];
+    return {
+      kind,
+      reason: String(reason),
+      url: String(fields["url"] ?? namedUrl),
+      clusterId: String(clusterId ?? namedId),
+    };
+  }
   if (kind === "duplicate" && Array.isArray(urls) && typeof index === "number") {
     return { kind, reason: String(reason), urls: urls.map(String), index };
   }
@@ -75,7 +86,8 @@ export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecor
   const finding = typeof fields["finding"] === "string" ? fields["finding"] : undefined;
   if (kind === "removed" && Array.isArray(contacts)) return { kind, id, contacts: contacts.map(String), finding };
   if (kind !== "admitted" || !isId(clusterId) || typeof members !== "string") return undefined;
-  return { kind, id, clusterId, members, hasStarted, mustSetAside: fields["mustSetAside"] === true };
+  const forceId = forceIdOf(fields["forceId"]);
+  return { kind, id, clusterId, members, forceId, hasStarted, mustSetAside: fields["mustSetAside"] === true };
 }
 
 export function writeRecord(disk: Disk, dataDir: string, record: JoinRecord): Promise<void> {

@@ -5,6 +5,7 @@ import type { Member as ClusterMember } from "@etcd-ts/store";
 import { founderUrls } from "./addresses.js";
 import { IdentityWatch, type StoppingVerdict } from "./identity-watch.js";
 import { type JoinRecord, removedRecord, writeRecord } from "./join-record.js";
+import { MemberMove } from "./member-move.js";
 import type { MemberStatus, StatusRequest } from "./messages.js";
 import { claimOf, ownIdentity } from "./own-identity.js";
 import type { JoinParts, RunningMember } from "./parts.js";
@@ -23,6 +24,7 @@ export class MemberDuties {
   readonly #parts: JoinParts;
   readonly #opened: RunningMember;
   readonly #reconciler: Reconciler;
+  readonly #move: MemberMove;
   readonly #watch: IdentityWatch;
   readonly #removed: (reason?: string) => void;
   #removalCheck: Promise<void> | undefined;
@@ -38,8 +40,9 @@ export class MemberDuties {
     this.#opened = opened;
     this.#removed = removed;
     this.#reconciler = new Reconciler(parts, opened);
-    this.#watch = new IdentityWatch(parts, opened.member, {
-      hasMoved,
+    this.#move = new MemberMove(parts, opened, { hasMoved });
+    this.#watch = new IdentityWatch(parts, opened, {
+      move: this.#move,
       own: () => ownIdentity(parts, opened, admitted),
       refuted: (verdict) => this.#end(this.#recordOf(verdict), verdict.reason),
       contradicted: (reason) => this.#end(removedRecord(opened.member, parts.callers.urls), reason),
@@ -70,7 +73,8 @@ export class MemberDuties {
 
   respondTo({ applicant, subjectId }: StatusRequest): MemberStatus {
     const { config, size } = this.#parts;
-    if (applicant !== undefined) this.#reconciler.noteApplicant(applicant);
+    // A new member would dial the old URL.
+    if (applicant !== undefined && !this.#move.isPending) this.#reconciler.noteApplicant(applicant);
     const claim = claimOf(this.#parts, this.#opened, subjectId);
     return { ...claim, kind: "member", name: config.name, clusterSize: size.value };
   }
@@ -89,14 +93,16 @@ export class MemberDuties {
   }
 
   /** What the next start has to know. */
-  #recordOf(verdict: StoppingVerdict): JoinRecord {
+  #recordOf(verdict: StoppingVerdict): JoinRecord | undefined {
+    if (verdict.kind === "doubtful") return undefined;
     if (verdict.kind !== "obsolete") return verdict;
     return removedRecord(this.#opened.member, this.#parts.callers.urls, verdict.reason);
   }
 
-  #end(record: JoinRecord, reason?: string): void {
+  #end(record: JoinRecord | undefined, reason?: string): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
+    if (record === undefined) return this.#removed(reason);
     const { env, config } = this.#parts;
     void writeRecord(env.disk, config.dataDir, record)
       .catch((error: unknown) =>

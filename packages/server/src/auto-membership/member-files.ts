@@ -1,8 +1,12 @@
 /** What a data directory holds, and moving a former member's files out of the way. */
 
+import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
-import type { Disk } from "../env.js";
+import type { Disk, Env } from "../env.js";
+import { WalError } from "../storage/wal/errors.js";
+import { listSegments, readSegment } from "../storage/wal/log-reader.js";
+import { RecordType } from "../storage/wal/record.js";
 import { Wal } from "../storage/wal/wal.js";
 
 type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
@@ -11,6 +15,28 @@ type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
 export async function memberFiles(disk: Disk, { dataDir, walDir }: Directories): Promise<"log" | "leftovers" | "none"> {
   if (await Wal.exists(disk, walDir ?? `${dataDir}/member/wal`)) return "log";
   return (await disk.list(`${dataDir}/member`)).every((name) => name === "LOCK") ? "none" : "leftovers";
+}
+
+/** The cluster id in the header of the log, for a member that is not open. It is undefined if that cannot be read. */
+export async function loggedClusterId(
+  { disk, digest }: Pick<Env, "digest" | "disk">,
+  { dataDir, walDir }: Directories,
+): Promise<bigint | undefined> {
+  const directory = walDir ?? `${dataDir}/member/wal`;
+  const segment = (await listSegments(disk, directory)).at(-1);
+  if (segment === undefined) return undefined;
+  let clusterId: bigint | undefined;
+  await readSegment(disk, digest, directory, segment, {
+    crc: 0,
+    isLast: true,
+    visit: ({ type, data }) => {
+      if (type === RecordType.metadata && data !== undefined) clusterId = decodeMetadata(data).clusterId;
+      return undefined;
+    },
+  }).catch((error: unknown) => {
+    if (!(error instanceof WalError)) throw error;
+  });
+  return clusterId;
 }
 
 /**

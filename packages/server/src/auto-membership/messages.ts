@@ -10,8 +10,12 @@ import { parseHexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
 
 export interface StatusRequest {
-  /** The sender asks to be added under this id. */
-  readonly applicant?: { readonly id: string; readonly url: string } | undefined;
+  /** The sender asks to be added under this id, and only to this cluster. Release 1.0.0 names no cluster. */
+  readonly applicant?:
+    | { readonly id: string; readonly url: string; readonly clusterId?: string | undefined }
+    | undefined;
+  /** See cluster-name.ts. */
+  readonly clusterName?: string | undefined;
   /** The response says whether this id has been removed. */
   readonly subjectId?: string | undefined;
   /** From a leader: where a waiting process finds the cluster, even if no founder is a member any more. */
@@ -33,7 +37,7 @@ export interface Founding {
 /** A process that belongs to no cluster. */
 export interface WaitingStatus {
   readonly kind: "waiting";
-  /** Random, and never used again once a log has been started with it. */
+  /** It is random, and is never used again once a log has been started with it. */
   readonly id: string;
   readonly name: string;
   readonly peerUrls: readonly string[];
@@ -56,7 +60,9 @@ export interface Claim {
   /** The member table as `/members` gives it. */
   readonly members: string;
   readonly isSubjectRemoved: boolean;
-  /** Random for each process. */
+  /** See force-history.ts. */
+  readonly forceId?: string | undefined;
+  /** It is random for each process. */
   readonly instance?: string | undefined;
   /** How new the table is. */
   readonly appliedIndex?: number | undefined;
@@ -70,7 +76,7 @@ export interface Claim {
 export interface StartingStatus {
   readonly kind: "starting";
   readonly founding?: Founding | undefined;
-  /** Set once its files are open. */
+  /** It is set once its files are open. */
   readonly claim?: Claim | undefined;
   /** Its instance, when it may be about to force a new cluster. */
   readonly forcing?: string | undefined;
@@ -80,14 +86,14 @@ export interface MemberStatus extends Claim {
   readonly kind: "member";
   readonly name: string;
   readonly clusterSize: number;
-  /** Set on a founder, for founders that are late. */
+  /** A founder sends it for founders that are late. */
   readonly founding?: Founding | undefined;
 }
 
 export type Status = WaitingStatus | StartingStatus | MemberStatus;
 
-/** The result of a request to one URL. `unmanaged`: an etcd without `--join` runs there. */
-export type Contact = { readonly url: string } & (
+/** The result of a request to one URL. `unmanaged`: the response was 404, as from an etcd without `--join`. */
+export type Contact = { readonly url: string; readonly clusterName?: string | undefined } & (
   | Status
   | { readonly kind: "unmanaged" }
   | { readonly kind: "silent"; readonly error: string }
@@ -105,10 +111,11 @@ export function parseFields(text: string): Fields {
 }
 
 export function parseRequest(text: string): StatusRequest {
-  const { applicant, subjectId, leaderUrl, senderUrl, recipientUrl } = parseFields(text);
-  const { id, url } = fieldsOf(applicant);
+  const { applicant, subjectId, leaderUrl, senderUrl, recipientUrl, clusterName } = parseFields(text);
+  const { id, url, clusterId } = fieldsOf(applicant);
   return {
-    applicant: isId(id) && typeof url === "string" ? { id, url } : undefined,
+    applicant: isId(id) && typeof url === "string" ? { id, url, clusterId: optionalText(clusterId) } : undefined,
+    clusterName: optionalText(clusterName),
     subjectId: isId(subjectId) ? subjectId : undefined,
     leaderUrl: optionalText(leaderUrl),
     senderUrl: optionalText(senderUrl),
@@ -117,8 +124,13 @@ export function parseRequest(text: string): StatusRequest {
 }
 
 /** Undefined for what is not a status. */
-export function parseStatus(text: string): Status | undefined {
+export function parseStatus(text: string): (Status & Pick<Contact, "clusterName">) | undefined {
   const fields = parseFields(text);
+  const status = statusIn(fields);
+  return status && { ...status, clusterName: optionalText(fields["clusterName"]) };
+}
+
+function statusIn(fields: Fields): Status | undefined {
   const { kind, id, name, clusterSize } = fields;
   const founding = foundingOf(fields["founding"]);
   if (kind === "starting") {
@@ -142,12 +154,22 @@ function claimIn(fields: Fields): Claim | undefined {
     ...{ id, clusterId, members },
     isQuarantined: fields["isQuarantined"] === true,
     isSubjectRemoved: fields["isSubjectRemoved"] === true,
+    forceId: forceIdOf(fields["forceId"]),
     instance: optionalText(fields["instance"]),
     appliedIndex: typeof appliedIndex === "number" ? appliedIndex : undefined,
     appliedTerm: typeof appliedTerm === "number" ? appliedTerm : undefined,
     hasLeader: fields["hasLeader"] === true,
     isHeld: fields["isHeld"] === true,
   };
+}
+
+/** What the process has said from a member's files, whether it runs or is starting. */
+export function claimAt(contact: Contact): Claim | undefined {
+  return contact.kind === "member" ? contact : contact.kind === "starting" ? contact.claim : undefined;
+}
+
+export function forceIdOf(value: unknown): string | undefined {
+  return typeof value === "string" && /^[0-9a-f]{0,32}$/.test(value) ? value : undefined;
 }
 
 /** Every response carries a table, and nearly always the same one. */

@@ -4,10 +4,11 @@ import { waitingToJoin } from "@etcd-ts/api/internal";
 import type { Random } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
-import { founderUrls, higherOrdinalUrls } from "./addresses.js";
+import { founderUrls, higherOrdinalUrls, listsUrl } from "./addresses.js";
+import { chooseCluster, isUnrelated, type MemberContact, type Seeker } from "./cluster-choice.js";
+import { isStranger } from "./cluster-name.js";
 import { hex } from "./exchange.js";
 import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js";
-import { listsUrl } from "./identity.js";
 import { type AdmittedRecord, type AgreedRecord, type FoundedRecord, writeRecord } from "./join-record.js";
 import { type Contact, type Founding, idOf, type MemberStatus, tableOf, type WaitingStatus } from "./messages.js";
 import { advertisedUrls, hasFewFounders, type JoinParts, longListenMs, sleep } from "./parts.js";
@@ -19,6 +20,8 @@ const tableBytesMax = 256 * 1024;
 export interface NewcomerOptions {
   /** False when the files of a former member are there. Such a process never founds a cluster. */
   readonly isEmpty: boolean;
+  /** The cluster of those files, if their log tells it. */
+  readonly formerClusterId?: bigint | undefined;
   readonly agreed?: AgreedRecord | undefined;
   /** Peer URLs to try besides the founders'. */
   readonly contacts?: readonly string[];
@@ -31,10 +34,11 @@ export class Newcomer {
   readonly #isEmpty: boolean;
   readonly #peerUrls: readonly string[];
   readonly #firstContacts: readonly string[];
+  readonly #formerClusterId: bigint | undefined;
   #id: string;
   #agreed: Founding | undefined;
-  /** Where the last round saw a cluster. Until there is one, this process may be a late founder, and does not apply. */
-  #memberUrls: readonly string[] = [];
+  /** The members of its cluster in the last round. Until there is one, this process may be a late founder, and does not apply. */
+  #members: readonly MemberContact[] = [];
   /** Where others say that there is a cluster. */
   #relayedUrls: readonly string[] = [];
   /** Where it has known the files of a cluster to be. They keep it from founding, even after they have fallen silent. */
@@ -42,11 +46,12 @@ export class Newcomer {
   #listensUntil = 0;
   #logged = { reason: "", at: 0 };
 
-  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [] }: NewcomerOptions) {
+  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [], formerClusterId }: NewcomerOptions) {
     this.#parts = parts;
     this.#isEmpty = isEmpty;
     this.#peerUrls = advertisedUrls(parts);
     this.#firstContacts = contacts;
+    this.#formerClusterId = formerClusterId;
     this.#id = agreed?.id ?? randomId(parts.env.random);
     this.#agreed = agreed?.founding;
   }
@@ -63,7 +68,7 @@ export class Newcomer {
       isEmpty: this.#isEmpty,
       settings: `founders ${founders} ${config.restoreFrom ? "with" : "without"} --restore-from`,
       agreed: this.#agreed,
-      memberUrl: this.#memberUrls[0],
+      memberUrl: this.#members[0]?.url,
     };
   }
 
@@ -88,31 +93,60 @@ export class Newcomer {
     }
   }
 
-  /** A decision, or the reason to wait. */
+  get #seeker(): Seeker {
+    const { env, join, size, clusterName, history } = this.#parts;
+    return {
+      clusterName,
+      formerClusterId: this.#formerClusterId,
+      forceId: history.ids.forceId,
+      otherFounders: founderUrls(join.target, size.value).filter((url) => !this.#peerUrls.includes(url)),
+      hasListened: env.clock.now() >= this.#listensUntil,
+    };
+  }
+
+  /** Returns a decision, or the reason to wait. */
   async #round(): Promise<Decision | string> {
-    const { join, size, exchange, callers } = this.#parts;
+    const { join, size, callers } = this.#parts;
+    const seeker = this.#seeker;
     const founders = founderUrls(join.target, size.value);
-    const [url] = this.#peerUrls;
-    const applicant = this.#memberUrls.length > 0 && url !== undefined ? { id: this.#id, url } : undefined;
-    const known = [...this.#survivorUrls, ...callers.announcedUrls];
+    const known = [...this.#survivorUrls, ...callers.sameNameUrls];
+    const memberUrls = this.#members.flatMap((member) => [member.url, ...tableOf(member).flatMap((m) => m.peerUrls)]);
     const hints = [
-      callers.announcedUrls,
-      this.#memberUrls,
+      callers.sameNameUrls,
+      memberUrls,
       this.#relayedUrls,
       known,
       this.#firstContacts,
       callers.urls,
     ].flat();
     const urls = [...new Set([...founders, ...hints])].slice(0, contactsMax);
-    const request = { applicant, subjectId: this.#id, senderUrl: this.#isEmpty ? undefined : url };
-    const contacts = await Promise.all(urls.map((each) => exchange.request(each, request)));
-    this.#survivorUrls = survivorUrls(known, contacts).slice(0, contactsMax);
+    const contacts = await Promise.all(urls.map((url) => this.#ask(url, { isFounder: founders.includes(url) })));
+    this.#survivorUrls = this.#survivorsAmong(known, contacts).slice(0, contactsMax);
     const founding = completedFounding(this.status, contacts);
     if (founding !== undefined) return { kind: "founded", founding, hasStarted: false };
-    this.#relayedUrls = contacts.flatMap((contact) => (contact.kind === "waiting" ? (contact.memberUrl ?? []) : []));
-    const members = contacts.filter((contact) => contact.kind === "member");
-    this.#memberUrls = members.flatMap((member) => [member.url, ...tableOf(member).flatMap((m) => m.peerUrls)]);
-    return members.length > 0 ? this.#join(members) : this.#found(contacts, founders.length);
+    this.#relayedUrls = contacts.flatMap((contact) =>
+      contact.kind === "waiting" && !isStranger(seeker, contact) ? (contact.memberUrl ?? []) : [],
+    );
+    this.#members = chooseCluster(seeker, contacts);
+    return this.#members.length > 0 ? this.#join(this.#members) : this.#found(contacts, founders.length);
+  }
+
+  async #ask(url: string, { isFounder }: { readonly isFounder: boolean }): Promise<Contact> {
+    const [ownUrl = ""] = this.#peerUrls;
+    const member = this.#members.find((each) => each.url === url);
+    const contact = await this.#parts.exchange.request(url, {
+      applicant: member && { id: this.#id, url: ownUrl, clusterId: member.clusterId },
+      subjectId: this.#id,
+      senderUrl: isFounder && !this.#isEmpty ? ownUrl : undefined,
+    });
+    // A host's own name may resolve to an address at which it does not listen. The other founders still check the URL.
+    return contact.kind === "silent" && this.#peerUrls.includes(url) ? { ...this.status, url } : contact;
+  }
+
+  #survivorsAmong(known: readonly string[], contacts: readonly Contact[]): readonly string[] {
+    const seeker = this.#seeker;
+    const unrelated = contacts.filter((contact) => isUnrelated(seeker, contact)).map(({ url }) => url);
+    return survivorUrls(known, contacts).filter((url) => !unrelated.includes(url));
   }
 
   /** A member's table holds only committed changes, so any member can confirm the admission. */
@@ -127,14 +161,32 @@ export class Newcomer {
     if (witness === undefined) {
       return "a leader that runs with --join adds this member when the cluster has a quorum and room for it";
     }
-    const { clusterId, members: table } = witness;
-    return { kind: "admitted", id, clusterId, members: table, mustSetAside: !this.#isEmpty, hasStarted: false };
+    const { clusterId, forceId, members: table } = witness;
+    return {
+      kind: "admitted",
+      id,
+      clusterId,
+      forceId,
+      members: table,
+      mustSetAside: !this.#isEmpty,
+      hasStarted: false,
+    };
   }
 
   /** `contacts` begin with the founders. */
   async #found(contacts: readonly Contact[], founderCount: number): Promise<Decision | string> {
     const { env, config, join, exchange } = this.#parts;
     const founders = contacts.slice(0, founderCount);
+    const seeker = this.#seeker;
+    const stranger = contacts.find(
+      (each) => isStranger(seeker, each) && (founders.includes(each) || !isUnrelated(seeker, each)),
+    );
+    if (stranger !== undefined) {
+      return (
+        `${stranger.url} has another cluster name, but it or a member in its list has a founder's URL; if it is of this cluster, ` +
+        'give both the same --initial-cluster-token and --join; otherwise correct --join, or run "etcdctl member remove" there'
+      );
+    }
     const step = nextFoundingStep(this.status, founders);
     if (step.kind === "wait") return step.reason;
     const objection = await this.#objectionToFounding(contacts);
@@ -144,9 +196,11 @@ export class Newcomer {
     const others = await Promise.all(
       higherOrdinalUrls(join.target, founders.length).map((url) => exchange.request(url)),
     );
-    const survivor = others.find(({ kind }) => kind !== "silent" && kind !== "waiting");
+    const survivor = others.find(
+      (each) => each.kind !== "silent" && each.kind !== "waiting" && !isUnrelated(seeker, each),
+    );
     if (survivor !== undefined) {
-      if (survivor.kind === "member") this.#memberUrls = [survivor.url];
+      if (survivor.kind === "member") this.#relayedUrls = [survivor.url];
       return `all founders are empty, but ${survivor.url} belongs to a cluster`;
     }
     await writeRecord(env.disk, config.dataDir, { kind: "agreed", id: this.#id, founding });
@@ -161,7 +215,9 @@ export class Newcomer {
     if (survivor !== undefined) {
       return `all founders are empty, but ${survivor} has had the files of a member; if those are gone for good, restart the founders`;
     }
-    const dialling = contacts.filter(({ kind, url }) => kind !== "waiting" && callers.urls.includes(url));
+    const dialling = contacts.filter(
+      (each) => each.kind !== "waiting" && callers.urls.includes(each.url) && !isStranger(this.#parts, each),
+    );
     const listing = await Promise.all(dialling.map(async ({ url }) => ((await this.#isListedAt(url)) ? url : [])));
     const [member] = listing.flat();
     if (member !== undefined)
@@ -169,7 +225,7 @@ export class Newcomer {
     if (hasFewFounders(this.#parts) && env.clock.now() < this.#listensUntil) {
       return "all founders are empty; they are fewer than the cluster size, and listen for members of an existing cluster";
     }
-    const late = survivorUrls(callers.announcedUrls, contacts)[0];
+    const late = this.#survivorsAmong(callers.sameNameUrls, contacts)[0];
     return late === undefined ? undefined : `all founders are empty, but ${late} has just announced itself`;
   }
 

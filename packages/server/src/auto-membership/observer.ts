@@ -2,6 +2,7 @@
 
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
+import { hexId } from "../peers/identity.js";
 import { founderUrls, ordinalOf } from "./addresses.js";
 import { type Contact, idOf, type StatusRequest, type WaitingStatus } from "./messages.js";
 import type { JoinParts, RunningMember } from "./parts.js";
@@ -42,7 +43,8 @@ export class Observer {
     this.#expectedIndex = member.committedIndex;
   }
 
-  noteApplicant({ id, url }: NonNullable<StatusRequest["applicant"]>): void {
+  noteApplicant({ id, url, clusterId }: NonNullable<StatusRequest["applicant"]>): void {
+    if (clusterId !== undefined && clusterId !== hexId(this.#member.clusterId)) return;
     if (this.#applications.has(url) || this.#applications.size < applicantsMax) this.#applications.set(url, id);
   }
 
@@ -135,12 +137,14 @@ export class Observer {
     const isActive = member.connections.isActive(id);
     // One failed request marks a peer as inactive for as long as its streams stay open.
     const isConnected = isActive || this.#peers.connectedSince(id) !== undefined;
+    // Any web server responds with 404, so that shows a member without `--join` only while Raft is connected to it.
+    const responds = status !== undefined || (contact !== undefined && isConnected);
     const match = member.raftStatus().progress.find((each) => each.id === id)?.match ?? 0;
     const keepsUp = isConnected && match > 0 && match >= this.#expectedIndex;
     return {
-      healthySince: contact !== undefined && keepsUp && status?.isQuarantined !== true ? healthySince : undefined,
+      healthySince: responds && keepsUp && status?.isQuarantined !== true ? healthySince : undefined,
       // A member with another token gives no status, but it takes part in Raft.
-      silentSince: contact === undefined && !isActive ? silentSince : undefined,
+      silentSince: !responds && !isActive ? silentSince : undefined,
       status,
     };
   }

@@ -6,9 +6,39 @@ import { ConfChangeType, EntryType, noLimit } from "@etcd-ts/raft";
 import { type Member as ClusterMember, memberToJson, readContext, stringifyExact } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
-import type { OwnIdentity } from "./identity.js";
-import { type Claim, idOf } from "./messages.js";
+import { namedUrls, sharesUrl } from "./addresses.js";
+import type { ForceIds } from "./force-history.js";
+import { type Claim, idOf, type StatusRequest } from "./messages.js";
 import { advertisedUrls, type JoinParts, type RunningMember } from "./parts.js";
+
+/** What a member's flags, database and log say. */
+export interface OwnIdentity extends ForceIds {
+  readonly id: bigint;
+  readonly clusterId: bigint;
+  readonly clusterName: string;
+  /** The URLs that its `--join`, its member table and its log name. */
+  readonly knownUrls: readonly string[];
+  /** It is random for each process. */
+  readonly instance: string;
+  readonly advertisedUrls: readonly string[];
+  /** URLs to which a signed request was sent that arrived at this process. */
+  readonly reachedUrls: readonly string[];
+  readonly members: readonly ClusterMember[];
+  /** The URLs with which the log adds this member, while the database has not applied that entry. */
+  readonly loggedUrls?: readonly string[] | undefined;
+  readonly appliedIndex: number;
+  /** Removals that it knows to be committed. */
+  readonly removedIds: readonly bigint[];
+  /** The member table with the log's changes; undefined when the table is lost, or the log does not follow it. */
+  readonly log: LoggedMembers | undefined;
+}
+
+/** Every addition counts, but only a committed removal. A learner whose promotion is not committed is in both lists. */
+export interface LoggedMembers {
+  readonly lastIndex: number;
+  readonly voterIds: readonly bigint[];
+  readonly learnerIds: readonly bigint[];
+}
 
 /** `admitted`: the table with which it joined, which counts until it has applied its own addition. */
 export function ownIdentity(
@@ -43,20 +73,41 @@ export function ownIdentity(
     voterIds: [...new Set(voterIds)].filter((each) => !removedIds.includes(each)),
     learnerIds: learnerIds.filter((each) => !promotedIds.includes(each)),
   };
-  const addition = changes.find(({ type, nodeId }) => nodeId === id && type === ConfChangeType.addNode);
-  const added = addition && readContext({ ...addition, context: addition.context ?? emptyBytes });
+  const added = changes
+    .filter(({ type }) => type !== ConfChangeType.removeNode)
+    .map((change) => ({
+      ...change,
+      urls: readContext({ ...change, context: change.context ?? emptyBytes })?.member.peerUrls,
+    }));
+  const members = hasJoined ? table : admitted;
+  const memberUrls = [...members.map((each) => ({ nodeId: each.id, urls: each.peerUrls })), ...added]
+    .filter(({ nodeId }) => !removedIds.includes(nodeId))
+    .flatMap(({ urls }) => urls ?? []);
   return {
-    loggedUrls: added?.member.peerUrls ?? founders?.get(id),
+    loggedUrls:
+      added.find(({ type, nodeId }) => nodeId === id && type === ConfChangeType.addNode)?.urls ?? founders?.get(id),
+    knownUrls: [...namedUrls(parts.join.target), ...memberUrls, ...[...(founders?.values() ?? [])].flat()],
+    clusterName: parts.clusterName,
+    ...parts.history.ids,
     ...{ id, clusterId, appliedIndex, instance: parts.instance },
     advertisedUrls: advertisedUrls(parts),
     reachedUrls: parts.callers.reachedUrls,
-    members: hasJoined ? table : admitted,
+    members,
     removedIds,
     log: typeof pending === "string" || member.quarantine.isActive ? undefined : logged,
   };
 }
 
-export function claimOf({ instance }: JoinParts, { member, log }: RunningMember, subjectId: string | undefined): Claim {
+/** A member announces itself only to known peers. Two clusters that have met would otherwise call each other for ever. */
+export function requestOf(own: OwnIdentity, url: string): StatusRequest {
+  return { subjectId: hexId(own.id), senderUrl: sharesUrl(own.knownUrls, [url]) ? own.advertisedUrls[0] : undefined };
+}
+
+export function claimOf(
+  { instance, history }: JoinParts,
+  { member, log }: RunningMember,
+  subjectId: string | undefined,
+): Claim {
   const appliedIndex = tableIndexOf(member);
   const term = log.term(appliedIndex);
   return {
@@ -66,6 +117,7 @@ export function claimOf({ instance }: JoinParts, { member, log }: RunningMember,
     members: stringifyExact(member.membership.members().map(memberToJson)),
     isSubjectRemoved: subjectId !== undefined && member.membership.isRemoved(idOf(subjectId)),
     instance,
+    forceId: history.ids.forceId,
     appliedIndex,
     appliedTerm: typeof term === "string" ? member.appliedTerm : term,
     hasLeader: member.leader !== 0n,

@@ -9,6 +9,7 @@ import { founderUrls } from "./addresses.js";
 import type { Callers } from "./callers.js";
 import type { ClusterSize } from "./cluster-size.js";
 import type { StatusExchange } from "./exchange.js";
+import type { ForceHistory } from "./force-history.js";
 import type { StepLog } from "./step-log.js";
 
 export interface JoinParts {
@@ -19,7 +20,9 @@ export interface JoinParts {
   readonly size: ClusterSize;
   readonly steps: StepLog;
   readonly callers: Callers;
-  /** Random, so that a process tells its own responses from those of a copy. */
+  readonly clusterName: string;
+  readonly history: ForceHistory;
+  /** It is random, so that a process tells its own responses from those of a copy. */
   readonly instance: string;
   /** The pause between two rounds of requests. */
   readonly intervalMs: number;
@@ -30,10 +33,10 @@ export interface RunningMember {
   readonly member: Member;
   readonly log: OpenedMember["log"];
   readonly firstPeers: OpenedMember["peers"];
-  readonly peers: Pick<PeerNetwork, "connectedSince" | "ignore" | "requireOfCandidates">;
+  readonly peers: Pick<PeerNetwork, "connectedSince" | "ignore" | "requireOfCandidates" | "updatePeer">;
 }
 
-/** For a request to arrive. */
+/** A request arrives within this time. */
 const travelMs = 200;
 
 export function advertisedUrls({ config }: Pick<JoinParts, "config">): readonly string[] {

@@ -17,11 +17,11 @@ interface Asked {
 
 export class Poll {
   readonly #parts: JoinParts;
-  readonly #request: StatusRequest;
+  readonly #request: (url: string) => StatusRequest;
   readonly #responded: () => void;
   #asked = new Map<string, Asked>();
 
-  constructor(parts: JoinParts, request: StatusRequest, responded: () => void = () => {}) {
+  constructor(parts: JoinParts, request: (url: string) => StatusRequest, responded: () => void = () => {}) {
     this.#parts = parts;
     this.#request = request;
     this.#responded = responded;
@@ -63,7 +63,7 @@ export class Poll {
     const last = this.#asked.get(url);
     if (last !== undefined && (last.isPending || now - last.askedAt < pauseMs)) return last;
     const asked: Asked = { askedAt: now, isPending: true, contact: last?.contact };
-    void this.#parts.exchange.request(url, this.#request).then((contact) => {
+    void this.#parts.exchange.request(url, this.#request(url)).then((contact) => {
       asked.isPending = false;
       asked.contact = contact;
       this.#responded();

@@ -80,3 +80,13 @@ async function resolvedUrl(
 function quoted(urls: readonly string[]): string {
   return `[${urls.map((url) => JSON.stringify(url)).join(" ")}]`;
 }
+
+/** Whether only its own host can reach the URL. */
+export function isLocalUrl({ scheme, host }: MemberUrl): boolean {
+  return scheme.startsWith("unix") || isLocalhost(host) || host === "::1" || /^127(\.\d+){3}$/.test(host);
+}
+
+/** Source: RFC 6761 §6.3. */
+export function isLocalhost(name: string): boolean {
+  return name === "localhost" || name.endsWith(".localhost");
+}

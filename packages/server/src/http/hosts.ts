@@ -8,6 +8,7 @@
 import type { HttpExchange } from "@etcd-ts/grpc";
 import type { MemberUrl } from "@etcd-ts/store";
 import { isIpAddress } from "../config/member-url.js";
+import { isLocalhost, isLocalUrl } from "../config/peer-urls.js";
 
 /** Whether a request may be served. */
 export type HostRule = (exchange: Pick<HttpExchange, "headers" | "peer">) => boolean;
@@ -22,7 +23,7 @@ export interface HostRuleOptions {
 export function hostRule({ whitelist, listenUrls, advertisedUrls }: HostRuleOptions): HostRule {
   if (whitelist.includes("*")) return () => true;
   if (whitelist.length > 0) return ({ headers: { host = "" } }) => whitelist.includes(hostName(host));
-  if (!listenUrls.every(isLocal)) return () => true;
+  if (!listenUrls.every(isLocalUrl)) return () => true;
   const own = new Set(advertisedUrls.map((url) => canonical(url.host)));
   return ({ headers: { host }, peer }) => {
     // Browsers reach no unix sockets, and always name the host.
@@ -38,15 +39,6 @@ export function hostName(authority: string): string {
   const bracketed = /^\[(.*)\](:\d*)?$/.exec(authority);
   if (bracketed !== null) return bracketed[1] ?? "";
   return /^([^:]*):[^:]*$/.exec(authority)?.[1] ?? authority;
-}
-
-function isLocal({ scheme, host }: MemberUrl): boolean {
-  return scheme.startsWith("unix") || isLocalhost(host) || host === "::1" || /^127(\.\d+){3}$/.test(host);
-}
-
-/** Source: RFC 6761 §6.3. */
-function isLocalhost(name: string): boolean {
-  return name === "localhost" || name.endsWith(".localhost");
 }
 
 /** A trailing dot only says that the name is whole. */

@@ -139,6 +139,11 @@ export class PeerNetwork implements PeerTransport {
     this.#transport.addPeer(id, peerUrls);
   }
 
+  /** @internal Dials a member at these URLs, until the member table changes them. */
+  updatePeer(id: bigint, peerUrls: readonly string[]): void {
+    this.#transport.updatePeer(id, peerUrls);
+  }
+
   /** Until this member has applied the committed entry, it neither asks for votes nor gives one for a log without it. */
   requireOfCandidates(committed: EntryId | undefined): void {
     this.#requiredEntry = committed;

@@ -59,7 +59,7 @@ export const everythingBugs: readonly Bug[] = [
     name: "clone-takes-part",
     history: "our own: a member with another URL on a clone of a volume votes under the original's id",
     file: "server/src/auto-membership/identity.ts",
-    find: "judgeUrls(own, peers, earlier);",
+    find: "judgeUrls(own, peers, taken);",
     replace: '{ kind: "current" };',
     replay: run(1, ["clone"], three),
   },

@@ -1,0 +1,67 @@
+/** Puts the advertised URLs of a member that has moved into the member table. */
+
+import { parseUrl, updateMemberChange } from "@etcd-ts/store";
+import { isLocalUrl } from "../config/peer-urls.js";
+import { listsAt, sharesUrl } from "./addresses.js";
+import { storedUrlsOf } from "./identity.js";
+import { type Contact, idOf } from "./messages.js";
+import type { OwnIdentity } from "./own-identity.js";
+import { advertisedUrls, type JoinParts, type RunningMember } from "./parts.js";
+import { isBelieved, isSameCluster, isSoleVoter, witnessesIn } from "./witnesses.js";
+
+/** Whether the only voter is still listed under a URL such as the default one, which leads to it from its own host only. */
+export function hasLeftLocalUrl(own: OwnIdentity): boolean {
+  const isLocal = (text: string): boolean => {
+    const parsed = parseUrl(text);
+    return parsed.kind === "valid" && (isLocalUrl(parsed.url) || ["0.0.0.0", "::"].includes(parsed.url.host));
+  };
+  return isSoleVoter(own) && storedUrlsOf(own).some((url) => isLocal(url) && !sharesUrl(own.advertisedUrls, [url]));
+}
+
+export class MemberMove {
+  readonly #parts: JoinParts;
+  readonly #running: RunningMember;
+  #isPending: boolean;
+  #withdraw: (() => void) | undefined;
+
+  constructor(parts: JoinParts, running: RunningMember, { hasMoved }: { readonly hasMoved: boolean }) {
+    this.#parts = parts;
+    this.#running = running;
+    this.#isPending = hasMoved;
+  }
+
+  /** The member table does not have the advertised URLs yet. */
+  get isPending(): boolean {
+    return this.#isPending;
+  }
+
+  /** Is called once in each round. */
+  advance(own: OwnIdentity, contacts: readonly Contact[]): void {
+    const { member } = this.#running;
+    if (member.leader === 0n && this.#parts.config.unsafeRejoin) this.#dialMovedPeers(own, contacts);
+    if (member.leader === 0n || !this.#isPending) return;
+    const urls = advertisedUrls(this.#parts).toSorted();
+    this.stop();
+    if (member.membership.member(member.memberId)?.peerUrls.join() === urls.join()) {
+      this.#isPending = false;
+      member.logger.log("info", "automatic membership: updated this member's peer URLs", { "peer-urls": urls });
+    } else this.#withdraw = member.proposeConfChange(updateMemberChange(member.memberId, urls), () => {});
+  }
+
+  stop(): void {
+    this.#withdraw?.();
+    this.#withdraw = undefined;
+  }
+
+  /** When most members have moved at once, no leader can update the table until they dial each other's new URLs. */
+  #dialMovedPeers(own: OwnIdentity, contacts: readonly Contact[]): void {
+    const peers = witnessesIn(own, contacts).filter(
+      (peer) => peer.isRunning && isSameCluster(own, peer) && isBelieved(own, peer),
+    );
+    for (const { id, peerUrls } of own.members) {
+      const urls = peers.filter((peer) => idOf(peer.id) === id).map(({ url }) => url);
+      const hasMoved = urls.length > 0 && !urls.some((url) => listsAt(own.members, id, url));
+      if (urls.length > 0) this.#running.peers.updatePeer(id, hasMoved ? urls : peerUrls);
+    }
+  }
+}
