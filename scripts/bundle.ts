@@ -45,6 +45,7 @@ const bundles: readonly Bundle[] = [
     threads: {
       "commit-worker": "packages/server/dist/platform/commit.worker.js",
       "fetch-worker": "packages/server/dist/platform/fetch.worker.js",
+      "log-worker": "packages/server/dist/platform/log.worker.js",
       lmdb: "lmdb",
     },
   },

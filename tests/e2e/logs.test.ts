@@ -64,6 +64,7 @@ test("the log is JSON from its first line, which has the version and all setting
     "max-txn-ops": 128,
   });
   expect(log.map(({ msg }) => msg)).toContain("ready to serve client requests");
+  expect(ofMessage("starting an etcd server")).toHaveLength(1);
 });
 
 const ofMessage = (message: string): readonly Line[] => log.filter(({ msg }) => msg === message);

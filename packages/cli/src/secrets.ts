@@ -1,5 +1,7 @@
 /** Takes passwords and tokens out of what is logged or printed, also where they were given in a wrong place or form. */
 
+import { shortened } from "./printable.js";
+
 export const hidden = "xxxxx";
 
 /**
@@ -35,8 +37,21 @@ const userInfo = /:\/\/(?:[^\s/]*@|[^\s/@:[]*:(?!\d*(?:[/,:"'\s]|$))(?:(?!:\/\/)
 const bareUserInfo = /(?<=^|[\s"',=])[\w.-]{1,256}:[^\s/@"',]{1,256}@(?=[\w[])/g;
 const assignment = /((?:password|secret|jwt.token|discovery.token|[?&][\w-]{0,32}(?:token|signature))=)[^\s"&]+/gi;
 
-/** Any text, without the user information of its URLs and without the values in the likes of `password=value`. */
+/**
+ * Returns a setting, or an error about one, without the user information of its URLs and without the values in the likes of
+ * `password=value`. It is too slow for the text of a server's clients.
+ */
 export function withoutSecrets(text: string): string {
   const bare = text.includes("@") ? text.replace(userInfo, `://${hidden}@`).replace(bareUserInfo, `${hidden}@`) : text;
   return bare.replace(assignment, `$1${hidden}`);
+}
+
+/** Returns the parts of a setting that `withoutSecrets` would change. */
+export function secretsIn(text: string): readonly string[] {
+  return [userInfo, bareUserInfo, assignment].flatMap((pattern) => text.match(pattern) ?? []);
+}
+
+/** Returns a member's URL, which a client may have chosen, shortened and without its user information. */
+export function shownUrl(url: string): string {
+  return shortened(url.replace(/^(\w+:\/\/)[^/]*@/, `$1${hidden}@`));
 }

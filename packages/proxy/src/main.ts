@@ -5,13 +5,15 @@
  */
 
 import { type Command, type Invocation, nodeIo, runProgram } from "@etcd-ts/cli";
+import { withoutSecrets } from "@etcd-ts/cli/internal";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
-import { createNodeLogger } from "@etcd-ts/server/internal";
+import { endBySignal, printText } from "@etcd-ts/server/internal";
 import { consoleCommand } from "./console/command.js";
 import { grpcProxyCommand } from "./grpc/command.js";
+import { proxyLogger } from "./logger.js";
 import { gatewayCommand } from "./tcp/command.js";
 
-const logger = createNodeLogger({ level: "info", format: "json", outputs: ["stderr"], rotation: undefined });
+const logger = proxyLogger("info");
 
 const root: Command<Invocation> = {
   name: "etcd",
@@ -24,5 +26,7 @@ const root: Command<Invocation> = {
 };
 
 const program = { root, execute: (run: (invocation: Invocation) => Promise<void>, made: Invocation) => run(made) };
+const io = Object.assign(nodeIo(), { error: (text: string) => printText("stderr", withoutSecrets(text)) });
 ignoreUnusedSignals();
-void runProgram(program, process.argv.slice(2), nodeIo()).then((exitCode) => process.exit(exitCode));
+for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => endBySignal(signal));
+void runProgram(program, process.argv.slice(2), io).then((exitCode) => process.exit(exitCode));

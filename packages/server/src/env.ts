@@ -185,6 +185,8 @@ export interface LineSink {
 
 export interface Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void;
+  /** @internal Writes what waits, for two seconds at most, and releases the outputs. */
+  close?(): Promise<void>;
 }
 
 /** The process itself. `exit` does not return in production. */

@@ -2,11 +2,13 @@
 
 import { readFileSync } from "node:fs";
 import { getPriority, hostname } from "node:os";
+import { isatty } from "node:tty";
 import { build, formatBuild } from "@etcd-ts/api/internal/build";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
 import { versionText } from "./config/help.js";
 import { configFilePath, loadConfig } from "./config/load-config.js";
 import type { MemberConfig } from "./config/member-config.js";
+import { startFields } from "./config/start-fields.js";
 import type { Etcd } from "./embed/embed.js";
 import type { Env } from "./env.js";
 import type { NodeEnv } from "./platform/env.js";
@@ -14,6 +16,8 @@ import { blockingCalls, offLoopCalls } from "./platform/file-calls.js";
 import { fileThreads } from "./platform/file-threads.js";
 import { setHeapGrowth } from "./platform/heap-growth.js";
 import { defaultHost } from "./platform/host.js";
+import { endBySignal } from "./platform/log/exit.js";
+import { printText } from "./platform/log/writers.js";
 import { memoryLimits } from "./platform/memory-limits.js";
 import { serverVersion } from "./version.js";
 
@@ -76,7 +80,11 @@ async function main(): Promise<void> {
         break;
       }
       logStrays(env);
-      env.logger.log("info", "starting an etcd server", { ...programFields(), ...loaded.settings });
+      env.logger.log("info", "starting an etcd server", {
+        ...programFields(),
+        ...loaded.settings,
+        ...startFields(loaded.config),
+      });
       for (const note of loaded.notes) env.logger.log(note.level, note.message, note.fields);
       await run(loaded.config, env);
       break;
@@ -114,9 +122,9 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
     stopping = true;
     env.logger.log("info", "received signal; shutting down", { signal });
     // What a member has promised before it is ready is on its disk.
-    if (etcd === undefined) return endLike(signal);
+    if (etcd === undefined) return endBySignal(signal);
     etcd.close().then(
-      () => endLike(signal),
+      () => endBySignal(signal),
       (error: unknown) => {
         env.logger.log("error", "failed to stop cleanly", { error: String(error) });
         env.process.exit(1);
@@ -138,25 +146,18 @@ async function run(config: MemberConfig, env: NodeEnv): Promise<void> {
       // Nothing in this program fills Node's pool so soon, and a thread that starts would take CPU time from the start.
       setTimeout(() => void fileThreads.retain(), fileThreadsDelayMs).unref();
     };
-    etcd = await startMember(config, { env, onOpened, hasFileThreads: true });
+    etcd = await startMember(config, { hasLoggedStart: true, env, onOpened, hasFileThreads: true });
     if (process.env["NOTIFY_SOCKET"]) {
       const { notifyReady } = await import("./platform/service-manager.js");
       await notifyReady(process.env["NOTIFY_SOCKET"], env.logger);
     }
     // A program that reads the log may give it a terminal, but says nothing of its kind.
     const isRead = process.env["TERM"] === undefined || config.log.outputs.includes("stdout");
-    if (process.stdout.isTTY === true && !isRead) process.stdout.write(welcome(config));
+    if (isatty(1) && !isRead) printText("stdout", welcome(config));
   } catch (error) {
     env.logger.log("fatal", "failed to start etcd", { error: error instanceof Error ? error.message : String(error) });
     env.process.exit(1);
   }
-}
-
-/** As etcd: a signal's default action ends the process, but PID 1 has none and exits with 0. */
-function endLike(signal: "SIGTERM" | "SIGINT"): void {
-  if (process.pid === 1) process.exit(0);
-  process.removeAllListeners(signal);
-  process.kill(process.pid, signal);
 }
 
 function welcome(config: MemberConfig): string {

@@ -16,7 +16,7 @@ import {
   stringFlag,
 } from "@etcd-ts/cli";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
-import { createNodeEnv, damagePorts, serverVersion } from "@etcd-ts/server/internal";
+import { createNodeEnv, damagePorts, flushLogs, serverVersion } from "@etcd-ts/server/internal";
 import { convertCommand } from "./convert.js";
 import { defragCommand } from "./defrag.js";
 import { dumpCommand } from "./dump.js";
@@ -84,7 +84,17 @@ const program: Program<Invocation> = {
   execute: (run, invocation) => keeper.run(run, invocation),
 };
 
+/** What a command prints comes behind what it has logged. */
+function afterLogs<Text>(print: (text: Text) => void): (text: Text) => void {
+  return (text) => {
+    flushLogs();
+    print(text);
+  };
+}
+
+const io = nodeIo();
+Object.assign(io, { out: afterLogs(io.out), error: afterLogs(io.error) });
 ignoreUnusedSignals();
-void runProgram(program, process.argv.slice(2), nodeIo()).then((exitCode) => {
+void runProgram(program, process.argv.slice(2), io).then((exitCode) => {
   process.exitCode = exitCode;
 });

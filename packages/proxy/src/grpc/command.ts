@@ -10,6 +10,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { cluster, isEtcdError, watch } from "@etcd-ts/api";
 import { type Command, ExitCode, ExitError, endpointUrl, type FlagValues, type Invocation, textOf } from "@etcd-ts/cli";
+import { shownUrl } from "@etcd-ts/cli/internal";
 import {
   EtcdClient,
   Namespace,
@@ -23,7 +24,6 @@ import { GrpcServer, type HttpHandler, type PortService, type ServiceTable } fro
 import { setLongInterval } from "@etcd-ts/grpc/internal";
 import type { Logger } from "@etcd-ts/server/internal";
 import {
-  createNodeLogger,
   nodeDns,
   notifyReady,
   reflectionServices,
@@ -33,6 +33,7 @@ import {
 } from "@etcd-ts/server/internal";
 import { discover, hostAndPort } from "../addresses.js";
 import { type ClientLimits, createClientLimits } from "../client-limits.js";
+import { proxyLogger } from "../logger.js";
 import { forwardingServices } from "./forward.js";
 import { createProxyHttp } from "./http.js";
 import { keepRegistered, memberListHandler } from "./members.js";
@@ -58,7 +59,7 @@ export const grpcProxyCommand: Command<Invocation> = {
       throw new ExitError(ExitCode.error, "");
     }
     const level = flags.bool("debug") ? "debug" : "info";
-    const logger = createNodeLogger({ level, format: "json", outputs: ["stderr"], rotation: undefined });
+    const logger = proxyLogger(level);
     for (const name of withoutEffect) if (flags.has(name)) logger.log("warn", `--${name} has no effect`);
     await startProxy(flags, logger);
     const socketPath = io.environment["NOTIFY_SOCKET"];
@@ -161,7 +162,7 @@ async function syncEndpoints(client: EtcdClient, logger: Logger): Promise<void> 
   try {
     await client.syncEndpoints();
     const { endpoints } = client;
-    if (endpoints.join() !== before) logger.log("info", "synced endpoints", { endpoints });
+    if (endpoints.join() !== before) logger.log("info", "synced endpoints", { endpoints: endpoints.map(shownUrl) });
   } catch (error) {
     logger.log("warn", "failed to sync endpoints", { error });
   }

@@ -7,6 +7,7 @@
 
 import { auth, messageBytes } from "@etcd-ts/api";
 import { encodeInternalAuthenticateRequest, sizeInternalAuthenticateRequest } from "@etcd-ts/api/etcdserverpb";
+import { shortened } from "@etcd-ts/cli/internal";
 import type { AuthTable, Sender } from "@etcd-ts/store";
 import type { ProposalOutcome } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";
@@ -103,7 +104,7 @@ export class Authentication {
       const compared = await passwords.compare(hash === undefined ? "" : name, password, hash, request);
       if ("refusal" in compared) return compared;
       if (!compared.matches) {
-        logger.log("warn", "invalid authentication was requested", { user: name });
+        logger.log("warn", "invalid authentication was requested", { user: shortened(name) });
         return { refusal: "authFailed" };
       }
       const outcome = await this.#ports.propose(

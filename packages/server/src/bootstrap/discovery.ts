@@ -5,6 +5,7 @@
  * Source: etcd server/etcdserver/api/v3discovery/discovery.go.
  */
 
+import { shortened, withoutSecrets } from "@etcd-ts/cli/internal";
 import { parseInitialCluster } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { Env } from "../env.js";
@@ -117,7 +118,7 @@ class Discovery {
   #add(members: Map<string, DiscoveryRow>, row: DiscoveryRow): void {
     const key = row.key.trim();
     const value = row.value.trim();
-    const fields = { memberKey: key, memberInfo: value };
+    const fields = { memberKey: key, memberInfo: withoutSecrets(shortened(value)) };
     const { logger } = this.#env;
     if (!value.includes("=")) logger.log("warn", "invalid peer info returned from discovery service", fields);
     else if (members.has(key)) logger.log("warn", "found duplicate peer from discovery service", fields);

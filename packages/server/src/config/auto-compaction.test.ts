@@ -3,6 +3,7 @@ import { parseAutoCompaction } from "./auto-compaction.js";
 
 test.each([
   ["periodic", "0", { kind: "off" }],
+  ["periodic", "", { kind: "off" }],
   ["periodic", "2", { kind: "periodic", periodMs: 7_200_000 }],
   ["periodic", "30m", { kind: "periodic", periodMs: 1_800_000 }],
   ["revision", "0", { kind: "off" }],

@@ -15,6 +15,7 @@ export function parseAutoCompaction(mode: string, text: string): Parsed<AutoComp
   if (mode !== "periodic" && mode !== "revision") {
     return refused(`unknown auto-compaction-mode ${JSON.stringify(mode)}`);
   }
+  if (text === "") return accepted({ kind: "off" });
   const count = /^\+?\d+$/.test(text) ? Number(text) : undefined;
   const periodMs = count === undefined ? parseDuration(text) : count * hourMs;
   if (periodMs === undefined) return refused(`error parsing CompactionRetention: ${durationError(text)}`);

@@ -28,6 +28,7 @@ import type {
 import { isIpAddress, parseUrlList } from "./member-url.js";
 import { accepted, type Parsed, refused } from "./parsed.js";
 import { buildPlainSettings } from "./plain-settings.js";
+import { secretsOf } from "./shown-values.js";
 
 const electionMsMax = 50_000;
 
@@ -127,30 +128,34 @@ function hasDefault(values: FlagValues, flag: FlagName): boolean {
   return parsed.kind === "ok" && JSON.stringify(values.get(flag)) === JSON.stringify(parsed.value);
 }
 
-const logLevels: Readonly<Record<string, LogLevelName>> = {
-  debug: "debug",
-  info: "info",
-  warn: "warn",
-  error: "error",
-  panic: "panic",
-  warning: "warn",
-  fatal: "fatal",
-};
+/** Source: go.uber.org/zap/zapcore/level.go. */
+const logLevels: ReadonlyMap<string, LogLevelName> = new Map([
+  ["", "info"],
+  ["debug", "debug"],
+  ["info", "info"],
+  ["warn", "warn"],
+  ["warning", "warn"],
+  ["error", "error"],
+  ["dpanic", "panic"],
+  ["panic", "panic"],
+  ["fatal", "fatal"],
+]);
 
 function buildLog(values: FlagValues): LogConfig {
   const logger = values.get("logger");
   if (logger !== "zap") throw new InvalidConfig(`unknown logger option ${JSON.stringify(logger)}`);
-  const format = values.get("log-format");
+  const format = values.get("log-format") || "json";
   if (format !== "json" && format !== "console") {
     throw new InvalidConfig(`unknown log format: ${format}, supported values json, console`);
   }
-  const level = logLevels[values.get("log-level")];
+  const level = logLevels.get(values.get("log-level").toLowerCase());
   if (level === undefined) throw new InvalidConfig(`unrecognized level: ${JSON.stringify(values.get("log-level"))}`);
   const outputs = values.get("log-outputs");
   const rotation = values.get("enable-log-rotation")
     ? buildLogRotation(outputs, values.get("log-rotation-config-json"))
     : undefined;
-  return { level, format, outputs: buildLogOutputs(outputs), rotation };
+  const secrets = secretsOf(values);
+  return { level, format, outputs: buildLogOutputs(outputs), rotation, ...(secrets.length > 0 && { secrets }) };
 }
 
 type Urls = Pick<
@@ -296,7 +301,7 @@ function checkFeatures(values: FlagValues): void {
     throw new InvalidConfig(`--compact-hash-check-time must be >0 (set to ${formatDuration(compactHashCheck)})`);
   }
   const samplingRate = values.get("distributed-tracing-sampling-rate");
-  if (samplingRate < 0 || samplingRate > 1_000_000) {
+  if (values.get("enable-distributed-tracing") && (samplingRate < 0 || samplingRate > 1_000_000)) {
     throw new InvalidConfig("--distributed-tracing-sampling-rate must be from 0 to 1000000");
   }
   const gates = values.get("feature-gates");

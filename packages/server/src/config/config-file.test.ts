@@ -42,6 +42,7 @@ test("a path in another encoding is refused, not misread", () => {
 test.each([
   ["backup-retention: 720h", "720h0m0s"],
   ["backup-retention: 31536000000000000", "8760h0m0s"],
+  ["backup-retention: 30d", "720h0m0s"],
   ["backup-retention: 0", "0s"],
   ["grpc-keepalive-timeout: 2e10", "20s"],
   ["heartbeat-interval: 0.2s", "200ms"],

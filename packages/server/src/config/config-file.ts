@@ -10,7 +10,7 @@ import { isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
 import { cleanConfigText, decodeConfigText } from "./config-text.js";
 import type { Note } from "./environment.js";
 import { flagText, isBareNumber } from "./file-values.js";
-import { FlagValues, kindOf } from "./flag-values.js";
+import { FlagValues, kindOf, withoutDays } from "./flag-values.js";
 import { type FlagSpec, flagNames, flagTable, isFlagName } from "./flags.js";
 import { legacyFlags } from "./legacy-flags.js";
 import { accepted, type Parsed, refused } from "./parsed.js";
@@ -123,7 +123,7 @@ function collectLeaves(node: object, prefix: string, leaves: Leaves): void {
 /** Sets one flag; returns what is wrong with the leaf, if anything. */
 function setFromFile(values: FlagValues, flag: string, leaf: unknown, notes: Note[]): string | undefined {
   const kind = kindOf(flag) ?? "string";
-  const text = flagText(kind, leaf);
+  const text = flagText(kind, typeof leaf === "string" ? withoutDays(flag, leaf) : leaf);
   if (text.kind === "refused") return isSecretFlag(flag) ? text.error.replace(/^[“”„‘’].*[“”‘’]/, hidden) : text.error;
   if (text.value === "" && kind === "choice") return undefined;
   if (isFlagName(flag) && flagTable[flag].fileSequence === true && Array.isArray(leaf)) {

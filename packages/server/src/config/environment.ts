@@ -1,5 +1,6 @@
 /** Reads `ETCD_*` variables into flags that the command line did not set. Source: etcd pkg/flags/flag.go. */
 
+import { parseBool } from "@etcd-ts/cli/go-values";
 import { hidden } from "@etcd-ts/cli/internal";
 import type { LogFields, LogLevel } from "../env.js";
 import type { FlagValues } from "./flag-values.js";
@@ -19,6 +20,29 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** Variables of etcd's that are no flags. */
 const otherVariables = ["ETCD_CLIENT_DEBUG", "ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY"];
 
+const backups = ["backup-dir", "backup-url"] as const;
+
+/**
+ * Our own flags that only tune a feature, with the flags that turn it on. etcd does not know their variables, so a script
+ * around the member may have been using such a name for itself.
+ */
+const featureFlags: Readonly<Partial<Record<FlagName, readonly FlagName[]>>> = {
+  "backup-copy-command": backups,
+  "backup-copy-timeout": ["backup-dir"],
+  "backup-interval": ["backup-dir"],
+  "backup-recipient": backups,
+  "backup-retention": backups,
+  "cluster-size": ["join"],
+  "cluster-size-file": ["join"],
+  "join-dead-time": ["join"],
+  "join-stable-time": ["join"],
+  "join-token-file": ["join"],
+  "restore-history": ["restore-from"],
+  "restore-identity-file": ["restore-from"],
+  "restore-revision": ["restore-from"],
+  "restore-time": ["restore-from"],
+};
+
 /**
  * An empty variable counts as unset; a flag and its variable together are refused. Returns the error, if any; what
  * there is to say goes into `notes`.
@@ -34,6 +58,15 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
       // Set by packagers to what it says; never a request to print the version.
       const fields = { key: variable, value: text };
       notes.push({ level: "warn", message: "cannot set special environment variable", fields });
+      continue;
+    }
+    const reason = whyIgnored(flag as FlagName, text, values, environment);
+    if (reason !== undefined) {
+      notes.push({
+        level: "warn",
+        message: "ignored environment variable",
+        fields: { "variable-name": variable, reason },
+      });
       continue;
     }
     if (values.textOf(flag) !== undefined) {
@@ -56,4 +89,14 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
     notes.push({ level: "warn", message: "unrecognized environment variable", fields });
   }
   return undefined;
+}
+
+function whyIgnored(flag: FlagName, text: string, values: FlagValues, environment: Environment): string | undefined {
+  if (flag === "memory" && parseBool(text) === undefined) {
+    return "--memory takes true or false; to limit memory, set --memory-limit-bytes";
+  }
+  const features = featureFlags[flag];
+  const isOn = (feature: FlagName): boolean => Boolean(values.textOf(feature) || environment[environmentName(feature)]);
+  if (features === undefined || features.some(isOn)) return undefined;
+  return `it has no effect without ${features.map((feature) => `--${feature}`).join(" or ")}`;
 }

@@ -2,6 +2,7 @@
 
 import { assert } from "@etcd-ts/api";
 import { parseBool, parseDuration, parseInteger } from "@etcd-ts/cli/go-values";
+import { daysAsHours } from "@etcd-ts/cli/internal";
 import { type MemberUrl, parseUrl } from "@etcd-ts/store";
 import { type FeatureGates, parseFeatureGates } from "./feature-gates.js";
 import { type FlagKind, type FlagName, type FlagSpec, flagNames, type flags, flagTable, isFlagName } from "./flags.js";
@@ -80,6 +81,11 @@ const unitsMs: Readonly<Partial<Record<FlagName, number>>> = {
   "auth-token-ttl": 1000,
 };
 
+/** Backups are kept for days, for which Go's durations have no unit. */
+export function withoutDays(name: string, text: string): string {
+  return name === "backup-retention" ? daysAsHours(text) : text;
+}
+
 function inFlagUnits(name: FlagName, text: string): string {
   const count = (parseDuration(text) ?? Number.NaN) / (unitsMs[name] ?? Number.NaN);
   return Number.isInteger(count) && /[a-z]$/.test(text) ? String(count) : text;
@@ -112,7 +118,7 @@ export class FlagValues {
    */
   setText(name: string, text: string): string | undefined {
     const result = isFlagName(name)
-      ? parseFlagText(flagTable[name], inFlagUnits(name, text))
+      ? parseFlagText(flagTable[name], inFlagUnits(name, withoutDays(name, text)))
       : parseFlagText({ kind: kindOf(name) ?? "string" }, text);
     if (result.kind === "refused") return result.error;
     this.#texts.set(name, text);
@@ -174,8 +180,11 @@ function parseOrigins(text: string): Parsed<readonly string[]> {
       continue;
     }
     const url = parseUrl(part);
-    if (url.kind === "invalid") return refused(url.message);
-    origins.add(url.url.text);
+    // Unlike a member's URL, an origin needs no port. One that was copied from an address bar ends in a slash.
+    const isOrigin = /^https?:\/\/[^\s/?#@*\\]+\/?$/i.test(part.trim()) && URL.canParse(part);
+    if (url.kind === "valid") origins.add(url.url.text);
+    else if (isOrigin) origins.add(new URL(part).origin);
+    else return refused(url.message);
   }
   return accepted([...origins].sort());
 }

@@ -483,3 +483,54 @@ test("a flag that etcd will give up is warned of in etcd's words", () => {
   const message = "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.";
   expect(result).toMatchObject({ notes: expect.arrayContaining([expect.objectContaining({ message })]) });
 });
+
+describe("settings that etcd starts with", () => {
+  test.each([
+    ["log-level: INFO", { level: "info" }],
+    ["log-level: Warn", { level: "warn" }],
+    ["log-level: dpanic", { level: "panic" }],
+    ["log-level: ''", { level: "info" }],
+    ["log-format: ''", { format: "json" }],
+    ["log-outputs: []", { outputs: ["stderr"] }],
+    ["log-outputs: ['file:///a%20b', 'file://localhost/a b', 'file:/c']", { outputs: ["/a b", "/c"] }],
+    ["log-outputs: [stderr, stdout]\nenable-log-rotation: true", { outputs: ["stderr", "stdout"] }],
+    [
+      `log-outputs: [a]\nenable-log-rotation: true\nlog-rotation-config-json: '{"MaxSize":1}'`,
+      { rotation: { megabytesMax: 1 } },
+    ],
+  ])("%s", (file, log) => expect(config(["--config-file=f"], { file }).log).toMatchObject(log));
+
+  test.each(["ETCD_CLUSTER_SIZE=3", "ETCD_BACKUP_RETENTION=7", "ETCD_MEMORY=2Gi", "ETCD_RESTORE_TIME=now"])(
+    "%s gets a warning",
+    (setting) => {
+      const [name = "", value = ""] = setting.split("=");
+      expect(load(["--name=a"], { environment: { [name]: value } })).toMatchObject({
+        config: config(["--name=a"]),
+        notes: [{ level: "warn", message: "ignored environment variable", fields: { "variable-name": name } }],
+      });
+    },
+  );
+});
+
+test.each([
+  [{ ETCD_JOIN: "a b" }, "--join must be"],
+  [{ ETCD_BACKUP_RETENTION: "7", ETCD_BACKUP_URL: "/b" }, "for ETCD_BACKUP_RETENTION"],
+  [{ ETCD_BACKUP_RECIPIENT: "age1", ETCD_BACKUP_DIR: "/b" }, "needs --backup-url"],
+  [{ ETCD_MEMORY_LIMIT_BYTES: "much" }, "for ETCD_MEMORY_LIMIT_BYTES"],
+  [{ ETCD_LOG_LEVEL: "constructor" }, "unrecognized level"],
+  [{ ETCD_LOG_OUTPUTS: "file://var/log/a" }, "must be file:///PATH"],
+  [{ ETCD_CORS: "https://*.example.test" }, "for ETCD_CORS"],
+  [{ ETCD_LISTEN_PEER_URLS: "http://u:secret@h:1" }, "(http://xxxxx@h:1)"],
+])("%j is refused", (environment, message) => expect(error([], { environment })).toContain(message));
+
+test("an origin needs no port", () => {
+  expect(config(["--cors=https://a.test,http://B.test:81/"]).cors).toEqual(["http://b.test:81", "https://a.test"]);
+});
+
+test("the log is told the credentials in URLs", () => {
+  expect(config(["--advertise-client-urls=http://u:p@h:1"]).log.secrets).toEqual(["://u:p@"]);
+});
+
+test("backups may be kept for days", () => {
+  expect(config(["--backup-retention=1d12h"]).backupRetentionMs).toBe(36 * 3_600_000);
+});

@@ -1,5 +1,6 @@
 /** From a command line, variables and a file to a member's configuration, or to what is to be said instead. */
 
+import { withoutSecrets } from "@etcd-ts/cli/internal";
 import { buildConfig } from "./build-config.js";
 import { parseCommandLine } from "./command-line.js";
 import { applyEnvironment, type Environment, type Note } from "./environment.js";
@@ -52,8 +53,10 @@ export function loadConfig(input: LoadInput): LoadResult {
       return { kind: "usage", text: `${commandLine.error}\n${usageText()}` };
     case "refused":
       return { kind: "refused", error: commandLine.error, notes };
-    case "values":
-      return loadValues(commandLine.values, input, notes);
+    case "values": {
+      const loaded = loadValues(commandLine.values, input, notes);
+      return loaded.kind === "refused" ? { ...loaded, error: withoutSecrets(loaded.error) } : loaded;
+    }
   }
 }
 

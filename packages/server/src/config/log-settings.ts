@@ -2,7 +2,7 @@
 
 import { InvalidConfig } from "./invalid-config.js";
 
-/** 0 = without limit. */
+/** A limit of 0 means none. */
 export interface LogRotation {
   readonly megabytesMax: number;
   readonly daysMax: number;
@@ -20,7 +20,8 @@ const streams: ReadonlySet<string> = new Set(["default", "stderr", "stdout"]);
 const megabytesDefault = 100;
 
 export function buildLogOutputs(outputs: readonly string[]): readonly LogOutput[] {
-  if (outputs.length === 0 || outputs.includes("")) throw new InvalidConfig("--log-outputs must not be empty");
+  if (outputs.length === 0) return ["stderr"];
+  if (outputs.includes("")) throw new InvalidConfig("--log-outputs must not be empty");
   if (outputs.length > 1 && outputs.includes("default")) {
     throw new InvalidConfig('multi logoutput for "default" is not supported yet');
   }
@@ -29,12 +30,30 @@ export function buildLogOutputs(outputs: readonly string[]): readonly LogOutput[
       `running with systemd/journal but other '--log-outputs' values (${JSON.stringify(outputs)}) are configured with 'default'; override 'default' value with something else`,
     );
   }
-  return outputs.map((output) => (output === "default" ? "stderr" : output === journal ? "journal" : output));
+  return [...new Set(outputs.map(buildLogOutput))];
+}
+
+function buildLogOutput(output: string): LogOutput {
+  if (output === "default") return "stderr";
+  if (output === journal) return "journal";
+  return /^file:\//i.test(output) ? pathOfUrl(output) : output;
+}
+
+/** Source: go.uber.org/zap/sink.go newFileSinkFromURL. */
+function pathOfUrl(url: string): string {
+  const [, path] = /^file:(?:\/\/(?:localhost)?|(?!\/\/))(\/[^?#]*)$/i.exec(url) ?? [];
+  const fault = `--log-outputs ${JSON.stringify(url)}`;
+  if (path === undefined) throw new InvalidConfig(`${fault} must be file:///PATH, without a host, query or fragment`);
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    throw new InvalidConfig(`${fault} has an invalid URL escape`);
+  }
 }
 
 export function buildLogRotation(outputs: readonly string[], json: string): LogRotation {
   const files = outputs.filter((output) => !streams.has(output));
-  if (files.length !== 1) {
+  if (files.length > 1 || (files.length === 0 && outputs.length <= 1)) {
     throw new InvalidConfig("--log-outputs requires a single file path when --log-rotate-config-json is defined");
   }
   const fields = parseRotation(json);
@@ -49,7 +68,7 @@ export function buildLogRotation(outputs: readonly string[], json: string): LogR
     throw new InvalidConfig(`invalid log rotation config: ${name} must be true or false`);
   };
   return {
-    megabytesMax: number("maxsize") || megabytesDefault,
+    megabytesMax: Math.max(0, number("maxsize")) || megabytesDefault,
     daysMax: number("maxage"),
     backupsMax: number("maxbackups"),
     localTime: boolean("localtime"),
@@ -67,5 +86,6 @@ function parseRotation(json: string): Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new InvalidConfig("invalid log rotation config: it must be an object");
   }
-  return value as Readonly<Record<string, unknown>>;
+  // Go matches the names of JSON fields without regard to case.
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name.toLowerCase(), field]));
 }

@@ -230,6 +230,8 @@ export interface LogConfig {
   readonly outputs: readonly LogOutput[];
   /** For the one file among the outputs; undefined = it grows. */
   readonly rotation: LogRotation | undefined;
+  /** @internal The credentials in the configured URLs, which the log hides. */
+  readonly secrets?: readonly string[];
 }
 
 /** Facts of the machine that the defaults depend on. */

@@ -4,6 +4,7 @@
  * Source: etcd pkg/netutil/netutil.go URLStringsEqual.
  */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import { canonicalAddress, joinHostPort } from "@etcd-ts/grpc/internal";
 import { type MemberUrl, parseUrl } from "@etcd-ts/store";
 import type { Env } from "../env.js";
@@ -70,7 +71,7 @@ async function resolvedUrl(
       return { url: `${url.scheme}://${await resolvedAddress(env.dns, url)}` };
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      env.logger.log("warn", "failed to resolve URL Host", { url: text, host: url.host, error: why });
+      env.logger.log("warn", "failed to resolve URL Host", { url: shownUrl(text), host: url.host, error: why });
       if (env.clock.now() + retryMs > deadline) return { error: why };
       await new Promise<void>((resolve) => env.clock.setTimer(retryMs, resolve));
     }

@@ -1,7 +1,7 @@
 /** Settings as they may be shown to others: without passwords, tokens and what programs around the member were told. */
 
 import { formatDuration } from "@etcd-ts/cli/go-values";
-import { hidden, isSecretFlag, withoutSecrets } from "@etcd-ts/cli/internal";
+import { hidden, isSecretFlag, secretsIn, withoutSecrets } from "@etcd-ts/cli/internal";
 import { type FlagValue, type FlagValues, kindOf } from "./flag-values.js";
 import { type FlagName, flagNames, flags, flagTable } from "./flags.js";
 
@@ -20,7 +20,15 @@ export function shownSettings(values: FlagValues): Readonly<Record<string, strin
   return { ...Object.fromEntries(settings), "v2-deprecation": flagTable["v2-deprecation"].default };
 }
 
-/** Milliseconds by etcd's names, in which the unit is missing. */
+/** Returns the credentials that are written into URLs and endpoints. */
+export function secretsOf(values: FlagValues): readonly string[] {
+  const texts = flagNames
+    .filter((name) => values.isSet(name))
+    .map((name) => values.textOf(name) ?? String(values.get(name)));
+  return [...new Set(texts.flatMap(secretsIn))];
+}
+
+/** These are milliseconds by etcd's names, in which the unit is missing. */
 const milliseconds: ReadonlySet<FlagName> = new Set(["heartbeat-interval", "election-timeout"]);
 
 function shownSetting(name: FlagName, value: FlagValue<FlagName>): string | number | boolean {

@@ -47,7 +47,7 @@ export function startFields(config: MemberConfig): Readonly<Record<string, unkno
     "compact-check-time-interval": formatDuration(config.compactHashCheckMs),
     "auto-compaction-mode": autoCompaction.kind,
     "auto-compaction-retention": retention(autoCompaction),
-    "discovery-endpoints": discovery?.endpoints ?? [],
+    "discovery-endpoints": discovery?.endpoints.map((endpoint) => shownValue("url", endpoint)) ?? [],
     "downgrade-check-interval": formatDuration(config.downgradeCheckMs),
     "max-learners": config.maxLearners,
     "v2-deprecation": "write-only",

@@ -42,7 +42,7 @@ import { nodeBase64Writer } from "../platform/base64.js";
 import { readConsoleFile } from "../platform/console-files.js";
 import { nodeGzip } from "../platform/gzip.js";
 import { memoryBytes } from "../platform/host.js";
-import type { LineWriter } from "../platform/line-writer.js";
+import type { LineWriter } from "../platform/log/line-writer.js";
 import { observePeerLimits } from "../platform/peer-http.js";
 import type { ClientPort, MemberPorts } from "../platform/ports.js";
 import { processFacts } from "../platform/process-facts.js";
@@ -82,7 +82,6 @@ export class ClientPorts {
   readonly #metricsServer: GrpcServer;
   readonly #ports: MemberPorts;
   readonly #tls: TlsSource | undefined;
-  readonly #auditLines: LineWriter | undefined;
   readonly #quotas: Quotas;
   readonly #gate: QuarantineGate;
   /** Loaded only when tracing is on; undefined when that has failed. */
@@ -93,7 +92,6 @@ export class ClientPorts {
     this.#config = config;
     this.#ports = ports;
     this.#tls = tls;
-    this.#auditLines = auditLines;
     const pressure = new ClientPressure(env, member.metrics, memoryLimitOf(config));
     observePeerLimits(env.network, (limit, address) => pressure.reportPeerLimit(limit, address));
     const audit = auditLines && this.#auditLog(member, auditLines);
@@ -186,7 +184,6 @@ export class ClientPorts {
     this.#gate.stop();
     await Promise.all([this.#server.close(graceMs), this.#metricsServer.close(0)]);
     this.#quotas.stop();
-    await this.#auditLines?.close();
     await (await this.#spans)?.close();
   }
 
@@ -220,8 +217,8 @@ export class ClientPorts {
   }
 
   #auditLog(member: Member, lines: LineWriter): AuditLog {
-    lines.onDropped = () => {
-      member.metrics.auditLinesDropped++;
+    lines.onDropped = (count) => {
+      member.metrics.auditLinesDropped += count;
     };
     const { clock, authentication, mvcc } = member;
     const audit = new AuditLog({ clock, lines, authentication, currentRevision: () => mvcc.currentRevision() });

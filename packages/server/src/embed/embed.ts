@@ -17,8 +17,8 @@ import { discoveryService } from "../platform/discovery-client.js";
 import { NodeDisk } from "../platform/disk.js";
 import { createNodeEnv } from "../platform/env.js";
 import { fileThreads } from "../platform/file-threads.js";
-import { LineWriter } from "../platform/line-writer.js";
 import { probeLmdb } from "../platform/lmdb-probe.js";
+import { openAuditWriter } from "../platform/log/writers.js";
 import { createNetwork, type PeerTls } from "../platform/peer-http.js";
 import { bindPorts, type MemberPorts } from "../platform/ports.js";
 import { processFacts } from "../platform/process-facts.js";
@@ -54,6 +54,8 @@ export interface StartOptions {
   readonly env?: GivenEnv;
   /** The member could not go on; it serves no more requests. By default the process exits. */
   readonly onFailure?: (error: Error) => void;
+  /** @internal The caller has logged the version and the settings. */
+  readonly hasLoggedStart?: boolean;
   /** @internal Called when the member's data are open, before it joins its peers. */
   readonly onOpened?: (opened: { readonly hasPeers: boolean }) => void;
   /** @internal The caller starts the threads of platform/file-threads.ts. */
@@ -63,10 +65,10 @@ export interface StartOptions {
 /** Starts a member and resolves when it is ready. Rejects with the fault that kept it from starting. @hidden */
 export async function startMember(given: GivenConfig, options: StartOptions = {}): Promise<Etcd> {
   const hasRealDisk = !given.memory && (options.env === undefined || options.env.disk instanceof NodeDisk);
-  if (!hasRealDisk || options.hasFileThreads === true) return runMember(given, options);
+  if (!hasRealDisk || options.hasFileThreads === true) return runWithLogs(given, options);
   const release = once(async () => fileThreads.release());
   try {
-    const [, etcd] = await Promise.all([fileThreads.retain(), runMember(given, options)]);
+    const [, etcd] = await Promise.all([fileThreads.retain(), runWithLogs(given, options)]);
     return { ...etcd, close: once(() => etcd.close().finally(release)) };
   } catch (error) {
     await release();
@@ -74,13 +76,30 @@ export async function startMember(given: GivenConfig, options: StartOptions = {}
   }
 }
 
-async function runMember(given: GivenConfig, options: StartOptions): Promise<Etcd> {
-  const { world, config, access, rootPassword } = await worldOf(completeConfig(given), options);
+/** Closes the logs that it has opened when the member is closed or fails to start. */
+async function runWithLogs(given: GivenConfig, options: StartOptions): Promise<Etcd> {
+  const config = completeConfig(given);
+  const env = options.env ?? createNodeEnv({ logLevel: config.log.level, log: config.log });
+  let surroundings: Surroundings | undefined;
+  const closeLogs = async (): Promise<void> => {
+    await Promise.all([surroundings?.access.auditLines?.close(), env === options.env || env.logger.close?.()]);
+  };
+  try {
+    surroundings = await worldOf(config, env);
+    const etcd = await runMember(surroundings, options);
+    return { ...etcd, close: once(() => etcd.close().finally(closeLogs)) };
+  } catch (error) {
+    await closeLogs();
+    throw error;
+  }
+}
+
+async function runMember({ world, config, access, rootPassword }: Surroundings, options: StartOptions): Promise<Etcd> {
   let close = (): Promise<void> => access.ports.close();
   const end = new MemberEnd(world, { onFailure: options.onFailure, close: () => close() });
   const failed = (error: Error): void => end.failed(error);
   const env = { ...world, clock: supervisedClock(world.clock, failed) };
-  env.logger.log("info", "starting an etcd server", startFields(config));
+  if (!options.hasLoggedStart) env.logger.log("info", "starting an etcd server", startFields(config));
   const crashes = new CrashCounter(env, probeLmdb);
   const closeProbes = config.join && serveWaitingProbes(access.ports, env.logger);
   try {
@@ -202,18 +221,19 @@ interface Surroundings {
  * certificates read. So whatever is wrong with those is said before there are data, which a corrected configuration
  * would have to fit.
  */
-async function worldOf(given: MemberConfig, options: StartOptions): Promise<Surroundings> {
-  const platform = completeEnv(options.env ?? createNodeEnv({ logLevel: given.log.level, log: given.log }));
+async function worldOf(given: MemberConfig, env: GivenEnv): Promise<Surroundings> {
+  const platform = completeEnv(env);
   const rootPassword = await readRootPassword(platform, given);
   const certified = await withSelfSigned(given, platform.logger);
-  const givenNetwork = options.env?.network;
+  const givenNetwork = env.network;
   const ports = await bindPorts(givenNetwork === undefined ? certified : { ...certified, listenPeerUrls: [] });
   try {
     const config = await withDiscoveredCluster(platform, certified);
     const network = givenNetwork ?? createNetwork(readPeerTls(config, platform), undefined, ports.peers);
     const world: Env = { ...platform, network };
-    const auditLines = given.auditLog === "" ? undefined : new LineWriter(given.auditLog);
-    const access = { ports, tls: readClientTls(config, ports), auditLines };
+    const tls = readClientTls(config, ports);
+    const auditLines = given.auditLog === "" ? undefined : openAuditWriter(given.auditLog, world.logger);
+    const access = { ports, tls, auditLines };
     if (!given.memory) return { world, config, access, rootPassword };
     return { world: memoryEnv(world), config: memoryConfig(world, config), access, rootPassword };
   } catch (error) {

@@ -22,6 +22,9 @@ export interface AccessOptions {
 /** Wraps the handlers of a client listener. */
 export function withAccess(handler: MemberHandler, { cors, hosts, refusesCommonName }: AccessOptions): MemberHandler {
   const allowsAll = cors.includes("*");
+  // A browser leaves the default port out of an origin, and writes its host in lower case.
+  const webUrls = cors.filter((text) => /^https?:/.test(text) && URL.canParse(text));
+  const origins = new Set([...cors, ...webUrls.map((text) => new URL(text).origin)]);
   return (exchange) => {
     // `OPTIONS *` only checks that the server is there.
     if (exchange.method === "OPTIONS" && exchange.target === "*") return exchange.respond(200, {}, "");
@@ -31,7 +34,7 @@ export function withAccess(handler: MemberHandler, { cors, hosts, refusesCommonN
     if (exchange.peer.commonName && pathOf(exchange).startsWith("/v3/") && refusesCommonName()) {
       return commonNameRefused(exchange);
     }
-    const allowedOrigin = allowsAll ? "*" : cors.includes(origin) ? origin : undefined;
+    const allowedOrigin = allowsAll ? "*" : origins.has(origin) ? origin : undefined;
     if (allowedOrigin !== undefined) exchange.commonHeaders = corsHeaders(allowedOrigin, exchange.headers);
     else if (isFromForeignPage(exchange)) return foreignPageRefused(exchange);
     if (exchange.method === "OPTIONS") return exchange.respond(200, {}, "");

@@ -290,6 +290,16 @@ describe("access", () => {
     expect(other.responseHeaders).not.toHaveProperty("access-control-allow-origin");
   });
 
+  test.each([
+    ["https://app.test", 200],
+    ["http://app.test", 403],
+    ["https://app.test:444", 403],
+    ["null", 403],
+  ])("with the default port listed, %s gets %i", async (origin, status) => {
+    const handler = createClientHandler(parts({ cors: ["https://App.test:443", "unix://a"] }));
+    expect((await ask(handler, "/version", { headers: { origin } })).status).toBe(status);
+  });
+
   describe("without --cors", () => {
     const handler = createClientHandler(parts({ cors: [] }));
     const host = "localhost:2379";

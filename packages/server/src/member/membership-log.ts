@@ -1,5 +1,6 @@
 /** What the log tells of members that come, change and go. Texts and keys: etcd server/etcdserver/api/membership/cluster.go. */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { MembershipEffect } from "@etcd-ts/store";
 import type { Logger } from "../env.js";
 
@@ -22,12 +23,19 @@ function describe(effect: MembershipEffect): readonly [message: string, fields: 
   switch (kind) {
     case "memberAdded": {
       const { peerUrls, isLearner } = member;
-      const fields = { "added-peer-id": id, "added-peer-peer-urls": peerUrls, "added-peer-is-learner": isLearner };
+      const fields = {
+        "added-peer-id": id,
+        "added-peer-peer-urls": peerUrls.map(shownUrl),
+        "added-peer-is-learner": isLearner,
+      };
       return ["added member", fields];
     }
     case "learnerPromoted":
       return ["promote member", { "promoted-member-id": id }];
     case "memberUpdated":
-      return ["updated member", { "updated-remote-peer-id": id, "updated-remote-peer-urls": member.peerUrls }];
+      return [
+        "updated member",
+        { "updated-remote-peer-id": id, "updated-remote-peer-urls": member.peerUrls.map(shownUrl) },
+      ];
   }
 }

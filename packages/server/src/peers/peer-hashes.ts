@@ -1,6 +1,7 @@
 /** Asks the other members for the hash of their data. Source: etcd server/etcdserver/corrupt.go HashByRev. */
 
 import { decodeUtf8, encodeUtf8 } from "@etcd-ts/api";
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env, Network } from "../env.js";
 import type { CorruptionMonitorOptions, DamagedPeer, PeerHash } from "../maintenance/corruption-monitor.js";
@@ -88,9 +89,9 @@ async function askOne(
       const theirs = standingIn(headers);
       if (result !== undefined) return { ...result, standing: theirs };
       if (theirs?.state === "damaged") return { id, standing: theirs };
-      failed(id, `${url}: ${status} ${text.trim()}`);
+      failed(id, `${shownUrl(url)}: ${status} ${text.trim()}`);
     } catch (error) {
-      failed(id, `${url}: ${error instanceof Error ? error.message : String(error)}`);
+      failed(id, `${shownUrl(url)}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
   return undefined;

@@ -7,6 +7,7 @@
 
 import { messageBytes } from "@etcd-ts/api";
 import { encodeMessage, sizeMessage } from "@etcd-ts/api/raftpb";
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Message } from "@etcd-ts/raft";
 import type { Network, PostResponse } from "../env.js";
 import { waitLimits } from "../scheduler/limits.js";
@@ -91,7 +92,7 @@ export class Pipeline {
     if (reportsRemoval(response)) return this.#ports.removed();
     if (response.status !== 204) {
       picker.unreachable(url);
-      throw new Error(`unexpected http status ${response.status} while posting to ${url}`);
+      throw new Error(`unexpected http status ${response.status} while posting to ${shownUrl(url)}`);
     }
     status.activate();
     status.metrics.sentBytes += body.length;

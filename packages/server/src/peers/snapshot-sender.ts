@@ -6,6 +6,7 @@
  * Source: etcd server/etcdserver/api/rafthttp/snapshot_sender.go, server.go sendMergedSnap.
  */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Compression, Logger, Network } from "../env.js";
 import type { Member } from "../member/member.js";
@@ -161,7 +162,7 @@ export class SnapshotSender {
     if (reportsRemoval(response)) this.#ports.removed();
     if (response.status !== 204) {
       const text = new TextDecoder().decode(response.body).trim();
-      throw new Error(`unexpected http status ${response.status} while posting to ${url}: ${text}`);
+      throw new Error(`unexpected http status ${response.status} while posting to ${shownUrl(url)}: ${text}`);
     }
   }
 }

@@ -6,6 +6,7 @@
  */
 
 import { DecodeError } from "@etcd-ts/api";
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, Network, PeerStream, Timer } from "../env.js";
 import { hexId, type LocalIdentity, parseHexId, requestHeaders } from "./identity.js";
@@ -152,7 +153,7 @@ export class StreamReader {
     this.#refusedWith = status;
     const why = status === 412 ? "it has another cluster id, or its version is incompatible" : "it may not know us yet";
     const { logger, remoteId } = this.#ports;
-    logger.log("warn", "a peer refuses our stream", { "peer-id": hexId(remoteId), url, status, why });
+    logger.log("warn", "a peer refuses our stream", { "peer-id": hexId(remoteId), url: shownUrl(url), status, why });
   }
 
   #retry(): void {

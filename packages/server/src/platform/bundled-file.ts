@@ -11,7 +11,7 @@ export function bundledFile(name: string): string | undefined {
  * A thread's program: in a bundle, among the compiled files or, when tests run the sources, in their build. Undefined when
  * an application has bundled this module without it.
  */
-export function workerFile(name: "commit" | "fetch"): string | undefined {
+export function workerFile(name: "commit" | "fetch" | "log"): string | undefined {
   return (
     bundledFile(`${name}-worker.cjs`) ??
     bundledFile(`${name}.worker.js`) ??

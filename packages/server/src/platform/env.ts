@@ -8,7 +8,7 @@ import { nodeDigest } from "./digest.js";
 import { NodeDisk } from "./disk.js";
 import { nodeDns } from "./dns.js";
 import { openJwtKey } from "./jwt.js";
-import { createNodeLogger } from "./logger.js";
+import { createNodeLogger } from "./log/logger.js";
 import { nodeCodec } from "./lz4.js";
 import { nodeProcess } from "./process.js";
 import { nodeRandom } from "./random.js";

@@ -119,3 +119,10 @@ test("a large transaction is shown whole once it is decoded in slices, and else 
   expect(lines[0]?.["request"]).toEqual(shownMessage(kv.txn.request.typeName, request));
   expect(lines[1]?.["request"]).toMatchObject({ compare: [{ key: "c" }], truncated_size: bytes.length });
 });
+
+test("a long name is shortened", () => {
+  const request = messageBytes(auth.authenticate.request, { name: "\x7f".repeat(1_500_000), password: secret });
+  expect(JSON.parse(requestJson(auth.authenticate, request))).toEqual({
+    name: `${"\x7f".repeat(1024)}… (1500000 characters)`,
+  });
+});

@@ -16,6 +16,7 @@ import {
   scanRangeRequest,
   type TxnRequest,
 } from "@etcd-ts/api/etcdserverpb";
+import { shortened } from "@etcd-ts/cli/internal";
 import type { ServerCall, StatusCode } from "@etcd-ts/grpc";
 import type { Budget, Task } from "@etcd-ts/store";
 import { decodeTxnStart } from "@etcd-ts/store/internal";
@@ -77,7 +78,7 @@ class AuditedCall implements CallRecord {
   readonly #ports: AuditPorts;
   readonly #call: ServerCall;
   readonly #method: AnyMethod;
-  /** As JSON. */
+  /** The request is kept as JSON. */
   #request = "";
   #branch = "";
 
@@ -120,8 +121,8 @@ class AuditedCall implements CallRecord {
     const { peer } = this.#call;
     const request = this.#request === "" ? "" : `,"request":${this.#request}`;
     const user = authentication.callerOf(this.#call)?.username ?? "";
-    const who = user === "" ? "" : `,"user":${JSON.stringify(user)}`;
-    const name = peer.commonName === undefined ? "" : `,"common_name":${JSON.stringify(peer.commonName)}`;
+    const who = user === "" ? "" : `,"user":${JSON.stringify(shortened(user))}`;
+    const name = peer.commonName === undefined ? "" : `,"common_name":${JSON.stringify(shortened(peer.commonName))}`;
     const way = peer.isGateway === true ? ',"via":"gateway"' : "";
     const head = `{"ts":"${timeText(clock.wallTime())}","method":"${this.#method.path}"${request}`;
     lines.write(`${head}${who}${name},"address":"${peer.address}"${way}${result}}\n`);

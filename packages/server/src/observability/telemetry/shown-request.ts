@@ -7,6 +7,7 @@
 
 import { decodeUtf8, encodeBase64, enumDescriptors, type FieldDescriptor, messageDescriptors } from "@etcd-ts/api";
 import type { TxnRequest } from "@etcd-ts/api/etcdserverpb";
+import { shortened } from "@etcd-ts/cli/internal";
 import type { Budget, Task } from "@etcd-ts/store";
 
 export type Shown = { readonly [name: string]: ShownValue };
@@ -100,6 +101,8 @@ function shownField(room: Room, { kind, type = "" }: FieldDescriptor, value: unk
       return shownWithin(room, type, value as object);
     case "bytes":
       return keyText(value as Uint8Array);
+    case "string":
+      return shortened(value as string);
     case "enum":
       return Object.entries(enumDescriptors[type] ?? {}).find(([, number]) => number === value)?.[0] ?? String(value);
     default:

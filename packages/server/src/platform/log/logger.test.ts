@@ -1,14 +1,16 @@
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { createServer, type Socket } from "node:net";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { gunzipSync } from "node:zlib";
+import { secretsIn } from "@etcd-ts/cli/internal";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { JournalOutput } from "./journal.js";
-import { LineFile } from "./line-file.js";
+import { DirectOutput } from "./direct-output.js";
+import { lineFormat } from "./line-format.js";
 import { LineWriter } from "./line-writer.js";
 import { createNodeLogger } from "./logger.js";
+import { openJournal } from "./open-output.js";
+import { openAuditWriter } from "./writers.js";
 
 let directory: string;
 
@@ -18,13 +20,12 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-const rotation = { megabytesMax: 1, daysMax: 0, backupsMax: 2, localTime: false, compress: false };
-
-test("each output gets every line, as JSON or for people", () => {
+test("each output gets every line, as JSON or for people", async () => {
   const outputs = [join(directory, "a.log"), join(directory, "b.log")];
   const json = createNodeLogger({ level: "info", format: "json", outputs, rotation: undefined });
   json.log("info", "hello", { id: 7n, "remote-addr": "x" });
   json.log("debug", "unheard");
+  await json.close();
   const [first = "", second = ""] = outputs.map((path) => readFileSync(path, "utf8"));
   expect(first).toBe(second);
   expect(JSON.parse(first)).toMatchObject({ level: "info", msg: "hello", id: "7", "remote-addr": "x" });
@@ -37,17 +38,18 @@ test("each output gets every line, as JSON or for people", () => {
   });
   console.log("warn", "careful", { a: 1, b: ["x:y,z", 2] });
   console.log("error", "alone");
+  await console.close();
   const lines = readFileSync(outputs[0] ?? "", "utf8")
     .split("\n")
     .slice(1);
   expect(lines).toEqual([
-    expect.stringMatching(/^2\S+Z\twarn\tplatform\/logger\.test\.ts:\d+\tcareful\t\{"a": 1, "b": \["x:y,z", 2\]\}$/),
+    expect.stringMatching(/^2\S+Z\twarn\tlog\/logger\.test\.ts:\d+\tcareful\t\{"a": 1, "b": \["x:y,z", 2\]\}$/),
     expect.stringMatching(/^\S+\terror\t\S+\talone$/),
     "",
   ]);
 });
 
-test("of many lines alike in a second the first hundred are written, and then each hundredth", () => {
+test("of many lines alike in a second the first hundred are written, and then each hundredth", async () => {
   vi.useFakeTimers({ toFake: ["performance"] });
   try {
     const path = join(directory, "a.log");
@@ -58,6 +60,7 @@ test("of many lines alike in a second the first hundred are written, and then ea
       logger.log("error", "slow");
       vi.advanceTimersByTime(1000);
     }
+    await logger.close();
     const lines = readFileSync(path, "utf8").trimEnd().split("\n");
     expect(lines).toHaveLength(2 * (100 + 9 + 2));
     expect(JSON.parse(lines[108] ?? "")).toMatchObject({ msg: "slow", i: 1000 });
@@ -66,67 +69,54 @@ test("of many lines alike in a second the first hundred are written, and then ea
   }
 });
 
-test("a full file is renamed, and only the newest are kept", async () => {
-  const path = join(directory, "etcd.log");
-  const file = new LineFile(path, rotation);
-  const line = `${"x".repeat(400_000)}\n`;
-  for (let n = 0; n < 12; n++) file.write(line);
-  await vi.waitFor(() => expect(readdirSync(directory)).toHaveLength(3), 120_000);
-  file.close();
-  const names = readdirSync(directory).sort();
-  expect(names[2]).toBe("etcd.log");
-  expect(names[0]).toMatch(/^etcd-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}\.log$/);
-  for (const name of names) expect(readFileSync(join(directory, name), "utf8").length % line.length).toBe(0);
-});
+const settings = { level: "info", format: "json", rotation: undefined } as const;
 
-test("old files are compressed if that is asked for", async () => {
-  const file = new LineFile(join(directory, "etcd.log"), { ...rotation, compress: true });
-  file.write(`${"a".repeat(2 ** 20)}\n`);
-  file.write("b\n");
-  const compressed = await vi.waitFor(() => {
-    const names = readdirSync(directory);
-    expect(names).toHaveLength(2);
-    return names.find((name) => name.endsWith(".log.gz")) ?? expect.fail();
-  }, 120_000);
-  file.close();
-  expect(gunzipSync(readFileSync(join(directory, compressed)))).toHaveLength(2 ** 20 + 1);
-});
-
-test("the journal gets each line with its priority", async () => {
+test("the journal gets each line with its priority, and the fallback those from before it listened", async () => {
   const path = join(directory, "journal");
-  const server = createServer().listen(path);
-  await once(server, "listening");
-  const connected = once(server, "connection") as Promise<[Socket]>;
-  const journal = new JournalOutput(path);
-  journal.write("one\n", "warn");
-  journal.write("two\n", "info");
-  const [socket] = await connected;
-  let text = "";
-  socket.on("data", (chunk) => {
-    text += String(chunk);
-  });
-  await vi.waitFor(() => expect(text).toBe("etcd\n\n6\n1\n0\n0\n0\n<4>one\n<6>two\n"), 120_000);
-  socket.destroy();
+  let [refused, text] = ["", ""];
+  const write = (bytes: Uint8Array) => {
+    refused += Buffer.from(bytes);
+    return bytes.length;
+  };
+  const output = openJournal(path, new DirectOutput({ write }));
+  const lines = new LineWriter(output, { waitingBytesMax: 10_000, delayMs: 0, gapLine: String });
+  lines.write('{"level":"info"}\n');
+  await vi.waitFor(() => expect(refused).toBe('{"level":"info"}\n'), 120_000);
+  const server = createServer((socket) =>
+    socket.end().on("data", (chunk) => {
+      text += chunk;
+    }),
+  );
+  await once(server.listen(path), "listening");
+  lines.write('{"level":"warn"}\n');
+  await vi.waitFor(() => expect(text).toContain("warn"), 120_000);
+  lines.write("time\tfatal\n");
+  await vi.waitFor(() => expect(text).toBe('etcd\n\n6\n1\n0\n0\n0\n<4>{"level":"warn"}\n<2>time\tfatal\n'), 120_000);
+  await lines.close();
   server.close();
 });
 
-test("lines that come faster than they are written are counted, not kept", async () => {
-  const path = join(directory, "audit");
-  let dropped = 0;
-  const lines = new LineWriter(path);
-  lines.onDropped = () => {
-    dropped++;
-  };
-  const line = `${"x".repeat(2 ** 20 - 1)}\n`;
-  for (let n = 0; n < 30; n++) lines.write(line);
-  expect(dropped).toBeGreaterThan(0);
-  await vi.waitFor(() => expect(readFileSync(path).length).toBeGreaterThan(2 ** 20), 120_000);
-  lines.write("last\n");
-  await lines.close();
-  expect(readFileSync(path, "utf8").slice(-40)).toContain(`{"dropped":${dropped}}\nlast\n`);
+test("a wrong path is refused", () => {
+  expect(() => createNodeLogger({ ...settings, outputs: [join(directory, "a/b")] })).toThrow(/ENOENT.*a\/b/);
 });
 
-test("timestamps follow the wall clock when it is set", () => {
+test("a field is shortened, whatever it is made of", () => {
+  const long = "=a:".repeat(500_000);
+  const circular: unknown[] = [];
+  circular.push(circular);
+  const format = lineFormat("json", []);
+  for (const value of [long, new Error(long), [long, long], { a: { long } }, long.split(":"), circular]) {
+    expect(format("warn", { value }).length).toBeLessThan(34_000);
+  }
+  expect(JSON.parse(format("warn", { long })).long).toMatch(/^=a:.*… \(1500000 characters\)$/);
+});
+
+test("a key that looks like a secret is logged as it is", () => {
+  const key = "mailto:bob@example.test?password=no";
+  expect(JSON.parse(lineFormat("json", [])("info", { key })).key).toBe(key);
+});
+
+test("timestamps follow the wall clock when it is set", async () => {
   vi.useFakeTimers({ toFake: ["Date", "performance"] });
   try {
     const path = join(directory, "a.log");
@@ -136,6 +126,7 @@ test("timestamps follow the wall clock when it is set", () => {
       vi.setSystemTime(new Date(`${time}.500Z`));
       logger.log("info", "now");
     }
+    await logger.close();
     expect(readFileSync(path, "utf8").match(/(?<="ts":")[^.]+/g)).toEqual(times);
   } finally {
     vi.useRealTimers();
@@ -146,10 +137,12 @@ test("logs hold neither control characters nor passwords, and their JSON keeps i
   const text = "a\u009b\u202e\u007f\u2028\u{e0001}\u001b\né";
   const [json, console, audit] = ["json", "console", "audit"].map((name) => join(directory, name));
   for (const [format, path] of Object.entries({ json, console })) {
-    const logger = createNodeLogger({ level: "info", format, outputs: [path], rotation: undefined });
+    const secrets = ["https://u:Xyzzy@h:1", "s3://k:Xyzzy/x@b"].flatMap(secretsIn);
+    const logger = createNodeLogger({ ...settings, format, outputs: [path], secrets });
     logger.log("info", text, { text, urls: ["https://u:Xyzzy@h:1"], error: new Error("GET s3://k:Xyzzy/x@b") });
+    await logger.close();
   }
-  const lines = new LineWriter(audit);
+  const lines = openAuditWriter(audit, { log: () => {} });
   lines.write(`${JSON.stringify({ text })}\n`);
   await lines.close();
   for (const path of [json, console, audit]) expect(readFileSync(path, "utf8")).toMatch(/^(?!.*Xyzzy)[\t -~é]+\n$/);

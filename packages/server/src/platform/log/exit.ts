@@ -1,0 +1,77 @@
+/** Gives the logs two seconds when the process ends, and keeps an output that hangs from holding up the end. */
+
+import { isMainThread } from "node:worker_threads";
+
+export const flushMsMax = 2000;
+/** A thread that has not closed its output after this time is blocked in the kernel. */
+const closeMsMax = 2000;
+
+export interface UnflushedWriter {
+  /** Writes what it can without blocking, and returns whether nothing waits any more. */
+  flush(): boolean;
+}
+
+export interface LogThread {
+  close(): void;
+  /** Whether it may be in a system call. */
+  isWorking(): boolean;
+}
+
+let isListening = false;
+
+/** A set that the end of the process has to attend to. */
+function attendedSet<Item>(items: Set<Item>): Pick<Set<Item>, "add" | "delete"> {
+  return {
+    add(item: Item): Set<Item> {
+      if (!isListening) process.on("exit", onExit);
+      isListening = true;
+      return items.add(item);
+    },
+    delete: (item: Item) => items.delete(item),
+  };
+}
+
+const writers = new Set<UnflushedWriter>();
+const threads = new Set<LogThread>();
+export const unflushedWriters: Pick<Set<UnflushedWriter>, "add" | "delete"> = attendedSet(writers);
+export const logThreads: Pick<Set<LogThread>, "add" | "delete"> = attendedSet(threads);
+
+/** As in etcd, the signal's default action ends the process. PID 1 has none, and exits with 0. */
+export function endBySignal(signal: "SIGTERM" | "SIGINT"): void {
+  if (process.pid === 1) process.exit(0);
+  flushLogs();
+  process.removeAllListeners(signal);
+  process.kill(process.pid, signal);
+}
+
+/** Blocks until all lines of this process are written or lost, for two seconds at most. */
+export function flushLogs(): void {
+  waitUntil(() => {
+    let isFlushed = true;
+    // Every writer gets its turn, so that one that is stalled keeps no line from the others.
+    for (const writer of writers) if (!writer.flush()) isFlushed = false;
+    return isFlushed;
+  }, flushMsMax);
+}
+
+/** Blocks this thread. The time comes from `uptime`, which the fake timers of an embedding program's tests leave alone. */
+export function waitUntil(condition: () => boolean, waitMsMax: number): boolean {
+  const deadline = process.uptime() + waitMsMax / 1000;
+  while (!condition()) {
+    if (process.uptime() >= deadline) return false;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+  }
+  return true;
+}
+
+function onExit(code: number): void {
+  flushLogs();
+  for (const thread of threads) thread.close();
+  if (waitUntil(() => ![...threads].some((thread) => thread.isWorking()), closeMsMax) || !isMainThread) return;
+  // Node would wait for the blocked thread for ever. Only a signal ends the process without it.
+  const listeners = process.listeners("exit");
+  for (const listener of listeners.slice(listeners.indexOf(onExit) + 1)) listener(code);
+  process.kill(process.pid, "SIGKILL");
+  // The kernel ignores that signal for PID 1.
+  process.abort();
+}
