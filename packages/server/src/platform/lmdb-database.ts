@@ -26,8 +26,8 @@ import {
   type ScrubPosition,
   storedTableNames,
 } from "../storage/backend/database.js";
-import type { BlockStore, StageOption } from "../storage/blocks/block-database.js";
 import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
+import type { BlockMap, StageOption } from "../storage/blocks/block-map.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
 import { blocksTable, blockTableNames, type Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
@@ -103,7 +103,7 @@ const databaseOptions = {
  */
 let closing: Promise<unknown> = Promise.resolve();
 
-export type RawLmdb = StampedDatabase & BlockStore & { readonly format: DataFormat };
+export type RawLmdb = StampedDatabase & BlockMap & { readonly format: DataFormat };
 
 export interface LmdbOptions extends DatabaseOptions {
   /** Check the first page of every large value, whatever the size of the file. */

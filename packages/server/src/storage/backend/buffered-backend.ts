@@ -29,6 +29,7 @@ import { DeletionLimit } from "./deletion-limit.js";
 import { Generation, makePools } from "./generation.js";
 import { LongRows } from "./long-rows.js";
 import { RecordMerge } from "./record-merge.js";
+import { type RowStore, rowStoreOf } from "./row-store.js";
 
 export interface BufferedBackendOptions {
   readonly clock: Clock;
@@ -63,7 +64,7 @@ const termKey = bytesFromLatin1("term");
 export class BufferedBackend implements Backend {
   observer: BackendObserver | undefined;
   readonly #clock: Clock;
-  readonly #database: Database;
+  readonly #database: RowStore;
   readonly #intervalMs: number;
   readonly #operationsMax: number;
   readonly #bytesMax: number;
@@ -97,7 +98,7 @@ export class BufferedBackend implements Backend {
 
   constructor(options: BufferedBackendOptions) {
     this.#clock = options.clock;
-    this.#database = options.database;
+    this.#database = rowStoreOf(options.database);
     this.#intervalMs = options.commitIntervalMs ?? defaults.commitIntervalMs;
     this.#operationsMax = options.commitOperations ?? defaults.commitOperations;
     this.#bytesMax = options.commitBytes ?? defaults.commitBytes;
@@ -169,22 +170,22 @@ export class BufferedBackend implements Backend {
   }
 
   blockReads(): number {
-    return this.#database.blockReads?.() ?? 0;
+    return this.#database.blockReads();
   }
 
   /** @internal */
   isCold(): boolean {
-    return this.#database.isCold?.() === true;
+    return this.#database.isCold();
   }
 
   /** @internal */
   fetchRecords(main: number, sub: number, count: number, fetches: Fetches): void {
     const key = this.#scratch.subarray(0, writeRevisionKey(this.#scratch, main, sub, false));
-    void this.#database.fetch?.(keyTable, key, { rows: count, reader: fetches.reader })?.then(fetches.begin());
+    void this.#database.fetch(keyTable, key, { rows: count, reader: fetches.reader })?.then(fetches.begin());
   }
 
   damaged(finding: string): Error {
-    return this.#database.damaged?.(finding) ?? new Error(finding);
+    return this.#database.damaged(finding);
   }
 
   putRecord(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {

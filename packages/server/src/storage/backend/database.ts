@@ -1,6 +1,7 @@
 /**
  * The committed part of the live database, as the backend needs it: ordered tables of byte rows, one durable
- * transaction at a time, and reads of one snapshot. Implemented over LMDB in platform/.
+ * transaction at a time, and reads of one snapshot. `Database` is the released port. Inside, the store of rows is
+ * `RowStore` (row-store.ts), and the map of blocks below it is `BlockMap` (blocks/block-map.ts).
  */
 
 import type { BucketName } from "@etcd-ts/store";
@@ -46,7 +47,7 @@ export interface DatabaseSize {
   readonly unusedBytes?: number | undefined;
 }
 
-/** Of a set of rows, whatever their order and however they are stored: see checksums/table-digest.ts. */
+/** The digest of a set of rows, whatever their order and however they are stored: see checksums/table-digest.ts. */
 export interface RowDigest {
   readonly rows: number;
   readonly sum: number;

@@ -27,6 +27,7 @@ import {
   tableNames,
   type WantedRows,
 } from "./database.js";
+import { type RowStore, rowStoreOf } from "./row-store.js";
 
 /** Tells when long work has to let other work of the loop come in between. */
 export interface Pace {
@@ -73,11 +74,13 @@ const bytesPerLook = 128 * 1024;
 /** A database and how many pinned reads of it there are. */
 class Place {
   readonly database: Database;
+  readonly rows: RowStore;
   #pins = 0;
   #whenUnpinned: (() => void)[] = [];
 
   constructor(database: Database) {
     this.database = database;
+    this.rows = rowStoreOf(database);
   }
 
   pin(): PinnedDatabase {
@@ -105,7 +108,7 @@ class Place {
   }
 }
 
-export class LiveDatabase implements Database {
+export class LiveDatabase implements RowStore {
   readonly keySizeMax: number;
   /** Called whenever a read of the database that is live finds damage, before the read throws. */
   onDamage: (error: DatabaseDamagedError) => void = () => {};
@@ -142,7 +145,7 @@ export class LiveDatabase implements Database {
   }
 
   digest(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined {
-    return this.#place.database.digest?.(table, lo, hi);
+    return this.#place.rows.digest(table, lo, hi);
   }
 
   /** See `DatabaseIntegrity.scrub`; undefined when the database has none. */
@@ -151,27 +154,27 @@ export class LiveDatabase implements Database {
   }
 
   isInPlace(): boolean {
-    return this.#place.database.isInPlace?.() ?? true;
+    return this.#place.rows.isInPlace();
   }
 
   blockReads(): number {
-    return this.#place.database.blockReads?.() ?? 0;
+    return this.#place.rows.blockReads();
   }
 
   isCold(): boolean {
-    return this.#place.database.isCold?.() === true;
+    return this.#place.rows.isCold();
   }
 
   fetch(table: number, key: Uint8Array, wanted: WantedRows): Promise<void> | undefined {
-    return this.#place.database.fetch?.(table, key, wanted);
+    return this.#place.rows.fetch(table, key, wanted);
   }
 
-  damaged(finding: string): Error | undefined {
-    return this.#place.database.damaged?.(finding);
+  damaged(finding: string): Error {
+    return this.#place.rows.damaged(finding);
   }
 
   diskFreeBytes(): number | undefined {
-    return this.#place.database.diskFreeBytes?.();
+    return this.#place.rows.diskFreeBytes();
   }
 
   commit(batch: Batch): Promise<Committed> {

@@ -3,87 +3,24 @@ import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/a
 import { expect, test } from "vitest";
 import { nodeClock } from "../../platform/clock.js";
 import { nodeDigest } from "../../platform/digest.js";
-import { BatchWriter, forEachOperation } from "../backend/batch.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
-import { type Batch, type Database, type PinnedDatabase, type ScrubPosition, tableNames } from "../backend/database.js";
+import { type PinnedDatabase, tableNames } from "../backend/database.js";
 import { LiveDatabase } from "../backend/live-database.js";
 import { TableDigest } from "../checksums/table-digest.js";
-import { type BlockDatabase, openBlocks } from "./block-database.js";
+import { openBlocks } from "./block-database.js";
+import {
+  type Change,
+  commit,
+  drawFrom,
+  keyOf,
+  lookUp,
+  open,
+  rowsOf,
+  Store,
+  scrub,
+  table,
+} from "./testing/block-fixture.js";
 import { blockLimits } from "./tree-builder.js";
-
-const table = 6;
-const tiny = { leafBytes: 300, leafRows: 8, branchEntries: 4, compressedBytesMin: 40 };
-
-/** Blocks that a test can damage. Like LMDB's, its reads see a commit before the promise resolves. */
-class Store {
-  readonly keySizeMax = 100;
-  tables = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>()];
-  reads = 0;
-  writtenBytes = 0;
-  during = (): void => {};
-  refresh = () => {};
-  size = () => ({ sizeBytes: 0, sizeInUseBytes: 0 });
-  close = async () => {};
-  scan: Database["scan"] = (number, _lo, _hi, visit) => {
-    for (const [key, value] of this.tables[number]!) visit(bytesFromLatin1(key), value);
-  };
-  get(number: number, key: Uint8Array, tables = this.tables) {
-    this.reads++;
-    return tables[number]!.get(latin1FromBytes(key));
-  }
-  pin() {
-    const { tables } = this;
-    return { get: (number: number, key: Uint8Array) => this.get(number, key, tables), scan() {}, release() {} };
-  }
-  async commit(batch: Batch) {
-    this.tables = this.tables.map((rows) => new Map(rows));
-    forEachOperation(batch, (number, key, value) => {
-      this.writtenBytes += value?.length ?? 0;
-      if (value === undefined) expect(this.tables[number]!.delete(latin1FromBytes(key))).toBe(true);
-      else this.tables[number]!.set(latin1FromBytes(key), value);
-    });
-    this.during();
-    return this.size();
-  }
-}
-
-const open = (store: Store, limits = tiny) => openBlocks(store, { path: "/data.mdb", crc32c, limits });
-const keyOf = (number: number) => String(number).padStart(6, "0");
-type Change = readonly [key: string, value?: string | undefined];
-
-function commit(database: Database, changes: readonly Change[]) {
-  const writer = new BatchWriter();
-  for (const [key, value] of changes) {
-    writer.add(table, bytesFromLatin1(key), value === undefined ? value : bytesFromLatin1(value));
-  }
-  return database.commit(writer.upTo(writer.place));
-}
-
-function rowsOf(database: Pick<PinnedDatabase, "scan">, lo = "", hi?: string) {
-  const rows: Change[] = [];
-  const end = hi === undefined ? hi : bytesFromLatin1(hi);
-  database.scan(table, bytesFromLatin1(lo), end, (k, v) => rows.push([latin1FromBytes(k), latin1FromBytes(v)]) > 0);
-  return rows;
-}
-
-function lookUp(database: Database, key: string) {
-  const value = database.get(table, bytesFromLatin1(key));
-  return value && latin1FromBytes(value);
-}
-
-async function scrub(database: BlockDatabase) {
-  let from: ScrubPosition | undefined;
-  do from = (await database.scrub(from, 1000)).next;
-  while (from !== undefined);
-}
-
-function drawFrom(seed: number) {
-  let state = seed;
-  return (bound: number) => {
-    state = (Math.imul(state, 1103515245) + 12345) >>> 0;
-    return (state >>> 8) % bound;
-  };
-}
 
 test.each([1, 2])("reads, pins and digests agree with a sorted map (seed %i)", async (seed) => {
   const draw = drawFrom(seed);

@@ -1,5 +1,5 @@
 /**
- * Data format 2: the database port over a raw database that stores blocks. Each table is a tree of blocks in which
+ * Data format 2: the store of rows over a map of blocks. Each table is a tree of blocks in which
  * every reference carries the checksum of its block, up to one root. Blocks never change: a commit stores new ones,
  * removes those that they replace, and replaces the root, all in one transaction of the raw database.
  *
@@ -26,37 +26,20 @@ import {
   tableNames,
   type WantedRows,
 } from "../backend/database.js";
+import type { RowStore } from "../backend/row-store.js";
 import { DatabaseDamagedError, isDamage, isStructureError } from "../checksums/damage.js";
 import { describeCopyDifference, TableDigest } from "../checksums/table-digest.js";
 import { BlockDamage, type Codec } from "./block.js";
 import { TreeCache } from "./block-cache.js";
-import { BlockFetcher, type Prefetcher } from "./block-fetcher.js";
+import { BlockFetcher } from "./block-fetcher.js";
+import type { BlockMap, ReadTransaction, StageOption } from "./block-map.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { portableLz4 } from "./lz4.js";
 import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, rootTable } from "./root.js";
 import { type ScrubReport, scrubBlocks } from "./scrub.js";
 import type { BlockLimits } from "./tree-builder.js";
 import { TreeReader } from "./tree-reader.js";
-import { type WriteOptions, writeBlocks } from "./tree-writer.js";
-
-/**
- * The raw database, with the tables of `blockTableNames`. It may offer another thread for the work on blocks. These
- * methods return undefined when the work is too small for that, and reject with `BlockDamage`.
- */
-export interface BlockStore extends Database {
-  /** `writeBlocks`, then a commit of the result. */
-  commitOffLoop?(
-    root: Root,
-    batch: Batch,
-    options?: StageOption,
-  ): Promise<Committed & { readonly root: Root }> | undefined;
-  /** @internal Absent where there is no disk. */
-  readonly prefetcher?: Prefetcher | undefined;
-  /** `scrubBlocks`. */
-  scrubOffLoop?(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined;
-}
-
-export type StageOption = Pick<WriteOptions, "isStaged">;
+import { writeBlocks } from "./tree-writer.js";
 
 export interface BlockDatabaseOptions {
   /** The file that errors name. */
@@ -80,7 +63,7 @@ const cacheBytesPerFetchedBlock = 4 << 10;
 const fetchRoundsMax = 16;
 
 /** Takes over `store`. Closes it and rejects with `DatabaseDamagedError` when the root or the top of a tree is damaged. */
-export async function openBlocks(store: BlockStore, options: BlockDatabaseOptions): Promise<BlockDatabase> {
+export async function openBlocks(store: BlockMap, options: BlockDatabaseOptions): Promise<BlockDatabase> {
   const source = { raw: store, codec: { crc32c: options.crc32c, lz4: options.lz4 ?? portableLz4 } };
   try {
     const root = readRoot(store);
@@ -95,16 +78,16 @@ export async function openBlocks(store: BlockStore, options: BlockDatabaseOption
 
 /** The state of one moment, and how many use it. */
 interface SharedPin {
-  readonly raw: PinnedDatabase;
+  readonly raw: ReadTransaction;
   readonly reader: TreeReader;
   users: number;
 }
 
-export class BlockDatabase implements Database, DatabaseIntegrity {
+export class BlockDatabase implements RowStore, DatabaseIntegrity {
   readonly format = 2;
   readonly keySizeMax: number;
   onDamage: (error: DatabaseDamagedError) => void = () => {};
-  readonly #store: BlockStore;
+  readonly #store: BlockMap;
   readonly #source: BlockSource;
   readonly #options: BlockDatabaseOptions;
   readonly #cache = new TreeCache();
@@ -125,7 +108,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
   #queue: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(store: BlockStore, source: BlockSource, root: Root, options: BlockDatabaseOptions) {
+  constructor(store: BlockMap, source: BlockSource, root: Root, options: BlockDatabaseOptions) {
     this.keySizeMax = store.keySizeMax;
     this.#store = store;
     this.#source = source;
@@ -357,7 +340,7 @@ export class BlockDatabase implements Database, DatabaseIntegrity {
 
 const firstPosition: ScrubPosition = { table: 0, key: emptyBytes };
 
-function readRoot(store: Database): Root {
+function readRoot(store: BlockMap): Root {
   const stored = store.get(rootTable, rootKey);
   if (stored !== undefined) return decodeRoot(stored);
   store.scan(blocksTable, emptyBytes, undefined, () => {

@@ -13,6 +13,7 @@
  * readable, and a row that moves to another block takes its checksum along: rewriting cannot make damage look intact.
  */
 
+import { assert } from "@etcd-ts/api";
 import type { Digest } from "../../env.js";
 import { compareKey, int32At, setInt32 } from "./fields.js";
 import type { Lz4 } from "./lz4.js";
@@ -61,9 +62,25 @@ export class Block {
     return this.bytes[0] === blockKind.leaf && this.bytes.length === this.decodedSize;
   }
 
+  get isBranch(): boolean {
+    return this.bytes[0] === blockKind.branch;
+  }
+
+  /** Whether the header describes these bytes, and the keys ascend. The bytes may be anything. */
+  isWellFormed(): boolean {
+    if (this.count === 0 || this.#keysAt > this.bytes.length || this.#valuesAt > this.bytes.length) return false;
+    for (let position = 0; position < this.count; position++) {
+      if (this.#keyAt(position + 1) < this.#keyAt(position) || this.#keyAt(position + 1) > this.#valuesAt) return false;
+      if (this.#valueAt(position + 1) < this.#valueAt(position)) return false;
+      if (position > 0 && this.compare(position - 1, this.key(position)) >= 0) return false;
+    }
+    if (this.bytes[0] === blockKind.compressedLeaf) return this.bytes.length <= this.decodedSize;
+    return this.isPlain || (this.isBranch && this.bytes.length === this.decodedSize);
+  }
+
   /** The checksum that a reference to this block must have. The bytes may be anything. */
   checksumAs(id: number, { crc32c }: Codec): number | undefined {
-    const end = this.bytes[0] === blockKind.branch ? this.bytes.length : this.#valuesAt;
+    const end = this.isBranch ? this.bytes.length : this.#valuesAt;
     return end < this.#keysAt || end > this.bytes.length ? undefined : crc32c(id >>> 0, this.bytes, 0, end) | 0;
   }
 
@@ -76,7 +93,7 @@ export class Block {
     return this.bytes.subarray(this.#valueAt(position), this.#valueAt(position + 1));
   }
 
-  /** Of key and value. */
+  /** The bytes that key and value take together. */
   size(position: number): number {
     return this.#keyAt(position + 1) - this.#keyAt(position) + this.#valueAt(position + 1) - this.#valueAt(position);
   }
@@ -96,7 +113,7 @@ export class Block {
     return (found | 0) === this.checksum(position);
   }
 
-  /** Of a branch. */
+  /** Only a branch has references. */
   reference(position: number): Reference {
     return decodeReference(this.bytes, this.#valueAt(position), this.#valueAt(position + 1));
   }
@@ -124,7 +141,7 @@ export class Block {
     return position < this.count && this.compare(position, key) === 0 ? position : -1;
   }
 
-  /** Of a branch: the entry below which `key` belongs. */
+  /** The entry of a branch below which `key` belongs. */
   childFor(key: Uint8Array): number {
     const position = this.lowerBound(key);
     return position < this.count && this.compare(position, key) === 0 ? position : Math.max(0, position - 1);
@@ -165,8 +182,16 @@ export class Block {
   }
 }
 
+/** The block matches the reference's checksum, so only a bug in a writer can make the two disagree. */
+export function assertDescribes({ entries, rows, deleted }: Reference, block: Block): void {
+  assert(entries === block.count, "a reference counts the entries of its block");
+  if (block.isBranch) assert(deleted.length === 0, "only leaves have deleted rows");
+  else assert(rows + deleted.length === entries, "each row of a leaf is either counted or deleted");
+}
+
 /** Lays out 1 to 255 entries, uncompressed, in the bytes that `allocate` returns. */
 export function encodeBlock(kind: number, entries: readonly Entry[], allocate: (size: number) => Uint8Array): Block {
+  assert(entries.length <= 0xff, "the number of entries fits into a byte");
   let keyBytes = 0;
   let valueBytes = 0;
   for (const { key, value } of entries) {

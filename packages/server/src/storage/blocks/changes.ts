@@ -3,6 +3,7 @@
  * One entry can write millions of rows, so an operation is held as a number and not as an object.
  */
 
+import { assert } from "@etcd-ts/api";
 import { deletionFlag, operationHeaderBytes } from "../backend/batch.js";
 import type { Batch } from "../backend/database.js";
 import { compareKey, int32At, uint16At } from "./fields.js";
@@ -23,16 +24,14 @@ export class Changes {
   static of(batch: Batch): ReadonlyMap<number, Changes> {
     const tables = new Map<number, Changes>();
     for (const [number, block] of batch.entries()) {
-      for (
-        let at = 0;
-        at < block.length;
-        at += operationHeaderBytes + uint16At(block, at + 1) + int32At(block, at + 3)
-      ) {
+      let at = 0;
+      for (; at < block.length; at += operationHeaderBytes + uint16At(block, at + 1) + int32At(block, at + 3)) {
         const table = (block[at] as number) & ~deletionFlag;
         const changes = tables.get(table);
         if (changes === undefined) tables.set(table, new Changes(batch, [number * blockFactor + at]));
         else changes.#places.push(number * blockFactor + at);
       }
+      assert(at === block.length, "a batch consists of whole operations");
     }
     for (const changes of tables.values()) changes.#sort();
     return tables;
@@ -54,6 +53,14 @@ export class Changes {
     if (((block[at] as number) & deletionFlag) !== 0) return undefined;
     const start = at + operationHeaderBytes + uint16At(block, at + 1);
     return block.subarray(start, start + int32At(block, at + 3));
+  }
+
+  /** The bytes of key and value; undefined for a deletion. */
+  putSize(position: number): number | undefined {
+    const place = this.#places[position] as number;
+    const block = this.#blockOf(place);
+    const at = place >>> 0;
+    return ((block[at] as number) & deletionFlag) === 0 ? uint16At(block, at + 1) + int32At(block, at + 3) : undefined;
   }
 
   /** The first position in [from, to) whose key is not below `key`; `to` when there is none. */

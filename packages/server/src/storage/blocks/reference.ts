@@ -4,7 +4,7 @@
  *     u48 id, i32 checksum, u8 entries, u48 rows, u48 bytes, i32 sum, i32 weighted, then one u8 for each deleted row
  */
 
-import { emptyBytes } from "@etcd-ts/api";
+import { assert, emptyBytes } from "@etcd-ts/api";
 import type { RowDigest } from "../backend/database.js";
 import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
 
@@ -12,11 +12,11 @@ import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
 export interface Reference extends RowDigest {
   /** Never used again for another block, so a block cannot have an older version. */
   readonly id: number;
-  /** Of the block's header: see block.ts. */
+  /** It covers the block's header: see block.ts. */
   readonly checksum: number;
   /** Entries in the block itself. */
   readonly entries: number;
-  /** Of keys and values, uncompressed. */
+  /** The size of keys and values, uncompressed. */
   readonly bytes: number;
   /** Positions of the rows that a leaf still holds although they are deleted. */
   readonly deleted: Uint8Array;
@@ -25,6 +25,11 @@ export interface Reference extends RowDigest {
 const fixedBytes = 31;
 
 export function encodeReference(reference: Reference): Uint8Array {
+  assert(reference.rows > 0, "no block is kept without a row");
+  assert(
+    reference.deleted.every((position) => position < reference.entries),
+    "a deleted row is one of its leaf",
+  );
   const bytes = new Uint8Array(fixedBytes + reference.deleted.length);
   setUint48(bytes, 0, reference.id);
   setInt32(bytes, 6, reference.checksum);
@@ -37,7 +42,7 @@ export function encodeReference(reference: Reference): Uint8Array {
   return bytes;
 }
 
-/** Of bytes[start, end), which were checked. The result shares no memory with them. */
+/** Decodes bytes[start, end), which were checked. The result shares no memory with them. */
 export function decodeReference(bytes: Uint8Array, start: number, end: number): Reference {
   return {
     id: uint48At(bytes, start),

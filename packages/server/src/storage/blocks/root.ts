@@ -9,7 +9,7 @@
  *     i32  CRC-32C of all of the above
  */
 
-import { bytesFromLatin1, crc32c, emptyBytes } from "@etcd-ts/api";
+import { assert, bytesFromLatin1, crc32c, emptyBytes } from "@etcd-ts/api";
 import { writeUint64 } from "@etcd-ts/store/internal/rows";
 import { BlockDamage } from "./block.js";
 import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
@@ -67,6 +67,8 @@ export function encodeRoot({ nextId, peakBytes, trees }: Root): Uint8Array {
   setUint48(bytes, 7, peakBytes);
   let at = headerBytes;
   for (const [table, reference] of references.entries()) {
+    assert(reference.length <= 0xff, "the size of a reference fits into a byte");
+    assert((trees[table]?.top.id ?? 0) < nextId, "a root names only blocks that were stored before it");
     bytes[at] = trees[table]?.height ?? 0;
     bytes[at + 1] = reference.length;
     bytes.set(reference, at + 2);

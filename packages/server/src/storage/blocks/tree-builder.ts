@@ -3,16 +3,16 @@
  * one unfinished block for each level, and stores a block when it is full or when a subtree follows it.
  */
 
-import { emptyBytes } from "@etcd-ts/api";
+import { assert, compareBytes, emptyBytes } from "@etcd-ts/api";
 import { TableDigest } from "../checksums/table-digest.js";
-import { type Block, blockKind, type Codec, type Entry, encodeBlock } from "./block.js";
+import { assertDescribes, type Block, blockKind, type Codec, type Entry, encodeBlock } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
 import { encodeReference, type Reference } from "./reference.js";
 import type { Tree } from "./root.js";
 
 /** How blocks are cut. Readers take any cut, so these may change without a new format. */
 export interface BlockLimits {
-  /** Of keys and values before compression, unless the leaf has one row. LZ4 looks back 64 KiB. */
+  /** The most bytes of keys and values before compression, unless the leaf has one row. LZ4 looks back 64 KiB. */
   readonly leafBytes: number;
   /** At most 224, so that a reference with its deleted rows fits into the root. */
   readonly leafRows: number;
@@ -49,6 +49,8 @@ export class TreeBuilder {
   #rowBytes = 0;
   /** By height: the subtrees that have no parent yet. */
   readonly #levels: Subtree[][] = [];
+  /** The key of the row or subtree that was added last. */
+  #lastKey: Uint8Array | undefined;
 
   constructor(codec: Codec, limits: BlockLimits, store: StoreBlock) {
     this.#codec = codec;
@@ -58,6 +60,7 @@ export class TreeBuilder {
 
   /** Its bytes must not change until the tree is finished. */
   addRow(row: Entry): void {
+    this.#advanceTo(row.key);
     const size = row.key.length + row.value.length;
     if (this.#rows.length >= this.#limits.leafRows || this.#rowBytes + size > this.#limits.leafBytes) this.#endLeaf();
     this.#rows.push(row);
@@ -65,6 +68,7 @@ export class TreeBuilder {
   }
 
   addSubtree(subtree: Subtree, height: number): void {
+    this.#advanceTo(subtree.key);
     this.#endLeaf();
     for (let below = 1; below < height; below++) this.#endBranch(below);
     this.#push(subtree, height);
@@ -97,6 +101,11 @@ export class TreeBuilder {
       this.#endBranch(height);
     }
     return undefined;
+  }
+
+  #advanceTo(key: Uint8Array): void {
+    assert(this.#lastKey === undefined || compareBytes(this.#lastKey, key) < 0, "the keys of a tree ascend");
+    this.#lastKey = key;
   }
 
   #endLeaf(): void {
@@ -142,9 +151,11 @@ export class TreeBuilder {
   }
 
   #stored(block: Block, { rows, sum, weighted }: TableDigest, bytes: number): Subtree {
+    assert(block.isWellFormed(), "a new block has ascending keys and the size that its header gives");
     const id = this.#store(block.bytes);
     const checksum = block.checksumAs(id, this.#codec) as number;
     const reference = { id, checksum, entries: block.count, rows, bytes, sum, weighted, deleted: emptyBytes };
+    assertDescribes(reference, block);
     return { key: block.key(0).slice(), reference };
   }
 

@@ -3,7 +3,7 @@
  * its checksum, so a row is either returned as it was written, or known not to exist, or `BlockDamage` is thrown.
  */
 
-import { compareBytes } from "@etcd-ts/api";
+import { assert, compareBytes } from "@etcd-ts/api";
 import { BufferPool } from "../backend/buffer-pool.js";
 import type { DatabaseRowVisitor, RowDigest } from "../backend/database.js";
 import { describeRow } from "../checksums/damage.js";
@@ -43,6 +43,7 @@ export class TreeReader {
     const leaf =
       this.#cache.leaves.get(reference.id) ??
       this.#cache.takeLeaf(reference.id, readBlock(this.#source, table, reference), this.#source.codec);
+    assert(!leaf.isBranch, "all leaves are at the same depth");
     const position = leaf.find(key);
     return position < 0 || isDeleted(reference, position) ? undefined : this.#checkedValue(table, leaf, position);
   }
@@ -57,6 +58,7 @@ export class TreeReader {
       while (cursor.next !== undefined && (hi === undefined || compareBytes(cursor.next, hi) < 0)) {
         const reference = this.findLeaf(table, tree, cursor.next, cursor);
         const stored = readBlock(this.#source, table, reference);
+        assertLeafBefore(stored, cursor);
         const start = stored.lowerBound(lo);
         const end = hi === undefined ? stored.count : stored.lowerBound(hi);
         if (start >= end) continue;
@@ -71,7 +73,7 @@ export class TreeReader {
     }
   }
 
-  /** Of the rows with lo ≤ key < hi, from the references on two paths through the tree. No value is read. */
+  /** The digest of the rows with lo ≤ key < hi, from the references on two paths through the tree. No value is read. */
   digest(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest {
     const digest = new TableDigest();
     const tree = this.#root.trees[table];
@@ -151,11 +153,18 @@ export class TreeReader {
   #branch(table: number, reference: Reference): Block {
     const cache = this.#cache.branches;
     const { id } = reference;
-    return cache.get(id) ?? cache.add(id, readBlock(this.#source, table, reference), this.#source.codec);
+    const branch = cache.get(id) ?? cache.add(id, readBlock(this.#source, table, reference), this.#source.codec);
+    assert(branch.isBranch, "all blocks above the leaves are branches");
+    return branch;
   }
 
   #checkedValue(table: number, leaf: Block, position: number): Uint8Array {
     if (leaf.isIntact(position, this.#source.codec)) return leaf.value(position);
     throw new BlockDamage(`${describeRow(table, leaf.key(position))} does not match its checksum`);
   }
+}
+
+function assertLeafBefore(leaf: Block, { next }: Cursor): void {
+  assert(!leaf.isBranch, "all leaves are at the same depth");
+  assert(next === undefined || leaf.compare(leaf.count - 1, next) < 0, "a leaf ends before the next one begins");
 }

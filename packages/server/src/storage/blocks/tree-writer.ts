@@ -3,7 +3,7 @@
  * replaced, so the cost follows the batch and not the table. It keeps no state between batches and runs on any thread.
  */
 
-import { emptyBytes } from "@etcd-ts/api";
+import { assert, emptyBytes } from "@etcd-ts/api";
 import { BatchWriter } from "../backend/batch.js";
 import type { Batch } from "../backend/database.js";
 import { TableDigest } from "../checksums/table-digest.js";
@@ -48,6 +48,9 @@ export function writeBlocks(
     trees[table] = new TreeUpdate({ source, table, changes, builder, limits, remove }).run(trees[table]);
   }
   const root = { nextId, peakBytes: Math.max(before.peakBytes, dataBytes(trees)), trees };
+  const replaced = new Set(replacedIds);
+  assert(replaced.size === replacedIds.length, "a block is replaced once");
+  assert(!trees.some((tree) => tree !== undefined && replaced.has(tree.top.id)), "a root names no replaced block");
   if (isStaged) return { batch: output.upTo(output.place), root: { ...root, replacedIds } };
   for (const id of replacedIds) output.add(blocksTable, blockKey(id), undefined);
   output.add(rootTable, rootKey, encodeRoot(root));
@@ -71,6 +74,8 @@ class TreeUpdate {
   readonly #parts: UpdateParts;
   /** How the leaf that was read last is stored. */
   readonly #lastLeaf = { isPlain: false };
+  /** What the new tree must hold. It is worked out from the changes, apart from what the builder is given. */
+  readonly #expected = { rows: 0, bytes: 0 };
 
   constructor(parts: UpdateParts) {
     this.#parts = parts;
@@ -78,9 +83,37 @@ class TreeUpdate {
 
   run(tree: Tree | undefined): Tree | undefined {
     const { changes, builder } = this.#parts;
+    this.#expectAdded(tree);
     if (tree === undefined) this.#addChanges(0, changes.count);
     else this.#update({ key: emptyBytes, reference: tree.top }, tree.height, 0, changes.count);
-    return builder.finish();
+    const updated = builder.finish();
+    assert((updated?.top.rows ?? 0) === this.#expected.rows, "a tree gains and loses only the rows of the batch");
+    assert((updated?.top.bytes ?? 0) === this.#expected.bytes, "a tree gains and loses only the bytes of the batch");
+    return updated;
+  }
+
+  #expectAdded(tree: Tree | undefined): void {
+    const { changes } = this.#parts;
+    this.#expect(tree?.top.rows ?? 0, tree?.top.bytes ?? 0);
+    for (let change = 0; change < changes.count; change++) {
+      const size = changes.putSize(change);
+      if (size !== undefined) this.#expect(1, size);
+    }
+  }
+
+  /** Subtracts the rows of the leaf that the changes delete or overwrite. */
+  #expectRemoved(leaf: Block, reference: Reference, lo: number, hi: number): void {
+    for (let change = lo; change < hi; change++) {
+      const key = this.#parts.changes.key(change);
+      const position = leaf.lowerBound(key);
+      if (position === leaf.count) return;
+      if (leaf.compare(position, key) === 0 && !isDeleted(reference, position)) this.#expect(-1, -leaf.size(position));
+    }
+  }
+
+  #expect(rows: number, bytes: number): void {
+    this.#expected.rows += rows;
+    this.#expected.bytes += bytes;
   }
 
   #update(subtree: Subtree, height: number, lo: number, hi: number): void {
@@ -91,6 +124,7 @@ class TreeUpdate {
   #updateBranch(reference: Reference, height: number, lo: number, hi: number): void {
     const { source, table, changes, builder, remove } = this.#parts;
     const branch = this.#decode(readBlock(source, table, reference));
+    assert(branch.isBranch, "all blocks above the leaves are branches");
     remove(reference);
     const endOf = (position: number, from: number): number =>
       position + 1 < branch.count ? changes.lowerBound(branch.key(position + 1), from, hi) : hi;
@@ -113,6 +147,8 @@ class TreeUpdate {
   #updateLeaf({ key, reference }: Subtree, lo: number, hi: number): void {
     const { source, table, builder, remove } = this.#parts;
     const stored = readBlock(source, table, reference);
+    assert(!stored.isBranch, "all leaves are at the same depth");
+    this.#expectRemoved(stored, reference, lo, hi);
     this.#lastLeaf.isPlain = stored.isPlain;
     if (hi > lo && this.#isAppendToFull(stored, lo)) {
       builder.addSubtree({ key, reference }, 1);

@@ -1,0 +1,83 @@
+/** A map of blocks in memory, and helpers that read and write the rows above it as text. */
+
+import { assert, bytesFromLatin1, crc32c, latin1FromBytes } from "@etcd-ts/api";
+import { BatchWriter, forEachOperation } from "../../backend/batch.js";
+import type { Batch, Database, DatabaseSize, PinnedDatabase, ScrubPosition } from "../../backend/database.js";
+import { type BlockDatabase, openBlocks } from "../block-database.js";
+import type { BlockMap, ReadTransaction } from "../block-map.js";
+import type { BlockLimits } from "../tree-builder.js";
+
+export const table = 6;
+export const tiny: BlockLimits = { leafBytes: 300, leafRows: 8, branchEntries: 4, compressedBytesMin: 40 };
+
+/** Blocks that a test can damage. Like LMDB's, its reads see a commit before the promise resolves. */
+export class Store implements BlockMap {
+  readonly keySizeMax = 100;
+  tables: Map<string, Uint8Array>[] = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>()];
+  reads = 0;
+  writtenBytes = 0;
+  during = (): void => {};
+  refresh = (): void => {};
+  size = (): DatabaseSize => ({ sizeBytes: 0, sizeInUseBytes: 0 });
+  close = async (): Promise<void> => {};
+  scan: Database["scan"] = (number, _lo, _hi, visit) => {
+    for (const [key, value] of this.tables[number] ?? []) visit(bytesFromLatin1(key), value);
+  };
+  get(number: number, key: Uint8Array, tables: Store["tables"] = this.tables): Uint8Array | undefined {
+    this.reads++;
+    return tables[number]?.get(latin1FromBytes(key));
+  }
+  pin(): ReadTransaction {
+    const { tables } = this;
+    return { get: (number: number, key: Uint8Array) => this.get(number, key, tables), release() {} };
+  }
+  async commit(batch: Batch): Promise<DatabaseSize> {
+    this.tables = this.tables.map((rows) => new Map(rows));
+    forEachOperation(batch, (number, key, value) => {
+      this.writtenBytes += value?.length ?? 0;
+      if (value === undefined) assert(this.tables[number]?.delete(latin1FromBytes(key)) === true, "it is stored");
+      else this.tables[number]?.set(latin1FromBytes(key), value);
+    });
+    this.during();
+    return this.size();
+  }
+}
+
+export const open = (store: Store, limits: BlockLimits = tiny): Promise<BlockDatabase> =>
+  openBlocks(store, { path: "/data.mdb", crc32c, limits });
+export const keyOf = (number: number): string => String(number).padStart(6, "0");
+export type Change = readonly [key: string, value?: string | undefined];
+
+export function commit(database: Database, changes: readonly Change[]): Promise<unknown> {
+  const writer = new BatchWriter();
+  for (const [key, value] of changes) {
+    writer.add(table, bytesFromLatin1(key), value === undefined ? value : bytesFromLatin1(value));
+  }
+  return database.commit(writer.upTo(writer.place));
+}
+
+export function rowsOf(database: Pick<PinnedDatabase, "scan">, lo = "", hi?: string): Change[] {
+  const rows: Change[] = [];
+  const end = hi === undefined ? hi : bytesFromLatin1(hi);
+  database.scan(table, bytesFromLatin1(lo), end, (k, v) => rows.push([latin1FromBytes(k), latin1FromBytes(v)]) > 0);
+  return rows;
+}
+
+export function lookUp(database: Database, key: string): string | undefined {
+  const value = database.get(table, bytesFromLatin1(key));
+  return value && latin1FromBytes(value);
+}
+
+export async function scrub(database: BlockDatabase): Promise<void> {
+  let from: ScrubPosition | undefined;
+  do from = (await database.scrub(from, 1000)).next;
+  while (from !== undefined);
+}
+
+export function drawFrom(seed: number): (bound: number) => number {
+  let state = seed;
+  return (bound: number) => {
+    state = (Math.imul(state, 1103515245) + 12345) >>> 0;
+    return (state >>> 8) % bound;
+  };
+}
