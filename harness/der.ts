@@ -94,3 +94,19 @@ export function derTime(ms: number): Uint8Array {
   const isUtcTime = Number(digits.slice(0, 4)) < 2050;
   return der(isUtcTime ? derTag.utcTime : derTag.generalizedTime, encodeUtf8(isUtcTime ? digits.slice(2) : digits));
 }
+
+/** Encodes a revocation list without a signature. */
+export function derRevocationList(version: number, ...serials: readonly Uint8Array[]): Uint8Array {
+  const time = der(derTag.utcTime, new TextEncoder().encode("260101000000Z"));
+  const rows = serials.map((serial) => der(derTag.sequence, derInteger(serial), time));
+  const body = der(
+    derTag.sequence,
+    derInteger(Uint8Array.of(version)),
+    der(derTag.sequence),
+    der(derTag.sequence),
+    time,
+    time,
+    ...(rows.length === 0 ? [] : [der(derTag.sequence, ...rows)]),
+  );
+  return der(derTag.sequence, body, der(derTag.sequence), der(derTag.bitString));
+}

@@ -5,7 +5,6 @@
  */
 
 import { constants } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
 import type { TlsGuard, TlsSource } from "@etcd-ts/grpc";
 import {
@@ -27,11 +26,12 @@ import { disallowed, misplaced, revoked, type ShownCertificate } from "../tls/ce
 import { openSslCiphers } from "../tls/cipher-suites.js";
 import { handshakeFault } from "../tls/handshake-faults.js";
 import type { PeerTls } from "./peer-http.js";
+import { RevocationFile } from "./revocation-file.js";
 import { WatchedFiles } from "./watched-files.js";
 
 type TlsEnv = Pick<Env, "dns" | "logger">;
 
-/** What may be spoken. */
+/** The versions and cipher suites that are allowed. */
 export type TlsVersions = Pick<MemberConfig, "cipherSuites" | "tlsMaxVersion" | "tlsMinVersion">;
 
 const nodeVersions: Readonly<Record<TlsVersion, "TLSv1.2" | "TLSv1.3">> = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" };
@@ -111,7 +111,7 @@ function trustSource({ trustedCaFile }: TlsFiles): () => TrustStore {
 }
 
 export interface GuardOptions {
-  /** In the log. */
+  /** The log names the port by this. */
   readonly endpoint: "client" | "peer";
   /** Whether a certificate must be good for the address it comes from. */
   readonly checksAddress: boolean;
@@ -120,6 +120,7 @@ export interface GuardOptions {
 /** Refuses clients whose certificate is not accepted, and logs why. Source: etcd embed/config_logging.go. */
 export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): TlsGuard {
   const trust = trustSource(files);
+  const revocations = files.crlFile === "" ? undefined : new RevocationFile(files.crlFile);
   const logRefusal = (socket: TLSSocket, error: string, level: "debug" | "warn"): void => {
     const certificate = shownBy(socket);
     env.logger.log(level, `rejected connection on ${options.endpoint} endpoint`, {
@@ -143,7 +144,7 @@ export function tlsGuard(files: TlsFiles, env: TlsEnv, options: GuardOptions): T
       return refusal?.alert;
     },
     async admits(socket) {
-      const error = await laterRefusal(socket, files, trust(), env, options).catch(String);
+      const error = await laterRefusal(socket, revocations, trust(), env, options).catch(String);
       if (error !== undefined) logRefusal(socket, error, "warn");
       return error === undefined;
     },
@@ -179,7 +180,7 @@ function handshakeRefusal(
 /** What etcd checks after the handshake. */
 async function laterRefusal(
   socket: TLSSocket,
-  files: TlsFiles,
+  revocations: RevocationFile | undefined,
   trust: TrustStore,
   env: TlsEnv,
   options: GuardOptions,
@@ -190,8 +191,8 @@ async function laterRefusal(
     const error = await misplaced(certificate, canonicalAddress(socket.remoteAddress ?? ""), env.dns);
     if (error !== undefined) return error;
   }
-  if (files.crlFile === "") return undefined;
-  return revoked(readFileSync(files.crlFile), (serials) => revokedSerial(socket, trust, serials));
+  if (revocations === undefined) return undefined;
+  return revoked(revocations.read(), (serials) => revokedSerial(socket, trust, serials));
 }
 
 /** Undefined when the client presented no certificate that can be parsed. */

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
-import { der, derInteger, derTag } from "../../../../harness/der.js";
+import { derRevocationList as list } from "../../../../harness/der.js";
 import { disallowed, misplaced, revoked, type ShownCertificate } from "./certificate-rules.js";
+import { parseRevocationList } from "./revocation-list.js";
 
 function certificate(facts: Partial<ShownCertificate>): ShownCertificate {
   const { ipAddresses = [] } = facts;
@@ -24,33 +25,18 @@ test("a common name or one host name of those allowed is enough", () => {
   expect(disallowed(certificate({}), { allowedCommonNames: ["m0"], allowedHostnames: [] })).toBe(failed);
 });
 
-/** A list of serial numbers. */
-function list(version: number, ...serials: readonly Uint8Array[]): Uint8Array {
-  const time = der(derTag.utcTime, new TextEncoder().encode("260101000000Z"));
-  const rows = serials.map((serial) => der(derTag.sequence, derInteger(serial), time));
-  const body = der(
-    derTag.sequence,
-    derInteger(Uint8Array.of(version)),
-    der(derTag.sequence),
-    der(derTag.sequence),
-    time,
-    time,
-    ...(rows.length === 0 ? [] : [der(derTag.sequence, ...rows)]),
-  );
-  return der(derTag.sequence, body, der(derTag.sequence), der(derTag.bitString));
-}
-
 test("a certificate is revoked if it or one shown with it is on the list", () => {
   const long = Uint8Array.of(0x80, ...new Array<number>(200).fill(7));
   const sent = (serials: ReadonlySet<string>) => ["80ff", "1234"].find((serial) => serials.has(serial));
-  expect(revoked(list(1), sent)).toBeUndefined();
-  expect(revoked(list(1, Uint8Array.of(0x12), long), sent)).toBeUndefined();
-  expect(revoked(list(1, long, Uint8Array.of(0x12, 0x34)), sent)).toBe("transport: certificate serial 1234 revoked");
-  expect(revoked(list(1, Uint8Array.of(0, 0x80, 0xff)), sent)).toBe("transport: certificate serial 80ff revoked");
-  expect(revoked(list(0, Uint8Array.of(0x12, 0x34)), sent)).toBe("x509: unsupported crl version");
+  const refusal = (bytes: Uint8Array) => revoked(parseRevocationList(bytes), sent);
+  expect(refusal(list(1))).toBeUndefined();
+  expect(refusal(list(1, Uint8Array.of(0x12), long))).toBeUndefined();
+  expect(refusal(list(1, long, Uint8Array.of(0x12, 0x34)))).toBe("transport: certificate serial 1234 revoked");
+  expect(refusal(list(1, Uint8Array.of(0, 0x80, 0xff)))).toBe("transport: certificate serial 80ff revoked");
+  expect(refusal(list(0, Uint8Array.of(0x12, 0x34)))).toBe("x509: unsupported crl version");
   const whole = list(1, Uint8Array.of(0x12, 0x34));
   for (let length = 0; length < whole.length; length++) {
-    expect(revoked(whole.subarray(0, length), sent)).toBe("x509: malformed crl");
+    expect(refusal(whole.subarray(0, length))).toBe("x509: malformed crl");
   }
 });
 

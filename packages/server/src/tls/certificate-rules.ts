@@ -5,7 +5,7 @@
  */
 
 import type { Dns } from "../env.js";
-import { revokedSerials } from "./revocation-list.js";
+import type { RevocationList } from "./revocation-list.js";
 
 /** A certificate, as far as the rules look at it. */
 export interface ShownCertificate {
@@ -39,17 +39,11 @@ export function disallowed(certificate: ShownCertificate, rules: CertificateRule
  * serial numbers that the client has sent.
  */
 export function revoked(
-  list: Uint8Array,
+  list: RevocationList,
   findSent: (serials: ReadonlySet<string>) => string | undefined,
 ): string | undefined {
-  let serials: ReadonlySet<string> | undefined;
-  try {
-    serials = revokedSerials(list);
-  } catch {
-    return "x509: malformed crl";
-  }
-  if (serials === undefined) return "x509: unsupported crl version";
-  const serial = findSent(serials);
+  if (typeof list === "string") return list;
+  const serial = findSent(list);
   return serial === undefined ? undefined : `transport: certificate serial ${serial} revoked`;
 }
 

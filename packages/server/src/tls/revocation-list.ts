@@ -5,6 +5,18 @@
 import { derElements, derValue } from "@etcd-ts/grpc/internal";
 
 const derTag = { integer: 0x02, sequence: 0x30 } as const;
+const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+
+/** The serial numbers on a list, or the error that every client gets because the list cannot be used. */
+export type RevocationList = ReadonlySet<string> | string;
+
+export function parseRevocationList(bytes: Uint8Array): RevocationList {
+  try {
+    return revokedSerials(bytes) ?? "x509: unsupported crl version";
+  } catch {
+    return "x509: malformed crl";
+  }
+}
 
 /**
  * Serial numbers on a list in DER, of version 2 as Go demands, as lower-case hex without leading zeros; undefined for
@@ -23,7 +35,7 @@ export function revokedSerials(list: Uint8Array): ReadonlySet<string> | undefine
 
 /** A serial number's bytes as lower-case hex without leading zeros. */
 function serialText(bigEndian: Uint8Array): string {
-  return Array.from(bigEndian, (byte) => byte.toString(16).padStart(2, "0"))
-    .join("")
-    .replace(/^(00)+/, "");
+  const digits: string[] = [];
+  for (const byte of bigEndian) if (byte !== 0 || digits.length > 0) digits.push(hexOfByte[byte] as string);
+  return digits.join("");
 }
