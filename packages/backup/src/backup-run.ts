@@ -7,7 +7,6 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { link } from "node:fs/promises";
 import type { Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
 import { type BackupFile, isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
@@ -17,6 +16,7 @@ import type { RecordVisitor } from "./changes-file.js";
 import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
 import { withPart } from "./directory.js";
 import { BackupError, EncryptedFileError, isUnreadable, OtherHistoryError } from "./error.js";
+import { link } from "./files.js";
 import { copyIfRoom } from "./free-space.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
 import { placeAmong, unlessRestarted } from "./lineage.js";

@@ -6,7 +6,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { appendFile, open, readFile, writeFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
 import { join } from "node:path";
 import type { CancelSignal } from "@etcd-ts/client";
@@ -15,6 +15,7 @@ import { filesOf, type History } from "./catalogue.js";
 import { openChecked } from "./checksum.js";
 import { unlessMissing } from "./directory.js";
 import { BackupError, isUnreadable, type UnreadableFileError } from "./error.js";
+import { appendFile, readFile, writeFile } from "./files.js";
 import { successionNameOf } from "./repository.js";
 import { withTimeLimit } from "./time-limit.js";
 
@@ -86,23 +87,30 @@ async function copyFile(
 ): Promise<void> {
   const limitMs = copyTimeoutMs ?? timeoutMs + Math.ceil(sizeBytes / copiedBytesPerMsMin);
   const message = `the copy command did not finish ${name} within ${(limitMs / 1000).toFixed(1)} s and was killed`;
-  const input = await open(join(directory, name), "r");
+  const path = join(directory, name);
+  // A POSIX shell opens the file itself, so a directory that hangs holds no thread of this process.
+  const input = process.platform === "win32" ? await open(path, "r") : undefined;
   try {
-    await withTimeLimit({ limitMs, message, signal }, (limited) => runCommand(command, input.fd, name, limited));
+    await withTimeLimit({ limitMs, message, signal }, (limited) =>
+      runCommand(command, input?.fd ?? path, name, limited),
+    );
   } finally {
-    await input.close();
+    await input?.close();
   }
 }
 
-/** Rejects unless the command exits with 0. */
-function runCommand(command: string, input: number, name: string, signal: AbortSignal): Promise<void> {
-  const child = spawn(command, {
-    shell: true,
-    // In a process group of its own, so that all of a pipeline can be killed.
-    detached: process.platform !== "win32",
-    env: { ...process.env, ETCD_BACKUP_NAME: name },
-    stdio: [input, "ignore", "pipe"],
-  });
+/** Rejects unless the command exits with 0. `input` is a descriptor or a path. */
+function runCommand(command: string, input: number | string, name: string, signal: AbortSignal): Promise<void> {
+  const env = { ...process.env, ETCD_BACKUP_NAME: name };
+  const child =
+    typeof input === "number"
+      ? spawn(command, { shell: true, env, stdio: [input, "ignore", "pipe"] })
+      : spawn("/bin/sh", ["-c", 'exec /bin/sh -c "$1" < "$2"', "sh", command, input], {
+          // It gets a process group of its own, so that all of a pipeline can be killed.
+          detached: true,
+          env,
+          stdio: ["ignore", "ignore", "pipe"],
+        });
   lowerPriority(child);
   let errorOutput = "";
   child.stderr?.setEncoding("utf8").on("data", (text: string) => {
@@ -111,6 +119,7 @@ function runCommand(command: string, input: number, name: string, signal: AbortS
   return new Promise<void>((resolve, reject) => {
     signal.addEventListener("abort", () => {
       killGroup(child);
+      child.unref();
       reject(signal.reason);
     });
     child.once("error", reject);

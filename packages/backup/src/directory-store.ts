@@ -1,15 +1,15 @@
 /** An object store in a directory. */
 
-import { createReadStream } from "node:fs";
-import { open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { CancelSignal } from "@etcd-ts/client";
 import { throwIfAborted } from "./checksum.js";
 import { prepareDirectory, renameDurably, unlessMissing, withPart } from "./directory.js";
+import { open, readdir, rm, stat } from "./files.js";
 import { whileRoom } from "./free-space.js";
 import { MissingObjectError, type ObjectStore, type StoredObject } from "./object-store.js";
 
 const readingsMax = 10;
+const pieceBytes = 256 << 10;
 
 export class DirectoryStore implements ObjectStore {
   readonly location: string;
@@ -20,7 +20,7 @@ export class DirectoryStore implements ObjectStore {
     this.directory = directory;
   }
 
-  /** Empty where there is no directory. */
+  /** The list is empty where there is no directory. */
   async list(): Promise<readonly StoredObject[]> {
     const sizes = new Map<string, number | undefined>();
     for (let reading = 1; ; reading++) {
@@ -39,9 +39,18 @@ export class DirectoryStore implements ObjectStore {
   async *get(name: string, signal?: CancelSignal): AsyncGenerator<Uint8Array> {
     const path = join(this.directory, name);
     try {
-      for await (const piece of createReadStream(path)) {
-        throwIfAborted(signal);
-        yield piece;
+      const file = await open(path, "r");
+      try {
+        const buffer = new Uint8Array(pieceBytes);
+        for (let offset = 0; ; ) {
+          const { bytesRead } = await file.read(buffer, 0, pieceBytes, offset);
+          if (bytesRead === 0) return;
+          throwIfAborted(signal);
+          offset += bytesRead;
+          yield Buffer.from(buffer.subarray(0, bytesRead));
+        }
+      } finally {
+        await file.close();
       }
     } catch (error) {
       throw (error as NodeJS.ErrnoException).code === "ENOENT" ? new MissingObjectError(`${path} is missing`) : error;

@@ -1,9 +1,9 @@
 /** A directory of backups: listing it, and giving a finished file its name. */
 
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type FileDescription, type FileOrigin, fileNameOf, type NamedFile, parseFileName } from "./backup-file.js";
+import { mkdir, open, readdir, rename, rm, stat } from "./files.js";
 
 const unfinished = ".part";
 /** Nobody writes a file for longer. */

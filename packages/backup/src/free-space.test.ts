@@ -18,6 +18,10 @@ vi.mock("node:fs", async (original) => ({
   ...(await original<object>()),
   statfsSync: () => ({ blocks: 1000, bsize: 1 << 20, bavail: disk.freeMebibytes }),
 }));
+vi.mock("node:fs/promises", async (original) => ({
+  ...(await original<object>()),
+  statfs: async (path: string) => (await import("node:fs")).statfsSync(path),
+}));
 
 const large = new Uint8Array(3 << 20);
 let directory: string;

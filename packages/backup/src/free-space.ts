@@ -1,31 +1,37 @@
 /** A member keeps the scratch files of its backups on its own disk, which they must not fill. */
 
-import { statfsSync } from "node:fs";
-import { copyFile, stat } from "node:fs/promises";
+import { type StatsFs, statfsSync } from "node:fs";
 import { dirname } from "node:path";
 import { BackupError } from "./error.js";
+import { copyFile, stat, statfs } from "./files.js";
 
 /** More than a commit of the member needs. */
 const reserveBytes = 16 << 20;
 const checkIntervalBytes = 1 << 20;
 
-/** What may still be written to the disk of `path`; Infinity where the file system does not report that. */
+/**
+ * Returns what may still be written to the disk of `path`, or Infinity where the file system does not report that. It blocks
+ * the event loop, so it is only for the scratch directory.
+ */
 export function roomBytes(path: string): number {
   try {
-    const { blocks, bavail, bsize } = statfsSync(path);
-    return blocks > 0 ? bavail * bsize - reserveBytes : Number.POSITIVE_INFINITY;
+    return roomOf(statfsSync(path));
   } catch {
     return Number.POSITIVE_INFINITY;
   }
 }
 
-/** Returns a function that takes the size of the growing file at `path`, and throws once there is no room for more. */
-export function roomCheck(path: string): (sizeBytes: number) => void {
+function roomOf({ blocks, bavail, bsize }: StatsFs): number {
+  return blocks > 0 ? bavail * bsize - reserveBytes : Number.POSITIVE_INFINITY;
+}
+
+/** Returns a function that takes the size of the growing file at `path`, and rejects once there is no room for more. */
+export function roomCheck(path: string): (sizeBytes: number) => Promise<void> {
   let checkedBytes = 0;
-  return (sizeBytes) => {
+  return async (sizeBytes) => {
     if (sizeBytes - checkedBytes < checkIntervalBytes) return;
     checkedBytes = sizeBytes;
-    requireRoom(path, checkIntervalBytes);
+    await requireRoom(path, checkIntervalBytes);
   };
 }
 
@@ -38,17 +44,17 @@ export async function* whileRoom(
   let sizeBytes = 0;
   for await (const piece of pieces) {
     sizeBytes += piece.length;
-    checkRoom(sizeBytes);
+    await checkRoom(sizeBytes);
     yield piece;
   }
 }
 
 export async function copyIfRoom(from: string, to: string): Promise<void> {
-  requireRoom(to, (await stat(from)).size);
+  await requireRoom(to, (await stat(from)).size);
   await copyFile(from, to);
 }
 
-function requireRoom(path: string, sizeBytes: number): void {
-  if (roomBytes(dirname(path)) >= sizeBytes) return;
+async function requireRoom(path: string, sizeBytes: number): Promise<void> {
+  if ((await statfs(dirname(path)).then(roomOf, () => Number.POSITIVE_INFINITY)) >= sizeBytes) return;
   throw new BackupError(`no space left for ${path}: a backup leaves ${reserveBytes} bytes free on its disk`);
 }

@@ -24,7 +24,7 @@ const nothing: Encoder<undefined> = { size: () => 0, encode: (_message, _target,
 export class MessageWriter {
   readonly #file: FileWriter;
   readonly #sum = createHash("sha256");
-  readonly #checkRoom: (sizeBytes: number) => void;
+  readonly #checkRoom: (sizeBytes: number) => Promise<void>;
   #flushedBytes = 0;
   #buffer = new Uint8Array(bufferBytes);
   #size = 0;
@@ -75,7 +75,7 @@ export class MessageWriter {
   async #flush(): Promise<void> {
     const bytes = this.#buffer.subarray(0, this.#size);
     this.#flushedBytes += bytes.length;
-    this.#checkRoom(this.#flushedBytes);
+    await this.#checkRoom(this.#flushedBytes);
     this.#sum.update(bytes);
     await this.#file.appendFile(bytes);
     this.#size = 0;

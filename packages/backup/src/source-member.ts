@@ -1,10 +1,10 @@
 /** The member that a backup is taken from. Every call to it has a time limit, and none needs a quorum. */
 
-import { rm } from "node:fs/promises";
 import type { KeyRecord, Position, StateChange, Timestamp } from "@etcd-ts/api/backuppb";
 import { type CancelSignal, type EtcdClient, isEtcdError } from "@etcd-ts/client";
 import { type RecordVisitor, recordOfEvent } from "./changes-file.js";
 import { BackupError } from "./error.js";
+import { rm } from "./files.js";
 import { roomCheck } from "./free-space.js";
 import type { KeyHash } from "./key-hash.js";
 import { type ReceiveOptions, receiveSnapshot } from "./receive-snapshot.js";
@@ -105,14 +105,19 @@ export class SourceMember {
   async saveSnapshot(path: string): Promise<void> {
     const file = await createFile(path);
     const checkRoom = roomCheck(path);
+    let savedBytes = 0;
+    const appendFile = async (bytes: Uint8Array): Promise<void> => {
+      await file.appendFile(bytes);
+      savedBytes += bytes.length;
+      await checkRoom(savedBytes);
+    };
     try {
       await this.#whileResponding("its snapshot", (signal, progressed) => {
         const onProgress = (sizeBytes: number, totalBytes: number): void => {
           progressed();
-          checkRoom(sizeBytes);
           this.#options.onProgress?.(sizeBytes, totalBytes);
         };
-        return receiveSnapshot(this.#client, file, { onProgress, signal });
+        return receiveSnapshot(this.#client, { appendFile }, { onProgress, signal });
       });
       await file.sync();
     } catch (error) {

@@ -1,11 +1,11 @@
 /** Writes one backup into a history. It gets its name only after it has been read back and found to be right. */
 
-import { stat } from "node:fs/promises";
 import type { FileHeader, Position, Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import type { FileDescription, FileKind, FileOrigin, NamedFile } from "./backup-file.js";
 import { type RecordVisitor, writeChangesFile } from "./changes-file.js";
 import type { Capture } from "./compare.js";
 import { publish, withPart } from "./directory.js";
+import { stat } from "./files.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
 import type { ReadableChain } from "./readable-chain.js";
 import type { BackupSource, MemberJournal } from "./source-member.js";

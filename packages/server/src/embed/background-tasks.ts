@@ -11,6 +11,7 @@ import { SpaceSurvey } from "../maintenance/space-survey.js";
 import type { Member } from "../member/member.js";
 import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 import { autoMaintenance } from "./auto-maintenance.js";
+import { isolatedBackups } from "./isolated-backups.js";
 
 /** Time after which a full backup is followed by another. */
 export const fullIntervalMs: number = 24 * 3_600_000;
@@ -21,7 +22,7 @@ export interface BackgroundTasks {
 }
 
 export function backgroundTasks(env: Env, config: MemberConfig, member: Member): BackgroundTasks {
-  const backups = scheduledBackups(env, member, config);
+  const backups = isolatedBackups(member, config.backupDir, scheduledBackups(env, member, config));
   const survey = new SpaceSurvey(member, config.metricsLargestPrefixes);
   const scrubber = scrubberOf(member, config);
   const keeper = new DatabaseKeeper(member);

@@ -28,6 +28,8 @@ export async function openContinuousBackup(
   const repository = await Repository.open(backupUrl, { recipients, scratchParent }).catch((error: Error) => {
     throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
   });
+  const { isolateDirectory } = await import("@etcd-ts/backup/internal");
+  let release: (() => void) | undefined;
   let shipper: BackupShipper | undefined;
   let isStopped = false;
   return {
@@ -51,11 +53,13 @@ export async function openContinuousBackup(
           if (scratchParent !== undefined) await disk.remove(scratchParent);
         },
       });
+      const { directory } = repository.store;
+      if (directory !== undefined) release = isolateDirectory(directory);
       shipper.start();
     },
     stop: () => {
       isStopped = true;
-      return shipper?.stop() ?? repository.close();
+      return shipper?.stop().finally(release) ?? repository.close();
     },
   };
 }
