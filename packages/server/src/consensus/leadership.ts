@@ -257,6 +257,12 @@ export class Leadership {
     if (this.#respondedAt.has(from) || membership.member(from) !== undefined) this.#respondedAt.set(from, clock.now());
   }
 
+  /** Whether a follower or learner has responded to a heartbeat of this leader within an election timeout. */
+  hasHeardFrom(id: bigint): boolean {
+    const { clock, electionTimeoutMs } = this.#ports;
+    return clock.now() - (this.#respondedAt.get(id) ?? Number.NEGATIVE_INFINITY) < electionTimeoutMs;
+  }
+
   /** To be called at each tick; `idleMs` have passed since the one before. */
   ticked(idleMs: number): void {
     if (this.#isLate(idleMs)) this.#lateTicks++;

@@ -104,6 +104,8 @@ export class Member {
   /** Called on the leader with the revision after the revoke. */
   onLeaseExpired: ((id: bigint, revision: number) => void) | undefined;
   onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
+  /** @internal Called after an entry or a snapshot has changed the members. */
+  onMembershipChanged: (() => void) | undefined;
   /** Set when the member runs with `--join`. */
   autoMembership?: () => AutoMembershipView;
   readonly scheduler: Scheduler;
@@ -392,6 +394,11 @@ export class Member {
     return computeMemberId((bytes) => this.digest.sha1(bytes), { peerUrls, clusterToken: "", unixSeconds });
   }
 
+  /** @internal Whether a member has responded to this leader within an election timeout. */
+  hasHeardFrom(id: bigint): boolean {
+    return this.#consensus.leadership.hasHeardFrom(id);
+  }
+
   /** What this member knows of its connections to the others. */
   get connections(): Connections {
     const activeSince = (id: bigint): number | undefined => this.#parts.transport?.activeSince(id);
@@ -533,6 +540,7 @@ export class Member {
       membershipChanged: (effect) => {
         logMembership(this, effect);
         transport?.membershipChanged(effect);
+        this.onMembershipChanged?.();
       },
       entryApplied: (entry, outcome, ms) => {
         this.#applyMs = ms;
@@ -646,6 +654,7 @@ export class Member {
     this.watchHub.restored();
     this.syncWatchersSoon();
     this.#parts.transport?.membershipReplaced(this.membership.members());
+    this.onMembershipChanged?.();
     if (this.mvcc.compactionPending) this.#background.compact();
   }
 }

@@ -11,7 +11,10 @@ import type { Member } from "./member.js";
 import type { Promoted, Promotion } from "./member-parts.js";
 
 /** What the leader needs of itself to promote a learner. */
-export type PromotingMember = Pick<Member, "memberId" | "membership" | "metrics" | "proposeConfChange" | "raftStatus">;
+export type PromotingMember = Pick<
+  Member,
+  "connections" | "hasHeardFrom" | "memberId" | "membership" | "metrics" | "proposeConfChange" | "raftStatus"
+>;
 /** What any member needs to handle a promotion request. */
 export type AskedMember = PromotingMember & Pick<Member, "forwardPromotion" | "isLeader" | "waitApplied">;
 
@@ -49,7 +52,7 @@ export function promoteMember(
   };
 }
 
-/** On the leader. `done` gets a refusal, or undefined once the learner votes. */
+/** Runs on the leader. `done` gets a refusal, or undefined once the learner votes. */
 export function promoteHere(
   member: PromotingMember,
   id: bigint,
@@ -81,6 +84,8 @@ function refusalHere(member: PromotingMember, id: bigint, options: PromotionOpti
   const leader = progress.find((one) => one.id === member.memberId);
   if (learner === undefined || leader === undefined) return "memberNotFound";
   if (!learner.isLearner) return "memberNotLearner";
-  if (!isLearnerReady(learner.match, leader.match)) return "learnerNotReady";
+  // In an idle cluster the log of a dead learner stays complete. Raft clears `recentActive` at each check of the quorum.
+  const isAlive = member.connections.isActive(id) && (learner.recentActive || member.hasHeardFrom(id));
+  if (!isAlive || !isLearnerReady(learner.match, leader.match)) return "learnerNotReady";
   return options.strictReconfigCheck ? refusePromote(member.membership.members()) : undefined;
 }

@@ -13,7 +13,7 @@ const serviceUnknown = 3 as const;
 
 export class HealthService {
   #serving = true;
-  #isQuarantined = false;
+  #isRefusing = false;
   readonly #watchers = new Set<ServerCall>();
 
   /** Tells all who watch, when it changes. */
@@ -23,10 +23,10 @@ export class HealthService {
     this.#reportChange(before);
   }
 
-  /** A quarantined member is not serving either. */
-  setQuarantined(isQuarantined: boolean): void {
+  /** A member that refuses ordinary requests, as a learner or in quarantine, is not serving either. */
+  setRefusing(isRefusing: boolean): void {
     const before = this.#status("");
-    this.#isQuarantined = isQuarantined;
+    this.#isRefusing = isRefusing;
     this.#reportChange(before);
   }
 
@@ -37,7 +37,7 @@ export class HealthService {
 
   #status(service: string): 1 | 2 | 3 {
     if (service !== "") return serviceUnknown;
-    return this.#serving && !this.#isQuarantined ? serving : notServing;
+    return this.#serving && !this.#isRefusing ? serving : notServing;
   }
 
   handlers(): Handlers {

@@ -37,7 +37,10 @@ export function memberServices(member: Member, health: HealthService, options: S
   const checks = new QuotaChecks(member, quotas);
   const meter = new LoadMeter(member);
   const listeners = [new SlowCalls(member.clock, member.slow), checks, meter, ...(options.listeners ?? [])];
-  member.quarantine.onChange(() => health.setQuarantined(member.quarantine.isActive));
+  const updateHealth = (): void => health.setRefusing(member.quarantine.isActive || member.isLearner);
+  member.quarantine.onChange(updateHealth);
+  member.onMembershipChanged = updateHealth;
+  updateHealth();
   const admission = new Admission(member, options.room, listeners);
   const kv = kvServices(member, {
     ...options,

@@ -1,0 +1,29 @@
+import { expect, test } from "vitest";
+import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { type PromotingMember, promoteHere } from "./promotion.js";
+
+test.each([
+  ["is dead", { isConnected: false, recentActive: false, isHeard: false }, "learnerNotReady"],
+  ["has just died", { isConnected: false, recentActive: true, isHeard: true }, "learnerNotReady"],
+  ["is frozen", { isConnected: true, recentActive: false, isHeard: false }, "learnerNotReady"],
+  ["has had no heartbeat yet", { isConnected: true, recentActive: true, isHeard: false }, "proposed"],
+  ["responded before the last quorum check", { isConnected: true, recentActive: false, isHeard: true }, "proposed"],
+])("promoting a learner with a complete log that %s", async (_, { isConnected, recentActive, isHeard }, expected) => {
+  const result = await new Promise((resolve) => {
+    const leader = {
+      memberId: 1n,
+      metrics: new MemberMetrics({ extensive: false }),
+      connections: { isActive: () => isConnected },
+      hasHeardFrom: () => isHeard,
+      raftStatus: () => ({
+        progress: [
+          { id: 1n, match: 9 },
+          { id: 2n, match: 9, isLearner: true, recentActive },
+        ],
+      }),
+      proposeConfChange: () => resolve("proposed"),
+    };
+    promoteHere(leader as unknown as PromotingMember, 2n, { strictReconfigCheck: false }, resolve);
+  });
+  expect(result).toBe(expected);
+});
