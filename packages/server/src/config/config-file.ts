@@ -142,6 +142,8 @@ function setFromFile(values: FlagValues, flag: string, leaf: unknown, notes: Not
     if (advice !== undefined) notes.push({ level: "warn", message: `${flag}: ${advice}`, fields: { flag } });
   }
   const error = values.setText(flag, text.value);
+  // etcd checks this choice only on the command line, and never uses it.
+  if (flag === "v2-deprecation") return undefined;
   return error === "parse error" ? `${JSON.stringify(text.value)} is not a whole number in digits alone` : error;
 }
 

@@ -34,7 +34,7 @@ export const featureGateTable: Readonly<Record<FeatureGate, FeatureGateSpec>> = 
   LeaseCheckpointPersist: { stage: "ALPHA", default: false, help: "remaining times are stored; needs LeaseCheckpoint" },
   PriorityRequest: { stage: "ALPHA", default: false, help: "lease revokes go ahead of others under overload" },
   SetMemberLocalAddr: { stage: "ALPHA", default: false, help: "connect to members from the advertised address" },
-  StopGRPCServiceOnDefrag: { stage: "ALPHA", default: false, help: "gRPC health is NOT_SERVING while defragmenting" },
+  StopGRPCServiceOnDefrag: { stage: "ALPHA", default: false, help: "no effect: a member serves while it defragments" },
   TxnModeWriteWithSharedBuffer: { stage: "BETA", default: true, help: "write transactions read the shared buffer" },
 };
 

@@ -490,6 +490,7 @@ describe("settings that etcd starts with", () => {
     ["log-level: Warn", { level: "warn" }],
     ["log-level: dpanic", { level: "panic" }],
     ["log-level: ''", { level: "info" }],
+    ["v2-deprecation: not-yet\ndistributed-tracing-sampling-rate: -1\nlog-level: warn", { level: "warn" }],
     ["log-format: ''", { format: "json" }],
     ["log-outputs: []", { outputs: ["stderr"] }],
     ["log-outputs: ['file:///a%20b', 'file://localhost/a b', 'file:/c']", { outputs: ["/a b", "/c"] }],

@@ -16,9 +16,11 @@ A member is configured by flags, by variables or by a file, with etcd's names, d
   \`=\`. Lists are separated by commas.
 - The variable of a flag is \`ETCD_\` and its name in upper case with \`_\` for \`-\`. An empty variable counts as unset. A setting
   that is given both as a flag and as a variable is refused.
+- A variable that only tunes backups, \`--restore-from\` or \`--join\` is ignored with a warning while that feature is off. So is an
+  \`ETCD_MEMORY\` that is neither true nor false. Any other invalid variable is refused.
 - With \`--config-file\` (or \`ETCD_CONFIG_FILE\`) all other flags and variables are ignored. The file is YAML or JSON; keys are
   the flags' names, except where the tables say otherwise. [etcd.conf.yml](etcd.conf.yml) shows all of them.
-- Durations are \`300ms\`, \`1h30m\` and so on. In the file a bare number means nanoseconds, as in etcd. One that is far too
+- Durations are \`300ms\`, \`1h30m\` and so on; \`--backup-retention\` also takes \`30d\`. In the file a bare number means nanoseconds, as in etcd. One that is far too
   small for its setting is logged as a warning, or refused if the setting is etcd-ts's own. Bare numbers are milliseconds for
   \`heartbeat-interval\` and \`election-timeout\`, and seconds for \`auth-token-ttl\`.
 - The file may be UTF-8 or UTF-16, with any line ends. Lists in it are sequences or comma-separated text. Unknown keys are

@@ -51,7 +51,10 @@ export class LineFile implements Sink {
     } catch (error) {
       if (errorCode(error) === "ENXIO" && found?.isFIFO()) return undefined;
       // A file that was only renamed is better than none.
-      if (this.#fd === undefined || fstatSync(this.#fd).nlink === 0) throw error;
+      if (this.#fd !== undefined && fstatSync(this.#fd).nlink > 0) return this.#fd;
+      // A removed file keeps its space while it is open.
+      this.#closeDescriptor();
+      throw error;
     }
     return this.#fd;
   }
