@@ -1,7 +1,7 @@
 /** The only member has damaged data and no backup. packages/server/src/salvage/ tests the kinds of damage. */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster } from "../../harness/cluster/cluster.js";
@@ -38,6 +38,10 @@ test("damage that would keep the member from starting is not accepted, and a sal
   expect(salvage).toEqual({ status: 0, output: expect.stringContaining('lost: key "large": the row of revision 5.0') });
   expect(fingerprint(process.dataDirectory)).toEqual(before);
   expect(readdirSync(output)).toEqual(["salvaged.db"]);
+
+  symlinkSync(process.dataDirectory, `${output}/data,1`);
+  const list = `--data-dir=${process.dataDirectory},${process.dataDirectory}`;
+  expect(etcdutl("salvage", `${output}/again.db`, `--data-dir=${output}/data,1`, list).status).toBe(0);
 
   const restored = await startFromSnapshot(file);
   onTestFinished(() => restored.close());

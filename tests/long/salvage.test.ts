@@ -142,6 +142,36 @@ test("when each of three members has a flipped bit, the command that doctor prin
   expect(kvs.map(({ value }) => Buffer.from(value))).toEqual(values);
 });
 
+test("a leader that was stopped early agrees with the others, and does not decide when their logs are damaged", async () => {
+  const cluster = await start(3);
+  const first = await cluster.leader();
+  const others = cluster.members.filter((member) => member !== first);
+  const { kv, auth, lease } = others[0]!.client;
+  for (const key of ["replaced", "deleted"]) await kv.put(key, "the old value");
+  await cluster.caughtUp();
+  await first.process.stop();
+  await kv.put("replaced", "new", { lease: (await lease.grant(1000)).id });
+  await kv.compact((await kv.delete("deleted")).header.revision);
+  await auth.userAdd("root", "secret");
+  await auth.roleAdd("root");
+  await auth.userGrantRole("root", "root");
+  await auth.enable();
+  await Promise.all(others.map(({ process }) => process.stop()));
+  const flags = [first, ...others].map(({ process }) => `--data-dir=${process.dataDirectory}`);
+  const salvage = () => etcdutl("salvage", `${scratch()}/salvaged.db`, ...flags).output;
+  expect(salvage()).toMatch(/: 1 keys.*Authentication is on.*Nothing is lost/s);
+
+  for (const { process } of others) {
+    const path = `${process.dataDirectory}/member/wal/0000000000000000-0000000000000000.wal`;
+    const bytes = readFileSync(path);
+    bytes[bytes.indexOf("the old value")] ^= 1;
+    writeFileSync(path, bytes);
+  }
+  expect(salvage()).toMatch(
+    /^lost: possibly the latest writes.*: 1 keys.*Authentication is on.*1 lost and 0 uncertain/s,
+  );
+});
+
 const keptData = join(import.meta.dirname, "../e2e/kept-data");
 
 test.each(readdirSync(keptData))("a salvage of the intact directory of %s has what a snapshot has", (name) => {

@@ -46,7 +46,7 @@ export class FlagError extends Error {
 /** Values by flag name. */
 export class FlagValues {
   readonly #specs: ReadonlyMap<string, FlagSpec>;
-  readonly #given: Map<string, string> = new Map();
+  readonly #given: Map<string, readonly string[]> = new Map();
 
   constructor(specs: readonly FlagSpec[]) {
     this.#specs = new Map(specs.map((spec) => [spec.name, spec]));
@@ -68,12 +68,16 @@ export class FlagValues {
       const why = error instanceof Error ? error.message : String(error);
       throw new FlagError(`invalid argument ${quote(value)} for ${quote(shown)} flag: ${why}`);
     }
-    const before = this.#given.get(name);
-    this.#given.set(name, spec.type === "strings" && before !== undefined ? `${before},${value}` : value);
+    this.#given.set(name, spec.type === "strings" ? [...this.occurrences(name), value] : [value]);
+  }
+
+  /** @internal Returns the value of each occurrence of a list flag, without splitting it at commas. */
+  occurrences(name: string): readonly string[] {
+    return this.#given.get(name) ?? [];
   }
 
   string(name: string): string {
-    return this.#given.get(name) ?? this.#spec(name).default;
+    return this.#given.get(name)?.join(",") ?? this.#spec(name).default;
   }
 
   bool(name: string): boolean {

@@ -23,7 +23,7 @@ export function salvageCommand(env: ToolEnv): Command<Invocation> {
         type: "strings",
         default: "",
         required: true,
-        help: "Data directories of stopped members of one cluster; a row is taken from a later one only if it matches the first one's checksum",
+        help: "Data directories of stopped members of one cluster, in any order",
       },
       {
         name: "wal-dir",
@@ -50,8 +50,9 @@ async function run(env: ToolEnv, { args, flags, io }: Invocation): Promise<void>
   if (bumpRevision < 1 || bumpRevision > bumpRevisionMax) {
     throw badArguments(`--bump-revision must be between 1 and ${bumpRevisionMax}`);
   }
-  const directories = directoriesIn(flags);
-  const source = [...flags.strings("data-dir"), ...flags.strings("wal-dir")].find((path) => env.isInside(file, path));
+  const [dataDirs, walDirs] = [await pathsIn(env, flags, "data-dir"), await pathsIn(env, flags, "wal-dir")];
+  const directories = directoriesIn(dataDirs, walDirs);
+  const source = [...dataDirs, ...walDirs].find((path) => env.isInside(file, path));
   if (source !== undefined) throw badArguments(`${file} lies in ${source}, which salvage must not change`);
   if (await env.disk.exists(file)) throw new Error(`${file} exists`);
   if (!(await env.disk.exists(parentOf(file)))) throw new Error(`stat ${parentOf(file)}: no such file or directory`);
@@ -75,13 +76,24 @@ async function run(env: ToolEnv, { args, flags, io }: Invocation): Promise<void>
   io.out(`The list above has ${counts.lost} lost and ${counts.uncertain} uncertain items.\n`);
   if (counts.uncertain > 0) {
     io.out(
-      "An uncertain key may have an older or wrong value, or may have been deleted. Check each before clients use it.\n",
+      "An uncertain key may have an older or wrong value or lease, or may have been deleted. Check each before clients use it.\n",
     );
   }
 }
 
-function directoriesIn(flags: FlagValues): readonly MemberConfig[] {
-  const [dataDirs, walDirs] = [flags.strings("data-dir"), flags.strings("wal-dir")];
+/** A value is a list with commas, unless it is a path that exists. */
+async function pathsIn({ disk }: ToolEnv, flags: FlagValues, name: string): Promise<readonly string[]> {
+  if (flags.string(name) === "") return [];
+  const paths: string[] = [];
+  for (const value of flags.occurrences(name)) {
+    // A list may be too long for a file name, which is an error of its own.
+    const isPath = await disk.exists(value).catch(() => false);
+    paths.push(...(isPath ? [value] : value.split(",")));
+  }
+  return paths;
+}
+
+function directoriesIn(dataDirs: readonly string[], walDirs: readonly string[]): readonly MemberConfig[] {
   if (dataDirs.length === 0 || [...dataDirs, ...walDirs].includes(""))
     throw badArguments("a directory's name is empty");
   if (walDirs.length > 0 && walDirs.length !== dataDirs.length) {
@@ -90,7 +102,7 @@ function directoriesIn(flags: FlagValues): readonly MemberConfig[] {
   return dataDirs.map((dataDir, at) => directoriesOf(dataDir, walDirs[at]));
 }
 
-/** The file's first line. */
+/** Returns the file's first line. */
 async function passwordIn({ disk }: ToolEnv, path: string): Promise<Uint8Array | undefined> {
   if (path === "") return undefined;
   const bytes = await disk.readFile(path);

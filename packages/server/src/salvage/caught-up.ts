@@ -35,7 +35,7 @@ export async function caughtUp(
     });
   try {
     const revision = mvcc.currentRevision();
-    await replay(rebuilt, entries, { isGeneral: false, keys: [] }, ignore);
+    await replay(rebuilt, entries, { hasLostState: false, isGeneral: false, keys: [] }, ignore);
     for (const bucket of bucketNames) {
       const table = tableNames.indexOf(bucket);
       backend.scan(bucket, bucket === "key" ? new Uint8Array(17) : emptyBytes, undefined, (key, value) => {

@@ -18,3 +18,6 @@ export type Report = (kind: SalvageFinding["kind"], ...parts: SalvageFinding["pa
 export function keyNamed(key: string): SalvageFinding["parts"] {
   return ["key ", bytesFromLatin1(key)];
 }
+
+/** It ends a finding whose name was read from the damaged row, and is confirmed by nothing else. */
+export const nameCaveat = "; the name may be wrong";

@@ -4,14 +4,18 @@ import { bytesFromLatin1, emptyBytes, encodeUtf8, latin1FromBytes, messageBytes 
 import { decodeUser, encodeRole, encodeUser, sizeRole, sizeUser } from "@etcd-ts/api/authpb";
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import { encodeRevisionKey, leaseRowKey } from "@etcd-ts/store";
-import { decodeRecord } from "@etcd-ts/store/internal";
+import { decodeRecord, RecordHead } from "@etcd-ts/store/internal";
 import { readMain, readSub, writeUint64 } from "@etcd-ts/store/internal/rows";
+import { keyTable } from "../storage/checksums/verify-tables.js";
 import { keyNamed, type Report } from "./findings.js";
+import { lostPutNamed } from "./key-survey.js";
+import type { NamedRows } from "./mended-rows.js";
 import { lastRevisionKey, type Rebuilt, type Survey, standInTtlSeconds } from "./rebuild.js";
 import type { SalvageEnv } from "./source.js";
+import { rowsIn } from "./stored-rows.js";
 
 const root = bytesFromLatin1("root");
-/** Above any revision that a token can have been given. */
+/** It is above any revision that a token can have been given. */
 const lateAuthRevision = 2 ** 40;
 const compactedRowsPerStep = 1000;
 
@@ -22,14 +26,16 @@ export function settleKeys(
   report: Report,
 ): void {
   const standIn = latin1FromBytes(standInValue);
-  const lost = [...keys.lost].filter(([key]) => {
+  const lost: string[] = [];
+  for (const [key, put] of keys.lost) {
     const record = mvcc.recordAt(key, mvcc.currentRevision());
-    return record !== undefined && latin1FromBytes(decodeRecord(record).value) === standIn;
-  });
-  for (const [key, { main, sub }] of lost)
-    report("lost", ...keyNamed(key), `: the row of revision ${main}.${sub} is damaged`);
+    if (record !== undefined && latin1FromBytes(decodeRecord(record).value) === standIn) {
+      lost.push(key);
+      report("lost", ...lostPutNamed(key, put));
+    } else if (put.isNameInDoubt) report("lost", "an earlier value of ", ...lostPutNamed(key, put));
+  }
   const txn = mvcc.begin();
-  for (const [key] of lost) txn.deleteKey(key);
+  for (const key of lost) txn.deleteKey(key);
   mvcc.publish(txn);
   for (const id of standInLeases) {
     if (backend.get("lease", leaseRowKey(id)) === undefined) continue;
@@ -38,13 +44,30 @@ export function settleKeys(
   }
   if (keys.isExact) return;
   const view = mvcc.view();
-  // A key that the log has written since is right again, and has a later row.
+  // A key that the log has written since has a later row, and is right again unless the replay has reported it.
   backend.scanRecords(0, 0, keys.last.main + 1, (main, _sub, tombstone, value) => {
-    const key = tombstone ? "" : latin1FromBytes(decodeRecord(value).key);
+    if (tombstone) return true;
+    const { key: name, lease } = decodeRecord(value);
+    const key = latin1FromBytes(name);
     const reason = keys.uncertain.get(key) ?? (main <= (keys.doubt?.main ?? 0) ? keys.doubt?.reason : undefined);
-    if (reason !== undefined && view.locate(key)?.main === main) report("uncertain", ...keyNamed(key), `: ${reason}`);
+    if (reason === undefined) return true;
+    const now = view.locate(key)?.main;
+    if (now === main) report("uncertain", ...keyNamed(key), `: ${reason}`);
+    else if (now === undefined && lease !== 0n) {
+      report("uncertain", ...keyNamed(key), `: it is deleted, perhaps with a lease that it no longer had: ${reason}`);
+    }
     return true;
   });
+}
+
+/** Reports the keys that a database, which could not be started from, has changed after the result's last revision. */
+export function reportLaterRows({ name, rows }: NamedRows, revision: number, report: Report): void {
+  const head = new RecordHead();
+  const changed = new Set<string>();
+  for (const { value, isDamaged } of rowsIn(rows, keyTable, encodeRevisionKey(revision + 1, 0))) {
+    if (!isDamaged && head.read(value)) changed.add(latin1FromBytes(value, head.keyStart, head.keyEnd));
+  }
+  for (const key of changed) report("uncertain", ...keyNamed(key), `: ${name} has a later change of it`);
 }
 
 export interface AuthOptions {

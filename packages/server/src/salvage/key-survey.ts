@@ -12,8 +12,8 @@ import { bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
 import { decodeRecord, encodeTombstone, KeyIndex, RecordHead, type StoredRecord } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import type { Codec } from "../storage/blocks/block.js";
-import { keyNamed, type Report } from "./findings.js";
-import { type Gap, rowChecksum, type StoredRow } from "./stored-rows.js";
+import { keyNamed, nameCaveat, type Report, type SalvageFinding } from "./findings.js";
+import { type Gap, rowChecksum, type StoredRow, withFlipUndone } from "./stored-rows.js";
 
 export interface Revision {
   readonly main: number;
@@ -24,6 +24,8 @@ export interface Revision {
 export interface LostPut extends Revision {
   readonly created: number;
   readonly version: number;
+  /** The name comes from the damaged row alone. A later row or the checkpoint may still confirm it. */
+  isNameInDoubt: boolean;
 }
 
 /** Each is 0 when nothing was compacted, and undefined when that is not known. */
@@ -64,12 +66,12 @@ export class KeySurvey {
   }
 
   get isExact(): boolean {
-    return !this.hasUnknownRows && this.lost.size === 0 && this.uncertain.size === 0;
+    return this.lost.size === 0 && this.uncertain.size === 0 && !this.hasUnknownRows;
   }
 
   /** Whether keys may be missing or outdated besides those in `lost` and `uncertain`. */
   get hasUnknownRows(): boolean {
-    return this.doubt !== undefined || this.#hasUnnamedKeys;
+    return this.doubt !== undefined || this.#hasUnnamedKeys || this.#lostPuts.some(([, put]) => put.isNameInDoubt);
   }
 
   /** Rows come in order. `suspicion`: why the row may be wrong although nothing shows that it is. */
@@ -91,6 +93,8 @@ export class KeySurvey {
     const key = latin1FromBytes(record.key);
     const tombstone = isTombstoneKey(row.key);
     const contradiction = row.value.length === 0 ? undefined : this.#contradiction(key, main, tombstone, record);
+    const before = this.lost.get(key);
+    if (before !== undefined && (tombstone || before.created === record.createRevision)) before.isNameInDoubt = false;
     this.#set(key, { main, sub }, tombstone ? undefined : { created: record.createRevision, version: record.version });
     const reason = contradiction ?? suspicion;
     if (reason !== undefined && !tombstone) this.uncertain.set(key, reason);
@@ -137,20 +141,22 @@ export class KeySurvey {
       const isReplaced = isLive
         ? index.located.main > revision
         : slot >= 0 && index.changedSince(key, `${key}\0`, main);
+      const lost = this.lost.get(key);
+      if (lost?.main === main && lost.sub === sub) lost.isNameInDoubt = false;
       if (key === "" || isReplaced || (isLive && index.located.main === main && index.located.sub === sub)) return true;
-      this.lost.set(key, { main, sub, created, version });
+      this.lost.set(key, { main, sub, created, version, isNameInDoubt: false });
       if (main > this.last.main || (main === this.last.main && sub > this.last.sub)) this.last = { main, sub };
       return true;
     });
     if (areValuesVerified && this.doubt !== undefined && this.doubt.main <= revision) this.doubt = undefined;
   }
 
-  /** After all rows: the lost puts that were not their key's last. */
+  /** Reports the lost puts that were not their key's last. It is called after all rows. */
   reportEarlierValues(): void {
-    for (const [key, { main, sub }] of this.#lostPuts) {
-      const last = this.lost.get(key);
-      if (last?.main === main && last.sub === sub) continue;
-      this.#report("lost", "an earlier value of ", ...keyNamed(key), `: the row of revision ${main}.${sub} is damaged`);
+    // The checkpoint may have given a row another name than it has here.
+    const last = new Set([...this.lost.values()].map(({ main, sub }) => `${main}.${sub}`));
+    for (const [key, put] of this.#lostPuts) {
+      if (!last.has(`${put.main}.${put.sub}`)) this.#report("lost", "an earlier value of ", ...lostPutNamed(key, put));
     }
   }
 
@@ -193,7 +199,8 @@ export class KeySurvey {
   }
 
   /** The revision that created a key, and its version, identify it independently of its name. */
-  #addLostPut({ value }: StoredRow, revision: Revision): void {
+  #addLostPut(row: StoredRow, revision: Revision): void {
+    const { value } = row;
     const index = this.#index;
     const head = this.#head;
     const { main, sub } = revision;
@@ -219,8 +226,12 @@ export class KeySurvey {
     if (candidates.length === 0) return this.#unknown(main, reason);
     for (const candidate of isNamedLive ? [...candidates, named] : candidates) this.uncertain.set(candidate, reason);
     if (key === undefined) return this.#report("lost", `a value of one of the uncertain keys: ${reason}`);
+    // No earlier row vouches for a new name, unless one flipped bit behind the name accounts for all the damage.
+    const isNameInDoubt = isFirst
+      ? (withFlipUndone(this.#crc32c, row)?.at ?? 0) < head.keyEnd
+      : key !== named && this.lost.get(key)?.isNameInDoubt === true;
     this.#set(key, revision, { created, version });
-    const put = { main, sub, created, version };
+    const put = { main, sub, created, version, isNameInDoubt };
     this.lost.set(key, put);
     this.#lostPuts.push([key, put]);
   }
@@ -238,7 +249,7 @@ export class KeySurvey {
     return keys;
   }
 
-  /** A put, or without one a deletion. */
+  /** Records a put, or without one a deletion. */
   #set(key: string, { main, sub }: Revision, put: Pick<LostPut, "created" | "version"> | undefined): void {
     // Only a damaged revision can be ahead of a later row.
     if (this.#index.changedSince(key, `${key}\0`, main + 1)) return this.#doubtBefore(latest, "rows are out of order");
@@ -258,6 +269,11 @@ export class KeySurvey {
   #doubtBefore(main: number, reason: string): void {
     if (main >= (this.doubt?.main ?? 0)) this.doubt = { main, reason };
   }
+}
+
+/** Returns the parts of a finding that name a lost put's key and row. */
+export function lostPutNamed(key: string, { main, sub, isNameInDoubt }: LostPut): SalvageFinding["parts"] {
+  return [...keyNamed(key), `: the row of revision ${main}.${sub} is damaged${isNameInDoubt ? nameCaveat : ""}`];
 }
 
 /** Undefined when the row is damaged. */

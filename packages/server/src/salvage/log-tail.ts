@@ -5,7 +5,7 @@ import type { Entry } from "@etcd-ts/raft";
 import { DiskError, type Env } from "../env.js";
 import { WalError } from "../storage/wal/errors.js";
 import { listSegments, readSegment } from "../storage/wal/log-reader.js";
-import { readEntry, readSnapshotMark } from "../storage/wal/messages.js";
+import { readEntry, readHardState, readSnapshotMark } from "../storage/wal/messages.js";
 import { type ParsedRecord, RecordType } from "../storage/wal/record.js";
 
 export interface Position {
@@ -22,41 +22,43 @@ export class LogTail {
   isTorn = false;
   /** The last snapshot record. The member's database had reached it. */
   mark: Position = { index: 0, term: 0 };
-  /** Without gaps. Those beyond the commit index are included: the member may not have heard that they were acknowledged. */
+  /** They have no gaps. Those beyond the commit index are included: the member may not have heard that they were acknowledged. */
   entries: Entry[] = [];
+  /** The highest index that the log's records call committed. */
+  commitIndex = 0;
 
-  /** Reads the segments that can have the entry `index` or later ones. */
+  /** Reads the segments that can have the entry `index` or later ones. After a damaged segment, the next one begins a new run. */
   static async read(
     { disk, digest }: Pick<Env, "disk" | "digest">,
     directory: string,
     index: number,
-  ): Promise<LogTail> {
-    const tail = new LogTail();
-    try {
-      const all = await listSegments(disk, directory);
-      const segments = all.slice(
-        Math.max(
-          0,
-          all.findLastIndex((segment) => segment.index <= index),
-        ),
-      );
-      if (segments.length === 0) tail.fault = `${directory} has no write-ahead log`;
-      let crc = 0;
-      for (const segment of segments) {
-        const isLast = segment === segments.at(-1);
-        const end = await readSegment(disk, digest, directory, segment, {
-          crc,
-          isLast,
-          visit: (record) => tail.#add(record),
-        });
-        crc = end.crc;
-        tail.isTorn = end.torn;
-      }
-    } catch (error) {
+  ): Promise<readonly LogTail[]> {
+    let tail = new LogTail();
+    const runs = [tail];
+    const noteFault = (error: unknown): undefined => {
       if (!(error instanceof WalError || error instanceof DiskError)) throw error;
       tail.fault = error.message;
+    };
+    const all = (await listSegments(disk, directory).catch(noteFault)) ?? [];
+    if (all.length === 0) tail.fault ??= `${directory} has no write-ahead log`;
+    const first = all.findLastIndex((segment) => segment.index <= index);
+    let crc = 0;
+    for (const segment of all.slice(Math.max(0, first))) {
+      if (tail.fault !== undefined) {
+        tail = new LogTail();
+        runs.push(tail);
+      }
+      const options = { crc, isLast: segment === all.at(-1), visit: (record: ParsedRecord) => tail.#add(record) };
+      const end = await readSegment(disk, digest, directory, segment, options).catch(noteFault);
+      crc = end?.crc ?? 0;
+      tail.isTorn = end?.torn ?? false;
     }
-    return tail;
+    return runs;
+  }
+
+  /** The last position in the log that is known to be committed. */
+  get committed(): Position {
+    return this.entryAt(Math.min(this.commitIndex, this.last.index)) ?? this.mark;
   }
 
   get last(): Position {
@@ -65,34 +67,41 @@ export class LogTail {
 
   /** The entries after `applied`; undefined unless the log has that position or begins right after it. */
   after({ index, term }: Position): readonly Entry[] | undefined {
-    const known = this.#entryAt(index) ?? (this.mark.index === index ? this.mark : undefined);
+    const known = this.entryAt(index) ?? (this.mark.index === index ? this.mark : undefined);
     if (known === undefined ? this.entries[0]?.index !== index + 1 : term !== 0 && known.term !== term)
       return undefined;
     return this.entries.filter((entry) => entry.index > index);
   }
 
+  /** Whether the log reaches a position, and has no other entry there. */
+  mayInclude({ index, term }: Position): boolean {
+    return index <= this.last.index && (term === 0 || (this.entryAt(index)?.term ?? term) === term);
+  }
+
   /** Raft never gives two entries the same index and term, but clusters that were restored alike do. */
   contradicts(other: LogTail): boolean {
     return this.entries.some(({ index, term, data = emptyBytes }) => {
-      const entry = other.#entryAt(index);
+      const entry = other.entryAt(index);
       return entry?.term === term && compareBytes(entry.data ?? emptyBytes, data) !== 0;
     });
   }
 
-  #entryAt(index: number): Entry | undefined {
+  entryAt(index: number): Entry | undefined {
     return this.entries[index - (this.entries[0]?.index ?? 0)];
   }
 
   #add({ type, data }: ParsedRecord): string | undefined {
     if (data === undefined) return undefined;
     if (type === RecordType.metadata) this.metadata ??= data.slice();
+    if (type === RecordType.state) this.commitIndex = Math.max(this.commitIndex, readHardState(data)?.commit ?? 0);
     if (type === RecordType.snapshot) {
       const mark = readSnapshotMark(data);
       if (mark === undefined) return "malformed snapshot record";
       // A snapshot of the leader has replaced the log.
-      const entry = this.#entryAt(mark.index);
+      const entry = this.entryAt(mark.index);
       if (mark.index > this.last.index || (entry !== undefined && entry.term !== mark.term)) this.entries = [];
       this.mark = mark;
+      this.commitIndex = Math.max(this.commitIndex, mark.index);
     }
     if (type !== RecordType.entry) return undefined;
     const entry = readEntry(data);

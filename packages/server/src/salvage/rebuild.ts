@@ -21,7 +21,7 @@ import type { SalvageEnv, Source } from "./source.js";
 import { StateRows } from "./state-rows.js";
 import type { Gap, StoredRow } from "./stored-rows.js";
 
-/** Of a lease whose row is lost: long enough for its holder to come back, and it still ends. */
+/** The TTL of a lease whose row is lost is long enough for its holder to come back, and it still ends. */
 export const standInTtlSeconds = 3600;
 
 /** What was read of a database, before anything is written. */
@@ -113,7 +113,8 @@ export async function rebuild(
     const backend = new BufferedBackend({ clock, digest, database, ...commits, onFailure: () => undefined });
     const state = restoreState(env, { ...source.config, quotaBackendBytes: -1 }, { backend, assigned: undefined });
     const flaws = {
-      isGeneral: keys.hasUnknownRows || !tables.isExact,
+      hasLostState: !tables.isExact,
+      isGeneral: keys.hasUnknownRows,
       keys: [...keys.lost.keys(), ...keys.uncertain.keys()],
     };
     return { ...state, backend, flaws, standInValue, standInLeases, assumesAuth };
@@ -123,14 +124,14 @@ export async function rebuild(
   }
 }
 
-/** Of an empty tombstone that keeps the current revision when the last row is left out. */
+/** Returns the key of an empty tombstone that keeps the current revision when the last row is left out. */
 export function lastRevisionKey({ last }: KeySurvey): Uint8Array {
   const key = new Uint8Array(tombstoneKeySize);
   writeRevisionKey(key, Math.max(1, last.main), last.sub + 1, true);
   return key;
 }
 
-/** With the remains of gaps. A row whose key is ahead of its place gets an empty one, so that it does not hide the next rows. */
+/** Includes the remains of gaps. A row whose key is ahead of its place gets an empty one, so that it does not hide the next rows. */
 function* recordRows(rows: MendedRows, onGap?: (gap: Gap) => void): Generator<StoredRow> {
   let before: Uint8Array = emptyBytes;
   let held: StoredRow | undefined;

@@ -4,7 +4,12 @@
  */
 
 import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
-import { decodeInternalRaftRequest, type InternalRaftRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
+import {
+  decodeInternalRaftRequest,
+  type InternalRaftRequest,
+  type PutRequest,
+  type TxnRequest,
+} from "@etcd-ts/api/etcdserverpb";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import type { StateMachine } from "@etcd-ts/store";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
@@ -17,13 +22,15 @@ interface Keys {
 
 /** What is wrong with the state before the entries. */
 export interface Flaws {
-  /** Any result may differ. */
+  /** Alarms, permissions or leases are lost, so a request that succeeds now may have been refused. */
+  readonly hasLostState: boolean;
+  /** Any key or revision may be wrong. */
   readonly isGeneral: boolean;
-  /** Otherwise only results that depend on these keys. */
+  /** These keys are lost or uncertain. */
   readonly keys: readonly string[];
 }
 
-/** Returns whether an entry that turns authentication on may have lost its effect. */
+/** Returns whether an entry that turns authentication on or off may have had another effect. */
 export async function replay(
   { backend, machine }: { readonly backend: BufferedBackend; readonly machine: StateMachine },
   entries: readonly Entry[],
@@ -31,7 +38,7 @@ export async function replay(
   report: Report,
 ): Promise<boolean> {
   const options = { shouldApply: true, wantsResult: () => false, nowMs: 0 };
-  let { isGeneral } = flaws;
+  let isGeneral = flaws.isGeneral || flaws.hasLostState;
   let mayHaveAuth = false;
   for (const entry of entries) {
     if (entry.type !== EntryType.normal) {
@@ -42,19 +49,19 @@ export async function replay(
     if (backend.isCongested) await backend.whenRelieved();
     const request = isGeneral || flaws.keys.length > 0 ? requestOf(entry) : undefined;
     if (request === undefined) continue;
-    const reads = readsOf(request.txn);
+    const reads = [...keptBy(request.put), ...readsOf(request.txn)];
     const isDoubtful = isGeneral
-      ? reads.length > 0 || outcome?.kind === "refused"
+      ? flaws.hasLostState || reads.length > 0 || outcome?.kind === "refused"
       : reads.some((read) => flaws.keys.some((key) => isAmong(key, read)));
     if (isDoubtful) reportEffects(entry, request, "depends on lost data", report);
-    if (request.authEnable !== undefined) mayHaveAuth ||= isDoubtful;
+    if ((request.authEnable ?? request.authDisable) !== undefined) mayHaveAuth ||= isDoubtful;
     // From here on the revisions may differ, too. The lease of a lost key is not known.
     isGeneral ||= isDoubtful || request.leaseRevoke !== undefined;
   }
   return mayHaveAuth;
 }
 
-/** For entries that the database may or may not have applied. Returns whether one turns authentication on. */
+/** Reports entries that the database may or may not have applied. Returns whether one turns authentication on. */
 export function reportUnapplied(entries: readonly Entry[], report: Report): boolean {
   let mayHaveAuth = false;
   for (const entry of entries) {
@@ -96,20 +103,26 @@ function requestOf({ type, data = emptyBytes }: Entry): InternalRaftRequest | un
   try {
     return type === EntryType.normal ? decodeInternalRaftRequest(data) : undefined;
   } catch {
-    // Such as a request of the v2 API, which writes no key.
+    // It may be a request of the v2 API, which writes no key.
     return undefined;
   }
 }
 
 function readsOf(txn: TxnRequest | undefined): readonly Keys[] {
   if (txn === undefined) return [];
-  const nested = [...txn.success, ...txn.failure].flatMap(({ request }) =>
-    request?.kind === "requestTxn" ? readsOf(request.value) : [],
-  );
+  const nested = [...txn.success, ...txn.failure].flatMap(({ request }) => {
+    if (request?.kind === "requestTxn") return readsOf(request.value);
+    return request?.kind === "requestPut" ? keptBy(request.value) : [];
+  });
   return [...txn.compare, ...nested];
 }
 
-/** In either branch. */
+/** A put that keeps the value or the lease reads its key, and fails if the key does not exist. */
+function keptBy(put: PutRequest | undefined): readonly Keys[] {
+  return put !== undefined && (put.ignoreValue || put.ignoreLease) ? [put] : [];
+}
+
+/** Returns the writes of both branches. */
 function writesOf(txn: TxnRequest | undefined): readonly Keys[] {
   return [...(txn?.success ?? []), ...(txn?.failure ?? [])].flatMap(({ request }) => {
     if (request?.kind === "requestTxn") return writesOf(request.value);

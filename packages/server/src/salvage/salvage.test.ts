@@ -13,7 +13,7 @@ import { damage, env, flipAt, salvaged, writeDirectory } from "./testing/directo
 
 const parent = mkdtempSync(`${tmpdir()}/etcd-salvage-`);
 afterAll(() => rmSync(parent, { recursive: true }));
-let count = 0;
+let count = 100;
 const directory = (requests, options?) => writeDirectory(`${parent}/${count++}`, requests, options);
 
 const put = (key, value, more = {}) => ({ put: { key: bytes(key), value: bytes(value), ...more } });
@@ -178,7 +178,10 @@ describe.each([1, 2] as const)("format %i", (format) => {
     rmSync(`${other}/member/wal`, { recursive: true });
     const { values, lines } = await salvaged([dataDir, other]);
     expect(values).toEqual({ "k-c": "of c" });
-    expect(lines).toEqual(['lost: key "k-a": the row of revision 4.0 is damaged']);
+    expect(lines.slice(1)).toEqual([
+      expect.stringContaining("do not agree: the row of revision 4.0 differs"),
+      'lost: key "k-a": the row of revision 4.0 is damaged',
+    ]);
   });
 
   test.each([0x01, 0x20, 0xf1])("authentication stays on when its row is changed by %i", async (mask) => {
@@ -276,6 +279,59 @@ describe.each([1, 2] as const)("format %i", (format) => {
   });
 });
 
+describe("the log over a damaged last row", () => {
+  const history = [
+    { leaseGrant: { id: 5n, ttl: 100 } },
+    put("k-a", noise("old"), { lease: 5n }),
+    put("k-a", noise("new")),
+  ];
+  const inTxn = (...puts) => ({
+    txn: { success: puts.map(({ put: value }) => ({ request: { kind: "requestPut", value } })) },
+  });
+  const ofValue = (dataDir) => flipValue(dataDir, noise("new"));
+  const ofHead = (dataDir) => flipAt(dataDir, "k-a\x10\x02\x18\x03", 5, 0x5a);
+
+  test.each([
+    ["ignore_lease", ofValue, put("k-a", "v", { ignoreLease: true })],
+    ["ignore_value", ofHead, put("k-a", "", { ignoreValue: true })],
+    ["ignore_value in a transaction", ofHead, inTxn(put("k-a", "", { ignoreValue: true }))],
+    ["the end of the lease that it had before", ofHead, { leaseRevoke: { id: 5n } }],
+  ])("lists the key after %s", async (_, spoil, request) => {
+    const dataDir = await directory([...history, request], { applied: history.length });
+    spoil(dataDir);
+    expect((await salvaged([dataDir])).lines).toContainEqual(expect.stringMatching(/^uncertain: key "k-a"/));
+  });
+
+  test("lists a write that a lost alarm may have refused", async () => {
+    const dataDir = await directory([{ alarm: { action: 1, memberId: 1n, alarm: 1 } }, put("a", "v")], { applied: 1 });
+    destroyBlock(dataDir, 0);
+    expect((await salvaged([dataDir])).lines).toContain('uncertain: key "a": entry 2 of the log depends on lost data');
+  });
+});
+
+describe("the name in the damaged first row of a key", () => {
+  const damaged = "the row of revision 2.0 is damaged";
+
+  test.each([
+    [[], [`lost: key "nb-1": ${damaged}; the name may be wrong`]],
+    [[put("nb-1", "v")], [`lost: an earlier value of key "nb-1": ${damaged}; the name may be wrong`]],
+    [
+      [put("na-1", "v", { ignoreLease: true })],
+      ['uncertain: key "na-1": entry 2 of the log depends on lost data', expect.stringMatching(/may be wrong$/)],
+    ],
+  ])("may be wrong, whatever the log does (%#)", async (tail, lines) => {
+    const dataDir = await directory([put("na-1", noise("v")), ...tail], { applied: 1 });
+    flipAt(dataDir, "na-1", 1, 0x03);
+    expect((await salvaged([dataDir])).lines).toEqual(lines);
+  });
+
+  test("is right if one flipped bit in the value accounts for the damage", async () => {
+    const dataDir = await directory([put("na-1", noise("v"))]);
+    flipValue(dataDir, noise("v"));
+    expect((await salvaged([dataDir])).lines).toEqual([`lost: key "na-1": ${damaged}`]);
+  });
+});
+
 describe("lost blocks", () => {
   const requests = [
     ...auth,
@@ -334,13 +390,17 @@ describe("lost blocks", () => {
   });
 });
 
-test("a damaged log is reported, unless another directory has an intact one", async () => {
+test("a damaged log is a loss, unless most directories have an intact one", async () => {
   const history = [put("a", "1"), put("a", "second value"), ...Array.from({ length: 50 }, () => put("b", noise("b")))];
   const dataDir = await directory(history, { applied: 1 });
   rmSync(`${dataDir}/member/wal`, { recursive: true });
   expect((await salvaged([dataDir])).lines).toEqual([expect.stringMatching(/^lost: possibly the latest writes/)]);
-  const both = await salvaged([dataDir, await directory(history, { applied: 1 })]);
-  expect([both.values.a, both.lines]).toEqual(["second value", []]);
+  const all = await salvaged([
+    dataDir,
+    await directory(history, { applied: 1 }),
+    await directory(history, { applied: 1 }),
+  ]);
+  expect([all.values.a, all.lines]).toEqual(["second value", [expect.stringMatching(/^warning: the log of/)]]);
 });
 
 test("a flipped bit in the last write of the log is reported", async () => {
@@ -398,7 +458,8 @@ test("an outvoted directory does not decide, another cluster is refused, and so 
 
 test("the CORRUPT alarm does not reach the new cluster", async () => {
   const dataDir = await directory([put("a", "1"), { alarm: { action: 1, memberId: 1n, alarm: 2 } }]);
-  expect((await salvaged([dataDir])).rows.alarm).toEqual({});
+  const { rows, lines } = await salvaged([dataDir]);
+  expect([rows.alarm, lines]).toEqual([{}, [expect.stringContaining("a CORRUPT alarm names its member")]]);
 });
 
 /** SALVAGE_ROUNDS=1000 searches longer. */

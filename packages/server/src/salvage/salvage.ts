@@ -6,20 +6,19 @@
 import { lockForReading } from "../bootstrap/reading-lock.js";
 import { refuseNewerData } from "../bootstrap/restore-state.js";
 import type { MemberConfig } from "../config/member-config.js";
-import type { DiskLock } from "../env.js";
+import { DiskError, type DiskLock } from "../env.js";
 import { DatabaseImage } from "../storage/snapshot/database-image.js";
 import { saveImage } from "../storage/snapshot/save-image.js";
-import { caughtUp } from "./caught-up.js";
+import { type Base, chooseBase } from "./base.js";
 import type { Report, SalvageFinding } from "./findings.js";
-import { bump, settleAuth, settleKeys } from "./finish.js";
-import type { NamedRows } from "./mended-rows.js";
+import { bump, reportLaterRows, settleAuth, settleKeys } from "./finish.js";
 import { type Plan, plan } from "./plan.js";
-import { rebuild, type Survey, survey } from "./rebuild.js";
+import { rebuild } from "./rebuild.js";
 import { replay, reportUnapplied } from "./replay.js";
 import { openSource, type SalvageEnv, type Source } from "./source.js";
 
 export interface SalvageOptions {
-  /** The first one's checksums decide. */
+  /** Their order does not matter. */
   readonly directories: readonly MemberConfig[];
   /** The snapshot. */
   readonly file: string;
@@ -33,16 +32,17 @@ export interface SalvageOptions {
 
 export interface Salvaged {
   readonly keys: number;
-  /** With the bump. */
+  /** It includes the bump. */
   readonly revision: number;
   /** Entries that only a log had. */
   readonly appliedEntries: number;
   readonly isAuthEnabled: boolean;
 }
 
-/** Rejects, and writes no snapshot, while a member runs, for directories of different clusters, or when none can be read. */
+/** Rejects, and writes no snapshot, while a member runs, for directories of different histories, or when none can be read. */
 export async function salvage(env: SalvageEnv, options: SalvageOptions): Promise<Salvaged> {
-  const { directories } = options;
+  // Among equally good databases the path decides, so that the order of the arguments does not.
+  const directories = options.directories.toSorted((left, right) => (left.dataDir < right.dataDir ? -1 : 1));
   const report: Report = (kind, ...parts) => options.onFinding({ kind, parts });
   const locks: DiskLock[] = [];
   const sources: Source[] = [];
@@ -50,7 +50,15 @@ export async function salvage(env: SalvageEnv, options: SalvageOptions): Promise
     for (const config of directories) {
       if (!(await env.disk.exists(`${config.dataDir}/member`)))
         throw new Error(`${config.dataDir} is no data directory`);
-      locks.push(await lockForReading(env.disk, config));
+      try {
+        locks.push(await lockForReading(env.disk, config));
+      } catch (error) {
+        if (!(error instanceof DiskError && error.code === "EIO")) throw error;
+        report(
+          "warning",
+          `${config.dataDir} cannot be locked, so make sure that its member is stopped: ${error.message}`,
+        );
+      }
     }
     for (const config of directories) {
       await openSource(env, config).then(
@@ -59,50 +67,19 @@ export async function salvage(env: SalvageEnv, options: SalvageOptions): Promise
       );
     }
     if (sources.length === 0) throw new Error("no database can be read; restore a backup");
-    const chosen = await plan(env, directories, sources, report);
-    const surveyed = await surveyBase(env, chosen, sources, options);
-    if (surveyed.tables.isUnverified) {
-      report(
-        "warning",
-        `${chosen.base.name} has rows without checksums, whose damage is found only if they make no sense`,
-      );
-    }
-    return await writeSnapshot(env, chosen, surveyed, options, report);
+    const planned = await plan(env, directories, sources, report);
+    const base = await chooseBase(env, planned, options.scratchDirectory, report);
+    return await writeSnapshot(env, planned, base, options, report);
   } finally {
     for (const source of sources) source.close();
     for (const lock of locks) await lock.release();
   }
 }
 
-/** Applies the logs of the directories that are behind only if their databases are not enough. */
-async function surveyBase(
-  env: SalvageEnv,
-  { base, behind }: Plan,
-  sources: readonly Source[],
-  { scratchDirectory, onFinding }: SalvageOptions,
-): Promise<Survey> {
-  const without = (source: Source): NamedRows[] => sources.filter((other) => other !== source);
-  const others = without(base);
-  let findings: SalvageFinding[] = [];
-  const collect: Report = (kind, ...parts) => void findings.push({ kind, parts });
-  let surveyed = await survey(env, base, others, collect);
-  for (const [at, { source, entries }] of behind.entries()) {
-    if (!surveyed.rows.hasLosses) break;
-    const directory = `${scratchDirectory}/behind-${at}`;
-    await env.disk.makeDirectory(directory);
-    others.push(await caughtUp(env, { source, others: without(source) }, entries, directory));
-    await env.disk.remove(directory);
-    findings = [];
-    surveyed = await survey(env, base, others, collect);
-  }
-  for (const finding of findings) onFinding(finding);
-  return surveyed;
-}
-
 async function writeSnapshot(
   env: SalvageEnv,
-  { entries, unapplied }: Plan,
-  surveyed: Survey,
+  { others, unapplied }: Plan,
+  { start: { entries, end }, surveyed }: Base,
   { file, scratchDirectory, bumpRevision, rootPassword }: SalvageOptions,
   report: Report,
 ): Promise<Salvaged> {
@@ -110,8 +87,12 @@ async function writeSnapshot(
   const { backend, machine, membership, mvcc } = rebuilt;
   try {
     refuseNewerData(backend, membership);
-    const wasRefused = await replay(rebuilt, entries, rebuilt.flaws, report);
-    const mayHaveAuth = reportUnapplied(unapplied, report) || wasRefused || surveyed.tables.mayHaveAuth;
+    const isAuthInDoubt = await replay(rebuilt, entries, rebuilt.flaws, report);
+    const maybeAhead = others.filter((other) => other.end === undefined || other.end > (end ?? 0));
+    for (const { source } of maybeAhead) reportLaterRows(source, mvcc.currentRevision(), report);
+    const hasAuthElsewhere = maybeAhead.some(({ tables }) => tables.isAuthEnabled);
+    const mayHaveAuth =
+      reportUnapplied(unapplied, report) || isAuthInDoubt || hasAuthElsewhere || surveyed.tables.mayHaveAuth;
     settleKeys(surveyed, rebuilt, report);
     const isAuthEnabled = await settleAuth(env, surveyed, rebuilt, { mayHaveAuth, rootPassword }, report);
     const keys = mvcc.keyCount;

@@ -4,9 +4,11 @@ import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { liveDirectory } from "../bootstrap/find-database.js";
 import type { OfflineEnv } from "../bootstrap/stopped-member.js";
 import type { MemberConfig } from "../config/member-config.js";
+import { DiskError } from "../env.js";
+import { listDatabases, NewerFormatError } from "../storage/backend/directory.js";
 import type { RawFile } from "../storage/backend/raw-file.js";
 import type { Codec } from "../storage/blocks/block.js";
-import { recordedDamage } from "../storage/data-record.js";
+import { type DamageFinding, readDataRecord, unconfirmedRecord } from "../storage/data-record.js";
 import { unfinishedSwitch } from "../storage/snapshot/finish-switch.js";
 import { WalError } from "../storage/wal/errors.js";
 import { openBlockRows } from "./block-rows.js";
@@ -22,8 +24,11 @@ export interface SalvageEnv extends OfflineEnv {
 
 export interface Source extends NamedRows {
   readonly config: MemberConfig;
-  /** Why another directory is the better one to start from. */
-  readonly drawback: string | undefined;
+  /** The damage that its member has found. */
+  readonly recorded: DamageFinding | undefined;
+  readonly isOutvoted: boolean;
+  /** The reasons why its data may be wrong or outdated, although they match their checksums. */
+  readonly drawbacks: readonly string[];
   close(): void;
 }
 
@@ -43,24 +48,52 @@ export function storedRowsOf(file: RawFile, codec: Codec): { rows: StoredRows; i
 
 /** Rejects when the directory has no database of which anything can be read. */
 export async function openSource(env: SalvageEnv, config: MemberConfig): Promise<Source> {
-  const member = `${config.dataDir}/member`;
-  const received = await unfinishedSwitch(env, member, walDirectoryOf(config)).catch((error: unknown) => {
-    if (error instanceof WalError) return undefined;
-    throw error;
-  });
-  const directory = received?.directory ?? (await liveDirectory(env.disk, member));
-  if (directory === undefined) throw new Error(`${member} has no database of etcd-ts`);
-  const recorded = await recordedDamage(env.disk, directory);
+  const drawbacks: string[] = [];
+  const directory = await findDatabase(env, config, drawbacks);
+  const record = await readDataRecord(env.disk, directory).catch(() => "unreadable" as const);
+  const { finding: recorded, isDisputed, kept } = typeof record === "object" ? record : unconfirmedRecord;
+  const isOutvoted = recorded?.kind === "outvoted";
+  if (record === "unreadable") drawbacks.push(`${directory}/STATE cannot be read, and may say that its data are wrong`);
+  if (isOutvoted) drawbacks.push("the other members have outvoted its data, so any row may be wrong");
+  if (isDisputed) drawbacks.push("its data differed from another member's, and no version had a majority");
+  for (const { name } of kept.filter(({ differs }) => differs))
+    drawbacks.push(`it has set aside ${name}, whose data differ`);
   const file = env.openRawFile(directory);
   try {
     const stored = storedRowsOf(file, env.codec);
     if (stored === undefined) throw new Error(`${directory}/data.mdb has nothing that can be read`);
-    const outvoted = "the other members have outvoted its data, so any row may be wrong";
-    const outdated = "the root of its database is lost, and an earlier one stands in";
-    const drawback = recorded?.kind === "outvoted" ? outvoted : stored.isOutdated ? outdated : undefined;
-    return { name: config.dataDir, config, rows: stored.rows, drawback, close: () => file.close() };
+    if (stored.isOutdated) drawbacks.push("the root of its database is lost, and an earlier one stands in");
+    return {
+      name: config.dataDir,
+      config,
+      rows: stored.rows,
+      recorded,
+      isOutvoted,
+      drawbacks,
+      close: () => file.close(),
+    };
   } catch (error) {
     file.close();
     throw error;
   }
+}
+
+/** Damage to the small files that name the live database must not cost the database. It is added to `drawbacks`. */
+async function findDatabase(env: SalvageEnv, config: MemberConfig, drawbacks: string[]): Promise<string> {
+  const { disk } = env;
+  const member = `${config.dataDir}/member`;
+  const received = await unfinishedSwitch(env, member, walDirectoryOf(config)).catch((error: unknown) => {
+    if (!(error instanceof WalError || error instanceof DiskError)) throw error;
+    drawbacks.push(`it may have received a newer database: ${error.message}`);
+    return undefined;
+  });
+  if (received !== undefined) return received.directory;
+  const directory = await liveDirectory(disk, member).catch(async (error: unknown) => {
+    const [only, another] = await listDatabases(disk, member);
+    if (only === undefined || another !== undefined || error instanceof NewerFormatError) throw error;
+    drawbacks.push(`${member}/CURRENT is missing or damaged, so its only database ${only} is used`);
+    return `${member}/${only}`;
+  });
+  if (directory === undefined) throw new Error(`${member} has no database of etcd-ts`);
+  return directory;
 }

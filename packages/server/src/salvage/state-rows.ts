@@ -5,12 +5,12 @@
 
 import { bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts/api";
 import { decodeRole, decodeUser } from "@etcd-ts/api/authpb";
-import { decodeAlarmMember } from "@etcd-ts/api/etcdserverpb";
+import { AlarmType, decodeAlarmMember, decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { type BucketName, decodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
 import { readMain, readUint64 } from "@etcd-ts/store/internal/rows";
 import { tableNames } from "../storage/backend/database.js";
 import { decodeLongRow } from "../storage/backend/long-rows.js";
-import type { Report } from "./findings.js";
+import { nameCaveat, type Report } from "./findings.js";
 import type { Compaction } from "./key-survey.js";
 import type { Position } from "./log-tail.js";
 import type { MendedRows } from "./mended-rows.js";
@@ -83,7 +83,7 @@ export class StateRows {
 
   /** The last entry that the database has applied; undefined when that is lost. */
   get applied(): Position | undefined {
-    const [index, term] = ["consistent_index", "term"].map((name) => this.#get("meta", name));
+    const [index, term] = ["consistent_index", "term"].map((name) => this.get("meta", name));
     if (index === undefined && this.isLost("meta", "consistent_index")) return undefined;
     return {
       index: index === undefined ? 0 : readUint64(index, 0),
@@ -93,7 +93,7 @@ export class StateRows {
 
   get compaction(): Compaction {
     const [scheduled, finished] = ["scheduledCompactRev", "finishedCompactRev"].map((name) => {
-      const value = this.#get("meta", name);
+      const value = this.get("meta", name);
       return value === undefined ? (this.isLost("meta", name) ? undefined : 0) : readMain(value);
     });
     return { scheduled, finished };
@@ -101,19 +101,31 @@ export class StateRows {
 
   /** See backend/owner.ts. */
   get owner(): Uint8Array | undefined {
-    return this.#get("owner", "wal_metadata");
+    return this.get("owner", "wal_metadata");
   }
 
-  /** Whether a request may have another result than it had, for a reason that is not in the keys. */
+  /** Whether the tables have all that decides a request's result, apart from the keys. */
   get isExact(): boolean {
     const hasUnknownLeases = this.hasLosses("lease") && this.#losses.get("lease") === undefined;
     const tables = ["alarm", "auth", "authRoles", "authUsers", "overflow"] as const;
     return !hasUnknownLeases && !tables.some((table) => this.hasLosses(table));
   }
 
+  get isAuthEnabled(): boolean {
+    return this.get("auth", "authEnabled")?.[0] === 1;
+  }
+
+  /** Whether a CORRUPT alarm names the database's member, or member 0, which stands for all. */
+  get hasOwnCorruptAlarm(): boolean {
+    const alarms = [...(this.#rows.get("alarm")?.keys() ?? [])].map((key) => decodeAlarmMember(bytesFromLatin1(key)));
+    const isOwn = (id: bigint): boolean =>
+      id === 0n || this.owner === undefined || id === decodeMetadata(this.owner).nodeId;
+    return alarms.some(({ alarm, memberId }) => alarm === AlarmType.CORRUPT && isOwn(memberId));
+  }
+
   /** Without a checksum, one flipped bit looks the same as `auth disable`. */
   get mayHaveAuth(): boolean {
-    return this.isUnverified && this.#get("auth", "authEnabled")?.[0] === 0 && this.has("authUsers", "root");
+    return this.isUnverified && this.get("auth", "authEnabled")?.[0] === 0 && this.has("authUsers", "root");
   }
 
   hasLosses(table: Table): boolean {
@@ -122,11 +134,11 @@ export class StateRows {
 
   /** Whether the table may have had this row, and does not have it now. */
   isLost(table: Table, key: string): boolean {
-    return this.#get(table, key) === undefined && this.hasLosses(table) && (this.#losses.get(table)?.has(key) ?? true);
+    return this.get(table, key) === undefined && this.hasLosses(table) && (this.#losses.get(table)?.has(key) ?? true);
   }
 
   has(table: Table, key: string): boolean {
-    return this.#get(table, key) !== undefined;
+    return this.get(table, key) !== undefined;
   }
 
   set(table: Table, key: string, value: Uint8Array): void {
@@ -140,7 +152,7 @@ export class StateRows {
     }
   }
 
-  #get(table: Table, key: string): Uint8Array | undefined {
+  get(table: Table, key: string): Uint8Array | undefined {
     return this.#rows.get(table)?.get(key);
   }
 
@@ -157,11 +169,12 @@ export class StateRows {
     if (!isDamaged) this.#losses.set(table, undefined);
     else if (!this.hasLosses(table)) this.#losses.set(table, new Set());
     this.#losses.get(table)?.add(latin1FromBytes(key));
+    const caveat = isDamaged ? "" : nameCaveat;
     if (table === "lease" && key.length === 8) this.lostLeases.push(new DataView(key.slice().buffer).getBigInt64(0));
-    else if (table === "authUsers") this.#report("lost", "user ", key.slice());
-    else if (table === "authRoles") this.#report("lost", "role ", key.slice());
+    else if (table === "authUsers") this.#report("lost", "user ", key.slice(), caveat);
+    else if (table === "authRoles") this.#report("lost", "role ", key.slice(), caveat);
     else if (table === "overflow") this.#report("lost", "a user or role with a very long name");
-    else if (table !== "owner") this.#report("lost", "the row ", key.slice(), ` of table "${table}"`);
+    else if (table !== "owner") this.#report("lost", "the row ", key.slice(), ` of table "${table}"${caveat}`);
   }
 }
 

@@ -41,23 +41,33 @@ export interface DirectoryOptions {
   /** Entries in one commit, which decides how blocks are cut. */
   readonly commitEntries?: number;
   readonly clusterId?: bigint;
+  /** The log's commit index. By default all entries are committed. */
+  readonly commit?: number;
+  /** The entries from this index on have term 2. */
+  readonly secondTermFrom?: number;
+  /** The entries from this index on are saved separately, and begin a new segment if the first one is full. */
+  readonly secondWriteFrom?: number;
 }
 
 export async function writeDirectory(
   dataDir: string,
   requests: readonly InternalRaftRequestInit[],
-  { format = 2, applied = requests.length, commitEntries = 1000, clusterId = 7n }: DirectoryOptions = {},
+  { format = 2, applied = requests.length, commitEntries = 1000, clusterId = 7n, ...log }: DirectoryOptions = {},
 ): Promise<string> {
+  const { commit = requests.length, secondTermFrom = requests.length + 1, secondWriteFrom = 1 } = log;
   const codec = { size: sizeInternalRaftRequest, encode: encodeInternalRaftRequest };
   const entries = requests.map((request, at): Entry => {
     const header = { id: BigInt(at + 1), username: "root", authRevision: 1_000_000 };
-    return { type: EntryType.normal, term: 1, index: at + 1, data: messageBytes(codec, { header, ...request }) };
+    const term = at + 1 < secondTermFrom ? 1 : 2;
+    return { type: EntryType.normal, term, index: at + 1, data: messageBytes(codec, { header, ...request }) };
   });
   const member = `${dataDir}/member`;
   mkdirSync(`${member}/lmdb-1`, { recursive: true });
   const metadata = newLogMetadata(env.random, { nodeId: 1n, clusterId });
   const wal = await Wal.create(env, `${member}/wal`, metadata, { segmentSizeBytes: 1 << 20 });
-  await wal.save({ term: 1, vote: 1n, commit: entries.length }, entries);
+  const state = { term: entries.at(-1)?.term ?? 1, vote: 1n, commit };
+  if (secondWriteFrom > 1) await wal.save({ ...state, commit: 0 }, entries.slice(0, secondWriteFrom - 1));
+  await wal.save(state, entries.slice(secondWriteFrom - 1));
   await wal.close();
   const database = await env.openDatabase(`${member}/lmdb-1`, { format });
   await writeOwner(database, metadata);

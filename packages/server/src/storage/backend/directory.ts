@@ -18,6 +18,9 @@ const prefix = "lmdb-";
 const buildingSuffix = ".building";
 const keptSuffix = ".kept";
 
+/** CURRENT names a data format that this build does not know. */
+export class NewerFormatError extends Error {}
+
 /** A database that was received whole and becomes the live one once the log says so. */
 export interface ReceivedDatabase {
   readonly directory: string;
@@ -52,7 +55,9 @@ export async function currentDatabase(disk: Disk, member: string): Promise<strin
   }
   if (format !== "1" && Number(format) !== dataFormat) {
     const versus = `its format is ${format}, this build knows ${dataFormat}`;
-    throw new Error(`${member} was written by a newer build of etcd-ts (${versus}): start that one, or one after it`);
+    throw new NewerFormatError(
+      `${member} was written by a newer build of etcd-ts (${versus}): start that one, or one after it`,
+    );
   }
   return `${member}/${name}`;
 }
