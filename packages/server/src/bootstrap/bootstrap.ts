@@ -76,6 +76,8 @@ export interface MemberLimits {
   readonly commitBytes?: number;
   /** @internal See `MemoryPlan`. */
   readonly writeRecordBytes?: number;
+  /** @internal See `MemberSettings`. */
+  readonly detachesAllHashes?: boolean;
   /** When the index checkpoint is written. */
   readonly checkpoint?: CheckpointLimits;
 }
@@ -268,6 +270,7 @@ function settingsOf(config: MemberConfig, memberLimits: MemberLimits = {}): Memb
     quotaBackendBytes: config.quotaBackendBytes,
     compactionBatchLimit: config.compactionBatchLimit || limits.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs || limits.compactionSleepMs,
+    detachesAllHashes: memberLimits.detachesAllHashes,
     autoCompaction: config.autoCompaction,
     warningApplyMs: config.warningApplyMs,
     warningUnaryRequestMs: config.warningUnaryRequestMs,

@@ -11,16 +11,18 @@ const hourMs = 3_600_000;
 const smallRevisionsMax = 20_000;
 const smallBytesMax = 8 << 20;
 
+export function isQuickToHash(backend: Backend, revisionCount: number): boolean {
+  return revisionCount <= smallRevisionsMax && (backend.dataBytes?.() ?? backend.sizeInUseBytes()) <= smallBytesMax;
+}
+
 export function compactionHashing(
   clock: Pick<Clock, "wallTime">,
   revisionCount: () => number,
 ): NonNullable<MvccOptions["hashesCompaction"]> {
   const currentHour = (): number => Math.floor(clock.wallTime() / hourMs);
-  const isSmall = (backend: Backend): boolean =>
-    revisionCount() <= smallRevisionsMax && (backend.dataBytes?.() ?? backend.sizeInUseBytes()) <= smallBytesMax;
   let hashedHour = currentHour();
   return ({ physical, backend }) => {
-    if (isSmall(backend)) return true;
+    if (isQuickToHash(backend, revisionCount())) return true;
     if (physical || currentHour() === hashedHour) return false;
     hashedHour = currentHour();
     return true;

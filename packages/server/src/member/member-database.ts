@@ -7,11 +7,13 @@
 import { bytesFromLatin1, decodeUtf8 } from "@etcd-ts/api";
 import type { Message } from "@etcd-ts/raft";
 import type { Consensus } from "../consensus/consensus.js";
+import { isQuickToHash } from "../maintenance/compaction-hashing.js";
 import { defragment } from "../maintenance/defragment.js";
 import { LimitLog } from "../observability/limit-log.js";
 import type { Refusal } from "../refusal.js";
 import { Checkpointer } from "../storage/checkpoint/checkpointer.js";
 import { type DatabaseDamagedError, isDamage } from "../storage/checksums/damage.js";
+import { hashCompaction } from "../storage/snapshot/compaction-hash.js";
 import { ImageMaker } from "../storage/snapshot/image-maker.js";
 import type { FileSpace } from "../storage/snapshot/readers.js";
 import { SnapshotRefusedError } from "../storage/snapshot/received-snapshots.js";
@@ -55,6 +57,7 @@ export class MemberDatabase {
     });
     this.installer = this.#makeInstaller();
     this.#checkpointer = this.#makeCheckpointer();
+    this.#takeOverLongHashes();
     parts.live.backend.observer = this.journal;
     this.#observe(parts.live.database);
     parts.defragmentation.endReads = () => this.images.readers.freeSpace();
@@ -158,6 +161,7 @@ export class MemberDatabase {
   /** Ends the work that reads or replaces the database, and leaves the backend open. */
   async stop(): Promise<void> {
     this.installer.stop();
+    this.#parts.mvcc.hashRunner = undefined;
     this.images.abort();
     await this.#parts.received.stop();
     await this.#parts.defragmentation.stop();
@@ -170,6 +174,16 @@ export class MemberDatabase {
     database.onDamage = (error) => this.#ports.quarantine.damaged(error);
     database.beforeCommit = (batchBytes) => this.images.readers.beforeCommit(batchBytes);
     if (diskSpace !== undefined) database.makeRoom = () => diskSpace.reclaim();
+  }
+
+  #takeOverLongHashes(): void {
+    const { clock, logger, mvcc, settings } = this.#parts;
+    const isLong = (): boolean =>
+      settings.detachesAllHashes === true || !isQuickToHash(this.backend, mvcc.revisionCount);
+    mvcc.hashRunner = {
+      wantsHash: () => this.database.format === 2 && isLong(),
+      run: (hash) => void hashCompaction({ clock, logger, readers: this.images.readers, backend: this.backend }, hash),
+    };
   }
 
   #fileSpace(): FileSpace | undefined {

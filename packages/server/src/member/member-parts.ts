@@ -37,6 +37,8 @@ export interface MemberSettings extends ConsensusSettings {
   readonly quotaBackendBytes: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
+  /** @internal Hashes the compactions of a small database as those of a large one, so that the simulator runs that code. */
+  readonly detachesAllHashes?: boolean | undefined;
   readonly autoCompaction: AutoCompaction;
   /** The thresholds above which an apply or a read, and a unary call, are logged as slow. */
   readonly warningApplyMs: number;

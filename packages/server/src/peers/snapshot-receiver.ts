@@ -10,7 +10,7 @@ import type { Clock, Logger, ServedRequest, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
 import { beginSnapshot } from "../observability/metrics/measured.js";
 import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
-import { rowStreamType } from "../storage/snapshot/row-stream.js";
+import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted, reportIfLimit } from "./body.js";
 import { checkedBody } from "./body-digest.js";
 import { standingIn } from "./data-standing.js";
@@ -41,7 +41,7 @@ export interface ReceivingPorts {
  */
 export function announceRowStreams(request: ServedRequest): boolean {
   if (request.method !== "GET" || request.target !== "/raft/snapshot") return false;
-  const accepted = { allow: "POST", "accept-post": `application/octet-stream, ${rowStreamType}` };
+  const accepted = { allow: "POST", "accept-post": `application/octet-stream, ${rowStreamType}, ${leafStreamType}` };
   request.respond(405, { ...accepted, "content-type": "text/plain; charset=utf-8" }, "Method Not Allowed\n");
   return true;
 }

@@ -1,7 +1,7 @@
 /**
  * Sends a follower that is too far behind the whole database: raft's message and an image behind it, in one POST. The
  * message is given the index, term and configuration of the image, which is newer than what raft had in mind. A digest
- * of both follows them. A member that says that it takes a row stream gets that in place of the bbolt image.
+ * of both follows them. A member that says that it takes a row or leaf stream gets that in place of the bbolt image.
  *
  * Source: etcd server/etcdserver/api/rafthttp/snapshot_sender.go, server.go sendMergedSnap.
  */
@@ -12,7 +12,7 @@ import type { Clock, Compression, Logger, Network } from "../env.js";
 import type { Member } from "../member/member.js";
 import { beginSnapshot } from "../observability/metrics/measured.js";
 import type { SentImage } from "../storage/snapshot/image-maker.js";
-import { rowStreamType } from "../storage/snapshot/row-stream.js";
+import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";
 import { withDigest } from "./body-digest.js";
 import { standingHeaders } from "./data-standing.js";
@@ -129,8 +129,9 @@ export class SnapshotSender {
       const request = { url: `${url}/raft/snapshot`, headers: requestHeaders(local), timeoutMs: silenceMsMax };
       // A proxy may let only the POST through.
       const response = await network.post({ ...request, method: "GET", responseBytesMax }).catch(() => undefined);
-      if (response?.headers["accept-post"]?.split(", ").includes(rowStreamType) === true) {
-        return member.images.withRowStream(compression, (image) => use(image, rowStreamType));
+      const accepted = response?.headers["accept-post"]?.split(", ") ?? [];
+      if (accepted.includes(rowStreamType)) {
+        return member.images.withStream({ compression, takesLeaves: accepted.includes(leafStreamType) }, use);
       }
     }
     return member.images.withImage("member", (image) => use(image, imageType));

@@ -2,6 +2,7 @@
 
 import type { Worker } from "node:worker_threads";
 import type { Batch, ScrubPosition } from "../storage/backend/database.js";
+import type { Removal } from "../storage/blocks/retired-blocks.js";
 import type { Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
 import type { CommitTimes, TableStats } from "./lmdb-commit.js";
@@ -27,7 +28,13 @@ export type WorkerRequest =
   /** Does nothing; the response shows that the database is open and has its tables. */
   | { readonly kind: "open" }
   /** With a root, the batch has rows that are first turned into blocks. */
-  | { readonly kind: "commit"; readonly batch: Batch; readonly root: Root | undefined; readonly isStaged: boolean }
+  | {
+      readonly kind: "commit";
+      readonly batch: Batch;
+      readonly root: Root | undefined;
+      readonly isStaged: boolean;
+      readonly removal?: Removal | undefined;
+    }
   | {
       readonly kind: "scrub";
       readonly root: Root;

@@ -73,11 +73,14 @@ function commit({
   batch,
   root: before,
   isStaged,
+  removal,
 }: Extract<WorkerRequest, { kind: "commit" }>): WorkerResults["commit"] {
   const beganMs = performance.now();
   const output = new BatchWriter(outputBuffers);
   const written =
-    before === undefined ? { batch, root: undefined } : writeBlocks(source, before, batch, { output, isStaged });
+    before === undefined
+      ? { batch, root: undefined }
+      : writeBlocks(source, before, batch, { output, isStaged, removal });
   const encodeMs = performance.now() - beganMs;
   checkSpace(written.batch, lmdb.root, { directory, freeMin });
   const { changeMs, writeMs } = commitBatch(written.batch, lmdb);

@@ -27,7 +27,7 @@ import {
   storedTableNames,
 } from "../storage/backend/database.js";
 import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
-import type { BlockMap, StageOption } from "../storage/blocks/block-map.js";
+import type { BlockCommitOptions, BlockMap } from "../storage/blocks/block-map.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";
 import { blocksTable, blockTableNames, type Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";
@@ -321,7 +321,7 @@ class LmdbDatabase implements RawLmdb {
   commitOffLoop(
     before: Root,
     batch: Batch,
-    options?: StageOption,
+    options?: BlockCommitOptions,
   ): Promise<Committed & { readonly root: Root }> | undefined {
     this.#guard.checkNow();
     // Under a limit the loop has to see the blocks, whose size says whether the map must grow.
@@ -339,7 +339,7 @@ class LmdbDatabase implements RawLmdb {
   async #commitInWorker(
     batch: Batch,
     before: Root | undefined,
-    { isStaged = false }: StageOption = {},
+    { isStaged = false, removal }: BlockCommitOptions = {},
   ): Promise<Committed & { readonly root?: Root }> {
     const copies: Uint8Array[] = [];
     let copiedBytes = 0;
@@ -353,7 +353,7 @@ class LmdbDatabase implements RawLmdb {
       copiedBytes += block.length;
     }
     const committing = this.#startedThread().request(
-      { kind: "commit", batch: copies, root: before, isStaged },
+      { kind: "commit", batch: copies, root: before, isStaged, removal },
       buffersOf(copies),
     );
     const { stats, took, root, batch: returned } = await (this.#pageCache?.yieldTo(committing) ?? committing);

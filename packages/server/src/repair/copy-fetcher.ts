@@ -6,9 +6,10 @@ import { reportIfLimit } from "../peers/body.js";
 import { checkedBody } from "../peers/body-digest.js";
 import { standingIn } from "../peers/data-standing.js";
 import { Patience, unlessSilent } from "../peers/silence.js";
-import { rowStreamType } from "../storage/snapshot/row-stream.js";
+import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import {
   acceptHeader,
+  acceptLeavesHeader,
   connectTimeoutMs,
   describeResponse,
   headersTo,
@@ -130,7 +131,7 @@ export class CopyFetcher {
           [tokenHeader]: token,
           [indexHeader]: String(wanted.indexMin),
           ...(wanted.needsConfirmed ? { [needsHeader]: "confirmed" } : {}),
-          ...(compression === undefined ? {} : { [acceptHeader]: rowStreamType }),
+          ...(compression === undefined ? {} : { [acceptHeader]: rowStreamType, [acceptLeavesHeader]: leafStreamType }),
         },
         timeoutMs: 0,
         connectTimeoutMs,

@@ -8,9 +8,10 @@ import { standingHeaders } from "../peers/data-standing.js";
 import { hexId } from "../peers/identity.js";
 import { Patience } from "../peers/silence.js";
 import type { SentImage } from "../storage/snapshot/image-maker.js";
-import { rowStreamType } from "../storage/snapshot/row-stream.js";
+import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import {
   acceptHeader,
+  acceptLeavesHeader,
   copyPath,
   describeResponse,
   headersTo,
@@ -64,7 +65,7 @@ export class CopySender {
       return refuse(request, 429, "a copy for this member is under way");
     }
     this.#serving.add(to.id);
-    void showingLife(this.#ports, request, this.#serve(to, token, indexMin, request.headers[acceptHeader]))
+    void showingLife(this.#ports, request, this.#serve(to, token, indexMin, request))
       .then(
         (wasSent) => {
           if (wasSent) request.respond(Status.done, {}, "");
@@ -81,13 +82,13 @@ export class CopySender {
   }
 
   /** False when this member is behind. The image checks every row before its last byte leaves. */
-  async #serve(to: RepairPeer, token: string, indexMin: number, accepted: string | undefined): Promise<boolean> {
+  async #serve(to: RepairPeer, token: string, indexMin: number, request: ServedRequest): Promise<boolean> {
     const { clock, digest, local, logger, network, silenceMsMax } = this.#ports;
     const member = this.#member;
     if (!(await new Promise((resolve) => member.waitForIndex(indexMin, catchUpMs, resolve)))) return false;
     const patience = new Patience(clock, { silenceMsMax, bytesPerMsMin });
     try {
-      await this.#withImage(accepted, async (image, type) => {
+      await this.#withImage(request, async (image, type) => {
         const standing = await member.quarantine.data.copyingTo(to.id);
         const fields = { "remote-peer-id": hexId(to.id), index: image.index, type };
         logger.log("info", "sending a copy of the database for a repair", fields);
@@ -124,11 +125,11 @@ export class CopySender {
     }
   }
 
-  #withImage(accepted: string | undefined, use: (image: SentImage, type: string) => Promise<void>): Promise<void> {
+  #withImage({ headers }: ServedRequest, use: (image: SentImage, type: string) => Promise<void>): Promise<void> {
     const { compression } = this.#ports;
     const { images } = this.#member;
-    return compression !== undefined && accepted === rowStreamType
-      ? images.withRowStream(compression, (image) => use(image, rowStreamType))
+    return compression !== undefined && headers[acceptHeader] === rowStreamType
+      ? images.withStream({ compression, takesLeaves: headers[acceptLeavesHeader] === leafStreamType }, use)
       : images.withImage("member", (image) => use(image, "application/octet-stream"));
   }
 }

@@ -7,6 +7,7 @@ import { compareBytes, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import type { RawFile, StrayValue } from "../storage/backend/raw-file.js";
 import { Block, BlockDamage, blockKind, type Codec } from "../storage/blocks/block.js";
 import { isDeleted, type Reference } from "../storage/blocks/reference.js";
+import { decodeRetiredList } from "../storage/blocks/retired-blocks.js";
 import { blockKey, decodeRoot, type Root, rootKey } from "../storage/blocks/root.js";
 import { type Gap, type StoredRow, type StoredRows, withBitCorrected } from "./stored-rows.js";
 
@@ -161,6 +162,10 @@ class BlockRows implements StoredRows {
       for (const [{ reference }] of this.#walk(this.#topOf(table), emptyBytes, undefined)) {
         reached.add(latin1FromBytes(blockKey(reference.id)));
       }
+    }
+    // These were replaced, and are stored only because a reader held them.
+    for (const [key, value] of this.#file.rows("root", emptyBytes)) {
+      for (const id of decodeRetiredList(key, value)?.blockIds ?? []) reached.add(latin1FromBytes(blockKey(id)));
     }
     const orphans: Candidate[] = [];
     const endKey = blockKey(this.#root.nextId);

@@ -1,11 +1,12 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { bytesFromLatin1 as bytes } from "@etcd-ts/api";
+import { bytesFromLatin1 as bytes, latin1FromBytes } from "@etcd-ts/api";
 import { afterAll, describe, expect, test } from "vitest";
 import { verifyLmdb } from "../platform/checked-lmdb.js";
 import { Block } from "../storage/blocks/block.js";
 import { blockKey, decodeRoot, rootKey } from "../storage/blocks/root.js";
+import { commit } from "../storage/blocks/testing/block-fixture.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { unconfirmedRecord, writeDataRecord } from "../storage/data-record.js";
 import { objectionToDamage } from "./acceptance.js";
@@ -356,6 +357,20 @@ describe("lost blocks", () => {
   test("the leaves below a lost branch are found", async () => {
     const dataDir = await directory(requests);
     const { values } = await salvaged([dataDir]);
+    destroyBlock(dataDir, keyTable);
+    expect(await salvaged([dataDir])).toMatchObject({ values, lines: [expect.stringMatching(/^recovered: 402 rows/)] });
+  });
+
+  test("leaves that were kept only for a reader are not taken for those below a lost branch", async () => {
+    const dataDir = await directory(requests);
+    const { values } = await salvaged([dataDir]);
+    const database = await env.openDatabase(`${dataDir}/member/lmdb-1`);
+    const rows = [];
+    database.scan(keyTable, bytes(""), undefined, (...row) => rows.push(row.map((part) => latin1FromBytes(part))) < 9);
+    await commit(database, [[rows[8][0], "replaced"]], keyTable);
+    database.pin();
+    await commit(database, rows, keyTable);
+    await database.close();
     destroyBlock(dataDir, keyTable);
     expect(await salvaged([dataDir])).toMatchObject({ values, lines: [expect.stringMatching(/^recovered: 402 rows/)] });
   });

@@ -14,6 +14,7 @@ import type { Change, WatchSource } from "../watch/source.js";
 import { ByteArena } from "./byte-arena.js";
 import { ChangeLog } from "./change-log.js";
 import { Compactor, type Completion, finishedCompactKey, scheduledCompactKey } from "./compactor.js";
+import { DetachedHash } from "./detached-hash.js";
 import { type Crc32c, HashCache, hashTask, type KeyValueHash } from "./hash.js";
 import { indexPieces } from "./index-image.js";
 import { KeyIndex } from "./key-index.js";
@@ -77,6 +78,9 @@ export interface CompactionOutcome {
 
 export class Mvcc implements WatchSource {
   readonly counts: OperationCounts = new OperationCounts();
+  /** @internal Takes over the hashes of those compactions that it wants, one at a time. `run` is called within an entry. */
+  hashRunner: { wantsHash(): boolean; run(hash: DetachedHash): void } | undefined;
+  #detachedHash: DetachedHash | undefined;
   readonly #options: MvccOptions;
   readonly #ring: RecordRing;
   readonly #hashes = new HashCache();
@@ -185,6 +189,7 @@ export class Mvcc implements WatchSource {
       if (budget.spent) yield;
     }
     this.#generation++;
+    this.#detachedHash = undefined;
     this.#backend = backend;
     this.#index = restored.index;
     this.#records = new RecordStore(backend, this.#ring, this.#index);
@@ -200,6 +205,7 @@ export class Mvcc implements WatchSource {
     this.#txn = undefined;
     this.#compactor.abort();
     this.#hashes.clear();
+    this.#detachedHash = undefined;
   }
 
   #newCompactor(): Compactor {
@@ -327,6 +333,7 @@ export class Mvcc implements WatchSource {
    * hash includes the rows that an unfinished compaction has not deleted yet, so healthy members would differ.
    */
   hasStableHash(revision: number): boolean {
+    if (this.#detachedHash?.revision === revision) return false;
     return !this.#compactor.pending || this.#hashes.at(revision) !== undefined;
   }
 
@@ -447,7 +454,31 @@ export class Mvcc implements WatchSource {
     const hashedFrom = finished && isHashed() ? this.#compactRevision : undefined;
     this.#compactRevision = revision;
     this.#backend.put("meta", scheduledCompactKey, encodeRevisionKey(revision, 0));
-    return { reason: undefined, completion: this.#compactor.add(revision, hashedFrom) };
+    const isDetached = hashedFrom !== undefined && this.hashRunner?.wantsHash() === true;
+    const completion = this.#compactor.add(revision, isDetached ? undefined : hashedFrom);
+    if (isDetached && this.#detachedHash === undefined) this.#detachHash(hashedFrom, completion);
+    return { reason: undefined, completion };
+  }
+
+  #detachHash(previousRevision: number, completion: Completion): void {
+    const detached: DetachedHash = new DetachedHash(
+      {
+        backend: this.#backend,
+        index: this.#index,
+        pins: this.#pins,
+        crc32c: this.#options.crc32c,
+        compactRevision: () => this.#compactRevision,
+        onCompacted: (callback) => completion.onDone(callback),
+        ended: (hash) => {
+          if (this.#detachedHash !== detached) return;
+          this.#detachedHash = undefined;
+          if (hash !== undefined) this.#hashes.add(hash);
+        },
+      },
+      { compactRevision: previousRevision, hashRevision: this.#compactRevision },
+    );
+    this.#detachedHash = detached;
+    this.hashRunner?.run(detached);
   }
 
   /** Whether there is compaction work to do. */

@@ -1,7 +1,7 @@
 /**
  * Operations on the database, encoded into blocks that another thread decodes:
  *
- *     u8   table, with 0x80 set for a deletion
+ *     u8   table, with 0x80 set for a deletion, and 0x40 for a whole leaf
  *     u16  key length, little-endian
  *     u32  value length, little-endian; 0 for a deletion
  *     key, value
@@ -9,10 +9,13 @@
  * An operation never crosses blocks.
  */
 
+import { assert } from "@etcd-ts/api";
 import { BufferPool } from "./buffer-pool.js";
+import type { Batch, Leaf } from "./database.js";
 
 export const operationHeaderBytes = 7;
 export const deletionFlag = 0x80;
+export const leafFlag = 0x40;
 
 /** A place between operations. */
 export interface BatchPlace {
@@ -84,6 +87,12 @@ export class BatchWriter {
     return valueAt;
   }
 
+  /** Appends a leaf, whose keys must follow all others of the table. Only a database that has `leaves` takes that. */
+  addLeaf(table: number, { stored, rows: [first] }: Leaf): void {
+    assert(first !== undefined, "a leaf has a row");
+    this.add(table | leafFlag, first.key, stored);
+  }
+
   /** A view of bytes that `add` has placed; valid until `release`. */
   view(block: number, offset: number, length: number): Uint8Array {
     const bytes = this.#blocks[block];
@@ -119,11 +128,20 @@ export class BatchWriter {
   }
 }
 
-/** Calls back for each operation in order; `value` undefined is a deletion. Both arrays are copies. */
-export function forEachOperation(
-  blocks: readonly Uint8Array[],
-  visit: (table: number, key: Uint8Array, value: Uint8Array | undefined) => void,
-): void {
+export function batchSize(batch: Batch): number {
+  return batch.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** `value` is undefined for a deletion. */
+type OperationVisitor = (table: number, key: Uint8Array, value: Uint8Array | undefined) => void;
+
+/** Calls back for each operation in order. Both arrays are copies. */
+export function forEachOperation(blocks: Batch, visit: OperationVisitor): void {
+  viewOperations(blocks, (table, key, value) => visit(table, key.slice(), value?.slice()));
+}
+
+/** As `forEachOperation`, with views of the batch. */
+export function viewOperations(blocks: Batch, visit: OperationVisitor): void {
   for (const block of blocks) {
     const view = new DataView(block.buffer, block.byteOffset, block.length);
     for (let at = 0; at < block.length; ) {
@@ -132,7 +150,11 @@ export function forEachOperation(
       const valueAt = keyAt + view.getUint16(at + 1, true);
       const end = valueAt + view.getUint32(at + 3, true);
       const isDeletion = (first & deletionFlag) !== 0;
-      visit(first & ~deletionFlag, block.slice(keyAt, valueAt), isDeletion ? undefined : block.slice(valueAt, end));
+      visit(
+        first & ~deletionFlag,
+        block.subarray(keyAt, valueAt),
+        isDeletion ? undefined : block.subarray(valueAt, end),
+      );
       at = end;
     }
   }

@@ -94,6 +94,8 @@ export class BufferedBackend implements Backend {
   #closed = false;
   #commit: Promise<void> = Promise.resolve();
   #waiters: { readonly index: number; readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
+  /** They are called when the commit under way has ended, before the next one begins. */
+  readonly #afterCommit: (() => void)[] = [];
   #reliefWaiters: (() => void)[] = [];
 
   constructor(options: BufferedBackendOptions) {
@@ -138,6 +140,13 @@ export class BufferedBackend implements Backend {
   async pinDurable(index: number): Promise<PinnedDatabase> {
     await this.whenDurable(index);
     assert(!this.#closed, "a closed database is not read");
+    if (!this.#isCommitting) return this.#database.pin();
+    // Between two commits a pin needs only a root, and no read transaction.
+    return new Promise((resolve) => this.#afterCommit.push(() => resolve(this.#pinNow())));
+  }
+
+  async #pinNow(): Promise<PinnedDatabase> {
+    if (this.#failure !== undefined) throw this.#failure;
     return this.#database.pin();
   }
 
@@ -443,6 +452,7 @@ export class BufferedBackend implements Backend {
     const settled = this.#waiters.filter((waiter) => waiter.index <= this.#durableIndex);
     this.#waiters = this.#waiters.filter((waiter) => waiter.index > this.#durableIndex);
     for (const waiter of settled) waiter.resolve();
+    for (const callback of this.#afterCommit.splice(0)) callback();
     if (this.#commitDue || this.#waiters.length > 0 || this.#isFull()) this.#startCommit();
     if (!this.isCongested) for (const resolve of this.#reliefWaiters.splice(0)) resolve();
   }
@@ -452,6 +462,7 @@ export class BufferedBackend implements Backend {
     this.#committing = undefined;
     this.#isCommitting = false;
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
+    for (const callback of this.#afterCommit.splice(0)) callback();
     for (const resolve of this.#reliefWaiters.splice(0)) resolve();
     this.#onFailure(error);
   }

@@ -87,8 +87,8 @@ export interface Committed extends DatabaseSize {
 export type Batch = readonly Uint8Array[];
 
 /**
- * The committed state of one moment, which later commits do not change. It keeps the pages it reads from being used
- * again, so it must be released soon, and before the database is closed.
+ * The committed state of one moment, which later commits do not change. It keeps the space of what it reads from being
+ * used again, so it must be released soon, and before the database is closed.
  */
 export interface PinnedDatabase {
   /** As `Database.get`. */
@@ -97,6 +97,8 @@ export interface PinnedDatabase {
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
   /** As `Database.digest`. */
   digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined;
+  /** @internal As `Leaves.scan`. */
+  readonly scanLeaves?: Leaves["scan"] | undefined;
   /** Pinned reads of format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
   startCheck?(table: number): TableCheck | undefined;
   /** Once; nothing may be read afterwards. */
@@ -129,7 +131,33 @@ export interface WantedRows {
   readonly reader: RowReader;
 }
 
+/** @internal Consecutive rows that match their checksums, and a leaf of format 2 that holds nothing else. All are views. */
+export interface Leaf {
+  readonly stored: Uint8Array;
+  readonly rows: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
+}
+
+/** @internal The leaf is valid during the call, which must not read any database. False ends the scan. */
+export type LeafVisitor = (leaf: Leaf) => boolean;
+
+/** @internal How rows move between two databases of format 2 without being encoded again. */
+export interface Leaves {
+  /** Visits the rows from `lo` on. Throws `DatabaseDamagedError`. */
+  scan(table: number, lo: Uint8Array, visit: LeafVisitor): void;
+  /** The bytes may be anything. Undefined unless they are an intact leaf, whose rows are valid until the next call. */
+  check(stored: Uint8Array): Leaf | undefined;
+}
+
+/** @internal The smallest key that sorts after `key`. */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
+}
+
 export interface Database {
+  /** @internal Present if batches may hold whole leaves. Such a database can be read at any time during a commit. */
+  readonly leaves?: Leaves;
   /** Absent where nothing is stored. */
   readonly format?: DataFormat | undefined;
   /** Present when rows have checksums: `get` and `scan` then throw `DatabaseDamagedError` for a bad or missing row. */

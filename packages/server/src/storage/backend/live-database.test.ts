@@ -164,8 +164,8 @@ class FailingDatabase extends MemoryDatabase {
   }
 }
 
-test("a copy that fails, with a chunk or with a transaction, leaves the database as it was", async () => {
-  for (let failing = 1; failing <= 12; failing++) {
+test("a copy that fails, with whichever chunk, leaves the database as it was", async () => {
+  for (let failing = 1; failing <= 6; failing++) {
     const draw = drawFrom(failing);
     const first = new MemoryDatabase(turn);
     const live = new LiveDatabase(first);

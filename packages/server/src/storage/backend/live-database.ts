@@ -1,43 +1,28 @@
-/**
- * The live database, which can be moved while it serves.
- *
- * A move copies all rows in order, a chunk at a time, and carries every transaction committed meanwhile out on both
- * sides. Chunks and transactions take turns, so a chunk is what the database holds between two transactions. Thus,
- * whatever rows have come and gone, after each turn the copy holds the database's rows below the chunk's end as they
- * are; and what it holds above is written by a transaction, removed again by any that removes it, and replaced by its
- * chunk. No read of a single moment is kept open meanwhile, which would keep pages from being used again, and nothing
- * is gathered for later.
- */
+/** The live database, which can be moved to a copy (database-copy.ts) while it serves. */
 
-import { assert, emptyBytes } from "@etcd-ts/api";
+import { assert } from "@etcd-ts/api";
 import type { DatabaseDamagedError } from "../checksums/damage.js";
-import { BatchWriter } from "./batch.js";
+import { batchSize } from "./batch.js";
 import { CommitRefusedError } from "./commit-refused-error.js";
-import {
-  type Batch,
-  type Committed,
-  type Database,
-  type DatabaseRowVisitor,
-  type DatabaseSize,
-  type DataFormat,
-  type PinnedDatabase,
-  type RowDigest,
-  type ScrubPosition,
-  type ScrubStep,
-  tableNames,
-  type WantedRows,
+import type {
+  Batch,
+  Committed,
+  Database,
+  DatabaseRowVisitor,
+  DatabaseSize,
+  DataFormat,
+  PinnedDatabase,
+  RowDigest,
+  ScrubPosition,
+  ScrubStep,
+  WantedRows,
 } from "./database.js";
+import { DatabaseCopy, type Pace } from "./database-copy.js";
 import { type RowStore, rowStoreOf } from "./row-store.js";
-
-/** Tells when long work has to let other work of the loop come in between. */
-export interface Pace {
-  readonly isOver: boolean;
-  next(): Promise<void>;
-}
 
 export interface MoveOptions {
   readonly pace: Pace;
-  /** @internal Default: the smallest size, 1 MiB. */
+  /** @internal Default: 1 MiB. */
   readonly chunkBytesMax?: number | undefined;
   /** Called between two chunks; throws to give up. */
   checkpoint(): void;
@@ -48,10 +33,6 @@ export interface MoveOptions {
   switchOver(): Promise<void>;
 }
 
-interface Chunking extends MoveOptions {
-  readonly chunkBytes: number;
-}
-
 /** What has been moved away from. */
 export interface FormerDatabase {
   readonly database: Database;
@@ -59,17 +40,8 @@ export interface FormerDatabase {
   readonly unpinned: Promise<void>;
 }
 
-/** The copy has all earlier tables, and the rows of this one up to and including the key `behind`. */
-interface CopyPosition {
-  readonly table: number;
-  readonly behind: Uint8Array;
-}
-
-/** Each chunk costs syncs and waits for a transaction, so a large database has larger ones. */
+/** Each chunk costs syncs, so a large database has larger ones. */
 const chunk = { share: 1 / 256, bytesMin: 1 << 20 };
-/** Rows and bytes read between two looks at the clock. */
-const rowsPerLook = 128;
-const bytesPerLook = 128 * 1024;
 
 /** A database and how many pinned reads of it there are. */
 class Place {
@@ -90,6 +62,7 @@ class Place {
       get: (table, key) => pinned.get(table, key),
       scan: (table, lo, hi, visit) => pinned.scan(table, lo, hi, visit),
       digest: (table, lo, hi) => pinned.digest?.(table, lo, hi),
+      scanLeaves: pinned.scanLeaves,
       startCheck: (table) => pinned.startCheck?.(table),
       release: () => {
         pinned.release();
@@ -118,8 +91,7 @@ export class LiveDatabase implements RowStore {
   makeRoom: () => Promise<void> = () => Promise.resolve();
   #place: Place;
   /** Where transactions go as well, while a move is under way. */
-  #copy: Database | undefined;
-  #copyFailure: unknown;
+  #copy: DatabaseCopy | undefined;
   /** The copy commits what the database only stages, so it must not become the live one until the next commit. */
   #hasStaged = false;
   /** Why nothing may be committed any more. */
@@ -216,36 +188,35 @@ export class LiveDatabase implements RowStore {
   async moveTo(copy: Database, options: MoveOptions): Promise<FormerDatabase> {
     assert(this.#copy === undefined, "one move at a time");
     assert(copy.keySizeMax === this.keySizeMax, "both databases take the same keys");
-    // Not awaited, so that no transaction comes before the first chunk.
-    void this.#enqueue(async () => {
-      this.#copy = copy;
-      this.#copyFailure = undefined;
+    const { pace, checkpoint, chunkBytesMax = chunk.bytesMin } = options;
+    const copying = new DatabaseCopy(this.#place.database, copy, {
+      pace,
+      checkpoint,
+      chunkBytes: Math.min(chunkBytesMax, Math.max(chunk.bytesMin, this.size().sizeInUseBytes * chunk.share)),
+      backlogBytesMax: chunkBytesMax / 4,
+      betweenCommits: (work) => this.#enqueue(work),
     });
+    this.#copy = copying;
     try {
-      const chunkBytes = Math.max(
-        chunk.bytesMin,
-        Math.min(options.chunkBytesMax ?? 0, this.size().sizeInUseBytes * chunk.share),
-      );
-      for (let next: CopyPosition | undefined = { table: 0, behind: emptyBytes }; next !== undefined; ) {
-        const from: CopyPosition = next;
-        next = await this.#enqueue(() => this.#copyChunk(copy, from, { ...options, chunkBytes }));
-        options.checkpoint();
-      }
-      await readBack(copy, { ...options, chunkBytes });
+      await copying.run();
       for (;;) {
-        const former = await this.#enqueue(async () => (this.#hasStaged ? undefined : this.#switch(copy, options)));
+        const former = await this.#enqueue(async () => {
+          await copying.catchUp();
+          return this.#hasStaged ? undefined : this.#switch(copy, options);
+        });
         if (former !== undefined) return former;
-        await options.pace.next();
-        options.checkpoint();
+        await pace.next();
       }
     } finally {
       this.#copy = undefined;
+      await copying.end();
     }
   }
 
-  /** The room is made outside the queue, through which a move must pass to give up its copy. */
-  #commitOrMakeRoom(batch: Batch, options: { readonly isStaged: boolean }): Promise<Committed> {
+  /** It waits for room and for a copy outside the queue, through which a move must pass. */
+  async #commitOrMakeRoom(batch: Batch, options: { readonly isStaged: boolean }): Promise<Committed> {
     const commit = (): Promise<Committed> => this.#enqueue(() => this.#commit(batch, options));
+    if (this.#copy !== undefined) await this.#copy.whenRelieved();
     return commit().catch((error: unknown) => {
       if (!(error instanceof CommitRefusedError)) throw error;
       return this.makeRoom().then(commit);
@@ -254,47 +225,16 @@ export class LiveDatabase implements RowStore {
 
   async #commit(batch: Batch, { isStaged }: { readonly isStaged: boolean }): Promise<Committed> {
     if (this.#failure !== undefined) throw this.#failure;
-    this.beforeCommit(batch.reduce((sum, { length }) => sum + length, 0));
-    const copy = this.#copy;
+    this.beforeCommit(batchSize(batch));
     const { database } = this.#place;
     const size = await (isStaged ? database.stage?.(batch) : database.commit(batch));
     assert(size !== undefined, "a database that can stage moves only to one that can");
     this.#hasStaged = isStaged;
-    if (copy === undefined) return size;
-    try {
-      await copy.commit(batch);
-    } catch (error) {
-      // That is the move's failure, not this commit's.
-      this.#copyFailure = error;
-      this.#copy = undefined;
-    }
+    this.#copy?.follow(batch);
     return size;
   }
 
-  /**
-   * Returns where the next chunk begins, undefined after the last. A chunk spans tables, because each one costs the syncs
-   * of its own commit and waits for those of a transaction.
-   */
-  async #copyChunk(
-    copy: Database,
-    from: CopyPosition,
-    { pace, chunkBytes }: Chunking,
-  ): Promise<CopyPosition | undefined> {
-    if (this.#copyFailure !== undefined) throw this.#copyFailure;
-    const { database } = this.#place;
-    database.refresh();
-    const writer = new BatchWriter();
-    let position = from;
-    while (position.table < tableNames.length && writer.size < chunkBytes) {
-      if (pace.isOver) await pace.next();
-      position = addRows(database, position, writer);
-    }
-    if (writer.operations > 0) await copy.commit(writer.upTo(writer.place));
-    return position.table < tableNames.length ? position : undefined;
-  }
-
   async #switch(copy: Database, { checkpoint, switchOver }: MoveOptions): Promise<FormerDatabase> {
-    if (this.#copyFailure !== undefined) throw this.#copyFailure;
     checkpoint();
     this.#place.database.integrity?.verifyCopy(copy);
     try {
@@ -326,36 +266,4 @@ export class LiveDatabase implements RowStore {
     );
     return result;
   }
-}
-
-/** Adds the rows that are read between two looks at the clock, and returns the position after them. */
-function addRows(database: Database, { table, behind }: CopyPosition, writer: BatchWriter): CopyPosition {
-  const enough = { rows: writer.operations + rowsPerLook, bytes: writer.size + bytesPerLook };
-  let last = behind;
-  let isEnd = true;
-  database.scan(table, behind, undefined, (key, value) => {
-    if (isSame(key, behind)) return true;
-    if (writer.operations >= enough.rows || writer.size >= enough.bytes) {
-      isEnd = false;
-      return false;
-    }
-    writer.add(table, key, value);
-    last = key.slice();
-    return true;
-  });
-  return isEnd ? { table: table + 1, behind: emptyBytes } : { table, behind: last };
-}
-
-/** Checks what the copy has stored. Transactions go on meanwhile. */
-async function readBack({ integrity }: Database, { pace, checkpoint, chunkBytes }: Chunking): Promise<void> {
-  let from: ScrubPosition | undefined;
-  do {
-    from = (await integrity?.scrub?.(from, chunkBytes))?.next;
-    if (from !== undefined && pace.isOver) await pace.next();
-    checkpoint();
-  } while (from !== undefined);
-}
-
-function isSame(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, i) => byte === right[i]);
 }

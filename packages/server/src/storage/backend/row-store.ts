@@ -6,7 +6,7 @@
 import type { Database } from "./database.js";
 
 /** Its members are described at `Database`. */
-export interface RowStore extends Required<Omit<Database, "integrity">> {
+export interface RowStore extends Required<Omit<Database, "integrity" | "leaves">> {
   damaged(finding: string): Error;
 }
 

@@ -13,6 +13,7 @@ import {
   commit,
   drawFrom,
   keyOf,
+  leftOver,
   lookUp,
   open,
   rowsOf,
@@ -45,6 +46,7 @@ test.each([1, 2])("reads, pins and digests agree with a sorted map (seed %i)", a
     if (round % 10 === 0) database = await open(store);
 
     expect(rowsOf(pinned).join()).toBe(before.join());
+    pinned.release();
     for (const [key] of changes) expect(lookUp(database, key)).toBe(model.get(key));
     const [lo, hi] = [keyOf(draw(150)), keyOf(100 + draw(250))];
     const inRange = sorted().filter(([key]) => key >= lo && key < hi);
@@ -200,7 +202,9 @@ test("a large entry leaves the write buffer in parts, and is durable only as a w
   const { database, backend } = await beginLargeEntry(store);
   expect(recordsOf(database).length).toBeGreaterThan(30);
   expect([backend.getRecord(2, 0), backend.getRecord(4, 0)?.length, backend.durableIndex]).toEqual([undefined, 35, 2]);
-  expect(recordsOf(database.pin())).toEqual([2, 3]);
+  const pinned = database.pin();
+  expect(recordsOf(pinned)).toEqual([2, 3]);
+  pinned.release();
   for (const crashed of crashes.slice(1)) {
     const reopened = await open(crashed);
     expect(recordsOf(reopened)).toEqual([2, 3]);
@@ -213,15 +217,7 @@ test("a large entry leaves the write buffer in parts, and is durable only as a w
   await backend.flush();
   const reopened = await open(store);
   expect(recordsOf(reopened)).toEqual(afterLargeEntry);
-  // No block is left over: the scrub meets every one.
-  const unread = new Set(store.tables[0]!.keys());
-  const get = store.get.bind(store);
-  store.get = (number, key) => {
-    unread.delete(latin1FromBytes(key));
-    return get(number, key);
-  };
-  await scrub(reopened);
-  expect(unread.size).toBe(0);
+  expect(await leftOver(store)).toBe(0);
 });
 
 test("a defragmentation does not switch to its copy while an entry is staged", async () => {

@@ -6,11 +6,14 @@
  * So opening reads only the root and the top of each tree, and yet a block that is damaged, missing, stale or
  * misdirected is found by the first read that needs it. That read throws `DatabaseDamagedError`.
  *
+ * A reader of the whole database holds a root, and commits put off the removal of its blocks (retired-blocks.ts).
+ *
  * A staged batch only adds blocks, and its root stays in memory. After a crash no root names those blocks, and the next
  * commits, which get the same ids, overwrite them.
  */
 
-import { emptyBytes } from "@etcd-ts/api";
+import { assert, emptyBytes } from "@etcd-ts/api";
+import { batchSize } from "../backend/batch.js";
 import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import {
   type Batch,
@@ -19,6 +22,7 @@ import {
   type DatabaseIntegrity,
   type DatabaseRowVisitor,
   type DatabaseSize,
+  type Leaves,
   type PinnedDatabase,
   type RowDigest,
   type ScrubPosition,
@@ -32,9 +36,11 @@ import { describeCopyDifference, TableDigest } from "../checksums/table-digest.j
 import { BlockDamage, type Codec } from "./block.js";
 import { TreeCache } from "./block-cache.js";
 import { BlockFetcher } from "./block-fetcher.js";
-import type { BlockMap, ReadTransaction, StageOption } from "./block-map.js";
+import type { BlockCommitOptions, BlockMap, ReadTransaction } from "./block-map.js";
 import { type BlockSource, readBlock } from "./block-source.js";
+import { checkLeaf } from "./copied-leaves.js";
 import { portableLz4 } from "./lz4.js";
+import { RetiredBlocks } from "./retired-blocks.js";
 import { blocksTable, dataBytes, decodeRoot, emptyRoot, type Root, rootKey, rootTable } from "./root.js";
 import { type ScrubReport, scrubBlocks } from "./scrub.js";
 import type { BlockLimits } from "./tree-builder.js";
@@ -87,6 +93,11 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
   readonly format = 2;
   readonly keySizeMax: number;
   onDamage: (error: DatabaseDamagedError) => void = () => {};
+  readonly leaves: Leaves = {
+    scan: (table, lo, visit) => this.#read(() => this.#reader.scanLeaves(table, lo, visit)),
+    check: (stored) => checkLeaf(stored, this.#source.codec),
+  };
+  readonly #retired = new RetiredBlocks();
   readonly #store: BlockMap;
   readonly #source: BlockSource;
   readonly #options: BlockDatabaseOptions;
@@ -116,6 +127,7 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
     this.#root = root;
     this.#latestRoot = root;
     this.#reader = this.#readerOf(root);
+    this.#retired.load(store, root, 0);
     const rememberedMax = (options.cacheBytes ?? defaultCacheBytes) / cacheBytesPerFetchedBlock;
     this.#fetcher = store.prefetcher && new BlockFetcher(store.prefetcher, { nextId: root.nextId, rememberedMax });
   }
@@ -154,16 +166,14 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
 
   refresh(): void {}
 
+  /** A commit that is under way already removes blocks of the stored root, so a pin then shares its read transaction. */
   pin(): PinnedDatabase {
-    const pin = this.#beforeCommit ?? this.#read(() => this.#newPin());
-    const { reader } = pin;
-    pin.users++;
-    return {
-      get: (table, key) => this.#read(() => reader.get(table, key)),
-      scan: (table, lo, hi, visit) => this.#read(() => reader.scan(table, lo, hi, visit)),
-      digest: (table, lo, hi) => this.#read(() => reader.digest(table, lo, hi)),
-      release: () => release(pin),
-    };
+    const shared = this.#beforeCommit;
+    if (shared === undefined) {
+      return this.#pinOf(new TreeReader(this.#source, this.#root, this.#cache), this.#retired.hold(this.#root));
+    }
+    shared.users++;
+    return this.#pinOf(shared.reader, () => release(shared));
   }
 
   size(): DatabaseSize {
@@ -253,8 +263,11 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
     });
   }
 
-  async #commit(batch: Batch, options: StageOption): Promise<Committed> {
+  async #commit(batch: Batch, { isStaged }: { readonly isStaged: boolean }): Promise<Committed> {
     if (this.#failure !== undefined) throw this.#failure;
+    const removal = isStaged ? undefined : this.#retired.removalFor(batchSize(batch));
+    const options = { isStaged, removal };
+    const firstId = this.#latestRoot.nextId;
     try {
       const pin = this.#newPin();
       pin.users++;
@@ -264,10 +277,14 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
         this.#commitOnLoop(batch, options));
       this.#endCommit();
       this.#store.refresh();
-      if (options.isStaged !== true) this.#root = root;
+      if (!isStaged) this.#root = root;
       this.#latestRoot = root;
       this.#fetcher?.committed(root.nextId);
       this.#reader = this.#readerOf(root);
+      if (removal !== undefined) {
+        this.#retired.removed(removal);
+        if (removal.keptBelowId > 0) this.#retired.load(this.#store, root, firstId);
+      }
       return { ...committed, ...this.#sizeOf(committed) };
     } catch (error) {
       if (error instanceof CommitRefusedError) {
@@ -285,7 +302,7 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
     this.#beforeCommit = undefined;
   }
 
-  async #commitOnLoop(rows: Batch, options: StageOption): Promise<Committed & { readonly root: Root }> {
+  async #commitOnLoop(rows: Batch, options: BlockCommitOptions): Promise<Committed & { readonly root: Root }> {
     const { batch, root } = writeBlocks(this.#source, this.#latestRoot, rows, {
       ...options,
       limits: this.#options.limits,
@@ -296,6 +313,25 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
   #readerOf(root: Root): TreeReader {
     this.#cache.resize(this.#options.cacheBytes ?? defaultCacheBytes, dataBytes(root.trees));
     return new TreeReader(this.#source, root, this.#cache);
+  }
+
+  #pinOf(reader: TreeReader, end: () => void): PinnedDatabase {
+    let isReleased = false;
+    const read = <Result>(work: () => Result): Result => {
+      // Its blocks may be gone, which must not be taken for damage.
+      assert(!isReleased, "a released pin is not read");
+      return this.#read(work);
+    };
+    return {
+      get: (table, key) => read(() => reader.get(table, key)),
+      scan: (table, lo, hi, visit) => read(() => reader.scan(table, lo, hi, visit)),
+      scanLeaves: (table, lo, visit) => read(() => reader.scanLeaves(table, lo, visit)),
+      digest: (table, lo, hi) => read(() => reader.digest(table, lo, hi)),
+      release: () => {
+        if (!isReleased) end();
+        isReleased = true;
+      },
+    };
   }
 
   #newPin(): SharedPin {
@@ -312,7 +348,7 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
       sizeInUseBytes: inPages(data),
       dataBytes: data,
       fileBytes: raw.sizeBytes,
-      unusedBytes: raw.unusedBytes,
+      unusedBytes: raw.unusedBytes === undefined ? undefined : raw.unusedBytes + this.#retired.bytes,
     };
   }
 

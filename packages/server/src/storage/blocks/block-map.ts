@@ -37,7 +37,7 @@ export interface BlockFile {
   commitOffLoop(
     root: Root,
     batch: Batch,
-    options?: StageOption,
+    options?: BlockCommitOptions,
   ): Promise<Committed & { readonly root: Root }> | undefined;
   /** Calls `scrubBlocks`. */
   scrubOffLoop(root: Root, from: ScrubPosition | undefined, bytesMax: number): Promise<ScrubReport> | undefined;
@@ -45,4 +45,4 @@ export interface BlockFile {
   diskFreeBytes(): number | undefined;
 }
 
-export type StageOption = Pick<WriteOptions, "isStaged">;
+export type BlockCommitOptions = Pick<WriteOptions, "isStaged" | "removal">;

@@ -62,6 +62,11 @@ export class Block {
     return this.bytes[0] === blockKind.leaf && this.bytes.length === this.decodedSize;
   }
 
+  /** The bytes of all keys and uncompressed values. */
+  get entryBytes(): number {
+    return this.decodedSize - this.#keysAt;
+  }
+
   get isBranch(): boolean {
     return this.bytes[0] === blockKind.branch;
   }
@@ -96,6 +101,10 @@ export class Block {
   /** The bytes that key and value take together. */
   size(position: number): number {
     return this.#keyAt(position + 1) - this.#keyAt(position) + this.#valueAt(position + 1) - this.#valueAt(position);
+  }
+
+  entry(position: number): Entry {
+    return { key: this.key(position), value: this.value(position), checksum: this.checksum(position) };
   }
 
   checksum(position: number): number {

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "@etcd-ts/api";
-import { deletionFlag, operationHeaderBytes } from "../backend/batch.js";
+import { deletionFlag, leafFlag, operationHeaderBytes } from "../backend/batch.js";
 import type { Batch } from "../backend/database.js";
 import { compareKey, int32At, uint16At } from "./fields.js";
 
@@ -26,7 +26,7 @@ export class Changes {
     for (const [number, block] of batch.entries()) {
       let at = 0;
       for (; at < block.length; at += operationHeaderBytes + uint16At(block, at + 1) + int32At(block, at + 3)) {
-        const table = (block[at] as number) & ~deletionFlag;
+        const table = (block[at] as number) & ~(deletionFlag | leafFlag);
         const changes = tables.get(table);
         if (changes === undefined) tables.set(table, new Changes(batch, [number * blockFactor + at]));
         else changes.#places.push(number * blockFactor + at);
@@ -53,6 +53,12 @@ export class Changes {
     if (((block[at] as number) & deletionFlag) !== 0) return undefined;
     const start = at + operationHeaderBytes + uint16At(block, at + 1);
     return block.subarray(start, start + int32At(block, at + 3));
+  }
+
+  /** Whether the value is a whole leaf, and the key its first. */
+  isLeaf(position: number): boolean {
+    const place = this.#places[position] as number;
+    return ((this.#blockOf(place)[place >>> 0] as number) & leafFlag) !== 0;
   }
 
   /** The bytes of key and value; undefined for a deletion. */

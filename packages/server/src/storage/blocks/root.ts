@@ -39,8 +39,14 @@ export interface Root {
   readonly peakBytes: number;
   /** By table number; undefined for an empty table. */
   readonly trees: readonly (Tree | undefined)[];
-  /** Only in a staged root, which is not stored: the ids of the blocks that the next commit removes. */
-  readonly replacedIds?: readonly number[];
+  /** Only in a staged root, which is not stored: the blocks that the next commit removes. */
+  readonly replaced?: readonly ReplacedBlock[];
+}
+
+export interface ReplacedBlock {
+  readonly id: number;
+  /** Its size as it is stored. */
+  readonly bytes: number;
 }
 
 export const emptyRoot: Root = { nextId: 1, peakBytes: 0, trees: [] };

@@ -67,6 +67,26 @@ export class TreeBuilder {
     this.#rowBytes += size;
   }
 
+  /**
+   * Stores a checked leaf of another database as it is, unless it is too large or small enough to be merged. Its bytes must
+   * not change until the tree is finished.
+   */
+  addLeaf(leaf: Block): void {
+    const { leafRows, leafBytes } = this.#limits;
+    const size = { entries: leaf.count, rows: leaf.count, bytes: leaf.entryBytes };
+    const isTooLarge = size.rows > leafRows || (size.rows > 1 && size.bytes > leafBytes);
+    const isSmall = size.rows * 4 <= leafRows && size.bytes * (leaf.isPlain ? 8 : 4) <= leafBytes;
+    if (isTooLarge || isSmall || this.canAbsorb(size, 1, leaf)) {
+      const decoded = leaf.isPlain ? leaf : leaf.decodeInto(new Uint8Array(leaf.decodedSize), this.#codec);
+      for (let position = 0; position < leaf.count; position++) this.addRow(decoded.entry(position));
+      return;
+    }
+    this.#advanceTo(leaf.key(0));
+    this.#lastKey = leaf.key(leaf.count - 1);
+    this.#endLeaf();
+    this.#storeLeaf(leaf);
+  }
+
   addSubtree(subtree: Subtree, height: number): void {
     this.#advanceTo(subtree.key);
     this.#endLeaf();
@@ -78,7 +98,11 @@ export class TreeBuilder {
    * Whether the unfinished block of that height is less than half full and has room for the entries of `next`. A leaf
    * of values that do not compress has half the room, since a larger one would be split again.
    */
-  canAbsorb(next: Reference, height: number, { isPlain }: { readonly isPlain: boolean }): boolean {
+  canAbsorb(
+    next: Pick<Reference, "entries" | "rows" | "bytes">,
+    height: number,
+    { isPlain }: { readonly isPlain: boolean },
+  ): boolean {
     const { leafRows, branchEntries } = this.#limits;
     const leafBytes = this.#limits.leafBytes / (isPlain ? 2 : 1);
     if (height > 1) {
@@ -117,23 +141,21 @@ export class TreeBuilder {
     const plain = encodeBlock(blockKind.leaf, rows, allocate);
     const compressed = bytes < this.#limits.compressedBytesMin ? undefined : plain.compress(this.#codec);
     if (compressed !== undefined || rows.length === 1 || bytes * 2 <= this.#limits.leafBytes) {
-      return this.#storeLeaf(compressed ?? plain, rows);
+      return this.#storeLeaf(compressed ?? plain);
     }
     // Without compression a large block gains nothing, and a point read copies all of it.
     const middle = Math.ceil(rows.length / 2);
     for (const half of [rows.slice(0, middle), rows.slice(middle)]) {
-      this.#storeLeaf(encodeBlock(blockKind.leaf, half, allocate), half);
+      this.#storeLeaf(encodeBlock(blockKind.leaf, half, allocate));
     }
   }
 
-  #storeLeaf(block: Block, rows: readonly Entry[]): void {
+  #storeLeaf(leaf: Block): void {
     const digest = new TableDigest();
-    let bytes = 0;
-    for (const { key, value, checksum } of rows) {
-      digest.add(this.#codec.crc32c(0, key), checksum);
-      bytes += key.length + value.length;
+    for (let position = 0; position < leaf.count; position++) {
+      digest.add(leaf.keyChecksum(position, this.#codec), leaf.checksum(position));
     }
-    this.#push(this.#stored(block, digest, bytes), 1);
+    this.#push(this.#stored(leaf, digest, leaf.entryBytes), 1);
   }
 
   /** Makes a branch of the subtrees of that height. */

@@ -5,13 +5,14 @@
 
 import { assert, compareBytes } from "@etcd-ts/api";
 import { BufferPool } from "../backend/buffer-pool.js";
-import type { DatabaseRowVisitor, RowDigest } from "../backend/database.js";
+import type { DatabaseRowVisitor, LeafVisitor, RowDigest } from "../backend/database.js";
 import { describeRow } from "../checksums/damage.js";
 import { TableDigest } from "../checksums/table-digest.js";
-import { type Block, BlockDamage } from "./block.js";
+import { type Block, BlockDamage, type Entry } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
 import type { TreeCache } from "./block-cache.js";
 import { type BlockSource, readBlock } from "./block-source.js";
+import { leafToCopy } from "./copied-leaves.js";
 import { isDeleted, type Reference } from "./reference.js";
 import type { Root, Tree } from "./root.js";
 
@@ -23,6 +24,7 @@ export interface Cursor {
 
 /** A visitor may read, too, so each scan that is under way has a buffer of its own. */
 const scanBuffers = new BufferPool<BlockBuffer>(2);
+const leafBuffer = new BlockBuffer();
 
 export class TreeReader {
   readonly #source: BlockSource;
@@ -70,6 +72,28 @@ export class TreeReader {
       }
     } finally {
       scanBuffers.give(buffer);
+    }
+  }
+
+  /** See `Leaves.scan`. */
+  scanLeaves(table: number, lo: Uint8Array, visit: LeafVisitor): void {
+    const { codec } = this.#source;
+    const tree = this.#root.trees[table];
+    const cursor: Cursor = { next: lo };
+    while (tree !== undefined && cursor.next !== undefined) {
+      const reference = this.findLeaf(table, tree, cursor.next, cursor);
+      const stored = readBlock(this.#source, table, reference);
+      assertLeafBefore(stored, cursor);
+      const start = stored.lowerBound(lo);
+      if (start === stored.count) continue;
+      const leaf = stored.isPlain ? stored : stored.decodeInto(leafBuffer.take(stored.decodedSize), codec);
+      const rows: Entry[] = [];
+      for (let position = start; position < leaf.count; position++) {
+        if (isDeleted(reference, position)) continue;
+        const value = this.#checkedValue(table, leaf, position);
+        rows.push({ key: leaf.key(position), value, checksum: leaf.checksum(position) });
+      }
+      if (rows.length > 0 && !visit(leafToCopy(stored, rows, codec))) return;
     }
   }
 

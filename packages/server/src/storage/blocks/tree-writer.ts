@@ -7,10 +7,11 @@ import { assert, emptyBytes } from "@etcd-ts/api";
 import { BatchWriter } from "../backend/batch.js";
 import type { Batch } from "../backend/database.js";
 import { TableDigest } from "../checksums/table-digest.js";
-import type { Block } from "./block.js";
+import { Block } from "./block.js";
 import { type BlockSource, readBlock } from "./block-source.js";
 import { Changes } from "./changes.js";
 import { isDeleted, type Reference } from "./reference.js";
+import { type Removal, writeRemoval } from "./retired-blocks.js";
 import { blockKey, blocksTable, dataBytes, encodeRoot, type Root, rootKey, rootTable, type Tree } from "./root.js";
 import { type BlockLimits, blockLimits, type Subtree, TreeBuilder } from "./tree-builder.js";
 
@@ -25,6 +26,8 @@ export interface WriteOptions {
   readonly limits?: BlockLimits | undefined;
   /** Only add blocks, so that the stored root stays valid. */
   readonly isStaged?: boolean;
+  /** By default every replaced block is removed at once. */
+  readonly removal?: Removal | undefined;
 }
 
 /** `source` must read the state that `root` names. Throws `BlockDamage` when a block that is needed is damaged. */
@@ -32,29 +35,39 @@ export function writeBlocks(
   source: BlockSource,
   before: Root,
   batch: Batch,
-  { output = new BatchWriter(), limits = blockLimits, isStaged = false }: WriteOptions = {},
+  {
+    output = new BatchWriter(),
+    limits = blockLimits,
+    isStaged = false,
+    removal = { keptBelowId: 0, expired: [] },
+  }: WriteOptions = {},
 ): WrittenBlocks {
   let { nextId } = before;
   const store = (bytes: Uint8Array): number => {
     output.add(blocksTable, blockKey(nextId), bytes);
     return nextId++;
   };
-  const replacedIds = [...(before.replacedIds ?? [])];
-  const remove = ({ id }: Reference): void => void replacedIds.push(id);
+  const replaced = [...(before.replaced ?? [])];
+  const remove = ({ id }: Reference, { bytes }: Block): void => void replaced.push({ id, bytes: bytes.length });
   const trees = [...before.trees];
   for (const [table, changes] of Changes.of(batch)) {
     while (trees.length <= table) trees.push(undefined);
     const builder = new TreeBuilder(source.codec, limits, store);
     trees[table] = new TreeUpdate({ source, table, changes, builder, limits, remove }).run(trees[table]);
   }
-  const root = { nextId, peakBytes: Math.max(before.peakBytes, dataBytes(trees)), trees };
+  assertUnnamed(trees, [...replaced.map(({ id }) => id), ...removal.expired.flatMap(({ blockIds }) => blockIds)]);
+  const peakBytes = Math.max(before.peakBytes, dataBytes(trees));
+  if (isStaged) return { batch: output.upTo(output.place), root: { nextId, peakBytes, trees, replaced } };
+  writeRemoval(output, replaced, removal, () => nextId++);
+  const root = { nextId, peakBytes, trees };
+  output.add(rootTable, rootKey, encodeRoot(root));
+  return { batch: output.upTo(output.place), root };
+}
+
+function assertUnnamed(trees: Root["trees"], replacedIds: readonly number[]): void {
   const replaced = new Set(replacedIds);
   assert(replaced.size === replacedIds.length, "a block is replaced once");
   assert(!trees.some((tree) => tree !== undefined && replaced.has(tree.top.id)), "a root names no replaced block");
-  if (isStaged) return { batch: output.upTo(output.place), root: { ...root, replacedIds } };
-  for (const id of replacedIds) output.add(blocksTable, blockKey(id), undefined);
-  output.add(rootTable, rootKey, encodeRoot(root));
-  return { batch: output.upTo(output.place), root };
 }
 
 interface UpdateParts {
@@ -63,7 +76,7 @@ interface UpdateParts {
   readonly changes: Changes;
   readonly builder: TreeBuilder;
   readonly limits: BlockLimits;
-  remove(block: Reference): void;
+  remove(reference: Reference, stored: Block): void;
 }
 
 /** A leaf is rewritten when this part of its rows or bytes is deleted. Until then its reference lists the rows. */
@@ -97,7 +110,9 @@ class TreeUpdate {
     this.#expect(tree?.top.rows ?? 0, tree?.top.bytes ?? 0);
     for (let change = 0; change < changes.count; change++) {
       const size = changes.putSize(change);
-      if (size !== undefined) this.#expect(1, size);
+      const leaf = changes.isLeaf(change) ? new Block(changes.value(change) as Uint8Array) : undefined;
+      if (leaf !== undefined) this.#expect(leaf.count, leaf.entryBytes);
+      else if (size !== undefined) this.#expect(1, size);
     }
   }
 
@@ -125,7 +140,7 @@ class TreeUpdate {
     const { source, table, changes, builder, remove } = this.#parts;
     const branch = this.#decode(readBlock(source, table, reference));
     assert(branch.isBranch, "all blocks above the leaves are branches");
-    remove(reference);
+    remove(reference, branch);
     const endOf = (position: number, from: number): number =>
       position + 1 < branch.count ? changes.lowerBound(branch.key(position + 1), from, hi) : hi;
     let start = lo;
@@ -156,7 +171,7 @@ class TreeUpdate {
     }
     const marked = hi > lo ? this.#markDeleted(stored, reference, lo, hi) : undefined;
     if (marked !== undefined && !isSparse(stored, marked)) return builder.addSubtree({ key, reference: marked }, 1);
-    remove(reference);
+    remove(reference, stored);
     if (marked?.rows !== 0) this.#mergeLeaf(this.#decode(stored), reference, lo, hi);
   }
 
@@ -210,7 +225,8 @@ class TreeUpdate {
       const value = changes.value(change);
       if (value === undefined) continue;
       const key = changes.key(change);
-      builder.addRow({ key, value, checksum: crc32c(crc32c(0, key), value) | 0 });
+      if (changes.isLeaf(change)) builder.addLeaf(new Block(value));
+      else builder.addRow({ key, value, checksum: crc32c(crc32c(0, key), value) | 0 });
     }
   }
 

@@ -166,9 +166,9 @@ test("a row that has its former value again is damage", async () => {
 test("a defragmentation notices a missing row that no chunk can miss by itself", async () => {
   const raw = new RawDatabase();
   const database = await open(raw);
-  await database.commit(batchOf(...Array.from({ length: 300 }, (_, i) => [usersTable, `user${i}`, "u"] as const)));
+  await database.commit(batchOf(...Array.from({ length: 600 }, (_, i) => [usersTable, `user${i}`, "u"] as const)));
   raw.tables.table(usersTable).set(bytesFromLatin1("user299"), undefined);
-  await expect(moveToCopy(database)).rejects.toThrow('table "authUsers" has 299 rows, but 300 were written');
+  await expect(moveToCopy(database)).rejects.toThrow('table "authUsers" has 599 rows, but 600 were written');
 });
 
 test("damage in the stored checksums is damage", async () => {

@@ -38,6 +38,7 @@ export async function pinCompared(
   return {
     get: (table, key) => pinned.get(table, key),
     scan: (table, lo, hi, visit) => pinned.scan(table, lo, hi, visit),
+    scanLeaves: pinned.scanLeaves,
     startCheck,
     release: () => pinned.release(),
   };

@@ -21,6 +21,7 @@ export async function hashDatabase(
 ): Promise<number> {
   const pin = new Pin(env.clock, pinned, aborted);
   try {
+    pin.check();
     const slice = timeSlices(env.clock, hashTask(new PinnedRows(pinned), env.digest));
     return await whenDone(env.clock, () => {
       pin.check();

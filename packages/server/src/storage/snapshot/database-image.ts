@@ -1,9 +1,9 @@
 /**
  * A consistent image of the live database in etcd's file format, made while the database goes on changing: two passes
- * over one pinned read. Its index, term and configuration are read from that very transaction, so that they are exactly
+ * over one pinned read. Its index, term and configuration are read from that very state, so that they are exactly
  * those of the rows in it.
  *
- * A pinned read keeps LMDB's pages from being used again: an image that makes no progress is given up, and
+ * A pinned read keeps the space of its blocks from being used again: an image that makes no progress is given up, and
  * whoever takes it must close it.
  *
  * Source: etcd server/storage/backend (Snapshot), bbolt tx.go WriteTo.
@@ -72,6 +72,7 @@ export class DatabaseImage implements ImageFacts {
   ): Promise<DatabaseImage> {
     const pin = new Pin(clock, pinned, aborted);
     try {
+      pin.check();
       const rows = new PinnedRows(pinned);
       const layOut = timeSlices(
         clock,

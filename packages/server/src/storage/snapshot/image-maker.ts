@@ -12,7 +12,7 @@ import { DatabaseImage, type ImageFacts, readFacts } from "./database-image.js";
 import { bytesPerSecondMin, graceMs, ImageAbortedError, Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
 import { type ImageConsumer, type Reader, Readers, type ReadersOptions } from "./readers.js";
-import { writeRowStream } from "./row-stream.js";
+import { leafStreamType, rowStreamType, type StreamType, writeRowStream } from "./row-stream.js";
 
 export interface ImageMakerOptions extends ReadersOptions {
   readonly digest: Digest;
@@ -64,6 +64,14 @@ export class ImageMaker {
 
   /** As `withImage` for a member, with the rows as a stream (row-stream.ts) in place of the bbolt file. */
   withRowStream<Result>(compression: Compression, use: (image: SentImage) => Promise<Result>): Promise<Result> {
+    return this.withStream({ compression, takesLeaves: false }, use);
+  }
+
+  /** @internal As `withRowStream`. It is a leaf stream if the receiver takes that, and the database has format 2. */
+  withStream<Result>(
+    { compression, takesLeaves }: { readonly compression: Compression; readonly takesLeaves: boolean },
+    use: (image: SentImage, type: StreamType) => Promise<Result>,
+  ): Promise<Result> {
     return this.readers.run("member", async (reader) => {
       const { clock, counts, digest, backend, quarantine } = this.#options;
       if (quarantine?.may("sendCopy") === false) throw new ImageAbortedError("this member's data is corrupt");
@@ -76,8 +84,13 @@ export class ImageMaker {
         pin.allow(graceMs + (sizeBytes / bytesPerSecondMin) * 1000);
         const rows = new PinnedRows(pinned);
         const pace = { slices: new Slices(clock, "transfers"), check: () => pin.check() };
-        const pieces: SentImage["pieces"] = () => reader.measured(writeRowStream({ digest, compression }, rows, pace));
-        return await Promise.race([use({ ...readFacts(rows), pieces }), this.#whenGivenUp(pin, reader, "member")]);
+        const type = takesLeaves && pinned.scanLeaves !== undefined ? leafStreamType : rowStreamType;
+        const pieces: SentImage["pieces"] = () =>
+          reader.measured(writeRowStream({ digest, compression }, rows, pace, type));
+        return await Promise.race([
+          use({ ...readFacts(rows), pieces }, type),
+          this.#whenGivenUp(pin, reader, "member"),
+        ]);
       } finally {
         pin.release();
         counts.backendSnapshotSeconds.observe((clock.now() - startedAt) / 1000);

@@ -3,7 +3,7 @@
  * the live one and is complete and durable when the promise resolves; who wants it to be the live one switches to it.
  */
 
-import { assert, bytesFromLatin1 } from "@etcd-ts/api";
+import { assert, bytesFromLatin1, compareBytes, emptyBytes } from "@etcd-ts/api";
 import { ImageFormatError, ImageReader, type Row } from "@etcd-ts/bbolt";
 import { type BucketName, bucketNames, type RestoringIndex } from "@etcd-ts/store";
 import {
@@ -20,6 +20,8 @@ import { Slices, unitSlices, whenDone } from "../../scheduler/slices.js";
 import { BatchWriter } from "../backend/batch.js";
 import { type Database, tableNames } from "../backend/database.js";
 import { encodeLongRow, overflowTable } from "../backend/long-rows.js";
+import { checkLeaf } from "../blocks/copied-leaves.js";
+import { portableLz4 } from "../blocks/lz4.js";
 import { type BodyReader, type RowStreamCodec, readRowStream } from "./row-stream.js";
 
 /** An image's bytes and what loads the missing ones. */
@@ -44,6 +46,7 @@ export interface ImportOptions {
 const commitBytes = 4 << 20;
 /** Rows between two looks at the clock. */
 const rowsPerLook = 64;
+const keyTable = tableNames.indexOf("key");
 
 export interface ImportedFacts {
   /** `meta/consistent_index`; 0 when the image has none. */
@@ -79,11 +82,23 @@ export async function importRowStream(
     options.checkpoint?.();
   };
   let rows = 0;
+  let leafBytes = 0;
+  const addLeaf = (stored: Uint8Array): Promise<void> | undefined => {
+    leafBytes += importer.addLeaf(stored);
+    if (leafBytes > bytesMax) throw new ImageFormatError(`snapshot stream: it exceeds ${bytesMax} bytes`);
+    return importer.isFull || slices.isOver ? pause() : undefined;
+  };
   try {
-    await readRowStream(options, body, bytesMax, (bucket, key, value) => {
-      importer.add(bucket, key, value);
-      return importer.isFull || (++rows % rowsPerLook === 0 && slices.isOver) ? pause() : undefined;
-    });
+    await readRowStream(
+      options,
+      body,
+      bytesMax,
+      (bucket, key, value) => {
+        importer.add(bucket, key, value);
+        return importer.isFull || (++rows % rowsPerLook === 0 && slices.isOver) ? pause() : undefined;
+      },
+      addLeaf,
+    );
     await importer.commit();
     await finishIndex(options);
   } finally {
@@ -151,6 +166,8 @@ class Importer {
   readonly #rows: RestoringIndex | undefined;
   #writer = new BatchWriter();
   #index = 0;
+  /** The last key of the leaves so far. */
+  #lastKey: Uint8Array = emptyBytes;
   /** The commit under way; what it rejects with is met by who waits for it. */
   #committing: Promise<unknown> = Promise.resolve();
 
@@ -180,6 +197,29 @@ class Importer {
     if (key.length > this.#database.keySizeMax) {
       this.#writer.add(overflowTable, ...encodeLongRow(this.#digest, table, key, value));
     } else this.#writer.add(table, key, value);
+  }
+
+  /** Takes what a peer has sent as the next leaf of the bucket `key`. Returns the uncompressed size of its rows. */
+  addLeaf(stored: Uint8Array): number {
+    const { leaves } = this.#database;
+    const leaf =
+      leaves === undefined
+        ? checkLeaf(stored, { crc32c: this.#digest.crc32c, lz4: portableLz4 })
+        : leaves.check(stored);
+    if (leaf === undefined) throw new ImageFormatError("bucket key: a leaf is damaged");
+    let lastKey = this.#lastKey;
+    let bytes = 0;
+    for (const { key, value } of leaf.rows) {
+      if (compareBytes(lastKey, key) >= 0) throw new ImageFormatError("bucket key: the keys do not ascend");
+      checkRevisionKey(key);
+      this.#addToIndex(key, value);
+      if (leaves === undefined) this.#writer.add(keyTable, key, value);
+      lastKey = key;
+      bytes += key.length + value.length;
+    }
+    this.#lastKey = Uint8Array.from(lastKey);
+    if (leaves !== undefined) this.#writer.addLeaf(keyTable, leaf);
+    return bytes;
   }
 
   #addToIndex(key: Uint8Array, value: Uint8Array): void {

@@ -1,4 +1,4 @@
-/** The read transaction of whoever reads a whole database, released when it ends, however it ends. */
+/** The pinned state of whoever reads a whole database, released when it ends, however it ends. */
 
 import type { Clock, Timer } from "../../env.js";
 import type { PinnedDatabase } from "../backend/database.js";

@@ -10,7 +10,7 @@
 import { assert, compareBytes, emptyBytes } from "@etcd-ts/api";
 import type { Row, RowVisitor } from "@etcd-ts/bbolt";
 import { type BucketName, bucketNames } from "@etcd-ts/store";
-import { type PinnedDatabase, tableNames } from "../backend/database.js";
+import { keyAfter, type Leaf, type PinnedDatabase, tableNames } from "../backend/database.js";
 import { decodeLongRow, overflowTable } from "../backend/long-rows.js";
 
 const chunkRowsMax = 256;
@@ -79,6 +79,33 @@ export class PinnedRows {
     }
     check?.finish();
     for (const long of longRows.slice(nextLong)) visitor(...long);
+  }
+
+  /** As `visit` for the bucket `key`, which has no long rows, a leaf at a time. The database must have format 2. */
+  *visitLeaves(visitor: (leaf: Leaf) => void): Generator<undefined, void, undefined> {
+    const { scanLeaves } = this.#pinned;
+    assert(scanLeaves !== undefined, "only a database of format 2 is sent as leaves");
+    const table = tableOf("key");
+    const check = this.#pinned.startCheck?.(table);
+    for (let next: Uint8Array | undefined = emptyBytes; next !== undefined; ) {
+      const from: Uint8Array = next;
+      let rows = 0;
+      let bytes = 0;
+      next = undefined;
+      scanLeaves(table, from, (leaf) => {
+        for (const { key, value } of leaf.rows) {
+          check?.add(key, value);
+          bytes += key.length + value.length;
+        }
+        visitor(leaf);
+        rows += leaf.rows.length;
+        if (rows < chunkRowsMax && bytes < chunkBytesMax) return true;
+        next = keyAfter(leaf.rows.at(-1)?.key ?? from);
+        return false;
+      });
+      yield;
+    }
+    check?.finish();
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * The readers of the whole database: snapshots, copies for a repair and hashes. Each reads the state of one moment, so
- * the pages that later commits replace cannot be used again until it ends, and the file grows by all that is written.
+ * the space of that state cannot be used again until it ends, and the file grows by what later commits replace of it.
  *
  * A reader may be as slow as it likes while that costs nobody anything. It is ended when the disk runs short because of
  * it, or when it is slow and another one waits for its place. Clients and members have separate places, so that clients
@@ -12,8 +12,10 @@ import type { LimitLog } from "../../observability/limit-log.js";
 import { bytesPerSecondMin, ImageAbortedError } from "./pin.js";
 
 export type ImageConsumer = "client" | "member";
+/** A compaction waits until its hash has begun, so that has places of its own. */
+type Consumer = ImageConsumer | "compaction";
 
-/** Of the database's file and its disk. */
+/** The sizes of the database's file and its disk. */
 export interface FileSpace {
   readonly fileBytes: number;
   /** The part of the file that holds no current data. */
@@ -35,7 +37,7 @@ export interface Reader {
   measured(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array>;
 }
 
-/** Of each kind of consumer. */
+/** Each kind of consumer has so many places. */
 const runningMax = 4;
 /** Source: etcd server.go maxInFlightMsgSnap. */
 const waitingMax = 16;
@@ -91,8 +93,9 @@ interface Lane {
 
 export class Readers {
   readonly #options: ReadersOptions;
-  readonly #lanes: Readonly<Record<ImageConsumer, Lane>> = {
+  readonly #lanes: Readonly<Record<Consumer, Lane>> = {
     client: { running: new Set(), waiting: [] },
+    compaction: { running: new Set(), waiting: [] },
     member: { running: new Set(), waiting: [] },
   };
 
@@ -101,7 +104,7 @@ export class Readers {
   }
 
   /** Calls `read` once it has a place. Rejects as that does, and with `ImageAbortedError` when too many wait. */
-  async run<Result>(consumer: ImageConsumer, read: (reader: Reader) => Promise<Result>): Promise<Result> {
+  async run<Result>(consumer: Consumer, read: (reader: Reader) => Promise<Result>): Promise<Result> {
     const { clock, limits, fileSpace } = this.#options;
     const lane = this.#lanes[consumer];
     const reader = new Running(clock);
@@ -129,13 +132,12 @@ export class Readers {
    * has free. So readers take at most half of the room, however many stall one after the other.
    */
   beforeCommit(batchBytes: number): void {
-    const { client, member } = this.#lanes;
-    if (client.running.size + member.running.size === 0) return;
+    const readers = Object.values(this.#lanes).flatMap(({ running }) => [...running]);
+    if (readers.length === 0) return;
     const space = this.#options.fileSpace?.();
     if (space === undefined) return;
     const isShort = space.freeBytes - batchBytes < Math.max(space.unusedBytes, reserveBytes);
-    for (const reader of [...client.running, ...member.running])
-      reader.writtenBytes += batchBytes + commitOverheadBytes;
+    for (const reader of readers) reader.writtenBytes += batchBytes + commitOverheadBytes;
     if (isShort) this.#endForSpace((reader) => lengthensFile(reader, space), space);
   }
 
@@ -157,13 +159,13 @@ export class Readers {
     }
   }
 
-  #wait(consumer: ImageConsumer, reader: Running): Promise<void> {
+  #wait(consumer: Consumer, reader: Running): Promise<void> {
     const lane = this.#lanes[consumer];
     lane.timer ??= this.#nextCheck(consumer);
     return new Promise((begin) => lane.waiting.push({ reader, begin }));
   }
 
-  #nextCheck(consumer: ImageConsumer): Timer {
+  #nextCheck(consumer: Consumer): Timer {
     return this.#options.clock.setTimer(checkIntervalMs, () => {
       const lane = this.#lanes[consumer];
       lane.timer = this.#nextCheck(consumer);

@@ -1,5 +1,6 @@
 /** Databases as images, from one member's LMDB to another's, with everything that can go wrong in between. */
 
+import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +12,7 @@ import { createNodeEnv } from "../../platform/env.js";
 import { createNetwork } from "../../platform/peer-http.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
 import { currentDatabase, removeStrays, switchDatabase } from "../backend/directory.js";
+import { commit, keyOf, rowsOf } from "../blocks/testing/block-fixture.js";
 import { Wal } from "../wal/wal.js";
 import type { DatabaseImage } from "./database-image.js";
 import { finishSwitch } from "./finish-switch.js";
@@ -126,6 +128,46 @@ test("a database arrives whole, as it was when its image was begun", async () =>
   expect(backend.durableIndex).toBe(10);
   await backend.close();
   expect(readdirSync(target).sort()).toEqual(["CURRENT", "lmdb-1"]);
+});
+
+test.each([
+  [true, "application/vnd.etcd-ts.rows.v2"],
+  [false, "application/vnd.etcd-ts.rows.v1"],
+])("a stream arrives as it was begun, and a cut one leaves nothing (leaves: %s)", async (takesLeaves, expectedType) => {
+  const expected = contentOf(source);
+  const pieces: Uint8Array[] = [];
+  await maker(source).withStream({ compression: env.compression!, takesLeaves }, async (image, type) => {
+    expect(type).toBe(expectedType);
+    fill(source, 11);
+    await source.whenDurable(11);
+    for await (const piece of image.pieces()) pieces.push(piece);
+  });
+  mkdirSync(`${root}/member`);
+  const received = new ReceivedSnapshots(env, `${root}/member`);
+  for (let count = 1; count < pieces.length; count++) {
+    await expect(received.receive(once(...pieces.slice(0, count)), message(10, wanted))).rejects.toThrow("ends early");
+    expect(readdirSync(`${root}/member`)).toEqual([]);
+  }
+  await received.receive(once(...pieces), message(10, wanted));
+  const backend = await openBackend(`${root}/member/lmdb-1`);
+  expect(contentOf(backend)).toEqual(expected);
+  await backend.close();
+});
+
+test("a reader does not make the file grow by all that is written meanwhile", async () => {
+  const database = await env.openDatabase(mkdtempSync(`${root}/held`), { mayBlockLoop: () => false });
+  const write = () =>
+    commit(
+      database,
+      Array.from({ length: 30 }, (_, i) => [keyOf(i), randomBytes(15_000).toString("latin1")]),
+    );
+  await write();
+  const [rows, pinned] = [rowsOf(database), database.pin()];
+  for (let round = 0; round < 20; round++) await write();
+  expect(rowsOf(pinned)).toEqual(rows);
+  expect(database.size().fileBytes! / database.size().dataBytes!).toBeLessThan(8);
+  pinned.release();
+  await database.close();
 });
 
 test("rows that the store cannot read are refused before raft hears of them", async () => {

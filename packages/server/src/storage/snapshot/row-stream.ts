@@ -6,6 +6,9 @@
  *     block   u32 size, u32 stored size, u32 CRC-32C of all rows so far, the rows (compressed unless the sizes are equal)
  *     row     u8 position in `bucketNames`, u32 key size, u32 value size, key, value
  *
+ * A leaf stream begins with "etcdrow2". Each of its rows of the bucket `key` has no key, and as its value a whole leaf of
+ * data format 2 (blocks/block.ts). Leaves are compressed already, so its blocks are not.
+ *
  * Numbers are big-endian. A bbolt image begins with eight zeros, so a receiver can tell the two apart.
  */
 
@@ -17,8 +20,11 @@ import type { Slices } from "../../scheduler/slices.js";
 import type { PinnedRows } from "./pinned-rows.js";
 
 export const rowStreamType = "application/vnd.etcd-ts.rows.v1";
+export const leafStreamType = "application/vnd.etcd-ts.rows.v2";
+export type StreamType = typeof rowStreamType | typeof leafStreamType;
 
 const magic = bytesFromLatin1("etcdrow1");
+const leafMagic = bytesFromLatin1("etcdrow2");
 const blockHeaderBytes = 12;
 const rowHeaderBytes = 9;
 /** Each block takes a few event-loop iterations, which are long on a busy leader. */
@@ -33,11 +39,14 @@ export interface RowStreamCodec {
   readonly compression: Compression;
 }
 
+type StreamedRows = Pick<PinnedRows, "visit" | "visitLeaves">;
+
 /** One block is compressed off the event loop while the next is read. `check` throws once `rows` must not be read. */
 export async function* writeRowStream(
   { digest, compression }: RowStreamCodec,
-  rows: Pick<PinnedRows, "visit">,
+  rows: StreamedRows,
   { slices, check }: { readonly slices: Slices; check(): void },
+  type: StreamType = rowStreamType,
 ): AsyncGenerator<Uint8Array> {
   let crc = 0;
   let skipped = 0;
@@ -47,7 +56,7 @@ export async function* writeRowStream(
     header.setUint32(0, raw.length);
     header.setUint32(8, crc);
     let stored = raw;
-    if (raw.length > 0 && skipped-- <= 0) {
+    if (type === rowStreamType && raw.length > 0 && skipped-- <= 0) {
       const compressed = await compression.compress(raw);
       if (compressed.length < raw.length * 0.9) stored = compressed;
       else skipped = uncompressedRun;
@@ -55,9 +64,9 @@ export async function* writeRowStream(
     header.setUint32(4, stored.length);
     return [new Uint8Array(header.buffer), stored].filter((piece) => piece.length > 0);
   };
-  let previous: Promise<readonly Uint8Array[]> = Promise.resolve([magic]);
+  let previous: Promise<readonly Uint8Array[]> = Promise.resolve([type === rowStreamType ? magic : leafMagic]);
   check();
-  for (const raw of rawBlocks(rows)) {
+  for (const raw of rawBlocks(rows, type)) {
     if (raw !== undefined) {
       const ready = await previous;
       previous = pack(raw);
@@ -73,7 +82,7 @@ export async function* writeRowStream(
 }
 
 /** Yields undefined wherever the caller may pause. */
-function* rawBlocks(rows: Pick<PinnedRows, "visit">): Generator<Uint8Array | undefined> {
+function* rawBlocks(rows: StreamedRows, type: StreamType): Generator<Uint8Array | undefined> {
   const full: Uint8Array[] = [];
   let block = new Uint8Array(0);
   let view = new DataView(block.buffer);
@@ -94,7 +103,9 @@ function* rawBlocks(rows: Pick<PinnedRows, "visit">): Generator<Uint8Array | und
       block.set(value, used + rowHeaderBytes + key.length);
       used += size;
     };
-    for (const _ of rows.visit(bucket, add)) yield* [...full.splice(0), undefined];
+    const hasLeaves = bucket === "key" && type === leafStreamType;
+    const steps = hasLeaves ? rows.visitLeaves(({ stored }) => add(emptyBytes, stored)) : rows.visit(bucket, add);
+    for (const _ of steps) yield* [...full.splice(0), undefined];
   }
   yield* full;
   if (used > 0) yield block.subarray(0, used);
@@ -115,7 +126,7 @@ export class BodyReader {
     const start = await this.take(magic.length);
     this.#pieces.unshift(start);
     this.#available += start.length;
-    return compareBytes(start, magic) === 0;
+    return compareBytes(start, magic) === 0 || compareBytes(start, leafMagic) === 0;
   }
 
   /** Fewer than `size` bytes only at the end of the body. */
@@ -140,20 +151,21 @@ export class BodyReader {
 }
 
 /**
- * Calls `add` for each row, and waits for the promise that it may return. Resolves only when the stream was complete
- * and the body has ended. Rejects with `ImageFormatError`, or with what ended the body.
+ * Calls `add` for each row and `addLeaf` for each leaf, and waits for the promises that they may return. Resolves only when
+ * the stream was complete and the body has ended. Rejects with `ImageFormatError`, or with what ended the body.
  */
 export async function readRowStream(
   { digest, compression }: RowStreamCodec,
   body: BodyReader,
   bytesMax: number,
   add: (bucket: BucketName, key: Uint8Array, value: Uint8Array) => Promise<void> | undefined,
+  addLeaf: (stored: Uint8Array) => Promise<void> | undefined,
 ): Promise<void> {
   const take = async (size: number): Promise<Uint8Array> => {
     const bytes = await body.take(size);
     return bytes.length === size ? bytes : refuse("it ends early");
   };
-  await take(magic.length);
+  const hasLeaves = compareBytes(await take(magic.length), leafMagic) === 0;
   for (let crc = 0, total = 0; ; ) {
     const header = viewOf(await take(blockHeaderBytes));
     const [size, storedSize] = [header.getUint32(0), header.getUint32(4)];
@@ -174,8 +186,10 @@ export async function readRowStream(
       const bucket = (keyAt <= size ? bucketNames[view.getUint8(at)] : undefined) ?? refuse("a row is malformed");
       const valueAt = keyAt + view.getUint32(at + 1);
       at = valueAt + view.getUint32(at + 5);
-      if (at > size) refuse("a row is malformed");
-      const added = add(bucket, raw.subarray(keyAt, valueAt), raw.subarray(valueAt, at));
+      const isLeaf = hasLeaves && bucket === "key";
+      if (at > size || (isLeaf && valueAt > keyAt)) refuse("a row is malformed");
+      const value = raw.subarray(valueAt, at);
+      const added = isLeaf ? addLeaf(value) : add(bucket, raw.subarray(keyAt, valueAt), value);
       if (added !== undefined) await added;
     }
   }

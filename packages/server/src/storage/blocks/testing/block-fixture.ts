@@ -15,13 +15,17 @@ export class Store implements BlockMap {
   readonly keySizeMax = 100;
   tables: Map<string, Uint8Array>[] = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>()];
   reads = 0;
+  openTransactions = 0;
   writtenBytes = 0;
   during = (): void => {};
   refresh = (): void => {};
-  size = (): DatabaseSize => ({ sizeBytes: 0, sizeInUseBytes: 0 });
+  size = (): DatabaseSize => ({ sizeBytes: 0, sizeInUseBytes: 0, unusedBytes: 0 });
   close = async (): Promise<void> => {};
-  scan: Database["scan"] = (number, _lo, _hi, visit) => {
-    for (const [key, value] of this.tables[number] ?? []) visit(bytesFromLatin1(key), value);
+  scan: Database["scan"] = (number, lo, hi, visit) => {
+    for (const [key, value] of this.tables[number] ?? []) {
+      if (key >= latin1FromBytes(lo) && (hi === undefined || key < latin1FromBytes(hi)))
+        visit(bytesFromLatin1(key), value);
+    }
   };
   get(number: number, key: Uint8Array, tables: Store["tables"] = this.tables): Uint8Array | undefined {
     this.reads++;
@@ -29,7 +33,11 @@ export class Store implements BlockMap {
   }
   pin(): ReadTransaction {
     const { tables } = this;
-    return { get: (number: number, key: Uint8Array) => this.get(number, key, tables), release() {} };
+    this.openTransactions++;
+    return {
+      get: (number: number, key: Uint8Array) => this.get(number, key, tables),
+      release: () => void this.openTransactions--,
+    };
   }
   async commit(batch: Batch): Promise<DatabaseSize> {
     this.tables = this.tables.map((rows) => new Map(rows));
@@ -48,10 +56,10 @@ export const open = (store: Store, limits: BlockLimits = tiny): Promise<BlockDat
 export const keyOf = (number: number): string => String(number).padStart(6, "0");
 export type Change = readonly [key: string, value?: string | undefined];
 
-export function commit(database: Database, changes: readonly Change[]): Promise<unknown> {
+export function commit(database: Database, changes: readonly Change[], into: number = table): Promise<unknown> {
   const writer = new BatchWriter();
   for (const [key, value] of changes) {
-    writer.add(table, bytesFromLatin1(key), value === undefined ? value : bytesFromLatin1(value));
+    writer.add(into, bytesFromLatin1(key), value === undefined ? value : bytesFromLatin1(value));
   }
   return database.commit(writer.upTo(writer.place));
 }
@@ -80,4 +88,21 @@ export function drawFrom(seed: number): (bound: number) => number {
     state = (Math.imul(state, 1103515245) + 12345) >>> 0;
     return (state >>> 8) % bound;
   };
+}
+
+/** What a start after a crash at this moment would find. */
+export function crashed({ tables }: Store): Store {
+  return Object.assign(new Store(), { tables: tables.map((rows) => new Map(rows)) });
+}
+
+/** How many blocks and lists are stored that the root does not lead to. */
+export async function leftOver(store: Store): Promise<number> {
+  const copy = crashed(store);
+  const unread = new Set(copy.tables.flatMap((rows) => [...rows.keys()]));
+  copy.get = (number, key) => {
+    unread.delete(latin1FromBytes(key));
+    return store.get(number, key);
+  };
+  await scrub(await open(copy));
+  return unread.size;
 }
