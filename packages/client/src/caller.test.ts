@@ -93,14 +93,28 @@ describe("a call", () => {
     await expect(server.client.lease.keepAliveOnce(1n, { signal })).rejects.toBe("enough");
   });
 
-  it("makes at most 100 attempts", async () => {
+  it("makes at most 100 attempts within the usual timeout", async () => {
     const server = new ScriptedServer();
     const ranges = server.unary(kv.range, unavailable);
-    const failed = expect(server.client.kv.get("k", { timeoutMs: 1e9 })).rejects.toMatchObject({ code: 14 });
+    const failed = expect(server.client.kv.get("k", { timeoutMs: 10_000 })).rejects.toMatchObject({ code: 14 });
     await server.clock.advance(10_000);
     await failed;
     expect(ranges.length).toBe(100);
   });
+
+  it.each([120_000, Number.POSITIVE_INFINITY])(
+    "with %d ms outlasts outages of its login and of itself",
+    async (timeoutMs) => {
+      const server = new ScriptedServer();
+      server.unary(auth.authenticate, "never", { token: "t" });
+      server.unary(kv.range, unavailable);
+      const read = loggedIn(server).kv.get("k", { timeoutMs });
+      await server.clock.advance(25_000);
+      server.unary(kv.range, { count: 3 });
+      await server.clock.advance(300);
+      expect((await read).count).toBe(3);
+    },
+  );
 
   it("is refused once the client is closed", async () => {
     const server = new ScriptedServer();

@@ -10,7 +10,7 @@ import { decodeCopy } from "./decode-copy.js";
 import { abortReason, Code, closedError, deadlineError } from "./errors.js";
 import { hedge } from "./hedge.js";
 import { isUnserved, MemberHealth } from "./member-health.js";
-import { attemptsMax, mayRetry, retryDelayMs } from "./retry.js";
+import { attemptsMax, isTransient, mayRetry, outageWaitMs, retryDelayMs, usualTimeoutMs } from "./retry.js";
 import { keyHeader, RetryPositions } from "./retry-positions.js";
 import { Tokens } from "./tokens.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
@@ -154,7 +154,17 @@ export class Caller {
     const signal = options.signal ?? undefined;
     const timeoutMs = options.timeoutMs ?? (rules.untimed === true ? undefined : this.#options.timeoutMs);
     const deadline = timeoutMs === undefined ? undefined : this.clock.now() + timeoutMs;
-    const state: RetryState = { attempt: 0, renewals: 0, outcome: "notDone", deadline, rules, signal, attempts };
+    const outlastsOutage = (timeoutMs ?? 0) > usualTimeoutMs && rules.endpoint === undefined;
+    const state: RetryState = {
+      outlastsOutage,
+      attempt: 0,
+      renewals: 0,
+      outcome: "notDone",
+      deadline,
+      rules,
+      signal,
+      attempts,
+    };
     this.setBusy(true);
     try {
       for (; ; state.attempt++) {
@@ -379,9 +389,21 @@ export class Caller {
   }
 
   /** Waits for a token, no longer than the call may take: others wait for it too. */
-  #renewToken(call: Pick<RetryState, "deadline" | "signal">, refused: MetadataEntries | undefined): Promise<void> {
-    const wait: Wait = { timeoutMs: this.#remainingMs(call), signal: call.signal };
-    return bounded(this.clock, wait, (bounds) => bounds.race(this.#tokens.renew(refused)));
+  async #renewToken(
+    call: Pick<RetryState, "deadline" | "signal"> & Partial<Pick<RetryState, "outlastsOutage">>,
+    refused: MetadataEntries | undefined,
+  ): Promise<void> {
+    for (;;) {
+      const wait: Wait = { timeoutMs: this.#remainingMs(call), signal: call.signal };
+      try {
+        return await bounded(this.clock, wait, (bounds) => bounds.race(this.#tokens.renew(refused)));
+      } catch (error) {
+        // The shared login has the client's timeout, which may be shorter than this call's.
+        const hasTime = call.outlastsOutage === true && this.clock.now() + outageWaitMs < (call.deadline ?? 0);
+        if (!hasTime || !isTransient(error)) throw error;
+      }
+      await this.sleep(outageWaitMs, call.signal);
+    }
   }
 
   /** Returns when the call may be made again, throws its error when not. */
@@ -390,9 +412,9 @@ export class Caller {
     const { attempt, deadline, rules, signal, attempts } = state;
     if (error.outcome === "unknown") state.outcome = "unknown";
     const over = deadline !== undefined && this.clock.now() >= deadline;
-    // A write with an unknown outcome is retried until its deadline, unless the program has limited the attempts.
-    const goesToDeadline =
-      attempts?.isRepeat === true && Number.isFinite(deadline) && this.#options.attemptsMax === attemptsMax;
+    // A write with an unknown outcome is also retried until its deadline, unless the program has limited the attempts.
+    const isPersistent = state.outlastsOutage || (attempts?.isRepeat === true && Number.isFinite(deadline));
+    const goesToDeadline = isPersistent && this.#options.attemptsMax === attemptsMax;
     const isExhausted = !goesToDeadline && attempt + 1 >= this.#options.attemptsMax;
     if (this.closing.aborted || signal?.aborted === true || isExhausted) throw error;
     // If no time is left for a new token, the call fails with a deadline error, which is transient, and not with a
@@ -425,12 +447,14 @@ interface RetryState {
   attempt: number;
   /** Tokens fetched because one was refused. */
   renewals: number;
-  /** For all attempts together. */
+  /** The outcome of all attempts together. */
   outcome: Outcome;
   readonly deadline: number | undefined;
+  /** See `usualTimeoutMs`. */
+  readonly outlastsOutage: boolean;
   readonly rules: CallRules;
   readonly signal: CancelSignal | undefined;
-  /** For a write that may get a key. */
+  /** Set only for a write that may get a key. */
   readonly attempts: WriteAttempts | undefined;
 }
 

@@ -10,7 +10,7 @@ import { Code } from "./errors.js";
 import type { ClientClock, Connection } from "./transport.js";
 
 export const keyHeader = "idempotency-key";
-const positionHeader = "retry-position";
+export const positionHeader = "retry-position";
 /** Repeats the other two, for a proxy that rewrites them in writes and not in the call for a position. */
 const checkHeader = "retry-check";
 

@@ -15,6 +15,10 @@ import { isUnserved } from "./member-health.js";
 
 /** Attempts for one call. Source: etcd client/v3/options.go defaultUnaryMaxRetries. */
 export const attemptsMax = 100;
+/** A call with more time than this, which is the default, is meant to outlast an outage. Only its deadline limits its attempts. */
+export const usualTimeoutMs = 10_000;
+/** The pause between the attempts after `attemptsMax`, and before a login that is tried again. */
+export const outageWaitMs = 250;
 
 /** The pause, ± 10 %, after each round of attempts on a quorum of endpoints. Source: defaultBackoffWaitBetween. */
 const waitMs = 25;
@@ -66,7 +70,7 @@ export function mayRetry(
 export function retryDelayMs(attempt: number, endpointCount: number, random: number): number {
   const quorum = Math.floor(endpointCount / 2) + 1;
   if (attempt % quorum !== 0) return 0;
-  return waitMs * (1 + waitJitter * (2 * random - 1));
+  return (attempt < attemptsMax ? waitMs : outageWaitMs) * (1 + waitJitter * (2 * random - 1));
 }
 
 /**

@@ -30,8 +30,6 @@ const connectPatienceMs = 1_000;
 /** Doing these twice does no harm. */
 const repeatable: ReadonlySet<string> = new Set([
   "range",
-  "leaseGrant",
-  "leaseRevoke",
   "leaseTimeToLive",
   "leaseLeases",
   "memberList",
