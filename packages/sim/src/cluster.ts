@@ -387,6 +387,7 @@ export class Cluster {
       "initial-election-tick-advance": String(options.headStart),
       "watch-progress-notify-interval": `${options.progressNotifyMs}ms`,
       "strict-reconfig-check": "true",
+      ...(options.retriers > 0 && options.users ? { "auth-token-ttl": String(options.tokenTtlSeconds) } : {}),
       ...node.flags,
       ...moreFlags,
     });

@@ -23,6 +23,7 @@ export class Incarnation implements Life {
   #alive = true;
   /** While paused, events wait; like SIGSTOP. */
   #pausedUntil = 0;
+  #slow = { untilMs: 0, iterationMs: loopIterationMs };
   #deferred: (() => void)[] = [];
   #onDeath: (() => void)[] = [];
   readonly #timers: Life = { run: (callback) => this.#runLife(callback, this.#timers, 0) };
@@ -60,6 +61,11 @@ export class Incarnation implements Life {
     this.#pausedUntil = Math.max(this.#pausedUntil, this.world.now + durationMs);
   }
 
+  /** Makes iterations take longer for a while. Work that is done in slices falls behind work that is done in batches. */
+  slowDown({ durationMs, iterationMs }: { readonly durationMs: number; readonly iterationMs: number }): void {
+    this.#slow = { untilMs: this.world.now + durationMs, iterationMs };
+  }
+
   /** Runs `callback` later, in this life, and after a pause. */
   schedule(delayMs: number, callback: () => void): Scheduled {
     return this.world.schedule(delayMs, callback, this);
@@ -73,7 +79,8 @@ export class Incarnation implements Life {
   /** Runs `callback` in the next event-loop iteration, with all that is deferred until then. */
   defer(callback: () => void): void {
     this.#deferred.push(callback);
-    if (this.#deferred.length === 1) this.schedule(loopIterationMs, this.#runIteration);
+    if (this.#deferred.length > 1) return;
+    this.schedule(this.world.now < this.#slow.untilMs ? this.#slow.iterationMs : loopIterationMs, this.#runIteration);
   }
 
   /** A promise that settles after `delayMs` of this life with what `operation` returns or throws. */

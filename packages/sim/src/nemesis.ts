@@ -290,6 +290,8 @@ export class Nemesis {
       case "pause":
         node.running?.incarnation.pause(durationMs);
         break;
+      case "lagging-leader":
+        return `${this.#lagAndLead(node, durationMs, random)} ${forSoLong}`;
       case "clock-rate":
         return "clock-rate";
       case "wall-jump":
@@ -297,6 +299,13 @@ export class Nemesis {
         return `wall-jump ${node.name}`;
     }
     return `${kind} ${node.name} ${forSoLong}`;
+  }
+
+  /** The member acknowledges entries faster than it applies them, and gets the leadership halfway through. */
+  #lagAndLead(node: Node, durationMs: number, random: SimRandom): string {
+    node.running?.incarnation.slowDown({ durationMs, iterationMs: random.pick([0.3, 1]) * this.#options.heartbeatMs });
+    this.#later(durationMs / 2, () => this.#moveLeader(node));
+    return `lagging-leader ${node.name}`;
   }
 
   #disturbDisk(node: Node, { begin, end }: ReturnType<typeof drawDiskDisturbance>, durationMs: number): void {
@@ -371,7 +380,7 @@ export class Nemesis {
     const node = random.pick(serving);
     if (kind === "compact") return this.#compact(node, random);
     if (kind === "lease-burst") return this.#burstLeases(random);
-    return kind === "move-leader" ? this.#moveLeader(random) : this.#changeMembers(node, random);
+    return kind === "move-leader" ? this.#moveLeader(random.pick(serving)) : this.#changeMembers(node, random);
   }
 
   #compact(node: Node, random: SimRandom): string | undefined {
@@ -407,9 +416,8 @@ export class Nemesis {
     return `${count} leases of ${ttl} s`;
   }
 
-  #moveLeader(random: SimRandom): string | undefined {
-    const { leader, serving } = this.#cluster;
-    const target = random.pick(serving);
+  #moveLeader(target: Node): string | undefined {
+    const { leader } = this.#cluster;
     if (leader?.serving !== true || target.member === undefined) return undefined;
     const { memberId: targetId } = target.member;
     this.#caller.unary(leader, maintenance.moveLeader, { targetId }, operatorTimeoutMs, () => {});

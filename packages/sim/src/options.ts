@@ -28,7 +28,9 @@ export const faultKinds = [
 ] as const;
 /** Only `overrides` choose these, which also strike a member that has no peer to be repaired from. */
 const chosenFaultKinds = ["lose-database", "lose-current"] as const;
-export type FaultKind = (typeof faultKinds)[number] | (typeof chosenFaultKinds)[number];
+/** A member falls behind in applying, and is then made leader. That needs a run in which an iteration applies little. */
+const laggingLeader = "lagging-leader";
+export type FaultKind = (typeof faultKinds)[number] | (typeof chosenFaultKinds)[number] | typeof laggingLeader;
 
 /** Those under which a leader that still takes itself for one has not been replaced. */
 const sureFaults: ReadonlySet<FaultKind> = new Set([
@@ -70,6 +72,8 @@ export interface SimOptions {
   readonly retriers: number;
   /** Memory for the results that are kept for repeats: with little, they are soon forgotten. */
   readonly writeRecordBytes: number;
+  /** How long an unused token lasts in a run with `retriers`. A short one expires between two attempts. */
+  readonly tokenTtlSeconds: number;
   /** Requests per client and virtual second, on average. */
   readonly requestsPerSecond: number;
   readonly keys: number;
@@ -159,7 +163,9 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const onlySure = draw("onlySure").chance(0.15);
   // Few kinds, so that each comes often: many at once hide what one alone would show.
   const possibleFaults = onlySure ? faultKinds.filter((kind) => sureFaults.has(kind)) : faultKinds;
-  const faults = choose(possibleFaults, pick("faultCount", [0, 1, 1, 2, 2, 4, 8]));
+  const faults: FaultKind[] = [...choose(possibleFaults, pick("faultCount", [0, 1, 1, 2, 2, 4, 8]))];
+  const applyUnitsPerTurn = pick("applyUnits", [4, 3000, 3000]);
+  if (applyUnitsPerTurn === 4 && !onlySure && draw(laggingLeader).chance(0.4)) faults.push(laggingLeader);
   const operations = some(operationKinds, 0.5).filter((kind) => !onlySure || sureOperations.has(kind));
   const leases = onlySure || draw("leases").chance(0.7);
   const isSure = faults.every((kind) => sureFaults.has(kind)) && operations.every((kind) => sureOperations.has(kind));
@@ -170,6 +176,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     clients: draw("clients").between(4, 16),
     retriers: pick("retriers", [0, 0, 2, 4]),
     writeRecordBytes: pick("writeRecordBytes", [3000, 1 << 25, 1 << 25]),
+    tokenTtlSeconds: pick("tokenTtl", [1, 300]),
     requestsPerSecond: pick("requestsPerSecond", [2, 5, 10, 20]),
     keys: pick("keys", [3, 10, 40]),
     faults,
@@ -199,7 +206,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     leaderChance: pick("leaderChance", [0, 0.3, 0.8]),
     messageBytesMax: pick("messageBytes", [0, 2000, 1 << 20, 1 << 20]),
     inflightMessagesMax: pick("inflightMessages", [2, 512, 512]),
-    applyUnitsPerTurn: pick("applyUnits", [4, 3000, 3000]),
+    applyUnitsPerTurn,
     commitBytes: pick("applyUnits", [pick("commitBytes", [50, 1 << 23]), 1 << 23, 1 << 23]),
     holdsUpLoop: draw("holdsUpLoop").chance(0.4),
     coldDisk: draw("coldDisk").chance(0.3),
@@ -223,7 +230,7 @@ export function checkOverrides(overrides: Overrides): void {
     if (!((overrides[name] ?? 1) > 0)) throw new Error(`${name} must be a number above 0`);
   }
   const lists = {
-    faults: [...faultKinds, ...chosenFaultKinds],
+    faults: [...faultKinds, ...chosenFaultKinds, laggingLeader],
     operations: operationKinds,
     features: featureKinds,
     incidents: incidentKinds,
@@ -248,7 +255,7 @@ function drawEverything(drawn: SimOptions): Overrides {
     incidents: choose(possibleIncidents({ join, features, members }), pick("incidentCount", [2, 3, 5, 8, 14])),
     users: draw("everything users").chance(0.4),
     // Damage is an incident here. Fewer faults and requests leave time for the incidents.
-    faults: drawn.faults.filter((kind) => kind !== "damage"),
+    faults: drawn.faults.filter((kind) => kind !== "damage" && kind !== laggingLeader),
     faultIntervalMs: pick("everything faultInterval", [1000, 3000, 6000]),
     clients: draw("everything clients").between(2, 4),
     requestsPerSecond: pick("everything requestsPerSecond", [1, 2, 5]),
@@ -257,6 +264,7 @@ function drawEverything(drawn: SimOptions): Overrides {
     electionMs: 1000,
     preVote: true,
     starved: false,
+    tokenTtlSeconds: 300,
     renewsRevoked: false,
   };
 }

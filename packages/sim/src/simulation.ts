@@ -174,7 +174,7 @@ class Run implements HealedRun {
     if (!this.options.leases && (fact.kind === "invoke" || fact.kind === "return")) this.#calls.push(fact);
     this.#say(() => describeFact(fact));
     this.auditor.observe(fact);
-    if (fact.kind === "commit") this.#retriers.checker.committed();
+    if (fact.kind === "commit") this.#retriers.checker.committed(fact.data);
   }
 
   /** Takes a function, as most runs have no log. */

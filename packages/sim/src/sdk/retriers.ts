@@ -1,71 +1,18 @@
-/**
- * Clients of the SDK whose writes are retried under all faults of a run, and over connections of their own that lose responses
- * and deliver requests late. What they are told is judged by the committed log, in which each write has a value of its own.
- */
+/** Clients of the SDK whose writes are retried under all faults of a run, and through a faulty proxy of their own. */
 
-import { type Connection, compare, EtcdClient, isEtcdError, op, type Transport, toText } from "@etcd-ts/client";
+import { compare, EtcdClient, isEtcdError, op, toText } from "@etcd-ts/client";
 import type { Cluster } from "../cluster.js";
 import { Incarnation } from "../incarnation.js";
 import type { StateModel } from "../model.js";
 import type { SimOptions } from "../options.js";
 import type { SimRandom } from "../random.js";
+import { behindFaultyProxy } from "./faulty-proxy.js";
 import { SimTransport } from "./transport.js";
+import { WriteChecker } from "./write-checker.js";
 
 const prefix = "retried/";
-const reset = { code: 14, message: "the connection was reset", unprocessed: false } as const;
-
-/** Counts how often each write is applied, by its value. */
-export class WriteChecker {
-  readonly #model: StateModel;
-  readonly #violation: (reason: string) => void;
-  readonly #revisions = new Map<string, number>();
-  /** Values whose clients were told that they were not written. */
-  readonly #denied = new Map<string, string>();
-  #checkedRevision = 0;
-
-  constructor(model: StateModel, violation: (reason: string) => void) {
-    this.#model = model;
-    this.#violation = violation;
-  }
-
-  /** To be called after each committed entry. */
-  committed(): void {
-    const { revision } = this.#model;
-    if (revision === this.#checkedRevision) return;
-    this.#checkedRevision = revision;
-    for (const { key, value, version } of this.#model.changes(revision)) {
-      // The values of the other clients count too, since their members may propose them again. Only recovery.ts repeats one.
-      if (version === 0 || key === "z") continue;
-      const first = this.#revisions.get(value);
-      if (first !== undefined) this.#violation(`write ${value} was applied twice, at ${first} and ${revision}`);
-      this.#revisions.set(value, revision);
-      this.#checkDenial(value);
-    }
-  }
-
-  /** A client was told that its write made this revision, and replaced that value. */
-  done(key: string, value: string, revision: number, previous: string | undefined): void {
-    const applied = this.#revisions.get(value);
-    if (applied !== revision) this.#violation(`write ${value} was applied at ${applied}, and reported at ${revision}`);
-    this.read(key, previous, revision - 1);
-  }
-
-  /** A response to a write showed this value. */
-  read(key: string, value: string | undefined, revision: number): void {
-    const stored = this.#model.get(key, revision)?.value;
-    if (value !== stored) this.#violation(`a response shows ${key} at ${revision} as ${value}, and it was ${stored}`);
-  }
-
-  notDone(value: string, why: string): void {
-    this.#denied.set(value, why);
-    this.#checkDenial(value);
-  }
-
-  #checkDenial(value: string): void {
-    const why = this.#denied.get(value);
-    if (why !== undefined && this.#revisions.has(value)) this.#violation(`write ${value} was applied, but ${why}`);
-  }
-}
+/** The ids of their leases lie above those of all other clients. */
+const leaseIdMin = 1n << 40n;
 
 export class Retriers {
   readonly checker: WriteChecker;
@@ -74,6 +21,7 @@ export class Retriers {
   readonly #options: SimOptions;
   readonly #violation: (reason: string) => void;
   readonly #process: Incarnation;
+  #leaseId = leaseIdMin;
 
   constructor(
     cluster: Cluster,
@@ -107,7 +55,7 @@ export class Retriers {
     const process = this.#process;
     const network = { nodes: () => this.#cluster.nodes, isCut: () => false };
     const client = new EtcdClient({
-      transport: unreliable(new SimTransport(process, random, network), process, random),
+      transport: behindFaultyProxy(new SimTransport(process, random, network), process, random),
       clock: {
         now: () => process.now,
         setTimer: (delayMs, callback) => process.setTimer(delayMs, callback),
@@ -121,6 +69,7 @@ export class Retriers {
       await client.sleep(random.exponential(1000 / this.#options.requestsPerSecond));
       const [key, value] = [`${prefix}${number}`, `retried ${number}.${count}`];
       const timeoutMs = random.pick([500, 3000, 10_000, 10_000]);
+      if (random.chance(0.3)) await this.#callLease(client, random.pick(["grant", "revoke"] as const), timeoutMs);
       try {
         const isPut = random.chance(0.5);
         seenRevision = await (isPut
@@ -130,6 +79,20 @@ export class Retriers {
         if (!isEtcdError(error)) throw error;
         if (error.outcome === "notDone") this.checker.notDone(value, `its client was told "${error.message}"`);
       }
+    }
+  }
+
+  /** A revocation names a lease that never exists, so that no expiry adds an entry for it. */
+  async #callLease(client: EtcdClient, kind: "grant" | "revoke", timeoutMs: number): Promise<void> {
+    const id = this.#leaseId++;
+    const name = this.checker.countLeaseCall(kind, id);
+    try {
+      await (kind === "grant" ? client.lease.grant(1, { id, timeoutMs }) : client.lease.revoke(id, { timeoutMs }));
+      this.checker.leaseCallDone(name);
+    } catch (error) {
+      if (!isEtcdError(error)) throw error;
+      if (error.reason === "leaseNotFound") this.checker.leaseCallDone(name);
+      else if (error.outcome === "notDone") this.checker.notDone(name, `its client was told "${error.message}"`);
     }
   }
 
@@ -165,43 +128,4 @@ interface Write {
   readonly key: string;
   readonly value: string;
   readonly timeoutMs: number;
-}
-
-/** Some writes end with a reset for their client. Their request has arrived by then, or arrives seconds later, or never. */
-function unreliable(transport: Transport, process: Incarnation, random: SimRandom): Transport {
-  const wrappers = new WeakMap<Connection, Connection>();
-  const wrap = (connection: Connection): Connection => {
-    const open: Connection["open"] = (path, options, receiver) => {
-      if (!path.startsWith("/etcdserverpb.KV/") || !random.chance(0.15))
-        return connection.open(path, options, receiver);
-      const requestDelayMs = random.pick([0, 0, 0, random.exponential(100), random.exponential(4000), 1e9]);
-      process.setTimer(random.exponential(random.pick([2, 50, 2000])), () => receiver.onEnd(reset));
-      const nothing = (): void => {};
-      return {
-        ...{ ended: false, unsentBytes: 0, send: () => false },
-        ...{ halfClose: nothing, cancel: nothing, pauseReceiving: nothing, resumeReceiving: nothing },
-        sendLast: (sizeBytes, write) => {
-          process.setTimer(requestDelayMs, () => {
-            const unheard = { onMessage: nothing, onEnd: nothing };
-            connection.open(path, { metadata: options.metadata ?? [] }, unheard).sendLast(sizeBytes, write);
-          });
-        },
-      };
-    };
-    const wrapper = wrappers.get(connection) ?? { open };
-    wrappers.set(connection, wrapper);
-    return wrapper;
-  };
-  return {
-    get endpoints() {
-      return transport.endpoints;
-    },
-    setEndpoints: (endpoints) => transport.setEndpoints(endpoints),
-    connect: (timeoutMs, signal) => {
-      const found = transport.connect(timeoutMs, signal);
-      return found instanceof Promise ? found.then(wrap) : wrap(found);
-    },
-    connectTo: (endpoint) => wrap(transport.connectTo(endpoint)),
-    close: () => transport.close(),
-  };
 }
