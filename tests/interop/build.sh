@@ -9,6 +9,7 @@
 #   build.sh common-proxy.test  the same with an `etcd grpc-proxy` before each member
 #   build.sh prometheus   besides, Debian's promtool, and etcd's own alert rules and dashboard as JSON: prometheus/
 #   build.sh otlp         besides, the OpenTelemetry collector's receiver of traces, of otlp/go.mod: otlp
+#   build.sh proxies      besides, Debian's haproxy and nginx: proxies/
 #   build.sh chromium     besides, Debian's browser for the tests of the console; installed, so it needs root
 #   build.sh fuse         besides, the file system with a bad sector: bad-sector; installs libfuse, so it needs root
 set -eu
@@ -34,25 +35,45 @@ build_go() {
   printf '%s' "$stamp" >"$bin/.go-stamp"
 }
 
-# Unpacked beside the others instead of installed: needs no root and starts no service.
-unpack_debian() {
-  if [ -x "$bin/debian/etcd" ] && [ -x "$bin/debian/etcdctl" ]; then
-    return
-  fi
+# Extracts Debian's packages into $work/root. Unlike installing them, that needs no root and starts no service.
+extract_packages() {
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   (
     cd "$work"
-    apt-get download etcd-server etcd-client >/dev/null 2>&1 || {
+    apt-get download "$@" >/dev/null 2>&1 || {
       apt-get update >/dev/null
-      apt-get download etcd-server etcd-client >/dev/null
+      apt-get download "$@" >/dev/null
     }
     for package in ./*.deb; do
       dpkg-deb --extract "$package" root
     done
   )
+}
+
+unpack_debian() {
+  if [ -x "$bin/debian/etcd" ] && [ -x "$bin/debian/etcdctl" ]; then
+    return
+  fi
+  extract_packages etcd-server etcd-client
   mkdir -p "$bin/debian"
   cp "$work/root/usr/bin/etcd" "$work/root/usr/bin/etcdctl" "$bin/debian/"
+  rm -rf "$work"
+}
+
+# The libraries that this machine lacks go beside the programs.
+unpack_proxies() {
+  if [ -x "$bin/proxies/haproxy" ] && [ -x "$bin/proxies/nginx" ]; then
+    return
+  fi
+  apt-cache show haproxy >/dev/null 2>&1 || apt-get update >/dev/null
+  libraries=$(apt-get install --simulate --no-install-recommends haproxy nginx | sed -n 's/^Inst \(lib[^ ]*\) (.*/\1/p')
+  # shellcheck disable=SC2086 # One argument for each library.
+  extract_packages haproxy nginx $libraries
+  mkdir -p "$bin/proxies"
+  find "$work/root" -name 'lib*.so.*' -exec cp -P {} "$bin/proxies/" \;
+  cp "$work/root/usr/sbin/haproxy" "$work/root/usr/sbin/nginx" "$bin/proxies/"
+  rm -rf "$work"
 }
 
 install_chromium() {
@@ -136,6 +157,7 @@ build_go
 for part in "$@"; do
   case $part in
   debian) unpack_debian ;;
+  proxies) unpack_proxies ;;
   chromium) install_chromium ;;
   fuse) build_fuse ;;
   3.6) build_line_before ;;
