@@ -15,12 +15,19 @@ export class Trio {
     return [...this.#flags.keys()];
   }
 
-  async start(root: string): Promise<void> {
+  /** `more` has further flags for each member. */
+  async start(root: string, more: readonly Flags[] = []): Promise<void> {
     const urls: string[] = [];
     while (urls.length < 3) urls.push(`http://127.0.0.1:${await freePort()}`);
     const shared = { "initial-cluster": urls.map((url, i) => `m${i}=${url}`).join(), "election-timeout": "1000" };
     const starting = urls.map(async (url, i) => {
-      const flags = { ...shared, name: `m${i}`, "listen-peer-urls": url, "initial-advertise-peer-urls": url };
+      const flags = {
+        ...shared,
+        ...more[i],
+        name: `m${i}`,
+        "listen-peer-urls": url,
+        "initial-advertise-peer-urls": url,
+      };
       this.#flags.set(await Subject.start("ours", join(root, `m${i}`), flags), flags);
     });
     await Promise.all(starting);

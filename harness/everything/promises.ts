@@ -106,25 +106,18 @@ async function backupCatchesUp(site: Site, root: Etcd): Promise<number> {
 }
 
 /**
- * The reported revision and a random one that the store offers restore to what the cluster had then. Returns the history of
- * the reported one if the store has several.
+ * The reported revision and a random one that the store offers restore to what the cluster had then. A restore finds
+ * the reported one without being told the history.
  */
-export async function backupsRestore(
-  site: Site,
-  root: Etcd,
-  draw: (count: number) => number,
-): Promise<string | undefined> {
+export async function backupsRestore(site: Site, root: Etcd, draw: (count: number) => number): Promise<void> {
   const reported = await backupCatchesUp(site, root);
   return Repository.use(site.backupUrl, { identityFile: site.file("identity") }, async (backups) => {
     const histories = await listBackups(backups);
     assert.ok(histories.length <= site.historiesMax, `one cluster has ${histories.length} backup histories`);
     const ranges = histories.flatMap(({ id, ranges }) => ranges.map((range) => ({ ...range, history: id })));
     const drawn = ranges[draw(ranges.length)] ?? assert.fail("the store offers nothing");
-    const current =
-      ranges.find(({ firstRevision, lastRevision }) => firstRevision <= reported && reported <= lastRevision) ??
-      assert.fail(`the store does not offer the reported revision ${reported}`);
     const points = [
-      { history: current.history, revision: reported },
+      { history: undefined, revision: reported },
       { history: drawn.history, revision: drawn.firstRevision + draw(drawn.lastRevision - drawn.firstRevision + 1) },
     ];
     const isLoad = (text: string): boolean => text.startsWith(loadPrefix) || text.startsWith("/app/constant/");
@@ -137,6 +130,5 @@ export async function backupsRestore(
     }
     const problems = (await verifyBackups(backups)).flatMap((history) => history.problems);
     assert.deepEqual(problems, []);
-    return histories.length > 1 ? current.history : undefined;
   });
 }

@@ -133,14 +133,11 @@ async function checkPromises({ site, root, clients, programs, draw }: Run): Prom
 /** Once the backup is reported to be current, nothing that was acknowledged may be lost with the members. */
 async function rebuild({ site, root, programs, draw }: Run): Promise<void> {
   await programs.stop();
-  const history = await promises.backupsRestore(site, root, draw);
+  await promises.backupsRestore(site, root, draw);
   await Promise.all(site.machines.map(({ service }) => service.stop()));
   for (const machine of site.members) {
     rmSync(machine.dataDirectory, { recursive: true });
-    machine.flags = [
-      ...[`--restore-from=${site.backupUrl}`, `--restore-identity-file=${site.file("identity")}`],
-      ...(history === undefined ? [] : [`--restore-history=${history}`]),
-    ];
+    machine.flags = [`--restore-from=${site.backupUrl}`, `--restore-identity-file=${site.file("identity")}`];
     machine.service.start();
   }
   await promises.becomesWhole(site);

@@ -16,7 +16,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { startSeaweed } from "../../harness/backups/seaweed.js";
 import { Subject } from "../../harness/backups/subject.js";
-import { Cluster, delay } from "../../harness/cluster/cluster.js";
+import { Cluster, delay, until } from "../../harness/cluster/cluster.js";
 import { memberEnvironment } from "../../harness/member.js";
 import type { SoakResult } from "../soak.js";
 
@@ -48,6 +48,7 @@ export async function run(args: string[]): Promise<SoakResult> {
     const rounds = Number(values.rounds);
     let failed = 0;
     for (let round = 1; round <= rounds; round++) {
+      await becomesCurrent(cluster);
       if ((await destroyAndRebuild(cluster, round, Number(values.seconds) * 1000)) > lostMsMax) failed++;
     }
     return { passed: rounds - failed, failed };
@@ -56,6 +57,14 @@ export async function run(args: string[]): Promise<SoakResult> {
     await s3.close();
     rmSync(root, { recursive: true });
   }
+}
+
+/** A restore refuses until the restored cluster's history has taken over. */
+async function becomesCurrent(cluster: Cluster): Promise<void> {
+  await until("a current backup", 120_000, async () => {
+    const metrics = await fetch(`http://${(await cluster.leader()).process.endpoint}/metrics`);
+    return /^etcd_ts_backup_last_success_timestamp_seconds [1-9]/m.test(await metrics.text()) || undefined;
+  });
 }
 
 /** So that the first start has the same flags as all others. */

@@ -40,10 +40,10 @@ test("overlapping shippers, merges and encryption leave one history that restore
   await ship(second);
   expect(readdirSync(store), "an idle cluster uploads nothing").toEqual(names);
   await Promise.all([first.close(), second.close()]);
-  expect([failures, names.filter((name) => !/\.gz\.age$|-recipients-|-retention$|-writer$/.test(name))]).toEqual([
-    [],
-    [],
-  ]);
+  expect([
+    failures,
+    names.filter((name) => !/\.gz\.age$|-recipients-|-alive$|^\.current-|-retention$|-writer$/.test(name)),
+  ]).toEqual([[], []]);
   expect(names.filter((name) => name.includes("-changes-")).length).toBeLessThan(11);
   await Repository.use(store, { identityFile }, async (backups) => {
     expect(await verifyBackups(backups)).toMatchObject([{ problems: [] }]);

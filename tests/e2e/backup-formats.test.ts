@@ -182,3 +182,23 @@ test("a file in an encoding of a later version is not passed over", async () => 
   renameSync(join(directory, last), join(directory, `${last}.zst.age`));
   await expect(findRestorePoint(directory, undefined)).rejects.toThrow("is encoded as .zst.age, which this version");
 });
+
+test("the record names the current history among later ones, until the one that it replaced shows life", async () => {
+  const { lost, current, state } = unpack("format-2-current");
+  expect(await findRestorePoint(directory, undefined).then(restoredStateOf)).toEqual(state);
+  const listed = await verifyBackups(directory);
+  expect(listed.map(({ status }) => status)).toEqual([undefined, "current", undefined, undefined]);
+  expect(listed[1]).toMatchObject({ id: current, predecessor: lost, writer: "member production", problems: [] });
+  renameSync(join(directory, `.${current}-alive`), join(directory, `.${lost}-alive`));
+  await expect(findRestorePoint(directory, undefined)).rejects.toThrow(`${current} is current, but ${lost}`);
+});
+
+test("the first record of a store of 1.0.0 names the history that was there before the writer", async () => {
+  const { identity } = unpack("format-2-1.0.0");
+  const [{ id }] = await historiesIn(directory);
+  const subject = await Subject.start("ours", join(root, "data"));
+  await Repository.use(directory, { recipients: [await identityToRecipient(identity)] }, (backups) =>
+    takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0, newHistory: "allow" }),
+  ).finally(() => subject.stop());
+  expect((await listBackups(directory)).filter(({ status }) => status === "current")).toMatchObject([{ id }]);
+});

@@ -66,6 +66,18 @@ async function shipperOf({ client }, options = {}, recipients = key.recipients, 
   };
 }
 
+/** A restore refuses until the successor has seen 20 s of silence. */
+async function outwait(ship) {
+  await expect(restored()).rejects.toThrow("may have taken its place");
+  const now = performance.now.bind(performance);
+  const clock = vi.spyOn(performance, "now");
+  closers.unshift(async () => clock.mockRestore());
+  for (let round = 1; round <= 5; round++) {
+    clock.mockImplementation(() => now() + round * 4000);
+    await ship();
+  }
+}
+
 /** A second cluster with the same id and, so far, the same data. */
 async function startTwin() {
   await subject.stop();
@@ -149,6 +161,7 @@ describe("a history is continued only when data proves it", () => {
       expect.stringContaining("only older keys are left"),
       [history, seen.history],
     ]);
+    await outwait(ship);
     expect([await restored(history), await restored()]).toEqual([state, await stateOf(twin.client)]);
   });
 
@@ -230,6 +243,7 @@ describe("a history is continued only when data proves it", () => {
     await put("b");
     const { ship, seen } = await shipperOf(subject, { keptMs: 1 });
     await ship();
+    await outwait(ship);
     expect([await historyIds(), await restored()]).toEqual([[history, seen.history], await stateOf(subject.client)]);
   });
 

@@ -485,7 +485,7 @@ test("a member whose database is damaged fails the backup, full or not, and the 
   const bytes = readFileSync(path, "latin1").replaceAll("will be damaged", "WILL be damaged");
   writeFileSync(path, bytes, { encoding: "latin1", flag: "r+" });
   for (const isFull of [false, true]) await expect(backUp({ isFull })).rejects.toMatchObject({ code: 15 });
-  expect(readdirSync(directory).filter((name) => !name.endsWith("-retention"))).toEqual(before);
+  expect(readdirSync(directory).filter((name) => !name.startsWith("."))).toEqual(before);
 });
 
 test("a member that stops sending its snapshot fails the backup in time", async () => {
@@ -513,7 +513,7 @@ test("etcdctl backs up, lists and verifies; etcdutl restores a revision with its
   expect(await asRoot("backup", directory)).toMatch(/^Revisions 3 to 3 saved as .* found identical\n$/);
   expect(await asRoot("backup", directory)).toBe("Nothing has changed since revision 3\n");
   expect(await etcdctl("backup", "list", directory)).toMatch(
-    /^History \w+ of cluster \w+, .*\n {2}Revisions 1 to 3, .* 3 files, .*\n$/,
+    /^History \w+ of cluster \w+, .*\n {2}Revisions 1 to 3, .* 3 files, .*\n {2}Written by a client of member .*\n$/,
   );
 
   expect(await subject.restore(directory, "--revision=2")).toMatch(

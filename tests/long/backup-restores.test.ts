@@ -37,7 +37,9 @@ test("founders restore a time or a revision above all earlier restores, and refu
   const write = async (value) => {
     const { revision } = (await subject.client.kv.put("a", value)).header;
     await until("a backup", 60_000, async () =>
-      (await historiesIn(store)).find(({ newest }) => newest.last === revision),
+      (await listBackups(store)).find(
+        ({ status, ranges }) => status === "current" && ranges.at(-1)?.lastRevision === revision,
+      ),
     );
   };
   await found({ "restore-time": times[3] });
@@ -54,16 +56,16 @@ test("founders restore a time or a revision above all earlier restores, and refu
   expect(await state()).toEqual(["2", 2 * step + 2]);
 });
 
-test("founders are told how to restore a cluster that has gone on beside its copy", async () => {
+test("founders restore a cluster that has gone on beside its copy", async () => {
   const { root, store, subject, backUp, state, history } = await backedUpMember();
   const copy = await Subject.start("ours", join(root, "copy"), { "restore-from": store, "backup-url": store });
   await until("a backup", 60_000, async () => (await historiesIn(store))[1]).finally(() => copy.stop());
   await subject.client.kv.put("a", "5").then(backUp);
   const found = (flags) => subject.wipe().then(() => subject.start({ "restore-from": store, ...flags }));
-  await expect(found({})).rejects.toThrow("choose one with --restore-history");
-  await expect(found({ "restore-history": history })).rejects.toThrow("add --restore-revision=5");
-  await found({ "restore-history": history, "restore-revision": "5" });
-  expect((await state())[0]).toBe("5");
+  for (const flags of [{}, { "restore-history": history }]) {
+    await found(flags);
+    expect((await state())[0]).toBe("5");
+  }
 });
 
 test("founders restore a history that has gone on after the same cluster had begun another", async () => {
@@ -98,7 +100,7 @@ test("a founder's scheduled backup succeeds the history that it has restored", a
   const { store, subject, history } = await backedUpMember();
   await subject.wipe().then(() => subject.start({ "restore-from": store, "backup-dir": store }));
   const successor = await until("a successor", 60_000, async () =>
-    (await listBackups(store)).find(({ predecessor }) => predecessor === history),
+    (await listBackups(store)).find(({ predecessor, status }) => predecessor === history && status === "current"),
   );
   expect((await findRestorePoint(store, undefined)).history.id).toBe(successor.id);
 });

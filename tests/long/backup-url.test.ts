@@ -59,9 +59,11 @@ test("writes go on while the store hangs, and the next leader ships them into th
   s3.heal();
   const second = await cluster.leader(others);
   await reaches(second, "etcd_ts_backup_revision", await write(second, 4n));
-  expect([...s3.objects.keys()].filter((name) => !/\.gz\.age$|-recipients-|-retention$|-writer$/.test(name))).toEqual(
-    [],
-  );
+  expect(
+    [...s3.objects.keys()].filter(
+      (name) => !/\.gz\.age$|-recipients-|-retention$|-writer$|-alive$|\.current-/.test(name),
+    ),
+  ).toEqual([]);
   await Repository.use(url, { identityFile }, async (backups) => {
     expect(await verifyBackups(backups)).toMatchObject([{ problems: [] }]);
     for (const state of states) {

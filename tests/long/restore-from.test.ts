@@ -3,7 +3,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findRestorePoint, Repository, takeBackup } from "@etcd-ts/backup";
+import { findRestorePoint, listBackups, Repository, takeBackup } from "@etcd-ts/backup";
 import { expect, onTestFinished, test } from "vitest";
 import { MockS3, s3Environment } from "../../harness/backups/mock-s3.js";
 import { Subject } from "../../harness/backups/subject.js";
@@ -32,7 +32,11 @@ async function lostMember() {
 const backedUp = (store, revision) =>
   until(`a backup of revision ${revision}`, 60_000, () =>
     Repository.use(store, {}, async (backups) =>
-      (await backups.histories()).some(({ newest }) => newest.last >= revision) ? true : undefined,
+      (await listBackups(backups)).some(
+        ({ status, ranges }) => status === "current" && ranges.at(-1)?.lastRevision >= revision,
+      )
+        ? true
+        : undefined,
     ),
   );
 
@@ -95,8 +99,10 @@ test("three founders agree, one of them late; a member that loses its data later
   await Promise.all([first, second].map(wipe));
   await Promise.all([first, second].map(({ process }) => process.boot()));
   const { header } = await first.client.kv.put("e", "newer");
-  await backedUp(store, header.revision);
+  // The late founder meets a successor that is still undecided.
+  await until("a successor", 60_000, async () => (await listBackups(store))[2]);
   await late.process.boot();
+  await backedUp(store, header.revision);
   const read = await late.client.kv.get("", { prefix: true });
   expect([read.kvs.length, read.header.clusterId]).toEqual([5, header.clusterId]);
   const point = await Repository.use(store, {}, (backups) => findRestorePoint(backups, undefined));

@@ -10,7 +10,7 @@ import { randomBytes } from "node:crypto";
 import type { Proof, Uncertainty } from "@etcd-ts/api/backuppb";
 import { isCompactedError } from "@etcd-ts/client";
 import { type BackupFile, isLater, type NamedFile, totalBytesOf } from "./backup-file.js";
-import type { Candidate, Survey } from "./candidates.js";
+import { type Candidate, type Survey, supersedes } from "./candidates.js";
 import { type History, lastFileOf } from "./catalogue.js";
 import type { RecordVisitor } from "./changes-file.js";
 import { type Capture, lineageOf, proofOfSnapshot } from "./compare.js";
@@ -19,7 +19,7 @@ import { BackupError, EncryptedFileError, isUnreadable, OtherHistoryError } from
 import { link } from "./files.js";
 import { copyIfRoom } from "./free-space.js";
 import { hashOf, type KeyHash } from "./key-hash.js";
-import { placeAmong, unlessRestarted } from "./lineage.js";
+import { type Lineage, placeAmong, unlessRestarted } from "./lineage.js";
 import { OpenChain } from "./open-chain.js";
 import type { Pacer } from "./pacer.js";
 import { extendedState, ProofBuilder } from "./proof.js";
@@ -43,7 +43,7 @@ export interface SavedSnapshot {
   readonly takenAt: Date;
 }
 
-export interface RunOptions extends Survey {
+export interface RunOptions extends Omit<Survey, "standing">, Partial<Pick<Survey, "standing">> {
   /** Where new files are written. */
   readonly directory: string;
   /** Where the histories are, for messages. */
@@ -78,6 +78,8 @@ export interface RunResult {
   readonly isNewHistory: boolean;
   /** @internal Whether the member of a new history has older keys or revisions in common with the history that was backed up last. */
   readonly isRelated?: boolean | undefined;
+  /** @internal The history that the member of a new one may belong to, but cannot prove. */
+  readonly unproven?: { readonly history: string; readonly isRelated: boolean } | undefined;
   /** Whether the member confirmed the hash of the backup's keys. If not, only the snapshot's checksum was verified. */
   readonly isCompared: boolean;
   /** Revisions of the new backup at which parts of the state are approximate. */
@@ -160,6 +162,8 @@ export class BackupRun {
     if (keyHash === undefined) return undefined;
     const timeline = { changes, uncertainties: [] };
     const content = { history: history.id, source: member.source, journal, takenAt, position, timeline, keyHash };
+    // The journal was read only from the last backup on, which has its first timestamp.
+    const firstTimestamp = end.header.firstTimestamp ?? end.header.timestamps[0];
     const eachRecord = (visit: RecordVisitor): Promise<void> =>
       member.eachRecord(end.position.revision + 1, position.revision, visit);
     try {
@@ -168,7 +172,7 @@ export class BackupRun {
       if (position.revision > end.position.revision) await eachRecord((record) => void builder.add(record));
       const state = extendedState(base, { after: end.position.index, last: position.index }, changes);
       const proof = builder.finish(position.revision, state);
-      const written = await writeChanges(directory, end, { ...content, proof }, eachRecord);
+      const written = await writeChanges(directory, end, { ...content, proof, firstTimestamp }, eachRecord);
       return written && { ...unchanged(history, proof), ...written, revision: position.revision };
     } catch (error) {
       if (isCompactedError(error)) return undefined;
@@ -250,14 +254,19 @@ export class BackupRun {
   /** Adds a snapshot to the history that it continues, or to a new one. The earlier one is used wherever it is late enough. */
   async #place(taken: Taken, earlier: Taken = taken): Promise<ProvenResult> {
     const takenFor = (candidate: Candidate): Taken => (hasReached(earlier, candidate) ? earlier : taken);
-    const { location, histories, candidates, findings, newHistory, isFull } = this.#options;
-    const placement = await placeAmong(candidates, async (candidate) => {
+    const { location, histories, standing, candidates, findings, newHistory, isFull } = this.#options;
+    const compare = async (candidate: Candidate): Promise<Lineage> => {
       const known = findings?.get(candidate.history.id) ?? silent;
       if (known.kind === "contradicts") return { kind: "differs", reason: known.reason };
       const capture = takenFor(candidate);
       const lineage = await lineageOf(capture, candidate, (await this.#targetOf(candidate.history)).readable, known);
       return newHistory === "unless-proven" ? lineage : unlessRestarted(lineage, capture, candidate);
-    });
+    };
+    const placement = await placeAmong(
+      candidates,
+      compare,
+      (...pair) => standing !== undefined && supersedes(standing, ...pair),
+    );
     if (placement.kind !== "new") {
       const { history, header } = placement.candidate;
       if (placement.kind === "behind") return unchanged(history, undefined);
@@ -272,7 +281,11 @@ export class BackupRun {
     const reason = first?.reason ?? (isNewHistory ? "the first of this cluster" : isFull ? "requested" : "the first");
     const saved = await this.#saveFull(randomBytes(4).toString("hex"), earlier, undefined);
     const isRelated = first?.kind === "related" || first?.kind === "resembles";
-    return { ...saved, reason, isNewHistory, ...(isRelated && { isRelated }) };
+    const unproven = placement.unproven && {
+      history: placement.unproven.candidate.history.id,
+      isRelated: placement.unproven.isRelated,
+    };
+    return { ...saved, reason, isNewHistory, unproven, ...(isRelated && { isRelated }) };
   }
 
   async #continue(target: Target, taken: Taken): Promise<ProvenResult> {

@@ -4,6 +4,8 @@ import type { FileHeader, Position } from "@etcd-ts/api/backuppb";
 import type { CancelSignal } from "@etcd-ts/client";
 import { isLater, type NamedFile } from "./backup-file.js";
 import { type History, mayBeOfCluster } from "./catalogue.js";
+import { ancestryOf } from "./current/inferred.js";
+import { isSpare, lineOf, readStanding, type Standing } from "./current/standing.js";
 import { type EndFacts, isEmpty } from "./lineage.js";
 import { type Repository, withStableListing } from "./repository.js";
 import type { SourceMember } from "./source-member.js";
@@ -17,8 +19,9 @@ export interface Candidate extends EndFacts {
 
 export interface Survey {
   readonly histories: readonly History[];
+  readonly standing: Standing;
   readonly member: SourceMember;
-  /** The one that was backed up last comes first, but those without keys come after all others. */
+  /** The one that was backed up last comes first, but successors precede their predecessors, and those without keys come last. */
   readonly candidates: readonly Candidate[];
 }
 
@@ -35,20 +38,41 @@ export function survey(
 ): Promise<Survey> {
   return withStableListing(repository, async () => {
     // Listed before the member is asked, so that a member that is up to date has all that the store has.
-    const histories = await repository.histories(signal);
+    const standing = await readStanding(repository, signal);
+    const { histories } = standing;
     const member = await openMember();
     const { clusterId } = member.source;
     const own = histories.filter((history) => mayBeOfCluster(history, clusterId));
     const candidates: Candidate[] = [];
-    for (const history of own.reverse().slice(0, candidateCountMax)) {
+    for (const history of own.reverse().filter((each, i) => i < candidateCountMax || each === standing.current)) {
       const { files, newest } = history;
       const header = await firstHeader(repository, files.filter((file) => !isLater(newest, file)).reverse(), signal);
       const lastFull = files.filter(({ kind }) => kind !== "changes").slice(-2);
       const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
       candidates.push({ history, header, fullHeader, position: header?.end ?? positionOf(newest) });
     }
-    return { histories, member, candidates: inOrderOfTrial(candidates) };
+    const isLast = (candidate: Candidate): boolean =>
+      candidates.some((other) => supersedes(standing, other, candidate)) ||
+      isSpare(standing, candidate.history.id) ||
+      isIdleCopy(standing, candidate, member);
+    const ordered = candidates.toSorted((left, right) => Number(isLast(left)) - Number(isLast(right)));
+    return { histories, standing, member, candidates: inOrderOfTrial(ordered) };
   });
+}
+
+/** Whether the first history comes from the second, and is current or about to be. */
+export function supersedes(standing: Standing, { history }: Candidate, { history: earlier }: Candidate): boolean {
+  return (
+    history !== earlier &&
+    lineOf(standing, history.id).length > 0 &&
+    ancestryOf(history, standing.histories).has(earlier.id)
+  );
+}
+
+/** The history of a forced copy that has written nothing would fit the original cluster too. */
+function isIdleCopy(standing: Standing, { history, header }: Candidate, { source }: SourceMember): boolean {
+  const isCopy = standing.origins.get(history.id)?.cause === "force" && lineOf(standing, history.id).length === 0;
+  return isCopy && history.files[0]?.last === history.newest.last && header?.memberId !== source.memberId;
 }
 
 /**

@@ -28,8 +28,10 @@ export interface History {
   /** The file with the latest state. */
   readonly newest: NamedFile;
   readonly gaps: readonly Gap[];
-  /** The history that this one's cluster was founded from with `--restore-from`. */
+  /** The history that this one comes from by a restore, a forced start or lost proof. */
   readonly predecessor?: string | undefined;
+  /** @internal Whether the store has the object that says that it has taken its predecessor's place. */
+  readonly hasSucceeded?: boolean | undefined;
   /** Digests of the recipients that continuous backup encrypted the last full backup to. Several only after an interruption. */
   readonly recipientIds?: readonly string[] | undefined;
 }

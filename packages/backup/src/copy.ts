@@ -45,8 +45,8 @@ export async function copyNewFiles(
   const copied = new Set((await unlessMissing(readFile(listPath, "utf8")))?.split("\n"));
   const chains = histories.flatMap(({ chains }) => chains);
   // The list does not grow beyond the directory. If it is lost, files are copied again.
-  const successions = histories.flatMap(({ id, predecessor }) =>
-    predecessor === undefined ? [] : [successionNameOf(id, predecessor)],
+  const successions = histories.flatMap(({ id, predecessor, hasSucceeded }) =>
+    predecessor === undefined || hasSucceeded !== true ? [] : [successionNameOf(id, predecessor)],
   );
   const stillThere = [...successions, ...chains.flatMap(filesOf).map(nameOf)].filter((name) => copied.has(name));
   const list = stillThere.map((name) => `${name}\n`).join("");

@@ -9,6 +9,7 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { pipeline, Readable } from "node:stream";
 import { constants, createGunzip, createGzip } from "node:zlib";
+import { emptyBytes } from "@etcd-ts/api";
 import type { Decrypter, Encrypter } from "age-encryption";
 import { withDigest, withHeader } from "./age-digest.js";
 import { BackupError, EncryptedFileError, UnreadableFileError } from "./error.js";
@@ -53,6 +54,19 @@ export class Encoding {
       identityFile === undefined ? undefined : await decrypterOf(identityFile),
       recipients.length === 0 ? undefined : digestOf(recipients),
     );
+  }
+
+  /** Whether the identity file can be used, and decrypts what `encode` writes. */
+  async isReadableWith(identityFile: string): Promise<boolean> {
+    try {
+      const decrypter = await decrypterOf(identityFile);
+      if (this.#recipients.length === 0) return true;
+      const encrypter = await encrypterOf(this.#recipients, undefined);
+      await decrypter.decrypt(await encrypter.encrypt(emptyBytes));
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   /** What `encode` adds to a file's name. */

@@ -2,13 +2,16 @@
 
 import { createHash } from "node:crypto";
 import { type History, lastFileOf } from "./catalogue.js";
+import { replaces } from "./current/inferred.js";
+import { readOrigin } from "./current/objects.js";
+import { defaultHistory, readStanding, type Standing } from "./current/standing.js";
 import { BackupError } from "./error.js";
 import { hashOf } from "./key-hash.js";
 import { OpenChain } from "./open-chain.js";
 import { Pacer } from "./pacer.js";
 import { readText } from "./records.js";
 import { type Repository, successionNameOf } from "./repository.js";
-import { defaultHistory, type FoundRestorePoint, findRestorePoint, replaces } from "./restoring.js";
+import { type FoundRestorePoint, findRestorePoint } from "./restoring.js";
 import { bumpAbove, bumpStep } from "./revision-bump.js";
 
 export interface FoundingBackup {
@@ -31,13 +34,18 @@ export interface FoundingChoice {
 /** A state of a history, by default its latest, with all its keys read and verified. Rejects as `findRestorePoint` does. */
 export async function findFoundingBackup(repository: Repository, choice: FoundingChoice): Promise<FoundingBackup> {
   const { runningClusterId, time } = choice;
-  const histories = await repository.histories();
+  const standing = await readStanding(repository);
+  const { histories } = standing;
   // A founder that starts late must not count the backups that the others have made since.
   const isOwn = ({ clusterId }: History): boolean => runningClusterId !== undefined && clusterId === runningClusterId;
   const others = histories.filter((history) => !isOwn(history));
-  const predecessor = histories.find((history) => isOwn(history) && history.predecessor !== undefined)?.predecessor;
+  const ownIds = histories.filter(isOwn).map(({ id }) => id);
+  const predecessor = histories.find(
+    (each) => isOwn(each) && !ownIds.includes(each.predecessor ?? each.id),
+  )?.predecessor;
   const point = await findRestorePoint(repository, choice.revision, { history: choice.history ?? predecessor, time });
-  if (predecessor !== point.history.id) await refuseStaleChoice(repository, others, point, choice);
+  if (predecessor !== point.history.id)
+    await refuseStaleChoice(repository, { ...standing, histories: others }, point, choice);
   const { chain, revision, history } = point;
   const bounds = { revision, compactRevision: revision };
   const hash = await OpenChain.use(chain, new Pacer(), (backup) => hashOf(backup, bounds));
@@ -67,20 +75,26 @@ function lastIndexOf({ history: { newest }, revision }: FoundRestorePoint): numb
 /** Settings stay in place long after they were used. Following them again would drop all that has happened since. */
 async function refuseStaleChoice(
   { store }: Repository,
-  histories: readonly History[],
+  standing: Standing,
   { history, revision }: FoundRestorePoint,
   choice: FoundingChoice,
 ): Promise<void> {
   if ((choice.history ?? choice.revision ?? choice.time) === undefined) return;
+  const { histories, origins } = standing;
+  const chosen = defaultHistory(standing);
+  if ((choice.revision ?? choice.time) === undefined && chosen?.id === history.id) return;
   for (const successor of histories.filter(({ predecessor }) => predecessor === history.id).reverse()) {
-    const restored = Number(await readText(store, successionNameOf(successor.id, history.id), undefined));
+    const restored =
+      (await readOrigin(store, origins.get(successor.id), undefined)).revision ??
+      Number(await readText(store, successionNameOf(successor.id, history.id), undefined));
     if ((choice.revision ?? choice.time) !== undefined && restored !== revision) continue;
     const { last, takenAt } = successor.newest;
-    const hasGoneOn = history.newest.last !== restored && !replaces(successor, history, histories);
+    const hasGoneOn =
+      history.newest.last !== restored && !replaces({ ...successor, hasSucceeded: true }, history, histories);
     // One leader began a history for lack of a proof, and the next one continued the old history. Nothing was restored.
     if (hasGoneOn && successor.clusterId === history.clusterId) continue;
     const latest =
-      defaultHistory(histories) === undefined
+      chosen === undefined || chosen.id === history.id
         ? `to restore the successor, set --restore-history=${successor.id} and remove --restore-revision and --restore-time`
         : "to restore the latest backup, remove --restore-history, --restore-revision and --restore-time";
     // Without the flags the start would be refused as well, since neither history is the default.
@@ -90,7 +104,7 @@ async function refuseStaleChoice(
     throw new BackupError(
       `history ${history.id} was restored before, and history ${successor.id} has succeeded it, up to revision ${last} at ` +
         `${takenAt.toISOString()}; ${advice}; ` +
-        'to go back deliberately, choose another revision or time, or use "etcdutl snapshot restore"',
+        'to go back deliberately, choose another revision or time, or use "etcdctl backup set-current" or "etcdutl snapshot restore"',
     );
   }
 }

@@ -7,22 +7,17 @@ import { type BackupFile, isLater, nameOf, totalBytesOf } from "./backup-file.js
 import { type Chain, filesOf, type History, lastFileOf, mayBeOfCluster, missingBetween } from "./catalogue.js";
 import { notHashed, peekHeader } from "./changes-file.js";
 import { openChecked, openUnchecked } from "./checksum.js";
-import { DirectoryStore } from "./directory-store.js";
+import { readSignOfLife } from "./current/objects.js";
+import { chooseHistory, readStanding } from "./current/standing.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
 import { Image } from "./image.js";
 import { hashOf } from "./key-hash.js";
 import { OpenChain } from "./open-chain.js";
+import { type ReadableHistory, withoutOtherKeys } from "./other-keys.js";
 import { Pacer } from "./pacer.js";
 import { readRetention } from "./records.js";
-import {
-  type Backups,
-  eachConcurrently,
-  listHistories,
-  locationOf,
-  prefetch,
-  withStableListing,
-} from "./repository.js";
-import { chooseHistory } from "./restoring.js";
+import { type Backups, eachConcurrently, prefetch, type Repository, withStableListing } from "./repository.js";
+
 import { stateParts } from "./unversioned-state.js";
 
 export interface HistoryReport {
@@ -32,7 +27,13 @@ export interface HistoryReport {
   readonly sizeBytes: number;
   /** One for each chain, oldest first. */
   readonly ranges: readonly RestorableRange[];
-  /** The history that this one's cluster was founded from. */
+  /** A restore takes the current history, unless another is undecided. The other histories have no status. */
+  readonly status?: "current" | "undecided" | undefined;
+  /** Who has last written the history or shown that it is alive. */
+  readonly writer?: string | undefined;
+  /** When the cluster was last seen alive, by the writer's clock. */
+  readonly aliveAt?: Date | undefined;
+  /** The history that this one comes from by a restore, a forced start or lost proof. */
   readonly predecessor?: string | undefined;
   /** Files could not be decrypted, so the ranges come from names alone and do not say what is approximate. */
   readonly isEncrypted?: boolean | undefined;
@@ -68,7 +69,7 @@ export interface InspectOptions {
 
 /** From names and headers alone: it finds missing files, but not all damage. Empty when there are no backups. */
 export function listBackups(backups: Backups, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
-  return withStableListing(backups, () => inspect(backups, options, () => Promise.resolve()));
+  return withStableListing(backups, (repository) => inspect(repository, options, () => Promise.resolve()));
 }
 
 /**
@@ -78,30 +79,52 @@ export function listBackups(backups: Backups, options: InspectOptions = {}): Pro
 export function verifyBackups(backups: Backups, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
   const check = async (file: BackupFile): Promise<void> => (await openChecked(file, options.signal)).close();
   const checkChain: ChainCheck = (chain, header) => verifyKeys(chain, header, options.signal);
-  return withStableListing(backups, () => inspect(backups, options, check, checkChain));
+  return withStableListing(backups, (repository) => inspect(repository, options, check, checkChain));
 }
 
 type FileCheck = (file: BackupFile) => Promise<void>;
 type ChainCheck = (chain: Chain, lastHeader: FileHeader | undefined) => Promise<void>;
 
 async function inspect(
-  backups: Backups,
+  backups: Repository,
   { history: id, signal }: InspectOptions,
   checkFile: FileCheck,
   checkChain?: ChainCheck,
 ): Promise<readonly HistoryReport[]> {
-  const all = await listHistories(backups, signal);
-  const store = typeof backups === "string" ? new DirectoryStore(backups) : backups.store;
+  const standing = await readStanding(backups, signal);
+  const { histories: all, current, undecided } = standing;
+  const { store } = backups;
   const reports: HistoryReport[] = [];
-  for (const history of id === undefined ? all : [chooseHistory(locationOf(backups), all, id)]) {
+  for (const history of id === undefined ? all : [chooseHistory(store.location, standing, id)]) {
     if (checkChain !== undefined) await prefetch(history.files, signal);
     const before = historyBefore(history, all);
     // What the retention has removed is no gap.
     const hasBeginning =
       before !== undefined && (await readRetention(store, history.id, signal)).hasExpiredFiles !== true;
-    reports.push(await new Inspection(backups, history, hasBeginning ? before : undefined).run(checkFile, checkChain));
+    const inspection = new Inspection(
+      backups,
+      await withoutOtherKeys(history, signal),
+      hasBeginning ? before : undefined,
+    );
+    const report = await inspection.run(checkFile, checkChain);
+    const status = history === current ? "current" : undecided.includes(history) ? "undecided" : undefined;
+    const writer = await writerIn(backups, history, signal);
+    reports.push({ ...report, sizeBytes: totalBytesOf(history.files), ...(status && { status }), ...writer });
   }
   return reports;
+}
+
+/** Where there is no sign of life, the last file names the member that it was taken from. */
+async function writerIn(
+  backups: Repository,
+  { id, files }: History,
+  signal: CancelSignal | undefined,
+): Promise<Pick<HistoryReport, "writer" | "aliveAt">> {
+  const sign = await readSignOfLife(backups.store, id, signal);
+  if (sign !== undefined) return { writer: sign.writer, aliveAt: new Date(sign.timeMs) };
+  const last = files.findLast(({ kind }) => kind !== "full");
+  const header = last && (await backups.headerOf(last, signal));
+  return header === undefined ? {} : { writer: `member ${header.memberId.toString(16)} or a client of it` };
 }
 
 /** The history that the cluster was backed up into when this one began, unless it has been wiped or restored in between. */
@@ -121,7 +144,7 @@ function historyBefore(history: History, all: readonly History[]): History | und
 }
 
 class Inspection {
-  readonly #backups: Backups;
+  readonly #backups: Repository;
   readonly #history: History;
   readonly #before: History | undefined;
   readonly #problems: string[];
@@ -130,11 +153,11 @@ class Inspection {
   readonly #encrypted = new Set<BackupFile>();
   readonly #undecrypted: string[] = [];
 
-  constructor(backups: Backups, history: History, before: History | undefined) {
+  constructor(backups: Repository, { history, skipped }: ReadableHistory, before: History | undefined) {
     this.#backups = backups;
     this.#history = history;
     this.#before = before;
-    this.#problems = history.gaps.map(({ message }) => message);
+    this.#problems = [...history.gaps.map(({ message }) => message), ...skipped];
   }
 
   async run(checkFile: FileCheck, checkChain: ChainCheck | undefined): Promise<HistoryReport> {
@@ -157,7 +180,8 @@ class Inspection {
         await checkChain?.(chain, this.#headers.get(chain.changes.at(-1) ?? chain.state ?? chain.full));
         const oldest = await this.#oldestRevisionOf(chain);
         ranges.push(this.#rangeOf(chain, oldest ?? chain.full.last, ranges.at(-1)));
-        const own = files.findLast((file) => isLater(chain.full, file));
+        // A merged file may begin before the full backup and end after it.
+        const own = files.findLast((file) => isLater(chain.full, file) || file === chains[i - 1]?.changes.at(-1));
         const other = own === undefined ? this.#before : undefined;
         const before = own ?? other?.newest;
         if (before !== undefined && oldest !== undefined && before.last + 1 < oldest) {
@@ -196,7 +220,7 @@ class Inspection {
   /** A remote full backup is not downloaded for this: its state file has the revision too. */
   async #oldestRevisionOf({ full, state }: Chain): Promise<number | undefined> {
     if (full.content === undefined) return oldestRevisionOf(full);
-    if (state !== undefined && this.#encrypted.has(state) && typeof this.#backups !== "string") {
+    if (state !== undefined && this.#encrypted.has(state)) {
       const clear = await this.#backups.headerOf({ ...state, kind: "state" });
       return (clear?.proof ?? clear?.keyedProof)?.records?.after;
     }

@@ -1,6 +1,10 @@
 /** What our other packages use, and users are not promised. */
 
+export { setCurrentHistory } from "./current/decide.js";
+export { type Presence, presenceAfter } from "./current/presence.js";
 export { OtherHistoryError } from "./error.js";
 export { isolateDirectory } from "./files.js";
+export { candidatesText } from "./moment-at-time.js";
+export { storeDigestOf } from "./object-store.js";
 export { bumpForRestore } from "./revision-bump.js";
 export { removeAllScratch } from "./scratch.js";

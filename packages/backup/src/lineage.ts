@@ -86,22 +86,32 @@ export function lineageFrom(findings: readonly Finding[], silentReason: string):
 export type Placement<Candidate> =
   | { readonly kind: "continues" | "behind"; readonly candidate: Candidate }
   /** `latest` is what stands against the history that was backed up last, if there is one. */
-  | { readonly kind: "new"; readonly latest: Extract<Lineage, { readonly reason: string }> | undefined };
+  | {
+      readonly kind: "new";
+      readonly latest: Extract<Lineage, { readonly reason: string }> | undefined;
+      /** The first history that nothing contradicts. */
+      readonly unproven?: { readonly candidate: Candidate; readonly isRelated: boolean } | undefined;
+    };
 
 /** The first of the histories that the member belongs to. The one that was backed up last comes first. */
 export async function placeAmong<Candidate extends EndFacts>(
   candidates: readonly Candidate[],
   lineageOf: (candidate: Candidate) => Promise<Lineage>,
+  supersedes: (successor: Candidate, earlier: Candidate) => boolean = () => false,
 ): Promise<Placement<Candidate>> {
   const refusals: Extract<Lineage, { readonly reason: string }>[] = [];
+  let unproven: { readonly candidate: Candidate; readonly isRelated: boolean } | undefined;
   for (const candidate of candidates) {
+    // Going back to a predecessor would make it look like another cluster that is still alive.
+    if (unproven !== undefined && supersedes(unproven.candidate, candidate)) continue;
     // A history without keys fits every cluster, and must not take the place of a later one that may be the member's.
     if (isEmpty(candidate) && refusals.some(({ kind }) => kind !== "differs")) continue;
     const lineage = await lineageOf(candidate);
     if (lineage.kind === "continues" || lineage.kind === "behind") return { kind: lineage.kind, candidate };
     refusals.push(lineage);
+    if (lineage.kind !== "differs") unproven ??= { candidate, isRelated: lineage.kind !== "unknown" };
   }
-  return { kind: "new", latest: refusals[0] };
+  return { kind: "new", latest: refusals[0], unproven };
 }
 
 /** Whether the history has never had a key. Every cluster began like that, so no compaction can remove the evidence. */

@@ -4,9 +4,10 @@ import type { FileHeader } from "@etcd-ts/api/backuppb";
 import { type BackupFile, isLater, type NamedFile, nameOf } from "./backup-file.js";
 import { positionOf } from "./candidates.js";
 import { filesOf, type History, missingBetween } from "./catalogue.js";
-import { peekHeader, readHeader } from "./changes-file.js";
+import { notHashed, peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
 import { believableAt, candidatesAt, type Stamp } from "./clock-steps.js";
+import type { SignOfLife } from "./current/objects.js";
 import { BackupError, isUnreadable } from "./error.js";
 import { eachConcurrently } from "./repository.js";
 
@@ -16,6 +17,20 @@ export interface KnownMoment {
   readonly revision: number;
   /** Undefined in format 1. */
   readonly index: number | undefined;
+  /** Set when the cluster may have had a later revision at the wanted time. */
+  readonly candidates?: Candidates | undefined;
+}
+
+/** `last` is undefined when the backups end before the time. */
+export interface Candidates {
+  readonly first: number;
+  readonly last: number | undefined;
+}
+
+export function candidatesText({ first, last }: Candidates): string {
+  return last === undefined
+    ? `the time is approximate: the backups end before it, so the cluster had revision ${first} or a later one`
+    : `the time is approximate: the cluster had one of the revisions ${first} to ${last}, whose times were not recorded`;
 }
 
 /** The history begins after the time. */
@@ -23,9 +38,17 @@ export class TooEarlyError extends BackupError {}
 
 /** Files whose headers are searched for steps of a clock. A week of continuous backup has about 300. */
 const searchedCountMax = 500;
+/** A member notes the time once a second, so a restore is never more exact than this. */
+const resolutionMs = 1000;
+/** A member that has just started applies its log again, and notes the present time for those changes. */
+const replayMs = 2500;
 
 /** The last known moment that is not after `time`. Rejects when there is none, or a file that may have a later one is lost. */
-export async function momentAtTime(history: History, time: Date): Promise<KnownMoment> {
+export async function momentAtTime(
+  history: History,
+  time: Date,
+  lastSign: SignOfLife | undefined,
+): Promise<KnownMoment> {
   const isBefore = ({ takenAt }: NamedFile): boolean => takenAt <= time;
   refuseLaterFormat1(history, history.files.filter(isBefore), time);
   const stamps = await stampsOf(history, time);
@@ -37,7 +60,12 @@ export async function momentAtTime(history: History, time: Date): Promise<KnownM
   const known = last && { time: last.takenAt, revision: last.last, index: last.origin?.index };
   const later = files.filter((file) => last === undefined || isLater(file, last));
   const next = later.find(({ kind, origin }) => origin === undefined || kind !== "full") ?? later[0];
-  if (next === undefined && known !== undefined) return known;
+  if (next === undefined && known !== undefined) {
+    const confirmedMs = Math.max(+known.time, lastSign?.revision === known.revision ? lastSign.timeMs : 0);
+    return +time <= confirmedMs + resolutionMs
+      ? known
+      : { ...known, candidates: { first: known.revision, last: undefined } };
+  }
   const fail = (cause: string, Failure = BackupError): BackupError => {
     const instead =
       known === undefined
@@ -58,14 +86,22 @@ export async function momentAtTime(history: History, time: Date): Promise<KnownM
       file.kind === "changes" &&
       (file.origin?.previousIndex ?? Number.POSITIVE_INFINITY) < (next.origin?.index ?? 0),
   );
-  const timestamps = [...(header?.timestamps ?? []), ...((spanning && (await read(spanning)))?.timestamps ?? [])];
+  const spanningHeader = spanning && (await read(spanning));
+  const timestamps = [...(header?.timestamps ?? []), ...(spanningHeader?.timestamps ?? [])];
+  const withCandidates = (moment: KnownMoment): KnownMoment => {
+    const bounds = [header, spanningHeader].flatMap((each) => (each ? [lastCandidateIn(each, moment, +time)] : []));
+    const bound = Math.min(next.last, ...bounds);
+    // A backup's own time names its state.
+    const isExact = bound <= moment.revision || +time === +moment.time;
+    return isExact ? moment : { ...moment, candidates: { first: moment.revision, last: bound } };
+  };
   const { timeMs, position } =
     timestamps
       .filter(({ timeMs }) => timeMs <= time.getTime())
       .sort((left, right) => (left.position?.index ?? 0) - (right.position?.index ?? 0))
       .at(-1) ?? {};
   if (timeMs !== undefined && position !== undefined && position.index > (known?.index ?? 0)) {
-    return { time: new Date(timeMs), revision: position.revision, index: position.index };
+    return withCandidates({ time: new Date(timeMs), revision: position.revision, index: position.index });
   }
   if (last === undefined || known === undefined) {
     const earliest = new Date(header?.timestamps[0]?.timeMs ?? next.takenAt);
@@ -73,7 +109,18 @@ export async function momentAtTime(history: History, time: Date): Promise<KnownM
   }
   const loss = lossBetween(last, next, header, later[0]);
   if (loss !== undefined) throw fail(loss);
-  return known;
+  return withCandidates(known);
+}
+
+/** The last revision that the cluster may have had at a time after `known`, by the header of the file that follows. */
+function lastCandidateIn(header: FileHeader, known: KnownMoment, timeMs: number): number {
+  const { journalId, timestamps, firstTimestamp, hashCompactRevision } = header;
+  // Without a journal, only the times of the backups are known.
+  if (journalId === 0n) return timestamps.find((stamp) => stamp.timeMs > timeMs)?.position?.revision ?? known.revision;
+  // Earlier releases do not say when the journal began. They shipped continuously only from a journal that had all changes.
+  const sinceMs = (firstTimestamp ?? (hashCompactRevision === notHashed ? undefined : timestamps[0]))?.timeMs ?? 0;
+  if (timeMs >= sinceMs) return known.revision;
+  return timestamps.findLast((stamp) => stamp.timeMs <= sinceMs + replayMs)?.position?.revision ?? known.revision;
 }
 
 /** The times in the names of all files, and in the headers of those that are nearest to `time`. */

@@ -1,5 +1,7 @@
 /** Where backups are kept: a flat set of named objects, each of which is stored whole or not at all. */
 
+import { createHash } from "node:crypto";
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { CancelSignal } from "@etcd-ts/client";
 import { BackupError } from "./error.js";
@@ -71,4 +73,14 @@ export function parseStoreUrl(text: string): StoreAddress {
   const prefix = path === "" ? "" : path.replace(/\/*$/, "/");
   const isPathStyle = pathStyle === undefined ? undefined : pathStyle === "true";
   return { kind: "s3", bucket, prefix, endpoint, region, isPathStyle };
+}
+
+/** A digest by which members compare their stores. It is the same for different spellings of one location. */
+export function storeDigestOf(url: string): string {
+  const address = parseStoreUrl(url);
+  const parts =
+    address.kind === "directory"
+      ? [resolve(address.path)]
+      : [address.bucket, address.prefix, address.endpoint && new URL(address.endpoint).href];
+  return createHash("sha256").update(JSON.stringify(parts)).digest("hex").slice(0, 16);
 }

@@ -41,12 +41,17 @@ export async function claimHistory(store: ObjectStore, history: string, signal: 
 }
 
 /** The beginning of an object; undefined when it does not exist. */
-export async function readText(store: ObjectStore, name: string, signal: Signal): Promise<string | undefined> {
+export async function readText(
+  store: ObjectStore,
+  name: string,
+  signal: Signal,
+  bytesMax: number = textBytesMax,
+): Promise<string | undefined> {
   let text = "";
   try {
     for await (const piece of store.get(name, signal)) {
       text += Buffer.from(piece).toString("latin1");
-      if (text.length > textBytesMax) break;
+      if (text.length > bytesMax) break;
     }
     return text;
   } catch (error) {

@@ -4,7 +4,7 @@
  *
  * Beside backup files a store may hold small objects named `HISTORY-succeeds-HISTORY`: the first history is that of a
  * cluster that was founded from the second. `HISTORY-recipients-DIGEST` says what its last full backup is encrypted to.
- * records.ts describes two more objects.
+ * records.ts and current/objects.ts describe more objects.
  */
 
 import { createHash, type Hash, randomBytes } from "node:crypto";
@@ -19,10 +19,12 @@ import { type BackupFile, copyOf, type FileContent, type NamedFile, nameOf, pars
 import { type Chain, type History, historiesOf } from "./catalogue.js";
 import { peekHeader, readHeader } from "./changes-file.js";
 import { openChecked } from "./checksum.js";
+import { type Notes, notesIn } from "./current/objects.js";
 import { DirectoryStore } from "./directory-store.js";
 import { Encoding, type EncodingOptions, extensionsOf, isEncrypted, noteIn } from "./encoding.js";
 import { EncryptedFileError, isUnreadable, UnreadableFileError } from "./error.js";
 import { whileRoom } from "./free-space.js";
+import { LimitedStore } from "./limited-store.js";
 import { MissingObjectError, type ObjectStore, parseStoreUrl } from "./object-store.js";
 import { ProofKeys } from "./proof-keys.js";
 import { createFile, makeScratch, removeScratch } from "./scratch.js";
@@ -34,6 +36,11 @@ export interface RepositoryOptions extends EncodingOptions {
   readonly timeoutMs?: number | undefined;
   /** Stored bytes that have been downloaded, and all that are known to be needed. */
   readonly onDownload?: ((sizeBytes: number, totalBytes: number) => void) | undefined;
+}
+
+/** What one listing of a store shows. */
+export interface Listing extends Notes {
+  readonly histories: readonly History[];
 }
 
 /** A directory of plain files, or an opened repository. */
@@ -74,8 +81,13 @@ export class Repository {
   /** Checks the URL and the keys, and does not contact the store yet. The caller closes the repository. */
   static async open(source: string | ObjectStore, options: RepositoryOptions = {}): Promise<Repository> {
     const encoding = await Encoding.open(options);
-    const store = typeof source === "string" ? await openStore(source, options.timeoutMs ?? timeoutMsDefault) : source;
-    return new Repository(store, encoding, options);
+    const { timeoutMs = timeoutMsDefault } = options;
+    const store = typeof source === "string" ? await openStore(source, timeoutMs) : source;
+    return new Repository(
+      store instanceof DirectoryStore ? new LimitedStore(store, timeoutMs) : store,
+      encoding,
+      options,
+    );
   }
 
   /** Opens a repository for as long as `use` takes. */
@@ -95,10 +107,17 @@ export class Repository {
 
   /** The history that was backed up last comes last. */
   async histories(signal?: CancelSignal): Promise<readonly History[]> {
+    return (await this.listing(signal)).histories;
+  }
+
+  /** @internal */
+  async listing(signal?: CancelSignal): Promise<Listing> {
+    const objects = await this.store.list(signal);
+    const notes = notesIn(objects.map(({ name }) => name));
     const files: NamedFile[] = [];
     const predecessors = new Map<string, string>();
     const recipients: { readonly history: string; readonly id: string }[] = [];
-    for (const { name, sizeBytes } of await this.store.list(signal)) {
+    for (const { name, sizeBytes } of objects) {
       const [, history, id] = recipientsPattern.exec(name) ?? [];
       if (history !== undefined && id !== undefined && !this.#obsolete.has(name)) recipients.push({ history, id });
       const [, successor, predecessor] = successionPattern.exec(name) ?? [];
@@ -106,11 +125,23 @@ export class Repository {
       const description = parseFileName(name);
       if (description !== undefined) files.push({ ...description, ...this.#stored(name, sizeBytes) });
     }
-    return historiesOf(files).map((history) => ({
+    const histories = historiesOf(files).map((history) => ({
       ...history,
-      predecessor: predecessors.get(history.id),
+      predecessor: predecessors.get(history.id) ?? notes.origins.get(history.id)?.predecessor,
+      hasSucceeded: predecessors.has(history.id),
       recipientIds: recipients.filter((each) => each.history === history.id).map(({ id }) => id),
     }));
+    return { ...notes, histories };
+  }
+
+  /** @internal Whether an identity file decrypts the new files. */
+  isReadableWith(identityFile: string): Promise<boolean> {
+    return this.#encoding.isReadableWith(identityFile);
+  }
+
+  /** @internal A digest of the recipients, which the store shows too. It is empty without encryption. */
+  get recipientId(): string {
+    return this.#encoding.recipientId ?? "";
   }
 
   /** Encodes and stores a local file that has its final name. */
@@ -364,27 +395,21 @@ export function successionNameOf(history: string, predecessor: string): string {
   return `${history}-succeeds-${predecessor}`;
 }
 
-export function locationOf(backups: Backups): string {
-  return typeof backups === "string" ? backups : backups.store.location;
-}
-
-export function listHistories(backups: Backups, signal?: CancelSignal): Promise<readonly History[]> {
-  return typeof backups === "string"
-    ? Repository.use(new DirectoryStore(backups), {}, (plain) => plain.histories(signal))
-    : backups.histories(signal);
-}
-
 const listingsMax = 3;
 
 /** Runs `read`, which lists the files, again if one of them was removed before it could be read. */
-export async function withStableListing<Result>(backups: Backups, read: () => Promise<Result>): Promise<Result> {
-  for (let listing = 1; typeof backups !== "string" && listing < listingsMax; listing++) {
+export async function withStableListing<Result>(
+  backups: Backups,
+  read: (repository: Repository) => Promise<Result>,
+): Promise<Result> {
+  if (typeof backups === "string") return Repository.use(new DirectoryStore(backups), {}, read);
+  for (let listing = 1; listing < listingsMax; listing++) {
     const before = backups.vanishedCount;
-    const reading = read();
+    const reading = read(backups);
     await Promise.allSettled([reading]);
     if (backups.vanishedCount === before) return reading;
   }
-  return read();
+  return read(backups);
 }
 
 const concurrentDownloadsMax = 8;

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { chooseHistory, laterThan } from "./restoring.js";
+import { inferredHistory } from "./current/inferred.js";
+import { laterThan } from "./restoring.js";
 
 /** A history that was written from second `from` to second `to`, and ends with revision `last`. */
 function history(id, { from, to, last = 1, predecessor = undefined, clusterId = BigInt(id.charCodeAt(0)) }) {
@@ -7,13 +8,13 @@ function history(id, { from, to, last = 1, predecessor = undefined, clusterId = 
   return { id, clusterId, predecessor, files, newest: files[1] };
 }
 
-const chosenOf = (...histories) => chooseHistory("store", histories, undefined).id;
+const chosenOf = (...histories) => inferredHistory(histories)?.id;
 const first = history("a", { from: 0, to: 100, last: 50 });
 
 test("a history that overlaps with its predecessor takes its place only if it has all its revisions", () => {
   const next = { from: 98, to: 99, predecessor: "a", clusterId: first.clusterId };
   expect(chosenOf(first, history("b", { ...next, last: 50 }))).toBe("b");
-  expect(() => chosenOf(first, history("b", { ...next, last: 49 }))).toThrow("has 2 histories");
+  expect(chosenOf(first, history("b", { ...next, last: 49 }))).toBeUndefined();
 });
 
 test("a cluster that has gone back to an earlier history takes the place of all that had followed it", () => {
@@ -24,7 +25,7 @@ test("a cluster that has gone back to an earlier history takes the place of all 
   }
   // The third cluster has gone on, so the fourth is a copy.
   const copy = history("d", { from: 450, to: 700, predecessor: "a" });
-  expect(() => chosenOf(first, second, third, copy)).toThrow("has 4 histories");
+  expect(chosenOf(first, second, third, copy)).toBeUndefined();
 });
 
 test("the latest state of a history comes with a warning when its cluster has gone on in another one", () => {
@@ -41,5 +42,5 @@ test("a restore does not take the place of an unrelated history", () => {
     history("b", { from: 200, to: 300, predecessor: "b" }),
     history("c", { from: 400, to: 500, predecessor: "a" }),
   ];
-  expect(() => chosenOf(first, other, restored)).toThrow("has 3 histories");
+  expect(chosenOf(first, other, restored)).toBeUndefined();
 });

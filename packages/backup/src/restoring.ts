@@ -5,12 +5,16 @@ import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
 import { encodeLeaseRow, encodeRevisionKey, leaseRowKey, type StatePart, statePartOf } from "@etcd-ts/store";
 import { isLater } from "./backup-file.js";
 import { type Chain, type History, lastFileOf, lastRevision } from "./catalogue.js";
+import { ancestryOf } from "./current/inferred.js";
+import { type Mark, readSignOfLife, type SignOfLife } from "./current/objects.js";
+import { chooseHistory, markOf, readStanding } from "./current/standing.js";
 import { BackupError, EncryptedFileError, isUnreadable } from "./error.js";
-import { type KnownMoment, momentAtTime, TooEarlyError } from "./moment-at-time.js";
+import { candidatesText, type KnownMoment, momentAtTime, TooEarlyError } from "./moment-at-time.js";
 import { type BucketVisitor, OpenChain } from "./open-chain.js";
+import { withoutOtherKeys } from "./other-keys.js";
 import { Pacer } from "./pacer.js";
 import { openLastReadable } from "./readable-chain.js";
-import { type Backups, listHistories, locationOf, prefetch, withStableListing } from "./repository.js";
+import { type Backups, prefetch, type Repository, withStableListing } from "./repository.js";
 import { type StateAtRevision, type StateTarget, stateAtRevision } from "./state-at-revision.js";
 import { stateParts } from "./unversioned-state.js";
 
@@ -33,19 +37,24 @@ export interface FoundRestorePoint extends RestorePoint {
   readonly isAuthEnabled: boolean;
   /** The parts of the state that may have been different at the revision. Keys and all other parts are exact. */
   readonly approximate: readonly StatePart[];
+  /**
+   * Set when the backups do not show which revision the cluster had at the chosen time. It had one from `first`, which is
+   * restored, to `last`. Without `last`, the backups end before the time.
+   */
+  readonly candidateRevisions?: { readonly first: number; readonly last: number | undefined } | undefined;
+  /** How far the history had come. The restored cluster's backup needs it as `predecessorMark`. */
+  readonly mark?: Mark | undefined;
   /** Sentences for the operator: what is approximate, and which file was done without. */
   readonly warnings: readonly string[];
 }
 
 export interface RestoreChoice {
-  /** The id of a history. Required when the directory has several. */
+  /** The id of a history. Default: the current one. */
   readonly history?: string | undefined;
   /** In place of a revision: the last state that the cluster is known to have had at this time or before. */
   readonly time?: Date | undefined;
 }
 
-/** During an upgrade, the last leader of the earlier release may still ship while its successor begins a history. */
-const handoverMs = 10_000;
 /** Seconds of a lease that no backup has seen. */
 const unknownTtl = 60;
 
@@ -65,15 +74,32 @@ export function findRestorePoint(
   wanted: number | undefined,
   choice: RestoreChoice = {},
 ): Promise<FoundRestorePoint> {
-  return withStableListing(backups, () => search(backups, wanted, choice));
+  return withStableListing(backups, async (repository) => {
+    const { store } = repository;
+    const standing = await readStanding(repository);
+    const whole = chooseHistory(store.location, standing, choice.history);
+    const mark = await markOf(store, whole, undefined);
+    const { history, skipped } = await withoutOtherKeys(whole);
+    const histories = standing.histories.map((each) => (each === whole ? history : each));
+    const point = await search(repository, history, histories, wanted, choice.time);
+    // The file that was left out may have later changes that made no revision.
+    const isCutShort = point.revision === whole.newest.last && isLater(whole.newest, history.newest);
+    const approximate = isCutShort ? stateParts : point.approximate;
+    const texts = approximate.map((part) => approximationTexts[part]);
+    return { ...point, mark, approximate, warnings: [...new Set([...skipped, ...point.warnings, ...texts])] };
+  });
 }
 
-async function search(backups: Backups, wanted: number | undefined, choice: RestoreChoice): Promise<FoundRestorePoint> {
-  const directory = locationOf(backups);
-  const histories = await listHistories(backups);
-  const history = chooseHistory(directory, histories, choice.history);
-  if (wanted !== undefined && choice.time !== undefined) throw new BackupError("choose a revision or a time, not both");
-  const moment = choice.time === undefined ? undefined : await momentIn(history, histories, choice.time);
+async function search(
+  { store }: Repository,
+  history: History,
+  histories: readonly History[],
+  wanted: number | undefined,
+  time: Date | undefined,
+): Promise<FoundRestorePoint> {
+  const directory = store.location;
+  if (wanted !== undefined && time !== undefined) throw new BackupError("choose a revision or a time, not both");
+  const moment = time && (await momentIn(history, histories, time, await readSignOfLife(store, history.id, undefined)));
   // After a downgrade, an earlier release continues the chain in format 1 past the newest file in format 2. That chain has
   // later keys but may have older users and roles, so neither is the default.
   const last = history.files.reduce((highest, file) => Math.max(highest, file.last), 0);
@@ -113,6 +139,10 @@ async function search(backups: Backups, wanted: number | undefined, choice: Rest
     }
     if (best.approximate.length === 0) break;
   }
+  if (best !== undefined && moment?.candidates !== undefined) {
+    const { candidates } = moment;
+    return { ...best, candidateRevisions: candidates, warnings: [...best.warnings, candidatesText(candidates)] };
+  }
   const isLatest = wanted === undefined && moment === undefined;
   if (best !== undefined)
     return isLatest ? { ...best, warnings: [...best.warnings, ...laterThan(history, histories)] } : best;
@@ -121,14 +151,14 @@ async function search(backups: Backups, wanted: number | undefined, choice: Rest
 }
 
 /** Warnings for whoever asks for the latest state of a history, while the cluster may have gone on in another one. */
-export function laterThan({ clusterId, newest }: History, histories: readonly History[]): readonly string[] {
+export function laterThan({ id: own, clusterId, newest }: History, histories: readonly History[]): readonly string[] {
   return histories
-    .filter((other) => other.clusterId === clusterId && other.newest.last > newest.last)
     .filter((other) => other.newest.takenAt > newest.takenAt)
-    .map(
-      ({ id, newest: { last, takenAt } }) =>
-        `history ${id} has the same cluster id and a later backup: revision ${last} at ${takenAt.toISOString()}`,
-    );
+    .filter((other) => other.predecessor === own || other.clusterId === clusterId)
+    .map(({ id, clusterId: otherId, newest: { last, takenAt } }) => {
+      const relation = otherId === clusterId ? "has the same cluster id and" : "comes from this one and has";
+      return `history ${id} ${relation} a later backup: revision ${last} at ${takenAt.toISOString()}`;
+    });
 }
 
 /** Only of a history's predecessors, and of revisions before it: otherwise the same number may mean other data. */
@@ -143,9 +173,14 @@ function adviceOnEarlier(history: History, histories: readonly History[], revisi
     : `; that is history ${history.id}, and an earlier one may have the revision: --history=${earlier.id}`;
 }
 
-async function momentIn(history: History, histories: readonly History[], time: Date): Promise<KnownMoment> {
+async function momentIn(
+  history: History,
+  histories: readonly History[],
+  time: Date,
+  lastSign: SignOfLife | undefined,
+): Promise<KnownMoment> {
   try {
-    return await momentAtTime(history, time);
+    return await momentAtTime(history, time, lastSign);
   } catch (error) {
     const earlier = histories.filter(
       (other) => other !== history && other.files.some(({ takenAt }) => takenAt <= time),
@@ -157,44 +192,6 @@ async function momentIn(history: History, histories: readonly History[], time: D
       `${error.message}; that is history ${history.id}, and an earlier one has the time: ${flags.join(" or ")}`,
     );
   }
-}
-
-/**
- * Rejects unless the choice is clear: a newer history takes the place of an older one only if its cluster was founded from it, or
- * from one of its predecessors.
- */
-export function chooseHistory(directory: string, histories: readonly History[], id: string | undefined): History {
-  if (histories.length === 0) throw new BackupError(`${directory} has no full backup`);
-  const chosen = id === undefined ? defaultHistory(histories) : histories.find((history) => history.id === id);
-  if (chosen !== undefined) return chosen;
-  const list = histories.map(({ id, newest }) => `${id} (revision ${newest.last} at ${newest.takenAt.toISOString()})`);
-  const problem = id === undefined ? `${histories.length} histories` : `no history ${JSON.stringify(id)}`;
-  throw new BackupError(`${directory} has ${problem}; choose one with --history: ${list.join(", ")}`);
-}
-
-/** The one that has taken the place of all others, if there is one. */
-export function defaultHistory(histories: readonly History[]): History | undefined {
-  const current = histories.filter((history) => !histories.some((other) => replaces(other, history, histories)));
-  return current.length === 1 ? current[0] : undefined;
-}
-
-/** Not if the old cluster has gone on: then the new one is a copy, and no replacement. */
-export function replaces(successor: History, history: History, histories: readonly History[]): boolean {
-  if (successor === history || !ancestryOf(history, histories).has(successor.predecessor)) return false;
-  const isHandover = successor.clusterId === history.clusterId;
-  if (isHandover && history.newest.last > successor.newest.last) return false;
-  return +history.newest.takenAt < +(successor.files[0]?.takenAt ?? 0) + (isHandover ? handoverMs : 0);
-}
-
-/** The ids of a history and of all that it has descended from. */
-function ancestryOf({ id }: History, histories: readonly History[]): ReadonlySet<string | undefined> {
-  const ids = new Set([id]);
-  // The loop also visits what it adds.
-  for (const known of ids) {
-    const predecessor = histories.find((history) => history.id === known)?.predecessor;
-    if (predecessor !== undefined) ids.add(predecessor);
-  }
-  return ids;
 }
 
 async function provenStateAt(backup: OpenChain, target: StateTarget): Promise<StateAtRevision | undefined> {

@@ -1,48 +1,128 @@
-/**
- * A new history beside one that its cluster was founded from, or beside one that is probably the member's, but cannot be proved:
- * only older keys are left of it, or an earlier release has encrypted it without a proof.
- */
+/** Where a new history comes from. That decides whether it can become the current one by itself. */
 
 import type { CancelSignal } from "@etcd-ts/client";
 import type { NewHistoryPolicy, RunResult } from "./backup-run.js";
 import { type Candidate, positionOf, type Survey } from "./candidates.js";
 import type { History } from "./catalogue.js";
+import { writeFirstRecord } from "./current/decide.js";
+import { type Mark, type Origin, type OriginName, readSignOfLife, setAside, writeOrigin } from "./current/objects.js";
+import { isSpare, lineOf, markOf } from "./current/standing.js";
 import { isEncrypted } from "./encoding.js";
 import { canFollow } from "./lineage.js";
+import type { ObjectStore } from "./object-store.js";
+import { contradicts, type Finding } from "./proof-check.js";
+import { writerOf } from "./records.js";
 import type { Repository } from "./repository.js";
 import type { MemberJournal } from "./source-member.js";
 
-/** What `--restore-from` has restored. */
-interface Origin {
+/** What a member that backs itself up knows of its cluster's past. */
+export interface Provenance {
+  /** The member's name and address, which `listBackups` reports as the writer. */
+  readonly member?: string | undefined;
+  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
   readonly predecessor?: string | undefined;
+  /** The revision of `predecessor` that was restored. */
   readonly predecessorRevision?: number | undefined;
+  /** The `mark` of the restore point. */
+  readonly predecessorMark?: Mark | undefined;
+  /** The cluster was started with `--force-new-cluster`, and has not been backed up since. */
+  readonly isForced?: boolean | undefined;
+}
+
+export interface Writer extends Provenance {
+  /** False for a single backup by a client. */
+  readonly isRepeated: boolean;
+  /** The writer has left its history, because another cluster has written to it. */
+  readonly hasForked?: boolean | undefined;
 }
 
 /** How far the clocks of members, and the times at which they apply an entry, may be apart. */
 const skewMsMax = 5000;
 
 /** A store that has the cluster's predecessor is not another cluster's. */
-export function policyFor({ predecessor }: Origin, { histories }: Survey, policy: NewHistoryPolicy): NewHistoryPolicy {
+export function policyFor(
+  { predecessor }: Provenance,
+  { histories }: Pick<Survey, "histories">,
+  policy: NewHistoryPolicy,
+): NewHistoryPolicy {
   return histories.some(({ id }) => id === predecessor) ? "allow" : policy;
 }
 
-/** To be called before a new history gets its first file. */
-export async function recordSuccession(
+/** The histories that a writer must not continue, whatever its data proves. */
+export function closedHistories({ standing }: Survey, { isForced, isRepeated }: Writer): ReadonlyMap<string, Finding> {
+  const closed = new Map<string, Finding>();
+  for (const { id } of standing.histories) {
+    // A forced cluster may be a copy of one that still runs, and has the same id and the same data.
+    if (isForced === true) closed.set(id, contradicts("the cluster was started with --force-new-cluster"));
+    else if (isRepeated && isSpare(standing, id)) closed.set(id, contradicts(`history ${id} was set aside`));
+  }
+  return closed;
+}
+
+/** To be called before a run's file is stored. `found` is from before the run. */
+export async function recordOrigin(
   repository: Repository,
-  { history, isRelated }: RunResult,
-  { candidates: [latest], member }: Survey,
-  { predecessor, predecessorRevision }: Origin,
+  result: RunResult,
+  found: Survey,
+  writer: Writer,
   signal: CancelSignal | undefined,
 ): Promise<void> {
-  if (latest === undefined) {
-    if (predecessor === undefined) return;
-    // Also in an empty store, whose files may be copied to the one that has the predecessor.
-    return repository.recordSuccession(history, predecessor, signal, predecessorRevision);
+  const { store } = repository;
+  const { history } = result;
+  await writeFirstRecord(repository, found.standing, signal);
+  if (found.histories.some(({ id }) => id === history)) return;
+  if (found.histories.length === 0) {
+    // The files may be copied to the store that has the predecessor.
+    const { predecessor, predecessorRevision } = writer;
+    if (predecessor !== undefined) await repository.recordSuccession(history, predecessor, signal, predecessorRevision);
+    return;
   }
-  const journal = hasNoProof(latest) ? await member.journalAfter(0) : undefined;
-  if (isRelated === true || (journal !== undefined && isProbablePredecessor(latest.history, journal))) {
-    await repository.recordSuccession(history, latest.history.id, signal);
+  const origin = await originOf(store, result, found, writer, signal);
+  await writeOrigin(store, history, origin, signal);
+  if (origin.cause !== "proof" || origin.predecessor === undefined || writer.isRepeated) return;
+  // A single backup never takes the place of a member's own backups, or of continuous ones.
+  const isRepeated = (await readSignOfLife(store, origin.predecessor, signal))?.isRepeated === true;
+  if (isRepeated || (await writerOf(store, origin.predecessor, signal)) !== undefined)
+    await setAside(store, history, signal);
+}
+
+async function originOf(
+  store: ObjectStore,
+  { unproven }: RunResult,
+  { standing, candidates, member }: Survey,
+  writer: Writer,
+  signal: CancelSignal | undefined,
+): Promise<Origin & Omit<OriginName, "name">> {
+  const { predecessor, predecessorRevision: revision, predecessorMark } = writer;
+  const unknown = { cause: "unknown", predecessor: undefined } as const;
+  if (writer.hasForked === true) return { ...unknown, cause: "fork" };
+  if (writer.isForced === true && candidates.length > 0) {
+    // A cluster that was emptied must not become current by being forced afterwards.
+    const last = candidates.find(({ history: { id } }) => lineOf(standing, id).length > 0)?.history;
+    const isStranger = ({ history: { id } }: Candidate): boolean =>
+      standing.origins.get(id)?.cause === "other" && standing.record?.known.includes(id) !== true;
+    if (last === undefined || candidates.some(isStranger)) return unknown;
+    return { cause: "force", predecessor: last.id, mark: await markOf(store, last, signal) };
   }
+  const lost = candidates.find(({ history }) => history.id === unproven?.history);
+  if (lost !== undefined && lost.history.id !== predecessor) {
+    if (lineOf(standing, lost.history.id).length === 0) return unknown;
+    const journal = hasNoProof(lost) ? await member.journalAfter(0) : undefined;
+    // An emptied cluster can overtake its backups between two runs of a timer. A writer that stays would have seen it empty.
+    const isProbable =
+      unproven?.isRelated === true ||
+      (writer.isRepeated && !hasNoProof(lost)) ||
+      (journal !== undefined && isProbablePredecessor(lost.history, journal));
+    return isProbable ? { cause: "proof", predecessor: lost.history.id } : unknown;
+  }
+  // A member reports that its history is not current. Nobody may read what a timer prints, so a restore has to ask.
+  if (predecessor === undefined) return writer.member === undefined ? unknown : { ...unknown, cause: "other" };
+  const [restored] = lineOf(standing, predecessor);
+  if (restored === undefined) return { cause: "unknown", predecessor, revision };
+  const now = await markOf(store, restored, signal);
+  // A copy of the store has no token.
+  const mark = { ...(predecessorMark ?? now), token: predecessorMark?.token || now.token };
+  return { cause: "restore", predecessor, revision, mark };
 }
 
 /** The history that a backup would have continued, had there been a proof. Undefined unless the backup has begun one. */

@@ -9,6 +9,8 @@ import { BackupRun, type NewHistoryPolicy, type RunResult } from "./backup-run.j
 import { type Survey, survey } from "./candidates.js";
 import { type History, mayBeOfCluster } from "./catalogue.js";
 import { copyNewFiles } from "./copy.js";
+import { HistoryKeeper } from "./current/keeper.js";
+import { confirmedRevision, writerText } from "./current/presence.js";
 import { filesIn, prepareDirectory } from "./directory.js";
 import { DirectoryStore } from "./directory-store.js";
 import { isEncrypted } from "./encoding.js";
@@ -18,12 +20,11 @@ import { Pacer } from "./pacer.js";
 import type { ReceiveOptions } from "./receive-snapshot.js";
 import { claimHistory, writerOf } from "./records.js";
 import { type Backups, Repository } from "./repository.js";
-import { defaultHistory } from "./restoring.js";
 import { hasOverdueFiles } from "./retention.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
-import { interruptedBy, policyFor, recordSuccession } from "./succession.js";
+import { closedHistories, interruptedBy, type Provenance, policyFor, recordOrigin } from "./succession.js";
 
-export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "signal"> {
+export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
   readonly isFull?: boolean;
   /** Milliseconds after which a full backup is followed by another. */
@@ -43,10 +44,8 @@ export interface BackupOptions extends Pick<ReceiveOptions, "onProgress" | "sign
   readonly timeoutMs?: number | undefined;
   /** Default: `same-cluster`. */
   readonly newHistory?: NewHistoryPolicy | undefined;
-  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
-  readonly predecessor?: string | undefined;
-  /** The revision of `predecessor` that was restored. */
-  readonly predecessorRevision?: number | undefined;
+  /** @internal It is called when the store has the backup, before the wait for a predecessor. */
+  readonly onStored?: (() => Promise<void>) | undefined;
 }
 
 export interface BackupReport {
@@ -110,26 +109,36 @@ async function take(
   await prepareDirectory(directory);
   const hasRecipientsOf = (history: History): boolean => repository.hasRecipientsOf(history);
   const newHistory = policyFor(options, found, options.newHistory ?? "same-cluster");
+  const writer = { ...options, isRepeated: options.member !== undefined };
+  const findings = closedHistories(found, writer);
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
-  const { proof: _, ...written } = await new BackupRun({ ...run, proofKeys, pacer: new Pacer(signal) }).run();
-  const prepare = async (): Promise<void> => {
-    if (histories.some(({ id }) => id === written.history)) return;
-    await recordSuccession(repository, written, found, options, signal);
-  };
+  const { proof: _, ...written } = await new BackupRun({ ...run, proofKeys, findings, pacer: new Pacer(signal) }).run();
+  const prepare = (): Promise<void> => recordOrigin(repository, written, found, writer, signal);
   if (plainDirectory !== undefined) await prepare();
   const result =
     plainDirectory === undefined ? await uploadResult(repository, written, histories, signal, prepare) : written;
+  await options.onStored?.();
   // A continuous backup of the history then compares the new file with its member before it goes on.
   if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
     await claimHistory(store, result.history, signal);
   }
   const { keptMs, removed } = await applyRetention(repository, result, found, options);
+  const verdict = await new HistoryKeeper(repository, {
+    ...{
+      history: result.history,
+      writer: writerText(options.member, member.source),
+      isRepeated: writer.isRepeated,
+      signal,
+    },
+    confirm: async () =>
+      member.source.isCurrent || member.source.isLearner ? confirmedRevision(client, { signal, timeoutMs }) : undefined,
+  }).settle();
   const kept = await repository.histories(signal);
   const totalBytes = totalBytesOf(kept.flatMap(({ files }) => files));
   const backup = {
     ...{ ...result, source: member.source, totalBytes, removed },
     isRetentionUnknown: keptMs === undefined,
-    isDefaultHistory: defaultHistory(kept)?.id === result.history,
+    isDefaultHistory: verdict === "current",
   };
   if (copyCommand === "") return backup;
   const copying = { command: copyCommand, timeoutMs, copyTimeoutMs, signal };

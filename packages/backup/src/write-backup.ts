@@ -1,6 +1,6 @@
 /** Writes one backup into a history. It gets its name only after it has been read back and found to be right. */
 
-import type { FileHeader, Position, Proof, Uncertainty } from "@etcd-ts/api/backuppb";
+import type { FileHeader, Position, Proof, Timestamp, Uncertainty } from "@etcd-ts/api/backuppb";
 import type { FileDescription, FileKind, FileOrigin, NamedFile } from "./backup-file.js";
 import { type RecordVisitor, writeChangesFile } from "./changes-file.js";
 import type { Capture } from "./compare.js";
@@ -16,6 +16,8 @@ export interface BackupContent {
   readonly history: string;
   readonly source: BackupSource;
   readonly journal: MemberJournal | undefined;
+  /** Default: the first that `journal` has. */
+  readonly firstTimestamp?: Timestamp | undefined;
   readonly takenAt: Date;
   readonly position: Position;
   readonly timeline: Timeline;
@@ -88,6 +90,7 @@ function headerOf(content: BackupContent, previous: Position | undefined): FileH
     hash: keyHash.hash,
     hashCompactRevision: keyHash.compactRevision,
     uncertainties: timeline.uncertainties,
+    firstTimestamp: content.firstTimestamp ?? journal?.timestamps[0] ?? { timeMs: takenAt.getTime(), position },
     timestamps: [...timestamps, { timeMs: takenAt.getTime(), position }],
     proof,
     keyedProof: undefined,

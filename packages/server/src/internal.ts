@@ -9,6 +9,7 @@ export { liveDirectory } from "./bootstrap/find-database.js";
 export { convertToGo } from "./bootstrap/go-directory.js";
 export { publishAttributes } from "./bootstrap/publisher.js";
 export { tryLockForReading } from "./bootstrap/reading-lock.js";
+export { writeRestoredHistory } from "./bootstrap/restored-history.js";
 export {
   checkStoppedMember,
   EmptyDatabaseError,

@@ -23,6 +23,7 @@ import {
   restoreSnapshot,
   saveImage,
   withStoppedMember,
+  writeRestoredHistory,
 } from "@etcd-ts/server/internal";
 import { parseInitialCluster } from "@etcd-ts/store";
 import { directoryFlags } from "./convert.js";
@@ -72,7 +73,7 @@ const restoreFlags: readonly FlagSpec[] = [
     default: "0",
     help: "Revision to restore from a directory or URL of backups; the last by default",
   },
-  stringFlag("history", "History to restore from a directory or URL of backups, if there are several"),
+  stringFlag("history", "History to restore from a directory or URL of backups; the current one by default"),
   stringFlag("identity-file", "File with the private age key for a directory or URL of backups"),
   stringFlag("time", "Time to restore from a directory or URL of backups, such as 2026-12-24T09:30:00Z or -15m"),
   flag("for-go", "Write a data directory for Go etcd"),
@@ -90,7 +91,7 @@ export function snapshotCommand(env: ToolEnv): Command<Invocation> {
         long: `Restores an etcd member snapshot to an etcd directory.
 
 A directory of "etcdctl backup" may stand in the place of the file; --revision=N says which of its revisions, by default
-the last, and --history=ID which of its histories, if "etcdctl backup list" shows several. --time=2026-12-24T09:30:00Z or
+the last, and --history=ID which of its histories, by default the current one. --time=2026-12-24T09:30:00Z or
 --time=-15m restores the state at a time. s3://bucket/prefix and file:///path may stand there too, with
 --identity-file=FILE if the backups are encrypted. A restore by time or from a URL starts above every
 revision in the backups, unless --bump-revision is given. --for-go writes a directory that Go etcd starts from.`,
@@ -238,6 +239,8 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
   const restored = directoriesOf(dataDir, flags.string("wal-dir"));
   await checkRestored(env, restored, file);
   if (flags.bool("for-go")) await convertToGo(env, restored);
+  else if (backup !== undefined)
+    await writeRestoredHistory(env.disk, `${dataDir}/member`, { ...backup, history: backup.history.id });
   for (const warning of backup?.warnings ?? []) env.logger.log("warn", warning, { revision });
   const fields = backup === undefined ? {} : backupFields(backup);
   env.logger.log("info", "restored snapshot", { path: file, "data-dir": dataDir, revision, ...fields });
@@ -248,16 +251,31 @@ async function restore(env: ToolEnv, { args, flags, io }: Invocation): Promise<v
 
 type RestoredBackup = NonNullable<Awaited<ReturnType<typeof restoreSnapshot>>["backup"]>;
 
-function backupFields({ history, takenAt, approximate }: RestoredBackup): Readonly<Record<string, string>> {
+function backupFields({
+  history,
+  takenAt,
+  approximate,
+  candidateRevisions,
+}: RestoredBackup): Readonly<Record<string, string>> {
   return {
     "source-cluster-id": history.clusterId?.toString(16) ?? "unknown",
     history: history.id,
     "backup-time": takenAt.toISOString(),
-    approximate: approximate.join(),
+    approximate: [...approximate, ...(candidateRevisions === undefined ? [] : ["time"])].join(),
   };
 }
 
-function summaryOf({ revision, history, takenAt, stateTime, isAuthEnabled, approximate }: RestoredBackup): string {
+function approximationsOf({ approximate, candidateRevisions }: RestoredBackup): readonly string[] {
+  if (candidateRevisions === undefined) return approximate;
+  const { first, last } = candidateRevisions;
+  const revisions =
+    last === undefined ? `revision ${first} or a later one` : `one of the revisions ${first} to ${last}`;
+  return [...approximate, `the time, at which the cluster had ${revisions}`];
+}
+
+function summaryOf(backup: RestoredBackup): string {
+  const { revision, history, takenAt, stateTime, isAuthEnabled } = backup;
+  const approximate = approximationsOf(backup);
   const cluster = history.clusterId === undefined ? "an unknown cluster" : `cluster ${history.clusterId.toString(16)}`;
   const exactness = approximate.length === 0 ? "The state is exact" : `Approximate: ${approximate.join(", ")}`;
   const when =

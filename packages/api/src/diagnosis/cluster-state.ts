@@ -60,6 +60,21 @@ export interface BackupView {
   readonly lagSeconds: number;
   /** The last scheduled backup failed, or the latest state is not known to be restorable from the continuous one. */
   readonly isFailing: boolean;
+  /** Why a restore would not take the member's history, although its files are intact. */
+  readonly obstacle?:
+    | {
+        readonly kind:
+          | "waiting"
+          | "undecided"
+          | "not-current"
+          | "restore-choice"
+          | "restore-store"
+          | "restore-identity";
+        readonly history: string;
+      }
+    | undefined;
+  /** Digests of `--backup-url` and `--backup-recipient`. */
+  readonly settings?: { readonly store: string; readonly recipients: string } | undefined;
   readonly failures: number;
   readonly revision: number;
   readonly bytes: number;

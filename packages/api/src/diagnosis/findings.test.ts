@@ -187,6 +187,14 @@ test("backups: lag counts on the leader, a failed scheduled backup on any member
   expect(withViews(continuous(0), lost)).toBe("backupLagging");
   expect(withViews(continuous(0), continuous(61))).toBe("backupLagging");
   expect(withViews(continuous(0), {})).toBe("backupMissing");
+  const into = (store) => ({ backup: { kind: "continuous", lagSeconds: 0, settings: { store, recipients: "" } } });
+  expect([into("a"), into("typo"), continuous(0)].map((leader) => withViews(into("a"), leader))).toEqual([
+    "",
+    "backupsDiffer",
+    "",
+  ]);
+  const drill = { backup: { ...lost.backup, obstacle: { kind: "not-current", history: "35b8f4e8" } } };
+  expect(withViews(continuous(0), drill)).toBe("backupNotRestored");
   expect(withViews({ backup: { kind: "scheduled", isFailing: false } }, {})).toBe("");
   expect(withViews({ backup: { kind: "scheduled", isFailing: true } }, {})).toBe("backupFailing");
 });

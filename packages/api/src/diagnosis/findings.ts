@@ -1,5 +1,6 @@
 /** What is wrong with a cluster, the worst first. */
 
+import { type BackupFinding, backupFindings } from "./backups.js";
 import { type ClusterState, type Figures, type ReportedMember, viewsIn } from "./cluster-state.js";
 import { heldCopyFindings, type IdentityFinding, twoClustersFindings } from "./identity.js";
 import { highestCommit, isUp, leaderOf, witnessesOf } from "./topology.js";
@@ -25,9 +26,7 @@ export type Finding =
   /** `share` of the quota that the database uses, 0 to 1. */
   | { readonly kind: "nearQuota"; readonly share: number }
   | { readonly kind: "behind"; readonly member: ReportedMember; readonly entries: number }
-  | { readonly kind: "backupLagging"; readonly member: ReportedMember; readonly seconds: number }
-  /** `backupMissing`: it is the leader, and only other members are set up for the continuous backup. */
-  | { readonly kind: "backupFailing" | "backupMissing"; readonly member: ReportedMember }
+  | BackupFinding
   | { readonly kind: "slowDisk" | "stalled"; readonly seconds: number };
 
 /** What counts towards a member's quota. A quota of 0 is not known. */
@@ -61,8 +60,6 @@ export function isCurrent({ kind }: Finding): boolean {
 
 /** Followers are this far behind for a moment whenever much is written. */
 const entriesBehindMax = 5000;
-/** It is normally about a second. */
-const backupLagSecondsMax = 60;
 export const quotaShareMax = 0.8;
 /** A heartbeat interval: a slower fsync delays every write noticeably. */
 export const syncSecondsMax = 0.1;
@@ -87,7 +84,7 @@ export function findingsIn(state: ClusterState, status: QuotaUse | undefined): r
     ...state.members.flatMap((member) => memberFindings(state, member)),
     ...heldCopyFindings(state),
     ...resourceFindings(state, status),
-    ...state.members.flatMap((member) => backupFindings(state, member)),
+    ...backupFindings(state),
   ];
 }
 
@@ -137,18 +134,6 @@ function resourceFindings({ alarms, lastHour }: ClusterState, status: QuotaUse |
   const delay = Math.max(0, ...recent(lastHour?.loopDelay ?? []));
   if (delay > delaySecondsMax) findings.push({ kind: "stalled", seconds: delay });
   return findings;
-}
-
-function backupFindings(state: ClusterState, member: ReportedMember): readonly Finding[] {
-  const backup = member.probe.view?.backup;
-  if (backup?.kind === "scheduled" && backup.isFailing) return [{ kind: "backupFailing", member }];
-  if (member.id !== leaderOf(state) || member.probe.kind !== "responded") return [];
-  if (backup?.kind === "continuous") {
-    return backup.isFailing || backup.lagSeconds > backupLagSecondsMax
-      ? [{ kind: "backupLagging", member, seconds: backup.lagSeconds }]
-      : [];
-  }
-  return viewsIn(state).some((view) => view.backup?.kind === "continuous") ? [{ kind: "backupMissing", member }] : [];
 }
 
 function recent(figures: Figures): readonly number[] {

@@ -1,5 +1,6 @@
 /** What to do about a finding, as steps with the commands to run. */
 
+import { obstacleStep } from "./backups.js";
 import { type ClusterState, nameOf, type ReportedMember } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
@@ -96,6 +97,8 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     case "unstarted":
       if (hasAutoMembership(state)) return [];
       return [{ text: steps.startOrRemove, commands: [run(`member remove ${formatId(finding.member.id)}`)] }];
+    case "backupNotRestored":
+      return [obstacleStep(finding.obstacle, words)];
     case "disconnected":
       return [{ text: words.checkLink(nameOf(finding.member)), commands: curl("curl", finding.peer.peerUrls) }];
     default:

@@ -1,5 +1,6 @@
 /** A finding as a sentence. */
 
+import { groupsText } from "./backups.js";
 import { type ClusterState, nameOf } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId, formatMoment } from "./format.js";
@@ -51,6 +52,12 @@ export function sentence(finding: Finding, state: ClusterState, words: Diagnosis
       return words.foundBehind(name, String(finding.entries));
     case "backupLagging":
       return words.foundBackupLagging(name, Math.round(finding.seconds));
+    case "backupNotRestored":
+      return finding.obstacle.kind.startsWith("restore-")
+        ? words.foundRestoreFlags(name)
+        : words.foundBackupNotCurrent(name, finding.obstacle.history);
+    case "backupsDiffer":
+      return words.foundBackupsDiffer(finding.flag, groupsText(finding.groups));
     case "backupFailing":
       return words.foundBackupFailing(name);
     case "backupMissing":

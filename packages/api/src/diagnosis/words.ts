@@ -40,6 +40,12 @@ export const diagnosisWords = {
   foundBehind: (member: string, entries: string): string => `${member} is ${entries} log entries behind.`,
   foundBackupLagging: (member: string, seconds: number): string =>
     `The continuous backup of ${member} is ${seconds} s behind, and may not be restorable. Check its log and the backup store.`,
+  foundBackupNotCurrent: (member: string, history: string): string =>
+    `A restore would not take the backups of ${member} (history ${history}): they are not the current ones, or another history may have replaced them.`,
+  foundRestoreFlags: (member: string): string =>
+    `A restore with the flags of ${member} would not bring back the cluster's present state.`,
+  foundBackupsDiffer: (flag: string, groups: string): string =>
+    `These groups of members differ in ${flag}: ${groups}. The backups therefore depend on who leads. Give all members the same value.`,
   foundBackupFailing: (member: string): string => `The last scheduled backup of ${member} failed. Its log says why.`,
   foundBackupMissing: (member: string): string =>
     `The continuous backup has stopped, because the leader ${member} has no --backup-url. Give the flag to all members. Go etcd has no such flag: if it leads, make another member the leader with etcdctl move-leader.`,
@@ -87,6 +93,14 @@ export const diagnosisWords = {
     removeRunning: "The quorum needs its vote, so remove it while it still runs:",
     addAgain:
       "Stop it, move its data directory aside and check its disk. Then add it again, and start it with the settings that this prints:",
+    awaitHistory: "Wait. The history becomes current when the one that it comes from has shown no life for 20 seconds.",
+    chooseHistory:
+      "If this cluster is a drill or a copy, give it another backup location. If it is the one to restore, set BACKUP_URL to its --backup-url or --backup-dir, and make its history current:",
+    removeRestoreChoice:
+      "Remove --restore-history, --restore-revision and --restore-time, and restart the members one at a time.",
+    correctRestoreStore: "Set --restore-from to the --backup-url, or remove it, and restart the members one at a time.",
+    correctRestoreIdentity:
+      "Put the private key of a --backup-recipient into the --restore-identity-file, or remove that flag.",
     restoreBackup:
       "There is no other member to copy the data from. Keep a copy of the data directory, and restore a backup or a snapshot. Without one, etcdutl salvage saves what is intact.",
     compareHashes: "Compare the members' hashes:",

@@ -708,6 +708,8 @@ export interface FileHeader {
   readonly proof: Proof | undefined;
   /** A proof with keyed digests. It has a field of its own, because 1.0.0 would take its digests for those of other data. */
   readonly keyedProof: Proof | undefined;
+  /** The first timestamp of the member's journal. Changes from before it have no times of their own. 1.0.0 does not record it. */
+  readonly firstTimestamp: Timestamp | undefined;
 }
 
 export interface FileHeaderInit {
@@ -723,6 +725,7 @@ export interface FileHeaderInit {
   readonly timestamps?: readonly TimestampInit[] | undefined;
   readonly proof?: ProofInit | undefined;
   readonly keyedProof?: ProofInit | undefined;
+  readonly firstTimestamp?: TimestampInit | undefined;
 }
 
 export function createFileHeader(fields: FileHeaderInit = {}): FileHeader {
@@ -739,6 +742,7 @@ export function createFileHeader(fields: FileHeaderInit = {}): FileHeader {
     timestamps: fields.timestamps?.map((item) => createTimestamp(item)) ?? [],
     proof: fields.proof === undefined ? undefined : createProof(fields.proof),
     keyedProof: fields.keyedProof === undefined ? undefined : createProof(fields.keyedProof),
+    firstTimestamp: fields.firstTimestamp === undefined ? undefined : createTimestamp(fields.firstTimestamp),
   };
 }
 
@@ -766,6 +770,8 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
   let proofEnd = -1;
   let keyedProofStart = -1;
   let keyedProofEnd = -1;
+  let firstTimestampStart = -1;
+  let firstTimestampEnd = -1;
   let twice = false;
   let seen = 0;
   let repeated = 0;
@@ -855,6 +861,12 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
         keyedProofStart = cursor;
         pos = keyedProofEnd += cursor;
         break;
+      case 106: // first_timestamp = 13
+        if (firstTimestampStart >= 0) twice = true;
+        firstTimestampEnd = readLength(bytes, pos, end);
+        firstTimestampStart = cursor;
+        pos = firstTimestampEnd += cursor;
+        break;
       default:
         pos = skipField(bytes, tag, pos, end);
     }
@@ -874,10 +886,11 @@ export function readFileHeader(bytes: Uint8Array, start: number, end: number): F
     timestamps: timestamps ?? [],
     proof: proofStart < 0 ? undefined : readProof(bytes, proofStart, proofEnd),
     keyedProof: keyedProofStart < 0 ? undefined : readProof(bytes, keyedProofStart, keyedProofEnd),
+    firstTimestamp: firstTimestampStart < 0 ? undefined : readTimestamp(bytes, firstTimestampStart, firstTimestampEnd),
   };
 }
 
-const mergeRulesFileHeader: readonly MergeRule[] = [[5, 0], [6, 0], [11, 0], [12, 0]];
+const mergeRulesFileHeader: readonly MergeRule[] = [[5, 0], [6, 0], [11, 0], [12, 0], [13, 0]];
 
 function readFileHeaderMerged(merged: Uint8Array): FileHeader {
   return readFileHeader(merged, 0, merged.length);
@@ -914,6 +927,8 @@ export function sizeFileHeader(message: FileHeaderInit): number {
   if (proof !== undefined) size += 1 + sizeLengthPrefixed(sizeProof(proof));
   const keyedProof = message.keyedProof;
   if (keyedProof !== undefined) size += 1 + sizeLengthPrefixed(sizeProof(keyedProof));
+  const firstTimestamp = message.firstTimestamp;
+  if (firstTimestamp !== undefined) size += 1 + sizeLengthPrefixed(sizeTimestamp(firstTimestamp));
   return size;
 }
 
@@ -992,6 +1007,13 @@ export function encodeFileHeader(message: FileHeaderInit, target: Uint8Array, of
     target[at++] = 98;
     at = writeVarint32(target, at, sizeProof(keyedProof));
     at = encodeProof(keyedProof, target, at);
+  }
+  const firstTimestamp = message.firstTimestamp;
+  if (firstTimestamp !== undefined) {
+    target[at++] = 106;
+    const end = encodeTimestamp(firstTimestamp, target, at + 1);
+    target[at] = end - at - 1;
+    at = end;
   }
   checkFits(target, at);
   return at;

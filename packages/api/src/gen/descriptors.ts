@@ -83,6 +83,7 @@ export const messageDescriptors: Readonly<Record<string, MessageDescriptor>> = {
     { name: "timestamps", jsonName: "timestamps", property: "timestamps", number: 10, kind: "message", repeated: true, type: "backuppb.Timestamp" },
     { name: "proof", jsonName: "proof", property: "proof", number: 11, kind: "message", presence: true, type: "backuppb.Proof" },
     { name: "keyed_proof", jsonName: "keyedProof", property: "keyedProof", number: 12, kind: "message", presence: true, type: "backuppb.Proof" },
+    { name: "first_timestamp", jsonName: "firstTimestamp", property: "firstTimestamp", number: 13, kind: "message", presence: true, type: "backuppb.Timestamp" },
   ],
   "backuppb.Proof": [
     { name: "revision", jsonName: "revision", property: "revision", number: 1, kind: "int64" },

@@ -5,13 +5,14 @@ import type { EtcdClient } from "@etcd-ts/client";
 import { BackupRun, type NewHistoryPolicy, type ProvenResult, type RunOptions } from "../backup-run.js";
 import { type Candidate, positionOf, type Survey, survey } from "../candidates.js";
 import type { History } from "../catalogue.js";
+import { writeFirstRecord } from "../current/decide.js";
 import { BackupError } from "../error.js";
 import { canFollow } from "../lineage.js";
 import type { Pacer } from "../pacer.js";
 import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
-import { policyFor, recordSuccession } from "../succession.js";
+import { closedHistories, policyFor, recordOrigin, type Writer } from "../succession.js";
 import { refuseClearText, uploadResult } from "../take-backup.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
 import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
@@ -52,12 +53,15 @@ export class Attacher {
   /** Histories that have files of another cluster, by their ids. */
   readonly #abandoned = new Map<string, Finding>();
   #newHistory: NewHistoryPolicy;
+  /** These apply to the next history that is begun. */
+  #events: { readonly isForced: boolean; readonly hasForked: boolean };
 
   constructor(client: EtcdClient, repository: Repository, options: ContinuousOptions, pacer: Pacer) {
     this.#client = client;
     this.#repository = repository;
     this.#options = options;
     this.#pacer = pacer;
+    this.#events = { isForced: options.isForced === true, hasForked: false };
     this.#newHistory = options.newHistory ?? "same-cluster";
     this.#snapshot = new StandbySnapshot(client, options.timeoutMs ?? defaults.timeoutMs);
   }
@@ -88,7 +92,7 @@ export class Attacher {
     const { clusterId } = member.source;
     const polled = journal === undefined ? new PolledSource(this.#client, clusterId, { signal, timeoutMs }) : undefined;
     await polled?.noteAuth();
-    const source = polled ?? journalSource(member, journal?.id ?? 0n);
+    const source = polled ?? journalSource(member, journal?.id ?? 0n, journal?.timestamps[0]);
     // Nothing shows that a member of Go etcd is still the same process, so it proves its history again.
     const known = journal !== undefined && earlier?.source.journalId === journal.id ? earlier : undefined;
     if (known !== undefined) {
@@ -111,17 +115,18 @@ export class Attacher {
     // A watch runs during the upload, which may take long enough for a compaction. The standby's outlasts a failed upload.
     const own = this.#standby.holding(position.revision) ? undefined : await this.startBuffer(position.revision);
     try {
-      await this.#upload(result, histories, () =>
-        before
-          ? writers.announce(this.#pacer)
-          : recordSuccession(this.#repository, result, found, this.#options, signal),
-      );
+      await this.#upload(result, histories, async () => {
+        await recordOrigin(this.#repository, result, found, this.#writer, signal);
+        if (before !== undefined) await writers.announce(this.#pacer);
+      });
+      if (result.file === undefined) await writeFirstRecord(this.#repository, found.standing, signal);
     } catch (error) {
       await own?.close();
       throw error;
     }
     const buffer = own ?? (await this.#standby.take(position.revision)) ?? (await this.startBuffer(position.revision));
     await this.close();
+    this.#events = { isForced: false, hasForked: false };
     if (this.#newHistory === "unless-proven") this.#newHistory = "allow";
     if (earlier?.history !== history || source.journalId !== earlier.source.journalId) {
       listener?.started?.(history, position.revision, result.isNewHistory ? result.reason : undefined);
@@ -151,6 +156,7 @@ export class Attacher {
   /** The member no longer continues the history, whatever its last file says. */
   abandon(history: string, reason: string): void {
     this.#abandoned.set(history, contradicts(reason));
+    this.#events = { ...this.#events, hasForked: true };
   }
 
   async startBuffer(revision: number): Promise<RecordBuffer> {
@@ -172,12 +178,16 @@ export class Attacher {
     await Promise.allSettled([this.#standby.close(), this.#snapshot.close()]);
   }
 
+  get #writer(): Writer {
+    return { ...this.#options, ...this.#events, isRepeated: true };
+  }
+
   async #place(
     found: Survey,
     journal: MemberJournal | undefined,
     fullReason: string | undefined,
   ): Promise<ProvenResult> {
-    const findings = new Map(this.#abandoned);
+    const findings = new Map([...closedHistories(found, this.#writer), ...this.#abandoned]);
     // A member may have compacted what follows the history. The saved snapshot then has the oldest state that is left.
     const canResume = ({ history, header, position }: Candidate, savedRevision: number): boolean =>
       fullReason === undefined &&
@@ -215,7 +225,7 @@ export class Attacher {
     return result.isNewHistory ? result : { ...result, reason: fullReason ?? result.reason };
   }
 
-  async #runOptions(found: Survey): Promise<RunOptions> {
+  async #runOptions(found: Omit<Survey, "standing">): Promise<RunOptions> {
     const { fullIntervalMs } = this.#options;
     return {
       ...{ ...found, directory: await this.#repository.scratch(), location: this.#repository.store.location },

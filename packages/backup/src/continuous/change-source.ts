@@ -1,13 +1,14 @@
 /** What has happened in a member since a position, apart from its keys. */
 
 import { emptyBytes } from "@etcd-ts/api";
-import type { FileHeader, Position, StateChange } from "@etcd-ts/api/backuppb";
+import type { FileHeader, Position, StateChange, Timestamp } from "@etcd-ts/api/backuppb";
 import type { CallOptions, EtcdClient } from "@etcd-ts/client";
 import { encodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
 import { BackupError } from "../error.js";
 import type { SourceMember } from "../source-member.js";
 
 export interface Advance extends Pick<FileHeader, "uncertainties" | "timestamps"> {
+  readonly firstTimestamp?: Timestamp | undefined;
   readonly end: Position;
   readonly changes: readonly StateChange[];
 }
@@ -22,8 +23,9 @@ export interface ChangeSource {
 /** The member continues the history, but only a full backup can say how. */
 export class FullBackupNeeded extends BackupError {}
 
-/** Of an etcd-ts member: exact. */
-export function journalSource(member: SourceMember, journalId: bigint): ChangeSource {
+/** The journal of an etcd-ts member has every change. `first` is its first timestamp, if it has one yet. */
+export function journalSource(member: SourceMember, journalId: bigint, first: Timestamp | undefined): ChangeSource {
+  const firstTimestamp = first ?? { timeMs: Date.now(), position: undefined };
   return {
     journalId,
     after: async (position) => {
@@ -33,7 +35,7 @@ export function journalSource(member: SourceMember, journalId: bigint): ChangeSo
       if (start.index > position.index)
         throw new FullBackupNeeded("the member's journal does not reach the last backup");
       if (end.revision <= position.revision && changes.length === 0) return undefined;
-      return { end, changes, timestamps, uncertainties: [] };
+      return { end, changes, timestamps, firstTimestamp, uncertainties: [] };
     },
   };
 }

@@ -10,6 +10,7 @@ import { totalBytesOf } from "../backup-file.js";
 import { isOld, outgrownBytesMin } from "../backup-run.js";
 import { positionOf } from "../candidates.js";
 import { type History, lastFileOf } from "../catalogue.js";
+import { confirmedRevision, Presence, writerText } from "../current/presence.js";
 import { BackupError } from "../error.js";
 import { removeExpired, settleRetention } from "../expire.js";
 import { Pacer } from "../pacer.js";
@@ -47,6 +48,11 @@ export class ContinuousBackup {
   readonly #remover: Remover;
   #attachment: Attachment | undefined;
   #shipment: Shipment | undefined;
+  #presence: Presence | undefined;
+  #reportedDoubt: string | undefined;
+  /** When the member was last read for a shipment, by the monotonic clock. */
+  #readAt = 0;
+  #isStarted = false;
   /** Why the next step is a full backup. */
   #fullReason: string | undefined;
   /** Why the member has to leave its history. */
@@ -77,6 +83,7 @@ export class ContinuousBackup {
 
   /** Ships at each interval until `close`. Failures go to the listener. */
   start(): void {
+    this.#isStarted = true;
     this.#looping = this.#loop();
   }
 
@@ -101,6 +108,8 @@ export class ContinuousBackup {
   /** Ships once more, for at most `timeoutMs`, and closes. A failure goes to the listener. */
   async finish(timeoutMs: number): Promise<void> {
     this.#isFinishing = true;
+    // The next leader may have to succeed this history, and must not see it alive.
+    void this.#presence?.stop();
     const message = `the last changes were not stored within ${timeoutMs / 1000} s`;
     const shipUntil = (signal: AbortSignal): Promise<void> =>
       new Promise((resolve, reject) => {
@@ -118,7 +127,7 @@ export class ContinuousBackup {
   /** Gives up what is under way. */
   async close(): Promise<void> {
     this.#closing.abort(new BackupError("the backup was stopped"));
-    await Promise.all([this.#looping, this.#stepping]);
+    await Promise.all([this.#presence?.stop(), this.#looping, this.#stepping]);
     await this.#endShipment();
     await this.#attacher.close();
     await this.#repository.clearScratch();
@@ -148,6 +157,7 @@ export class ContinuousBackup {
       const shipment = this.#shipment ?? (await this.#begin());
       const startedAt = Date.now();
       const isRepeated = shipment.hasPrepared;
+      if (!isRepeated) this.#readAt = performance.now();
       const prepared = await this.#prepare(shipment);
       if (prepared === "begin again") continue;
       if (prepared !== undefined) {
@@ -156,8 +166,13 @@ export class ContinuousBackup {
         const stored = await shipment.store(prepared, this.#pacer);
         this.#listener.stored?.(stored, undefined);
       }
-      if (this.#doubt === undefined)
-        this.#listener.caughtUp?.(prepared?.readAt ?? startedAt, shipment.position.revision);
+      await this.#presence?.step();
+      if (this.#isStarted) this.#presence?.start();
+      const ageMs = performance.now() - this.#readAt;
+      if (this.#presence !== undefined && this.#reportedDoubt === undefined)
+        this.#listener.caughtUp?.(prepared?.readAt ?? startedAt, shipment.position.revision, ageMs);
+      else if (this.#doubt === undefined && (this.#presence?.obstacle?.kind ?? "waiting") !== "waiting")
+        this.#listener.unused?.(shipment.position.revision);
       // A file from before a failure of the store is followed at once by what has happened since.
       isComplete = !isRepeated;
       if (isComplete && !this.#isFinishing) this.#startBackgroundWork(shipment);
@@ -190,6 +205,7 @@ export class ContinuousBackup {
       this.#attachment = undefined;
     }
     this.#foreignFile = undefined;
+    if (this.#attachment === undefined) await this.#presence?.stop();
     const start = await this.#attacher
       .attach(this.#attachment, this.#fullReason ?? this.#loss)
       .catch((error: unknown) => {
@@ -198,10 +214,29 @@ export class ContinuousBackup {
         throw error;
       });
     if (start.attachment.history !== this.#attachment?.history) this.#listAt = Number.NEGATIVE_INFINITY;
+    const isKept = start.attachment.history === this.#attachment?.history;
     this.#attachment = start.attachment;
+    if (!isKept) await this.#replacePresence(start.attachment);
     this.#fullReason = undefined;
     this.#setDoubts(undefined, undefined);
     return this.#startShipment(start);
+  }
+
+  async #replacePresence({ history, member }: Attachment): Promise<void> {
+    await this.#presence?.stop();
+    this.#presence = undefined;
+    if (this.#isFinishing || this.#closing.signal.aborted) return;
+    const { restoreSettings, timeoutMs = defaults.timeoutMs } = this.#options;
+    this.#presence = new Presence(this.#repository, {
+      ...{ history, restoreSettings, writer: writerText(this.#options.member, member.source) },
+      confirm: async () => {
+        const revision = await confirmedRevision(this.#client, { signal: this.#closing.signal, timeoutMs });
+        // Another cluster may have taken the member's address since the last shipment.
+        const journalId = (await member.journalAfter(Number.MAX_SAFE_INTEGER))?.id ?? 0n;
+        return journalId === this.#attachment?.source.journalId ? revision : undefined;
+      },
+      changed: () => this.#reportDoubt(),
+    });
   }
 
   async #startShipment({ attachment, ...start }: Start): Promise<Shipment> {
@@ -335,10 +370,16 @@ export class ContinuousBackup {
   }
 
   #setDoubts(loss: string | undefined, listingFailure: string | undefined): void {
-    const before = this.#doubt;
     this.#loss = loss;
     this.#listingFailure = listingFailure;
-    if (this.#doubt !== before && !this.#closing.signal.aborted) this.#listener.doubted?.(this.#doubt);
+    this.#reportDoubt();
+  }
+
+  #reportDoubt(): void {
+    const before = this.#reportedDoubt;
+    this.#reportedDoubt = this.#doubt ?? this.#presence?.doubt;
+    if (this.#reportedDoubt === before || this.#closing.signal.aborted) return;
+    this.#listener.doubted?.(this.#reportedDoubt, this.#doubt === undefined ? this.#presence?.obstacle : undefined);
   }
 
   /** Throws all other errors again. */

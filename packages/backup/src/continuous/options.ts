@@ -2,25 +2,33 @@
 
 import type { BackupFile } from "../backup-file.js";
 import type { NewHistoryPolicy } from "../backup-run.js";
+import type { Obstacle } from "../current/presence.js";
+import type { RestoreSettings } from "../current/restore-settings.js";
+import type { Provenance } from "../succession.js";
 
 export interface ContinuousListener {
   /** Shipping begins or resumes in a history, which is new beside others if there is a reason. */
   started?(history: string, revision: number, newHistoryReason: string | undefined): void;
-  /** The store has all that the member had applied at a Unix time in milliseconds, and nothing is known to prevent a restore. */
-  caughtUp?(timeMs: number, revision: number): void;
+  /**
+   * The store has all that the member had applied at a Unix time in milliseconds, and a restore would take it. `ageMs` says how
+   * long ago that was, by a monotonic clock.
+   */
+  caughtUp?(timeMs: number, revision: number, ageMs?: number): void;
+  /** The store has the revision, but a restore will not take it until the operator acts. */
+  unused?(revision: number): void;
   /** `reason` says why a backup is a full one. */
   stored?(file: BackupFile, reason: string | undefined): void;
   /** The size of all backups in the store. */
   listed?(totalBytes: number): void;
   /** Why the latest state is not known to be restorable; undefined when it is again. */
-  doubted?(reason: string | undefined): void;
+  doubted?(reason: string | undefined, obstacle?: Obstacle): void;
   /** The backup goes on, but the operator should know. */
   warned?(message: string): void;
   /** The step is repeated later. */
   failed?(error: unknown): void;
 }
 
-export interface ContinuousOptions {
+export interface ContinuousOptions extends Provenance {
   /** Milliseconds after which a full backup is followed by another, if anything has changed. */
   readonly fullIntervalMs: number;
   /** Any revision of the last so many milliseconds can be restored; 0 = nothing is removed. */
@@ -29,10 +37,8 @@ export interface ContinuousOptions {
   readonly isKeptMsDefault?: boolean | undefined;
   /** Default: `same-cluster`. `always` applies until a history has been begun. */
   readonly newHistory?: NewHistoryPolicy | undefined;
-  /** The history that the cluster was founded from. The store may then have backups of that other cluster. */
-  readonly predecessor?: string | undefined;
-  /** The revision of `predecessor` that was restored. */
-  readonly predecessorRevision?: number | undefined;
+  /** The backup counts as caught up only while a restore with these settings would take it. */
+  readonly restoreSettings?: RestoreSettings | undefined;
   /** Milliseconds between two shipments. Default: one second. */
   readonly intervalMs?: number | undefined;
   /** Milliseconds between two listings, which find damaged files, a due full backup and expired files. Default: a minute. */

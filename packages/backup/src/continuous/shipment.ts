@@ -99,7 +99,7 @@ export class Shipment {
     const proof = await this.#proofAt(advance, pacer);
     const file = await writeScratchChanges(
       directory,
-      { ...header, proof, keyedProof: undefined },
+      { ...header, proof, keyedProof: undefined, firstTimestamp: advance.firstTimestamp },
       await this.#changesOf(advance, pacer),
       (visit) => this.#buffer.each(previous.revision, end.revision, pacer, visit),
     );

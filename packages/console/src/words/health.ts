@@ -164,6 +164,15 @@ export const healthWords = {
     english.foundBackupLagging,
     (member, seconds) => `${member} 的持续备份已落后 ${seconds} 秒，且可能无法恢复。请查看其日志，并检查备份存储。`,
   ),
+  foundBackupNotCurrent: both(
+    english.foundBackupNotCurrent,
+    (member, history) => `恢复时不会使用 ${member} 的备份（历史 ${history}）：它不是当前历史，或可能已被另一历史取代。`,
+  ),
+  foundRestoreFlags: both(english.foundRestoreFlags, (member) => `按 ${member} 的参数恢复，无法得到集群的当前状态。`),
+  foundBackupsDiffer: both(
+    english.foundBackupsDiffer,
+    (flag, groups) => `以下几组成员的 ${flag} 不同：${groups}。备份因此取决于谁是 leader。请为所有成员设置相同的值。`,
+  ),
   foundBackupFailing: both(english.foundBackupFailing, (member) => `${member} 最近一次定时备份失败，原因见其日志。`),
   foundBackupMissing: both(
     english.foundBackupMissing,
@@ -238,6 +247,12 @@ export const healthWords = {
     replaceQuarantined: "停止该成员，移走其数据目录并检查磁盘。然后替换它，并用第二条命令输出的设置启动：",
     removeRunning: "多数派需要它的投票，因此请在它仍在运行时将其移除：",
     addAgain: "停止该成员，移走其数据目录并检查磁盘。然后重新添加它，并用此命令输出的设置启动：",
+    awaitHistory: "请等待。其来源历史连续 20 秒没有活动后，该历史将成为当前历史。",
+    chooseHistory:
+      "如果此集群是演练或副本，请为它指定其他备份位置。如果它才是应恢复的集群，请将 BACKUP_URL 设为其 --backup-url 或 --backup-dir，并将其历史设为当前历史：",
+    removeRestoreChoice: "请删除 --restore-history、--restore-revision 和 --restore-time，并逐个重启成员。",
+    correctRestoreStore: "请将 --restore-from 设为 --backup-url 的值或将其删除，并逐个重启成员。",
+    correctRestoreIdentity: "请将某个 --backup-recipient 的私钥写入 --restore-identity-file，或删除该参数。",
     restoreBackup:
       "没有其他成员可供复制数据。请保留数据目录的副本，并从备份或快照恢复。如果两者都没有，可用 etcdutl salvage 保存完好的数据。",
     compareHashes: "比较各成员的哈希：",

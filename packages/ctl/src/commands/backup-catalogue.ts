@@ -1,4 +1,4 @@
-/** `etcdctl backup list` and `etcdctl backup verify`: what can be restored from a directory. They contact no member. */
+/** `etcdctl backup list`, `verify` and `set-current`, which work on the histories of a store and contact no member. */
 
 import type { Uncertainty } from "@etcd-ts/api/backuppb";
 import type { HistoryReport, RestorableRange } from "@etcd-ts/backup";
@@ -30,6 +30,28 @@ export const backupVerifyCommand: Command = {
     const count = (await report(context, "verify")).flatMap(({ problems }) => problems).length;
     if (count > 0)
       throw new ExitError(ExitCode.error, `the backups have ${count} ${count === 1 ? "problem" : "problems"}`);
+  },
+};
+
+export const backupSetCurrentCommand: Command = {
+  name: "set-current",
+  needsWholeName: true,
+  usage: "<directory> <history>",
+  short: "Records which history a restore takes; no backup is changed or removed",
+  run: async ({ args, io }) => {
+    const [directory, history] = args;
+    if (directory === undefined || history === undefined || args.length > 2) {
+      throw badArguments('backup set-current expects <directory> <history>; "etcdctl backup list" shows the histories');
+    }
+    const { setCurrentHistory } = await import("@etcd-ts/backup/internal");
+    const before = await withRepository(directory, { identityFile: "" }, (backups) =>
+      setCurrentHistory(backups, history),
+    ).catch((error) => {
+      throw new ExitError(ExitCode.error, messageOf(error));
+    });
+    io.out(
+      `History ${history} is current${before === undefined || before === history ? "" : `, in place of ${before}`}\n`,
+    );
   },
 };
 
@@ -75,7 +97,7 @@ function gapTexts({ gaps = [] }: HistoryReport): readonly string[] {
 
 function simpleText(history: HistoryReport): string {
   const { id, clusterId, sizeBytes, ranges, problems, isEncrypted } = history;
-  const lines = [`History ${id} of cluster ${clusterText(clusterId)}, ${humanBytes(sizeBytes)}`];
+  const lines = [`History ${id} of cluster ${clusterText(clusterId)}, ${humanBytes(sizeBytes)}${statusText(history)}`];
   for (const range of ranges) {
     const { format, firstRevision, lastRevision, fileCount, uncertainties } = range;
     const files = `${fileCount} ${fileCount === 1 ? "file" : "files"}${format === 1 ? " in format 1" : ""}`;
@@ -83,6 +105,7 @@ function simpleText(history: HistoryReport): string {
     lines.push(`  Revisions ${firstRevision} to ${lastRevision}, backed up ${timesText(range)}, ${files}, ${size}`);
     lines.push(...uncertainties.map((uncertainty) => `    ${uncertaintyText(uncertainty)}`));
   }
+  if (history.writer !== undefined) lines.push(`  ${writerText(history)}`);
   if (isEncrypted === true)
     lines.push("  Encrypted: listed from names alone; --identity-file shows what is approximate");
   lines.push(...gapTexts(history).map((gap) => `  Gap: ${gap}`));
@@ -101,7 +124,17 @@ function tableText(histories: readonly HistoryReport[]): string {
   const problems = histories.flatMap(({ id, problems }) => problems.map((text) => `Problem in ${id}: ${text}\n`));
   const gaps = histories.flatMap((history) => gapTexts(history).map((text) => `Gap in ${history.id}: ${text}\n`));
   const heads = ["history", "cluster", "revisions", "backed up", "files", "size", "partly approximate"];
-  return table(heads, rows) + gaps.join("") + problems.join("");
+  const writers = histories.map((history) => `History ${history.id}${statusText(history)}: ${writerText(history)}\n`);
+  return table(heads, rows) + writers.join("") + gaps.join("") + problems.join("");
+}
+
+function statusText({ status }: HistoryReport): string {
+  return status === undefined ? "" : ` (${status})`;
+}
+
+function writerText({ writer = "an unknown member", aliveAt, predecessor }: HistoryReport): string {
+  const alive = aliveAt === undefined ? "" : `, last alive ${aliveAt.toISOString().replace(/\.\d+/, "")}`;
+  return `Written by ${writer}${alive}${predecessor === undefined ? "" : `; comes from history ${predecessor}`}`;
 }
 
 function jsonText(histories: readonly HistoryReport[]): string {

@@ -52,6 +52,7 @@ async function restorePrefix({ args, flags, connect, io }: Context): Promise<voi
   const time = flags.has("time") ? parsePastTime(flags.string("time"), Date.now()) : undefined;
   const { client, endpoints, timed } = await connect();
   const { applyPrefixRestore, findRestorePoint, planPrefixRestore } = await import("@etcd-ts/backup");
+  const { candidatesText } = await import("@etcd-ts/backup/internal");
   try {
     const history = flags.string("history") || undefined;
     await withRepository(directory, { identityFile: flags.string("identity-file") }, async (backups) => {
@@ -59,6 +60,7 @@ async function restorePrefix({ args, flags, connect, io }: Context): Promise<voi
       const options = { ...timed, deletesOthers: flags.bool("delete") };
       const plan = await planPrefixRestore(client, point, argumentBytes(flags.string("prefix")), options);
       io.out(planText(point, plan));
+      if (point.candidateRevisions !== undefined) io.out(`Warning: ${candidatesText(point.candidateRevisions)}\n`);
       if (flags.bool("apply")) io.out(`Restored: ${await applyPrefixRestore(client, plan, timed)} keys changed\n`);
       else io.out(`Nothing was changed. To do this, run the command with --revision=${point.revision} --apply\n`);
     });

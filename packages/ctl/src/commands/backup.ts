@@ -1,12 +1,18 @@
 /** `etcdctl backup`: into a directory, a full backup or the changes since the last one. */
 
 import { basename } from "node:path";
+import { shellWord } from "@etcd-ts/api/internal";
 import type { Backups, TakenBackup } from "@etcd-ts/backup";
 import { badArguments, ExitCode, ExitError, flag, humanBytes, ProgressBar, stringFlag } from "@etcd-ts/cli";
 import type { Command, Context } from "../context.js";
 import { messageOf } from "../error-text.js";
 import { explainUnreachable } from "../unreachable.js";
-import { backupListCommand, backupVerifyCommand, uncertaintyText } from "./backup-catalogue.js";
+import {
+  backupListCommand,
+  backupSetCurrentCommand,
+  backupVerifyCommand,
+  uncertaintyText,
+} from "./backup-catalogue.js";
 import { follow } from "./backup-follow.js";
 import { backupRestoreCommand } from "./backup-restore.js";
 import { chooseSource, sourcesOf } from "./backup-source.js";
@@ -36,7 +42,7 @@ All backup commands take s3://bucket/prefix or file:///path in place of the dire
   # List what can be restored
   etcdctl backup list /var/backups/etcd`,
   group: groups.maintenance,
-  commands: [backupListCommand, backupRestoreCommand, backupVerifyCommand],
+  commands: [backupListCommand, backupRestoreCommand, backupSetCurrentCommand, backupVerifyCommand],
   flags: [
     stringFlag(
       "copy-command",
@@ -110,15 +116,15 @@ async function backUp({ args, flags, connect, io }: Context): Promise<void> {
       takeBackup((await chooseSource(connected, sourcesOf(connected))).client, backups, options);
     const isPlain = !directory.includes("://") && keys.recipients.length === 0 && keys.identityFile === "";
     const backup = await (isPlain ? take(directory) : withRepository(directory, keys, take)).finally(() => bar?.end());
-    io.out(reportText(backup));
+    io.out(reportText(backup, directory));
   } catch (error) {
-    if (error instanceof CopyError) io.out(reportText(error.backup));
+    if (error instanceof CopyError) io.out(reportText(error.backup, directory));
     explainUnreachable(error, connected.endpoints, io);
     throw new ExitError(ExitCode.error, messageOf(error));
   }
 }
 
-function reportText(backup: TakenBackup): string {
+function reportText(backup: TakenBackup, directory: string): string {
   const { reason, source, history, isNewHistory, uncertainties, removed } = backup;
   const lines = [savedText(backup)];
   if (reason !== undefined) lines.push(`A full backup: ${reason}`);
@@ -127,6 +133,11 @@ function reportText(backup: TakenBackup): string {
     const restore =
       backup.isDefaultHistory === true ? "uses the new one unless they get later revisions" : "needs --history";
     lines.push(`History ${history} is new; the earlier ones are kept, and a restore ${restore}`);
+  }
+  if (backup.isDefaultHistory === false) {
+    lines.push(
+      `A restore does not take these backups as the current ones. If it should, run: etcdctl backup set-current ${shellWord(directory)} ${history}`,
+    );
   }
   lines.push(...uncertainties.map(uncertaintyText));
   if (removed > 0) lines.push(`Removed ${removed} expired full backups with their changes`);

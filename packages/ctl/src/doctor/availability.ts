@@ -35,6 +35,8 @@ const checkNames: Partial<Record<Finding["kind"], string>> = {
   backupLagging: "backup",
   backupFailing: "backup",
   backupMissing: "backup",
+  backupNotRestored: "backup",
+  backupsDiffer: "backup",
 };
 
 export function checkAvailability(survey: Survey, shared: RemedyContext): readonly CheckResult[] {
@@ -75,7 +77,10 @@ export function checkAvailability(survey: Survey, shared: RemedyContext): readon
 }
 
 /** Clients can use the other members while one is isolated. A leader without the backup ships nothing, and reports no lag. */
-function isCritical({ kind }: Finding): boolean {
+function isCritical(finding: Finding): boolean {
+  const { kind } = finding;
+  if (kind === "backupsDiffer") return finding.affectsLeader;
+  if (kind === "backupNotRestored") return true;
   return (isSevere(kind) && kind !== "isolated") || kind === "backupLagging" || kind === "backupMissing";
 }
 

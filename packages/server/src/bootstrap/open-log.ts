@@ -23,6 +23,7 @@ import { forceNewCluster } from "./force-new-cluster.js";
 import { checkForgotNothing, checkLearners, checkNotBootstrapped, joinCluster } from "./join.js";
 import { clearLossEvidence, readLossEvidence } from "./lost-records.js";
 import { type DatabaseFacts, findMatchingRecord } from "./matching-snapshot-record.js";
+import { noteForcedStart } from "./restored-history.js";
 
 export interface Identity {
   readonly memberId: bigint;
@@ -108,6 +109,7 @@ async function reopenLog(
 ): Promise<OpenedLog> {
   const { mark, opened } = await openChecked(env, directories, config, state, options);
   try {
+    if (config.forceNewCluster) await noteForcedStart(env.disk, directories.memberDirectory);
     return await resumeLog(env, directories.walDirectory, config, { ...state, mark, opened }, options);
   } catch (error) {
     await Promise.allSettled([opened.wal.close()]);

@@ -97,7 +97,7 @@ async function restoreUnderLock(env: Env, config: MemberConfig): Promise<void> {
         ...{ ...founders, initialClusterToken: token, dataDir: `${staging}/data`, walDir },
         ...{ file: backups.store.location, point, skipHashCheck: false, bumpRevision, markCompacted: true },
       });
-      await writeRestoredHistory(disk, `${staging}/data/member`, { history: history.id, revision });
+      await writeRestoredHistory(disk, `${staging}/data/member`, { history: history.id, revision, mark: point.mark });
       await disk.remove(`${dataDir}/member/LOCK`);
       await disk.rename(`${staging}/data/member`, `${dataDir}/member`);
       await disk.syncDirectory(dataDir);

@@ -1,31 +1,50 @@
-/** The file `member/restored-from` names the backup history and the revision that the member's cluster was founded from. */
+/**
+ * What a member's backups need to know of its cluster's past. The file `member/restored-from` names the backup that the cluster
+ * was founded from. The file `member/forced-start` exists from `--force-new-cluster` until the first backup after it.
+ */
 
-import { latin1FromBytes } from "@etcd-ts/api";
+import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
+import type { Provenance } from "@etcd-ts/backup";
 import type { Disk } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
 import { readOptionalFile } from "../storage/optional-file.js";
 
 const name = "restored-from";
+const forcedName = "forced-start";
 
 export interface RestoredHistory {
   readonly history: string;
-  /** Earlier releases did not record it. */
-  readonly revision: number | undefined;
+  readonly revision: number;
+  readonly mark?: Provenance["predecessorMark"];
 }
 
 export function writeRestoredHistory(
   disk: Disk,
   memberDirectory: string,
-  { history, revision }: RestoredHistory,
+  { history, revision, mark }: RestoredHistory,
 ): Promise<void> {
-  return replaceFile(disk, memberDirectory, name, `${history}\nrevision ${revision}\n`);
+  const markLine = mark === undefined ? "" : `mark ${mark.index} ${mark.revision} ${mark.token}\n`;
+  return replaceFile(disk, memberDirectory, name, `${history}\nrevision ${revision}\n${markLine}`);
 }
 
-/** Undefined when the cluster was not founded from a backup, or this member joined it later. */
-export async function readRestoredHistory(disk: Disk, memberDirectory: string): Promise<RestoredHistory | undefined> {
-  const bytes = await readOptionalFile(disk, `${memberDirectory}/${name}`);
-  const [, history, revision] = (bytes && /^([0-9a-f]{8})$(?:\nrevision (\d+)$)?/m.exec(latin1FromBytes(bytes))) ?? [];
-  return history === undefined
-    ? undefined
-    : { history, revision: revision === undefined ? undefined : Number(revision) };
+export function noteForcedStart(disk: Disk, memberDirectory: string): Promise<void> {
+  return replaceFile(disk, memberDirectory, forcedName, "");
+}
+
+export async function forgetForcedStart(disk: Disk, memberDirectory: string): Promise<void> {
+  await disk.remove(`${memberDirectory}/${forcedName}`);
+  await disk.syncDirectory(memberDirectory);
+}
+
+/** A member that has joined its cluster later knows nothing of a restore or a forced start. */
+export async function readProvenance(disk: Disk, memberDirectory: string): Promise<Provenance> {
+  const text = latin1FromBytes((await readOptionalFile(disk, `${memberDirectory}/${name}`)) ?? emptyBytes);
+  const [, predecessor, restored] = /^([0-9a-f]{8})$(?:\nrevision (\d+)$)?/m.exec(text) ?? [];
+  const [, index, revision, token] = /^mark (\d+) (\d+) ([0-9a-f]*)$/m.exec(text) ?? [];
+  return {
+    predecessor,
+    predecessorRevision: restored === undefined ? undefined : Number(restored),
+    predecessorMark: token === undefined ? undefined : { index: Number(index), revision: Number(revision), token },
+    isForced: await disk.exists(`${memberDirectory}/${forcedName}`),
+  };
 }

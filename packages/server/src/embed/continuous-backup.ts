@@ -1,6 +1,7 @@
 /** Connects `--backup-url` to a member. The backup package is loaded only when the flag is set. */
 
-import { readRestoredHistory } from "../bootstrap/restored-history.js";
+import type { ContinuousOptions } from "@etcd-ts/backup";
+import { forgetForcedStart, readProvenance } from "../bootstrap/restored-history.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -28,7 +29,7 @@ export async function openContinuousBackup(
   const repository = await Repository.open(backupUrl, { recipients, scratchParent }).catch((error: Error) => {
     throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
   });
-  const { isolateDirectory } = await import("@etcd-ts/backup/internal");
+  const { isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
   let release: (() => void) | undefined;
   let shipper: BackupShipper | undefined;
   let isStopped = false;
@@ -39,15 +40,35 @@ export async function openContinuousBackup(
         await disk.makeDirectory(scratchParent);
       }
       const client = trustedOwnClient(member, config);
-      const restored = await readRestoredHistory(disk, `${dataDir}/member`);
+      let provenance = await readProvenance(disk, `${dataDir}/member`);
       // The member may have been removed and closed meanwhile.
       if (isStopped) return;
-      const origin = { predecessor: restored?.history, predecessorRevision: restored?.revision };
+      const endForcedStart = (): void => {
+        if (provenance.isForced !== true) return;
+        provenance = { ...provenance, isForced: false };
+        forgetForcedStart(disk, `${dataDir}/member`).catch((error: Error) => {
+          member.logger.log("warn", "the backup will begin another history after the next start", {
+            error: error.message,
+          });
+        });
+      };
+      // Another leader takes the cluster's first backup, so this member must not begin a history when it leads again.
+      member.onLeaderChange(() => {
+        if (member.leader !== 0n && member.leader !== member.memberId) endForcedStart();
+      });
       // A member in memory is another cluster at each start.
-      const options = { fullIntervalMs, keptMs, ...origin, newHistory: memory ? "allow" : "same-cluster" } as const;
+      const options = {
+        fullIntervalMs,
+        keptMs,
+        member: writerName(config),
+        restoreSettings: restoreSettingsOf(config),
+        newHistory: memory ? "allow" : "same-cluster",
+      } as const;
       shipper = new BackupShipper({
         member,
-        create: (listener) => new ContinuousBackup(client, repository, { ...options, listener }),
+        settings: { store: storeDigestOf(backupUrl), recipients: repository.recipientId },
+        create: (listener) => new ContinuousBackup(client, repository, { ...options, ...provenance, listener }),
+        started: endForcedStart,
         close: async () => {
           await repository.close();
           if (scratchParent !== undefined) await disk.remove(scratchParent);
@@ -61,5 +82,20 @@ export async function openContinuousBackup(
       isStopped = true;
       return shipper?.stop().finally(release) ?? repository.close();
     },
+  };
+}
+
+/** A drill may have the same names as the cluster that it copies, so the address is added. */
+export function writerName({ name, advertiseClientUrls: [url] }: MemberConfig): string {
+  return url === undefined ? name : `${name} at ${url.text}`;
+}
+
+function restoreSettingsOf(config: MemberConfig): ContinuousOptions["restoreSettings"] {
+  if (!config.restoreFrom) return undefined;
+  return {
+    otherLocation: config.restoreFrom === config.backupUrl ? undefined : config.restoreFrom,
+    history: config.restoreHistory || undefined,
+    isEarlierState: Boolean(config.restoreRevision || config.restoreTime),
+    identityFile: config.restoreIdentityFile || undefined,
   };
 }

@@ -3,6 +3,7 @@
  * interval. One that fails, or that no quorum has confirmed, is tried again sooner and is not recorded as a success.
  */
 
+import type { BackupView } from "@etcd-ts/api/internal";
 import type { BackupReport, TakenBackup } from "@etcd-ts/backup";
 import type { Clock, Logger, Timer } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
@@ -25,6 +26,8 @@ export class BackupSchedule {
   readonly #ports: BackupPorts;
   readonly #stopping = new AbortController();
   #timer: Timer | undefined;
+  #hasFailed = false;
+  #doubt: { readonly obstacle: BackupView["obstacle"] } | undefined;
   #running: Promise<void> = Promise.resolve();
 
   constructor(ports: BackupPorts) {
@@ -32,7 +35,7 @@ export class BackupSchedule {
   }
 
   start(): void {
-    this.#ports.metrics.backupState ??= { kind: "scheduled", isFailing: false };
+    this.#report(this.#hasFailed);
     this.#running = this.#take();
   }
 
@@ -43,6 +46,24 @@ export class BackupSchedule {
     await this.#running;
   }
 
+  /** Says why a restore may not take the member's backups, or with undefined that it would. */
+  noteDoubt(reason: string | undefined, obstacle: BackupView["obstacle"]): void {
+    if (reason !== undefined && (this.#doubt === undefined || this.#doubt.obstacle?.kind !== obstacle?.kind)) {
+      this.#ports.logger.log("error", "the latest state may not be restorable from the backup", { reason });
+    }
+    this.#doubt = reason === undefined ? undefined : { obstacle };
+    this.#report(this.#hasFailed);
+  }
+
+  #report(hasFailed: boolean): void {
+    this.#hasFailed = hasFailed;
+    this.#ports.metrics.backupState = {
+      kind: "scheduled",
+      isFailing: hasFailed || this.#doubt !== undefined,
+      ...this.#doubt,
+    };
+  }
+
   async #take(): Promise<void> {
     const { clock, intervalMs, take } = this.#ports;
     const startedAt = clock.now();
@@ -50,8 +71,9 @@ export class BackupSchedule {
     this.#watchForOverdue();
     try {
       isComplete = this.#record(await take(this.#stopping.signal), startedAt);
-      if (isComplete) this.#ports.metrics.backup.lastSuccessSeconds = Math.floor(clock.wallTime() / 1000);
-      this.#ports.metrics.backupState = { kind: "scheduled", isFailing: false };
+      if (isComplete && this.#doubt === undefined)
+        this.#ports.metrics.backup.lastSuccessSeconds = Math.floor(clock.wallTime() / 1000);
+      this.#report(false);
     } catch (error) {
       if (this.#stopping.signal.aborted) return;
       // A `CopyError`: the backup is in the directory, but not yet everywhere that it should be.
@@ -95,7 +117,7 @@ export class BackupSchedule {
 
   #fail(error: string): void {
     this.#ports.metrics.backup.failures++;
-    this.#ports.metrics.backupState = { kind: "scheduled", isFailing: true };
+    this.#report(true);
     this.#ports.logger.log("error", "failed to take a backup", { error });
   }
 }

@@ -1,5 +1,6 @@
 /** Runs the continuous backup of `--backup-url` for as long as this member is the leader. */
 
+import type { BackupView } from "@etcd-ts/api/internal";
 import type { ContinuousBackup, ContinuousListener } from "@etcd-ts/backup";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
@@ -8,6 +9,10 @@ export interface ShipperPorts {
   readonly member: Pick<Member, "clock" | "logger" | "metrics" | "isLeader" | "onLeaderChange">;
   /** Called for each period of leadership, after the backup of the last one has been closed. */
   create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "finish">;
+  /** What all members have to agree on. */
+  readonly settings?: BackupView["settings"];
+  /** Called when the store has a history of this cluster. */
+  started?(): void;
   /** Called last. */
   close(): Promise<void>;
 }
@@ -27,9 +32,10 @@ export class BackupShipper {
   #isStopped = false;
   #unsubscribe: (() => void) | undefined;
   #timer: Timer | undefined;
-  /** Unix time in milliseconds since which this member leads and has changes that the store may lack. */
+  /** The monotonic time since which this member leads and has changes that the store may lack. */
   #behindSince: number | undefined;
   #isInDoubt = false;
+  #obstacle: BackupView["obstacle"];
   #failureLoggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(ports: ShipperPorts) {
@@ -64,11 +70,13 @@ export class BackupShipper {
   #update(): void {
     const { isLeader, clock, metrics } = this.#ports.member;
     const shouldShip = isLeader && !this.#isStopped;
-    const now = clock.wallTime();
+    const now = clock.now();
     this.#behindSince = shouldShip ? (this.#behindSince ?? now) : undefined;
     metrics.backup.lagSeconds = Math.max(0, now - (this.#behindSince ?? now)) / 1000;
     this.#isInDoubt &&= shouldShip;
-    metrics.backupState = { kind: "continuous", isFailing: this.#isInDoubt };
+    if (!this.#isInDoubt) this.#obstacle = undefined;
+    const { settings } = this.#ports;
+    metrics.backupState = { kind: "continuous", isFailing: this.#isInDoubt, obstacle: this.#obstacle, settings };
     if (this.#switching !== undefined || shouldShip === (this.#backup !== undefined)) return;
     if (this.#backup === undefined) {
       this.#backup = this.#ports.create(this.#listener());
@@ -86,15 +94,16 @@ export class BackupShipper {
   }
 
   #listener(): ContinuousListener {
-    const { logger, metrics } = this.#ports.member;
+    const { clock, logger, metrics } = this.#ports.member;
     return {
       started: (history, revision, reason) => {
+        this.#ports.started?.();
         logger.log("info", "started the continuous backup", { history, revision });
         const message = "the backup begins a new history; earlier ones are kept";
         if (reason !== undefined) logger.log("warn", message, { history, reason });
       },
-      caughtUp: (timeMs, revision) => {
-        if (this.#behindSince !== undefined) this.#behindSince = timeMs;
+      caughtUp: (timeMs, revision, ageMs = 0) => {
+        if (this.#behindSince !== undefined) this.#behindSince = clock.now() - ageMs;
         metrics.backup.lastSuccessSeconds = Math.floor(timeMs / 1000);
         metrics.backup.revision = revision;
         this.#update();
@@ -103,13 +112,18 @@ export class BackupShipper {
         if (reason === undefined) return;
         logger.log("info", "took a backup", { path, revision, size, "full-backup-reason": reason });
       },
+      unused: (revision) => {
+        metrics.backup.revision = revision;
+      },
       listed: (totalBytes) => {
         metrics.backup.bytes = totalBytes;
       },
-      doubted: (reason) => {
-        const isNew = reason !== undefined && !this.#isInDoubt;
+      doubted: (reason, obstacle) => {
+        const isNew = reason !== undefined && (!this.#isInDoubt || obstacle?.kind !== this.#obstacle?.kind);
+        this.#obstacle = obstacle;
         this.#isInDoubt = reason !== undefined;
-        if (isNew) logger.log("error", "the latest state may not be restorable from the backup", { reason });
+        const level = obstacle?.kind === "waiting" ? "warn" : "error";
+        if (isNew) logger.log(level, "the latest state may not be restorable from the backup", { reason });
         this.#update();
       },
       warned: (message) => logger.log("warn", message),

@@ -7,6 +7,7 @@
  */
 
 import { allMethods } from "@etcd-ts/api";
+import type { BackupView } from "@etcd-ts/api/internal";
 import { exponentialBounds, Histogram } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
 import { QueueMetrics } from "./queue-metrics.js";
@@ -171,7 +172,7 @@ export class MemberMetrics {
   /** Of the backups that the member takes. Unix time in seconds; what the directory has. */
   readonly backup = { lastSuccessSeconds: 0, revision: 0, bytes: 0, failures: 0, lagSeconds: 0 };
   /** For the cluster report; undefined when the member takes no backups. `isFailing` is of the last scheduled one. */
-  backupState: { readonly kind: "continuous" | "scheduled"; readonly isFailing: boolean } | undefined;
+  backupState: Pick<BackupView, "kind" | "isFailing" | "obstacle" | "settings"> | undefined;
   /** The largest, as they were measured last. */
   prefixes: PrefixMetrics = { bytes: new LabelledNumbers(), keys: new LabelledNumbers(), measuredSeconds: 0 };
   /** 1 while on: `with(alarmType, memberId)`, the id in lower-case hexadecimal. */

@@ -1,0 +1,188 @@
+/** The rules of the current history, on a store in memory and with virtual time. Only the names of backup files matter. */
+
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { MissingObjectError } from "../object-store.js";
+import { Repository } from "../repository.js";
+import { setCurrentHistory } from "./decide.js";
+import { HistoryKeeper, lifeIntervalMs } from "./keeper.js";
+import { writeOrigin } from "./objects.js";
+import { chooseHistory, markOf, readStanding } from "./standing.js";
+
+const [a, b, c] = ["aaaaaaaa", "bbbbbbbb", "cccccccc"];
+let objects;
+let repository;
+let production;
+
+beforeEach(async () => {
+  vi.useFakeTimers({ toFake: ["performance", "Date"] });
+  objects = new Map();
+  repository = await Repository.open({
+    location: "store",
+    list: async () => [...objects.keys()].sort().map((name) => ({ name, sizeBytes: 1 })),
+    async *get(name) {
+      if (!objects.has(name)) throw new MissingObjectError(name);
+      yield objects.get(name);
+    },
+    put: async (name, pieces) => objects.set(name, Buffer.concat(pieces)).size,
+    remove: async (name) => void objects.delete(name),
+    close: () => {},
+  });
+  addFile(a, 5);
+  production = keeperOf(a);
+  expect(await run(2, production)).toEqual(["current"]);
+});
+afterEach(() => vi.useRealTimers());
+
+function addFile(history, index) {
+  objects.set(`${new Date().toISOString().replace(/[-:]/g, "")}-${history}-${history}-${index}-full-${index}.db`, "");
+}
+
+function keeperOf(history, confirm = async () => 1) {
+  return new HistoryKeeper(repository, { history, writer: "m", isRepeated: true, confirm, signal: undefined });
+}
+
+async function begin(history, cause, predecessor = undefined) {
+  const from = (await repository.histories()).find(({ id }) => id === predecessor);
+  const mark = from && cause !== "proof" ? await markOf(repository.store, from) : undefined;
+  await writeOrigin(repository.store, history, { cause, predecessor, mark });
+  addFile(history, 9);
+  return keeperOf(history);
+}
+
+/** Returns the last verdicts. */
+async function run(seconds, ...keepers) {
+  const verdicts = [];
+  for (let ms = 0; ms < seconds * 1000; ms += lifeIntervalMs) {
+    for (const [i, keeper] of keepers.entries()) verdicts[i] = await keeper.showLife().then(() => keeper.review());
+    vi.advanceTimersByTime(lifeIntervalMs);
+  }
+  return verdicts;
+}
+
+const restored = async () => chooseHistory("store", await readStanding(repository), undefined).id;
+const refuses = () => expect(restored()).rejects.toThrow(new RegExp(`(?=.*${a})(?=.*${b}).*set-current`));
+const removeHidden = () =>
+  [...objects.keys()].filter((name) => name.startsWith(".")).map((name) => objects.delete(name));
+
+test.each(["restore", "force", "proof"])(
+  "a successor by %s takes over after 20 s of silence, whatever the date",
+  async (cause) => {
+    const successor = await begin(b, cause, a);
+    await run(10, successor);
+    vi.setSystemTime(Date.now() + 3_600_000);
+    expect(await run(10, successor)).toEqual(["waiting"]);
+    await refuses();
+    vi.setSystemTime(0);
+    expect([await run(2, successor), await restored()]).toEqual([["current"], b]);
+    removeHidden();
+    expect(await restored()).toBe(b);
+  },
+);
+
+test.each([
+  ["restore", () => production.showLife()],
+  ["force", () => addFile(a, 6)],
+  ["proof", () => production.showLife()],
+  ["proof", () => addFile(a, 6)],
+])("a successor by %s that has seen life becomes current only by the command", async (cause, live) => {
+  const drill = await begin(b, cause, a);
+  await run(10, drill)
+    .then(live)
+    .then(() => run(2, drill));
+  expect([await run(60, keeperOf(b)), await restored()]).toEqual([["not-current"], a]);
+  await setCurrentHistory(repository, b);
+  expect([await run(4, production, drill), await restored()]).toEqual([["not-current", "current"], b]);
+});
+
+test("one sign of life settles a drill that was removed at once, and a copy without the record never takes it", async () => {
+  await begin(b, "restore", a);
+  await production.showLife();
+  expect(await restored()).toBe(a);
+  removeHidden();
+  await refuses();
+});
+
+test("the previous leader's last shipment does not stop a successor, nor does a second loss of proof", async () => {
+  const first = await begin(b, "proof", a);
+  await run(4, first);
+  addFile(a, 10);
+  await run(4, first);
+  expect([await run(22, await begin(c, "proof", b)), await restored()]).toEqual([["current"], c]);
+});
+
+test("an outage of the store is not silence", async () => {
+  const drill = await begin(b, "restore", a);
+  await run(18, drill);
+  vi.spyOn(repository.store, "put").mockRejectedValueOnce(new Error("denied"));
+  await expect(drill.showLife()).rejects.toThrow("denied");
+  await run(10, drill);
+  vi.advanceTimersByTime(600_000);
+  expect(await run(2, drill)).toEqual(["waiting"]);
+});
+
+test("a member without a quorum shows no life", async () => {
+  const forced = await begin(b, "force", a);
+  expect(
+    await run(
+      24,
+      keeperOf(a, async () => undefined),
+      forced,
+    ),
+  ).toEqual(["not-current", "current"]);
+});
+
+test("a history that was taken for dead and comes back makes restores refuse, also two records later", async () => {
+  await run(22, await begin(b, "restore", a));
+  const drill = await begin(c, "proof", b);
+  await run(22, drill);
+  expect(await run(60, production, drill)).toEqual(["undecided", "undecided"]);
+  await refuses();
+  await setCurrentHistory(repository, a);
+  expect([await run(60, drill), await restored()]).toEqual([["not-current"], a]);
+});
+
+test("neither of two successors takes over", async () => {
+  expect(await run(60, await begin(b, "restore", a), await begin(c, "restore", a))).toEqual(["undecided", "undecided"]);
+});
+
+test.each([
+  ["other", "not-current", "current"],
+  ["unknown", "undecided", "current"],
+  ["fork", "undecided", "undecided"],
+])("a history with the cause %s is %s, and a living production is then %s", async (cause, own, ofProduction) => {
+  expect([await run(60, await begin(b, cause)), await run(2, production)]).toEqual([[own], [ofProduction]]);
+});
+
+test("the command wins against a record that arrives late", async () => {
+  const before = new Map(objects);
+  await run(22, await begin(b, "restore", a));
+  const late = [...objects].find(([name]) => name.startsWith(".current") && !before.has(name));
+  objects.delete(late[0]);
+  await setCurrentHistory(repository, a);
+  objects.set(...late);
+  expect(await restored()).toBe(a);
+  await expect(setCurrentHistory(repository, c)).rejects.toThrow(`no full backup of history "${c}"`);
+});
+
+test("a successor that 1.0.0 has begun is undecided until a later leader has waited", async () => {
+  addFile(b, 9);
+  await repository.recordSuccession(b, a);
+  await refuses();
+  expect(await run(22, keeperOf(b))).toEqual(["current"]);
+});
+
+test.each([
+  ["a damaged record", () => objects.set(`.current-1-${a}`, Buffer.from("{"))],
+  ["two records with one number", () => objects.set(`.current-1-${b}`, objects.get(`.current-1-${a}`))],
+  ["a record whose history is gone", () => objects.set(`.current-2-${c}`, objects.get(`.current-1-${a}`))],
+])("%s makes a restore refuse", async (_, damage) => {
+  await begin(b, "other");
+  damage();
+  await refuses();
+});
+
+test("a store in which only hidden files are left is empty", async () => {
+  for (const name of objects.keys()) if (!name.startsWith(".")) objects.delete(name);
+  addFile(b, 1);
+  expect(await run(2, keeperOf(b))).toEqual(["current"]);
+});

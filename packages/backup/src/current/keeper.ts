@@ -1,0 +1,163 @@
+/** What the writer of a history does beside its backups: it shows life, watches its predecessors, and sets successors aside. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { CancelSignal } from "@etcd-ts/client";
+import type { History } from "../catalogue.js";
+import { throwIfAborted } from "../checksum.js";
+import type { Repository } from "../repository.js";
+import { takeOver, writeFirstRecord } from "./decide.js";
+import { type CurrentRecord, setAside, showLife } from "./objects.js";
+import { defaultHistory, hasShownLife, isNewcomer, lineOf, markOf, readStanding, type Standing } from "./standing.js";
+
+/**
+ * What a restore does with the writer's history. It takes one that is `current`. It refuses while the history is `waiting` to
+ * take over, and while the choice is `undecided` in a way that only the operator can end.
+ */
+export type Verdict = "current" | "waiting" | "undecided" | "not-current";
+
+export interface KeeperOptions {
+  readonly history: string;
+  readonly writer: string;
+  /** False for a single backup. */
+  readonly isRepeated: boolean;
+  /** Resolves to the cluster's revision, or to undefined if the member has no quorum. */
+  confirm(): Promise<number | undefined>;
+  readonly signal: CancelSignal | undefined;
+}
+
+/** The time between two signs of life. */
+export const lifeIntervalMs = 2000;
+/** A predecessor that is silent for so long counts as dead. It outlasts an election and a request that has to be repeated. */
+export const silenceMs = 20_000;
+/** A leader ships for up to five seconds after it has stepped down. */
+const handoverMs = 8000;
+const reviewIntervalMs = 10_000;
+/** Listings of a large store take at most this share of the time. */
+const reviewShareMax = 0.1;
+
+export class HistoryKeeper {
+  readonly #repository: Repository;
+  readonly #options: KeeperOptions;
+  readonly #startedAt = performance.now();
+  /** The predecessors as they were last seen, the current one first. */
+  #marks: CurrentRecord["replaced"] = [];
+  #silentMs = 0;
+  /** Undefined unless the last review has watched the predecessors, and nothing has failed since. */
+  #watchedAt: number | undefined;
+  #reviewAt = Number.NEGATIVE_INFINITY;
+
+  constructor(repository: Repository, options: KeeperOptions) {
+    this.#repository = repository;
+    this.#options = options;
+  }
+
+  get isReviewDue(): boolean {
+    return performance.now() >= this.#reviewAt;
+  }
+
+  /** Returns false, and writes nothing, when the member has no quorum. */
+  async showLife(): Promise<boolean> {
+    const { history, writer, isRepeated, confirm, signal } = this.#options;
+    const timeMs = Date.now();
+    let isShown = false;
+    try {
+      const revision = await confirm();
+      throwIfAborted(signal);
+      if (revision === undefined) return false;
+      await showLife(this.#repository.store, history, { writer, isRepeated, revision, timeMs }, signal);
+      isShown = true;
+      return true;
+    } finally {
+      // What keeps this writer from the store may silence its predecessor too.
+      if (!isShown) this.#watchedAt = undefined;
+    }
+  }
+
+  /** Lists the store and does what is due. One call at a time. */
+  async review(): Promise<Verdict> {
+    const { history, signal } = this.#options;
+    const startedAt = performance.now();
+    try {
+      let standing = await readStanding(this.#repository, signal);
+      const pauseMs = Math.max(reviewIntervalMs, (performance.now() - startedAt) / reviewShareMax);
+      if (await this.#act(standing)) standing = await readStanding(this.#repository, signal);
+      const verdict = verdictOn(standing, history);
+      if (verdict !== "waiting") this.#watchedAt = undefined;
+      // The pause is limited, because the listing may have been slow only for an outage.
+      this.#reviewAt = startedAt + (verdict === "waiting" ? 0 : Math.min(pauseMs, 6 * reviewIntervalMs));
+      return verdict;
+    } catch (error) {
+      this.#watchedAt = undefined;
+      throw error;
+    }
+  }
+
+  /** For a single backup: shows life, and reviews until the history no longer waits or no life can be shown. */
+  async settle(): Promise<Verdict> {
+    for (;;) {
+      // The backup is stored, and must not fail because the store lets nobody overwrite an object.
+      const isShown = await this.showLife().catch(() => false);
+      throwIfAborted(this.#options.signal);
+      const verdict = await this.review();
+      if (verdict !== "waiting" || !isShown) return verdict;
+      await sleep(lifeIntervalMs);
+    }
+  }
+
+  /** Returns whether it has changed the standing. */
+  async #act(standing: Standing): Promise<boolean> {
+    const { history: id, signal } = this.#options;
+    const { histories, records, record, current } = standing;
+    const own = histories.find((history) => history.id === id);
+    if (own === undefined) return false;
+    if (records.length === 0) await writeFirstRecord(this.#repository, standing, signal);
+    else if (histories.length === 1 && (record === undefined || (own !== current && isNewcomer(standing, own)))) {
+      // The record is damaged, or is all that was left in an emptied store.
+      await takeOver(this.#repository, standing, own, [], signal);
+    } else return own === current ? this.#setNewcomersAside(standing) : this.#watch(standing, own);
+    return true;
+  }
+
+  async #setNewcomersAside(standing: Standing): Promise<boolean> {
+    const newcomers = standing.undecided.filter(
+      (history) => isNewcomer(standing, history) && standing.origins.get(history.id)?.cause !== "fork",
+    );
+    // Only life after the listing shows that this history has outlived their beginning.
+    if (newcomers.length === 0 || !(await this.showLife())) return false;
+    for (const { id } of newcomers) await setAside(this.#repository.store, id, this.#options.signal);
+    return true;
+  }
+
+  async #watch(standing: Standing, own: History): Promise<boolean> {
+    const { store } = this.#repository;
+    const { isRepeated, signal } = this.#options;
+    const predecessors = lineOf(standing, own.id).slice(1).reverse();
+    if (predecessors.length === 0 || !(await this.showLife())) return false;
+    const marks: CurrentRecord["replaced"][number][] = [];
+    for (const history of predecessors) marks.push({ id: history.id, ...(await markOf(store, history, signal)) });
+    const isAlive = marks.some((mark) => this.#marks.some((seen) => seen.id === mark.id && hasShownLife(seen, mark)));
+    const now = performance.now();
+    const hasLostProof = (standing.origins.get(own.id)?.cause ?? "proof") === "proof";
+    if (isAlive && !(hasLostProof && now - this.#startedAt < handoverMs)) {
+      await setAside(store, own.id, signal);
+      return true;
+    }
+    // A long pause between two reviews may be a store that hung for everybody.
+    const watchedMs = Math.min(2 * lifeIntervalMs, now - (this.#watchedAt ?? now));
+    this.#silentMs = isAlive || this.#watchedAt === undefined ? 0 : this.#silentMs + watchedMs;
+    this.#watchedAt = now;
+    this.#marks = marks;
+    // A single backup that has lost its proof is its predecessor's timer: succession.ts sets any other aside.
+    const isTimer = !isRepeated && hasLostProof && predecessors.every(({ clusterId }) => clusterId === own.clusterId);
+    if (verdictOn(standing, own.id) !== "waiting" || (this.#silentMs < silenceMs && !isTimer)) return false;
+    await takeOver(this.#repository, standing, own, marks, signal);
+    return true;
+  }
+}
+
+function verdictOn(standing: Standing, id: string): Verdict {
+  const chosen = defaultHistory(standing);
+  if (chosen !== undefined) return chosen.id === id ? "current" : "not-current";
+  const line = lineOf(standing, id);
+  return line.length > 1 && standing.undecided.every((history) => line.includes(history)) ? "waiting" : "undecided";
+}

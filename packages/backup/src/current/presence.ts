@@ -1,0 +1,145 @@
+/** Runs a `HistoryKeeper` for a writer that stays, and says why a restore would not give that writer's state. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { EtcdClient } from "@etcd-ts/client";
+import { DirectoryStore } from "../directory-store.js";
+import { Repository } from "../repository.js";
+import { type BackupSource, SourceMember, type SourceOptions } from "../source-member.js";
+import { HistoryKeeper, type KeeperOptions, lifeIntervalMs, silenceMs, type Verdict } from "./keeper.js";
+import { type RestoreSettings, type SettingsFault, settingsFault } from "./restore-settings.js";
+
+/** Why a restore would not give a writer's state, although its files are intact. */
+export interface Obstacle {
+  readonly kind: Exclude<Verdict, "current"> | SettingsFault;
+  readonly history: string;
+}
+
+export interface PresenceOptions extends Pick<KeeperOptions, "history" | "writer" | "confirm"> {
+  readonly restoreSettings?: RestoreSettings | undefined;
+  /** It is called whenever `doubt` or `obstacle` may have changed. */
+  changed(): void;
+}
+
+export class Presence {
+  readonly history: string;
+  readonly #repository: Repository;
+  readonly #options: PresenceOptions;
+  readonly #keeper: HistoryKeeper;
+  readonly #stopping = new AbortController();
+  readonly #failures = new Map<"life" | "review", string>();
+  #obstacle: Obstacle | undefined;
+  #running: Promise<unknown> | undefined;
+
+  constructor(repository: Repository, options: PresenceOptions) {
+    this.history = options.history;
+    this.#repository = repository;
+    this.#options = options;
+    this.#keeper = new HistoryKeeper(repository, { ...options, isRepeated: true, signal: this.#stopping.signal });
+  }
+
+  get obstacle(): Obstacle | undefined {
+    return this.#obstacle;
+  }
+
+  /** A sentence for the log. Undefined when the last round has confirmed that a restore takes the history. */
+  get doubt(): string | undefined {
+    const [failure] = this.#failures.values();
+    return failure ?? (this.#obstacle && obstacleText(this.#obstacle));
+  }
+
+  /** Does one round, unless `start` has been called. It never rejects. */
+  async step(): Promise<void> {
+    if (this.#running !== undefined) return;
+    await this.#showLife();
+    await this.#review();
+  }
+
+  /** Repeats the rounds until `stop`. A slow listing does not hold up the signs of life. */
+  start(): void {
+    this.#running ??= Promise.all([this.#repeat(() => this.#showLife()), this.#repeat(() => this.#review())]);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await this.#running;
+  }
+
+  async #repeat(work: () => Promise<void>): Promise<void> {
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      await Promise.allSettled([sleep(lifeIntervalMs, undefined, { signal })]);
+      await work();
+    }
+  }
+
+  #showLife(): Promise<void> {
+    return this.#attempt("life", () => this.#keeper.showLife());
+  }
+
+  async #review(): Promise<void> {
+    if (!this.#keeper.isReviewDue) return;
+    const { history, restoreSettings } = this.#options;
+    await this.#attempt("review", async () => {
+      const verdict = await this.#keeper.review();
+      const kind =
+        verdict === "current"
+          ? restoreSettings && (await settingsFault(this.#repository, history, restoreSettings, this.#stopping.signal))
+          : verdict;
+      this.#obstacle = kind && { kind, history };
+    });
+  }
+
+  async #attempt(task: "life" | "review", work: () => Promise<unknown>): Promise<void> {
+    const { signal } = this.#stopping;
+    if (signal.aborted) return;
+    try {
+      await work();
+      this.#failures.delete(task);
+    } catch (error) {
+      if (!signal.aborted) this.#failures.set(task, error instanceof Error ? error.message : String(error));
+    }
+    if (!signal.aborted) this.#options.changed();
+  }
+}
+
+/** For a member that backs itself up into a directory now and then. It has not been started. */
+export async function presenceAfter(
+  client: EtcdClient,
+  directory: string,
+  { history, source }: { readonly history: string; readonly source: BackupSource },
+  {
+    member,
+    signal,
+    changed,
+  }: Pick<PresenceOptions, "changed"> & { readonly member: string; readonly signal: AbortSignal },
+): Promise<Presence> {
+  const confirm = (): Promise<number | undefined> => confirmedRevision(client, { signal, timeoutMs: silenceMs });
+  // Nothing is downloaded, so the repository needs no closing.
+  const repository = await Repository.open(new DirectoryStore(directory));
+  return new Presence(repository, { history, writer: writerText(member, source), confirm, changed });
+}
+
+/** The cluster's revision, or undefined if the member has no quorum. A learner cannot ask one, so it only needs a leader. */
+export async function confirmedRevision(client: EtcdClient, options: SourceOptions): Promise<number | undefined> {
+  const { isCurrent, isLearner } = (await SourceMember.open(client, options)).source;
+  const { header, leader } = await client.maintenance.status(options);
+  return isCurrent || (isLearner && leader !== 0n) ? header.revision : undefined;
+}
+
+/** Describes a writer for `etcdctl backup list`. A member gives its own description. */
+export function writerText(member: string | undefined, { memberId }: BackupSource): string {
+  return member === undefined ? `a client of member ${memberId.toString(16)}` : `member ${member}`;
+}
+
+export function obstacleText({ kind, history }: Obstacle): string {
+  const step = `if this cluster is the one to restore, run "etcdctl backup set-current STORE ${history}"`;
+  const texts: Readonly<Record<Obstacle["kind"], string>> = {
+    waiting: `history ${history} is not the current one until its predecessor has shown no life for ${silenceMs / 1000} s`,
+    undecided: `a restore refuses to choose between history ${history} and another; ${step}`,
+    "not-current": `history ${history} is not the current one, so a restore takes other backups; ${step}`,
+    "restore-choice": "--restore-history, --restore-revision or --restore-time chooses another state; remove them",
+    "restore-store": `--restore-from names a store that does not restore history ${history}; correct or remove it`,
+    "restore-identity": "--restore-identity-file does not decrypt the backups; correct or remove it",
+  };
+  return texts[kind];
+}

@@ -1,0 +1,164 @@
+/** Which history a restore takes after drills, forced starts and changes of the recipients, and what doctor says meanwhile. */
+
+import { cpSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { findRestorePoint, listBackups } from "@etcd-ts/backup";
+import { generateIdentity, identityToRecipient } from "age-encryption";
+import { expect, test } from "vitest";
+import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
+import {
+  backUp,
+  closers,
+  key,
+  put,
+  read,
+  root,
+  store,
+  subject,
+  useStoreFixture,
+} from "../../harness/backups/store-fixture.js";
+import { runTool, Subject } from "../../harness/backups/subject.js";
+import { Trio } from "../../harness/backups/trio.js";
+import { until } from "../../harness/cluster/cluster.js";
+
+useStoreFixture();
+
+const restart = (flags) => subject.stop().then(() => subject.start(flags));
+const restored = () => read((backups) => findRestorePoint(backups, undefined).then(restoredStateOf));
+const keysOf = async ({ client }) => (await stateOf(client)).keys;
+const newRecipient = async () => identityToRecipient(await generateIdentity());
+
+async function metricOf({ endpoint }, name) {
+  const text = await (await fetch(`${endpoint}/metrics`)).text();
+  return Number(new RegExp(`^etcd_ts_backup_${name} (.*)$`, "m").exec(text)[1]);
+}
+
+async function backedUp(member = subject) {
+  const { revision } = await stateOf(member.client);
+  await until("a backup", 90_000, async () => (await metricOf(member, "revision")) >= revision || undefined);
+}
+
+function doctorSays({ endpoint }, severity, text = "") {
+  return until(`${severity}: ${text}`, 60_000, async () => {
+    const { stdout } = await runTool("etcdctl", `--endpoints=${endpoint}`, "doctor", "-w", "json").catch(
+      (error) => error,
+    );
+    return JSON.parse(stdout).checks.find(
+      (each) => each.check === "backup" && each.severity === severity && JSON.stringify(each).includes(text),
+    );
+  });
+}
+
+async function startOther(flags) {
+  const other = await Subject.start("ours", join(root, "other"), flags);
+  closers.push(() => other.stop());
+  return other;
+}
+
+test.each(["backup-url", "backup-dir"])(
+  "a drill with the flags of an idle production is not restored: --%s",
+  async (flag) => {
+    const flags = { [flag]: store, "restore-from": store };
+    await put("a", "production")
+      .then(() => restart(flags))
+      .then(backedUp);
+    const keys = await keysOf(subject);
+    const drill = await startOther(flags);
+    await put("a", "drill", drill);
+    await doctorSays(drill, "critical", "backup set-current");
+    await doctorSays(subject, "ok");
+    await drill.stop();
+    const { stdout } = await runTool("etcdctl", "backup", "list", store);
+    expect(stdout).toMatch(/^History .* \(current\)\n(.*\n)+ {2}Written by member m1.*\nHistory .*B\n/);
+    await subject.wipe().then(() => subject.start(flags));
+    expect(await keysOf(subject)).toEqual(keys);
+    await backedUp();
+    expect(await restored()).toEqual(await stateOf(subject.client));
+  },
+);
+
+test("a forced cluster that lacks a write is restored, although it was forced without the backup flags", async () => {
+  await put("a").then(() => subject.stop());
+  cpSync(subject.dataDirectory, join(root, "survivor"), { recursive: true });
+  await subject.start({ "backup-url": store });
+  await put("lost")
+    .then(() => backedUp())
+    .then(() => subject.wipe());
+  cpSync(join(root, "survivor"), subject.dataDirectory, { recursive: true });
+  await subject.start({ "force-new-cluster": "true" });
+  await restart({ "backup-url": store });
+  await put("forced");
+  await doctorSays(subject, "critical", "Wait.");
+  await expect(restored()).rejects.toThrow("may have taken its place");
+  await restart({ "backup-url": store }).then(backedUp);
+  expect([await restored(), (await listBackups(store)).length]).toEqual([await stateOf(subject.client), 2]);
+});
+
+test("a forced copy does not write into the history of the cluster that still runs", async () => {
+  await put("a")
+    .then(() => restart({ "backup-url": store }))
+    .then(backedUp)
+    .then(() => subject.stop());
+  cpSync(subject.dataDirectory, join(root, "other"), { recursive: true });
+  await subject.start({ "backup-url": store });
+  const copy = await startOther({ "backup-url": store, "force-new-cluster": "true" });
+  await put("a", "copy", copy);
+  await doctorSays(copy, "critical", "backup set-current");
+  expect(await restored()).toEqual(await stateOf(subject.client));
+});
+
+test("an emptied cluster becomes current by doctor's command, and one from etcdutl by itself", async () => {
+  await put("a").then(() => backUp({}, []));
+  const before = await stateOf(subject.client);
+  await subject.wipe().then(() => subject.start({ "backup-url": store }));
+  const { steps } = await doctorSays(subject, "critical", "backup set-current");
+  expect(await restored()).toEqual(before);
+  await runTool("etcdctl", "backup", "set-current", store, steps[0].commands[1].slice(-8));
+  await doctorSays(subject, "ok");
+  await put("b").then(() => backedUp());
+  await subject.restore(`file://${store}`);
+  await restart({ "backup-url": store }).then(backedUp);
+  expect(await restored()).toEqual(await stateOf(subject.client));
+});
+
+test("restore flags that would not bring the state back are critical", async () => {
+  const flags = { "backup-url": store, "backup-recipient": key.recipients[0], "restore-from": `file://${store}` };
+  writeFileSync(join(root, "retired"), await generateIdentity());
+  for (const [more, severity, text] of [
+    [{ "restore-identity-file": key.identityFile }, "ok", ""],
+    [{ "restore-identity-file": join(root, "retired") }, "critical", "private key"],
+    [{ "restore-revision": "1" }, "critical", "Remove --restore-history"],
+    [{ "restore-from": join(root, "typo") }, "critical", "Set --restore-from"],
+  ]) {
+    await restart({ ...flags, ...more });
+    await doctorSays(subject, severity, text);
+  }
+  expect(await metricOf(subject, "last_success_timestamp_seconds")).toBe(0);
+});
+
+test("a timer stays current when its recipients change and change back", async () => {
+  for (const recipients of [key.recipients, [await newRecipient()], key.recipients]) {
+    await put(`${Math.random()}`).then(() => subject.restartWithoutJournal());
+    expect(await backUp({}, recipients)).toMatchObject({ isDefaultHistory: true });
+  }
+  expect(await restored()).toEqual(await stateOf(subject.client));
+});
+
+test("leaders with different recipients stay current, and doctor names the members that differ", async () => {
+  const trio = new Trio();
+  closers.push(() => trio.stop());
+  const usual = { "backup-url": store, "backup-recipient": key.recipients[0], "election-timeout": "3000" };
+  await trio.start(root, [usual, usual, { ...usual, "backup-recipient": await newRecipient() }]);
+  for (const name of ["m0", "m2", "m1"]) {
+    const member = trio.members.find(({ dataDirectory }) => dataDirectory.endsWith(name));
+    await trio.moveLeader(member);
+    const { revision } = (await put(name, "1", member)).header;
+    await until("a file", 60_000, async () =>
+      (await read((backups) => backups.histories())).find(({ newest }) => newest.last >= revision),
+    );
+    if (name === "m2") await doctorSays(member, "critical", "), (m2)");
+  }
+  const leader = await trio.leader();
+  await backedUp(leader);
+  expect(await restored()).toEqual(await stateOf(leader.client));
+});
