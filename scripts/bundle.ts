@@ -26,7 +26,7 @@ interface Bundle {
    * calls `eval`, which would keep V8 from optimising access to every variable in its file.
    */
   readonly libraries: Readonly<Record<string, string>>;
-  /** What worker threads and child processes load, by its first module. */
+  /** What worker threads load, by its first module. */
   readonly threads?: Readonly<Record<string, string>>;
 }
 
@@ -46,7 +46,6 @@ const bundles: readonly Bundle[] = [
       "commit-worker": "packages/server/dist/platform/commit.worker.js",
       "fetch-worker": "packages/server/dist/platform/fetch.worker.js",
       "log-worker": "packages/server/dist/platform/log.worker.js",
-      lmdb: "lmdb",
     },
   },
   { directory: "packages/ctl/bundle", programs: { etcdctl: "packages/ctl/dist/main.js" }, libraries: backupLibraries },
@@ -57,7 +56,7 @@ const bundles: readonly Bundle[] = [
  * they import would have to be run on demand too, its constants would be variables, and a put would cost a sixth more.
  */
 const neededLater =
-  /node_modules.(?:jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry|@grpc|@js-sdsl|@?protobufjs|long\b|lodash.camelcase)|span-exporter|packages.backup|restore-from|restore-snapshot|config-file|issue-certificate/;
+  /node_modules.(?:agent-base|https?-proxy-agent|proxy-agent-negotiate|debug\b|ms\b|jose|@peculiar|asn1js|ws\b|yaml|node-unix-socket|prom-client|bintrees|tdigest|@opentelemetry|@grpc|@js-sdsl|@?protobufjs|long\b|lodash.camelcase)|span-exporter|packages.backup|restore-from|restore-snapshot|config-file|issue-certificate/;
 
 stampCommit(process.cwd());
 for (const { directory, programs, libraries, threads } of bundles) {
