@@ -203,3 +203,41 @@ test("if the editor cannot be loaded, a text area keeps the line endings", async
   await write();
   expect(await values("plain")).toEqual({ plain: "A\r\nb\n" });
 });
+
+test("the editor takes the focus when it has loaded, unless the user is typing in another field", async () => {
+  await put("late", "value");
+  for (const isTyping of [true, false]) {
+    const fresh = await desk.open("#/key/late");
+    let load = () => {};
+    const loading = new Promise<void>((resolve) => {
+      load = resolve;
+    });
+    await fresh.route(/code-editor/, (route) => loading.then(() => route.continue()));
+    await fresh.getByRole("button", { name: "Edit", exact: true }).click();
+    if (isTyping) {
+      await fresh.getByLabel("Expires after").check();
+      await fresh.getByRole("spinbutton").fill("1");
+    }
+    load();
+    await fresh.locator(".cm-content").waitFor();
+    await fresh.keyboard.type("234", { delay: 100 });
+    expect(await fresh.locator(".cm-content").textContent()).toBe(isTyping ? "value" : "234value");
+    if (isTyping) expect(await fresh.getByRole("spinbutton").inputValue()).toBe("1234");
+    await fresh.close();
+  }
+});
+
+test.each([
+  ["many/", 1000, "", "this folder has too many keys"],
+  ["heavy/", 1, "x".repeat(300_000), "this table is too large"],
+])("the folder %s says when it is no longer live, and can be refreshed", async (prefix, count, value, why) => {
+  await put(`${prefix}a`, "before");
+  await open("folder", prefix);
+  await page.getByRole("cell", { name: "before" }).waitFor();
+  expect(await page.getByText("Not live").count()).toBe(0);
+  await Promise.all(Array.from({ length: count }, (_, at) => put(`${prefix}b${at}`, value)));
+  await shown(`Not live: ${why}`);
+  await put(`${prefix}a`, "after");
+  await click("Refresh");
+  await page.getByRole("cell", { name: "after" }).waitFor();
+});

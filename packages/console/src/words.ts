@@ -109,6 +109,12 @@ const table = {
   newKey: both("New key", "新建键"),
   watchThis: both("Watch live", "实时观察"),
   deleteAll: both("Delete all…", "全部删除…"),
+  folderNotLive: both(
+    "Not live: this folder has too many keys to update by itself.",
+    "非实时：此目录的键过多，不会自动更新。",
+  ),
+  tableNotLive: both("Not live: this table is too large to update by itself.", "非实时：此表格过大，不会自动更新。"),
+  refresh: both("Refresh", "刷新"),
   folderContents: both("Contents", "内容"),
   emptyShort: both("empty", "空"),
   binaryValue: both("binary", "二进制"),

@@ -11,7 +11,7 @@ import { type Syntax, type SyntaxProblem, syntaxes } from "./syntax.js";
 import type { SyntaxCheck } from "./use-syntax-check.js";
 
 export interface ValueFieldProps {
-  /** With its line endings as they are stored. */
+  /** The text has its line endings as they are stored. */
   readonly text: string;
   readonly syntax: Syntax;
   readonly check: SyntaxCheck;
@@ -29,8 +29,10 @@ export function ValueField(props: ValueFieldProps): JSX.Element {
   const editor = useRef<CodeEditor>(null);
   const errorLine = check.kind === "invalid" ? check.problem.line : undefined;
   const settings = { text, syntax, errorLine, label: words.value, phrases: words.editorPhrases };
-  useEffect(() => {
-    if (takesFocus && module !== undefined) editor.current?.focusAt(text.startsWith("\ufeff") ? 1 : 0);
+  useLayoutEffect(() => {
+    // The editor loads late, and the user may be typing in another field by then.
+    const isFocusFree = document.activeElement?.closest("input, textarea, select, form, dialog") === null;
+    if (takesFocus && isFocusFree) editor.current?.focusAt(text.startsWith("\ufeff") ? 1 : 0);
   }, [module]);
   return (
     <div class="field value-field" hidden={isHidden}>

@@ -4,7 +4,7 @@
  */
 
 import type { JSX } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type ByteText, encodeText, parseKey, showKey } from "../basics/bytes.js";
 import { useConsole, useWords } from "../context.js";
 import { Conflict } from "../editing/conflict.js";
@@ -30,7 +30,7 @@ export interface EditorProps {
   readonly name: ByteText;
   /** What to begin with instead of the current value. */
   readonly draft?: ByteText | undefined;
-  /** Of the place; what is written there is kept for it. */
+  /** The address of the page, under which an unfinished edit is kept. */
   readonly address: string;
   readonly onDone: (key: ByteText) => void;
   readonly onCancel: () => void;
@@ -206,7 +206,7 @@ interface NameFieldProps {
 function NameField({ value, isFixed, onChange }: NameFieldProps): JSX.Element {
   const words = useWords();
   const input = useRef<HTMLInputElement>(null);
-  useEffect(() => input.current?.focus(), []);
+  useLayoutEffect(() => input.current?.focus(), []);
   return (
     <label class="field">
       <span>{words.key}</span>

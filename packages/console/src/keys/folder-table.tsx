@@ -9,7 +9,7 @@ import { formatBytes, formatNumber } from "../basics/format.js";
 import { useConsole, useWords } from "../context.js";
 import { prefixRange } from "../gateway/api.js";
 import { Icon } from "../parts/icon.js";
-import { Failure } from "../parts/notice.js";
+import { Failure, Notice } from "../parts/notice.js";
 import { Table } from "../parts/table.js";
 import { useRequest } from "../parts/use-request.js";
 import { addressOf } from "../place.js";
@@ -22,11 +22,14 @@ export interface FolderTableProps {
   readonly at: number | undefined;
   /** The table is read again when this changes, unless it has several pages or large values. */
   readonly revision: number;
+  /** The folder has too many keys to be read again after each change. */
+  readonly isLarge: boolean;
+  readonly onRefresh: () => void;
 }
 
 const liveBytesMax = 256 * 1024;
 
-export function FolderTable({ prefix, separator, at, revision }: FolderTableProps): JSX.Element {
+export function FolderTable({ prefix, separator, at, revision, isLarge, onRefresh }: FolderTableProps): JSX.Element {
   const words = useWords();
   const { api, session } = useConsole();
   const rights = useCell(session.rights);
@@ -40,13 +43,22 @@ export function FolderTable({ prefix, separator, at, revision }: FolderTableProp
     [api, rights, from],
   );
   const { rows = earlier, next } = value ?? {};
+  const bytes = rows.reduce((sum, row) => sum + (row.kind === "key" ? row.sizeBytes : 0), 0);
+  const isLive = !isLarge && earlier.length === 0 && bytes <= liveBytesMax;
   useEffect(() => {
-    const bytes = rows.reduce((sum, row) => sum + (row.kind === "key" ? row.sizeBytes : 0), 0);
-    if (!isWaiting && earlier.length === 0 && bytes <= liveBytesMax) again();
+    if (!isWaiting && isLive) again();
   }, [revision]);
   return (
     <section class="folder-table">
       <h2>{words.folderContents}</h2>
+      {at === undefined && !isLive && (
+        <Notice kind="past">
+          <p>{isLarge ? words.folderNotLive : words.tableNotLive}</p>
+          <button type="button" class="button" onClick={onRefresh}>
+            {words.refresh}
+          </button>
+        </Notice>
+      )}
       {rows.length > 0 && (
         <Table columns={[words.memberName, words.value, words.size, words.revision]}>
           {rows.map((row) => (

@@ -41,17 +41,18 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
   const separator = useCell(preferences.separator);
   const [task, setTask] = useState<Task>();
   const [round, setRound] = useState(0);
-  // Counting a large folder is expensive, so that is done once, and again only after something was done here.
+  // Counting a large folder is expensive, so that is done once, and again only on request or after a task.
   const count = useRequest(
     (signal) => api.count(readableIn(rights, prefixRange(prefix)), at, signal),
     [api, prefix, at, rights],
   );
-  const isLive = at === undefined && task === undefined && count.value !== undefined && count.value <= liveKeysMax;
+  const isLarge = (count.value ?? 0) > liveKeysMax;
+  const isLive = at === undefined && task === undefined && count.value !== undefined && !isLarge;
   const revision = useThrottledRevision(isLive);
   useEffect(() => {
     if (isLive) count.again();
   }, [revision]);
-  const close = (): void => {
+  const refresh = (): void => {
     setTask(undefined);
     count.again();
     setRound(round + 1);
@@ -62,7 +63,7 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
     return (
       <>
         <EmptyCluster onImport={() => setTask("import")} />
-        {task === "import" && <ImportDialog prefix={prefix} onClose={close} />}
+        {task === "import" && <ImportDialog prefix={prefix} onClose={refresh} />}
       </>
     );
   }
@@ -79,16 +80,16 @@ export function FolderView({ prefix, at }: FolderViewProps): JSX.Element {
       <FolderActions prefix={prefix} at={at} onTask={setTask} />
       {count.value !== undefined && count.value > 0 && (
         <Fragment key={`${round} ${at} ${separator}`}>
-          <FolderTable prefix={prefix} separator={separator} at={at} revision={revision} />
+          <FolderTable prefix={prefix} separator={separator} at={at} {...{ revision, isLarge }} onRefresh={refresh} />
           <Recent prefix={prefix} at={at} count={count.value} revision={revision} />
         </Fragment>
       )}
-      {task === "restore" && at !== undefined && <RestoreDialog prefix={prefix} revision={at} onClose={close} />}
-      {task === "delete" && <DeleteFolder prefix={prefix} onClose={close} />}
-      {task === "export" && <ExportDialog prefix={prefix} at={at} count={count.value ?? 0} onClose={close} />}
-      {task === "import" && <ImportDialog prefix={prefix} onClose={close} />}
+      {task === "restore" && at !== undefined && <RestoreDialog prefix={prefix} revision={at} onClose={refresh} />}
+      {task === "delete" && <DeleteFolder prefix={prefix} onClose={refresh} />}
+      {task === "export" && <ExportDialog prefix={prefix} at={at} count={count.value ?? 0} onClose={refresh} />}
+      {task === "import" && <ImportDialog prefix={prefix} onClose={refresh} />}
       {(task === "copy" || task === "rename") && (
-        <CopyDialog mode={task} source={{ kind: "folder", name: prefix }} onClose={close} />
+        <CopyDialog mode={task} source={{ kind: "folder", name: prefix }} onClose={refresh} />
       )}
     </article>
   );
