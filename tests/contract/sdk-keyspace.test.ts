@@ -48,6 +48,30 @@ describe(`a keyspace with ${subject.name}`, () => {
     expect(await keysOf(etcd.keyspace("").list({ reverse: true }))).toEqual(["k0", "k."]);
   });
 
+  it("names the limit on the operations of a commit", async () => {
+    const then = Array.from({ length: 129 }, (_, at) => keys.op.delete(String(at)));
+    const message = expect.stringMatching(/^etcdserver: too many operations in txn request: .*129.*--max-txn-ops, 128/);
+    await expect(etcd.commit({ then })).rejects.toMatchObject({ reason: "tooManyOps", outcome: "notDone", message });
+  });
+
+  it.each([
+    [2_000_000, {}],
+    [3_000_000, {}],
+    [3_000_000, { sendMessageBytesMax: 4_000_000, namespace: "n/" }],
+  ])("refuses a put of %d bytes for certain, and leaves no lease, with %j", async (size, options) => {
+    await using other = connect(server.endpoint, { ...options, timeoutMs: 0 });
+    const put = other.keyspace("k/").put("a", "x".repeat(size), { ttl: 600 });
+    await expect(put).rejects.toMatchObject({ reason: "requestTooLarge", outcome: "notDone" });
+    expect((await etcd.client.lease.list()).leases).toEqual([]);
+  });
+
+  it("does not take a response that is too large for a refusal", async () => {
+    await using other = connect(server.endpoint, { receiveMessageBytesMax: 1000, timeoutMs: 0 });
+    await keys.put("a", "x".repeat(2000));
+    const put = other.client.kv.put("k/a", "1", { prevKv: true });
+    await expect(put).rejects.toMatchObject({ reason: undefined, outcome: "unknown" });
+  });
+
   it("reads more keys than one response or transaction holds, at one revision", async () => {
     const names = Array.from({ length: 1100 }, (_, at) => String(at).padStart(4, "0"));
     await fill(names);

@@ -14,7 +14,7 @@ const examples = Array.from(page.matchAll(/```ts\n([\s\S]*?)```/g), ([, code]) =
 
 /** What stands before the examples, which are functions of their own. */
 const preamble = `
-  import { connect, isEtcdError, json, op } from "@etcd-ts/client";
+  import { bytes, connect, isEtcdError, json, op } from "@etcd-ts/client";
   import { etcdForTests, startEtcd } from "@etcd-ts/server";
   import * as hooks from "node:test";
   const etcd = connect(process.argv[2]);
@@ -22,6 +22,8 @@ const preamble = `
 
 const compilerOptions = {
   types: ["node"],
+  // The browser's `Response` is stricter about bytes than Node's.
+  lib: ["ESNext", "DOM"],
   composite: false,
   isolatedDeclarations: false,
   declaration: false,
@@ -68,11 +70,13 @@ it("the examples of the SDK's page compile and run", async () => {
       "last is berries",
       "2 kinds; apples expire in Infinity",
       ...["apples were 3", "apples were 2", "apples were 12"],
+      "served hi",
       ...["skipped ports/mail", "web 80"],
       "created: true",
       "level is info",
       "level is debug",
       "ordered tea",
+      ...["mode is unset", "mode is fast"],
       "copied grey",
       "working",
       "written under the lock: true",

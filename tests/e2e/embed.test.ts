@@ -155,11 +155,22 @@ test("the same three lines work with node:test", async () => {
        t.mock.timers.enable();
        await etcd.client.keyspace("a/").put("b", "c");
      });
+     hooks.test("parent", async (t) => {
+       await etcd.client.announce("a/b", "parent", { ttl: 600 });
+       const isKept = async () => equal((await etcd.client.keyspace("a/").get("b"))?.value, "parent");
+       await t.test("child", (child) => child.test("grandchild", isKept));
+       await t.test("second child", isKept);
+       await isKept();
+     });
+     hooks.test("skips itself", async (t) => {
+       await etcd.client.keyspace("a/").put("b", "c");
+       t.skip();
+     });
      hooks.test("two", async () => equal(await etcd.client.keyspace("a/").get("b"), undefined));`,
   );
   // The runner's own variables would make it report to a parent that is none.
   const { stdout } = await promisify(execFile)(process.execPath, ["--test", "--test-reporter=tap", file], {
     env: { ...process.env, NODE_OPTIONS: "" },
   });
-  expect(stdout).toContain("# pass 2");
+  expect(stdout).toContain("# pass 6");
 });

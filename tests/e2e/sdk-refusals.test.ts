@@ -124,7 +124,7 @@ test("a lock waits while the database is full, and a reset disarms the alarm", a
     for (;;) await client.client.kv.put("large", randomBytes(100_000));
   };
   await expect(fill()).rejects.toMatchObject({ reason: "noSpace" });
-  const grant = vi.spyOn(client.client.lease, "grant");
+  const grant = vi.spyOn(client.client.lease, "grantForSession");
   const stop = new AbortController();
   const waiting = client.lock("l", { ttl, signal: stop.signal }).catch((end) => end);
   await expect.poll(() => grant.mock.calls.length).toBeGreaterThan(1);

@@ -272,7 +272,9 @@ export class EtcdError extends Error {
   ) {
     super(status.message, cause === undefined ? undefined : { cause });
     this.code = status.code;
-    this.reason = reasonOfMessage(status.message);
+    // gRPC's own limit has the same text for a request and for a response, but only the former leaves the call unprocessed.
+    const isTooLarge = status.unprocessed === true && status.message.includes("message larger than max");
+    this.reason = isTooLarge ? "requestTooLarge" : reasonOfMessage(status.message);
     const quota = quotaOfMessage(status.message);
     if (quota !== undefined) this.quota = quota;
     // The write that exceeds the space quota is applied and then gets this error. Source: etcd apply/quota.go.

@@ -1,10 +1,10 @@
 /** Endpoints as etcd's clients write them. Source: etcd client/v3/internal/endpoint/endpoint.go. */
 
 export interface Endpoint {
-  /** As it was given. */
+  /** The endpoint as it was given. */
   readonly text: string;
   readonly target: { readonly host: string; readonly port: number } | { readonly path: string };
-  /** undefined: as the client is set up. */
+  /** Whether it uses TLS; undefined leaves that to the client's options. */
   readonly secure: boolean | undefined;
 }
 
@@ -27,7 +27,14 @@ export function parseEndpoint(text: string): Endpoint {
     case "https":
       return { text, target: hostAndPort(text, authorityOf(address)), secure: scheme === "https" };
   }
-  throw new TypeError(`endpoint ${JSON.stringify(text)} is not host:port, nor an http, https, unix or unixs URL`);
+  throw invalid(text, "is not host:port, nor an http, https, unix or unixs URL");
+}
+
+/** Errors end up in logs, so the message hides whatever may be a user name and a password. */
+function invalid(text: string, why: string): TypeError {
+  const shown = String(text).replace(/^([a-z]+:\/\/)?.*@/is, "$1***@");
+  const advice = shown.includes("@") ? "; give the user and the password as credentials, not in the endpoint" : "";
+  return new TypeError(`endpoint ${JSON.stringify(shown)} ${why}${advice}`);
 }
 
 /** In a URL, the `%` before the zone of an IPv6 address is escaped. Source: RFC 6874. */
@@ -36,9 +43,9 @@ function authorityOf(address: string): string {
 }
 
 function hostAndPort(text: string, address: string): { host: string; port: number } {
-  const match = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([^:/[\]\s]+))(?::(\d{1,5}))?$/i.exec(address);
+  const match = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([^:/@[\]\s]+))(?::(\d{1,5}))?$/i.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3] ?? defaultPort);
-  if (host === undefined || port > 65_535) throw new TypeError(`endpoint ${JSON.stringify(text)} is not host:port`);
+  if (host === undefined || port > 65_535) throw invalid(text, "is not host:port");
   return { host, port };
 }

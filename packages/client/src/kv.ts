@@ -10,7 +10,6 @@ import type {
   TxnResponse,
 } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
-import { bounded } from "./bounds.js";
 import type { Caller, CallOptions, WithHeader } from "./caller.js";
 import { type Bytes, toText, wireRange } from "./keys.js";
 import { type Loop, leavable } from "./leavable.js";
@@ -29,6 +28,7 @@ import {
   txnRequest,
 } from "./ops.js";
 import { callRules, check, checkOptions, is } from "./options.js";
+import { wholeCall } from "./whole-call.js";
 
 const repeatable = { repeatable: true };
 /** Whether it happened may be unknown when it fails: it is never sent twice. */
@@ -83,22 +83,21 @@ export class KvClient {
     return this.#caller.unary(kv.range, request, repeatable, options);
   }
 
-  #getNotBefore(
+  async #getNotBefore(
     revision: number,
     request: RangeRequestInit,
-    { metadata, signal: given, timeoutMs = this.#caller.timeoutMs }: CallOptions,
+    { metadata, signal, timeoutMs = this.#caller.timeoutMs }: CallOptions,
   ): Promise<WithHeader<RangeResponse>> {
-    return bounded(this.#caller.clock, { signal: given, timeoutMs }, async ({ signal }) => {
-      const read = (serializable: boolean): Promise<WithHeader<RangeResponse>> =>
-        this.#caller.unary(kv.range, { ...request, serializable }, repeatable, { metadata, signal });
-      if (request.serializable === true) {
-        const response = await read(true).catch(unlessFuture);
-        if (response !== undefined && response.header.revision >= revision) return response;
-      }
-      const response = await read(false);
-      if (response.header.revision < revision) throw new EtcdError(errorSpecs.futureRev);
-      return response;
-    });
+    const call = wholeCall(this.#caller.clock, { signal, timeoutMs, metadata });
+    const read = (serializable: boolean): Promise<WithHeader<RangeResponse>> =>
+      this.#caller.unary(kv.range, { ...request, serializable }, repeatable, call);
+    if (request.serializable === true) {
+      const response = await read(true).catch(unlessFuture);
+      if (response !== undefined && response.header.revision >= revision) return response;
+    }
+    const response = await read(false);
+    if (response.header.revision < revision) throw new EtcdError(errorSpecs.futureRev);
+    return response;
   }
 
   /** The value of a key as text; undefined when there is no such key. */

@@ -45,6 +45,8 @@ class Leavable<T> implements Loop<T> {
       if (result.done !== true && !this.#left) return result;
     } catch (error) {
       this.#bounds.close();
+      // This ends a watch that the generator has started, but not yet read from.
+      this.#bounds.end();
       if (!this.#left) throw error;
     }
     this.#bounds.close();

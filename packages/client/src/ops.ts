@@ -19,7 +19,7 @@ import {
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
-import { callRules, check, checkOptions, is, oneOf, type Rule, type Rules } from "./options.js";
+import { callRules, check, checkOptions, is, oneOf, type Rule, type Rules, whenSet } from "./options.js";
 
 /** What pairs are sorted by. */
 export type SortTarget = keyof typeof RangeRequest_SortTarget;
@@ -119,7 +119,14 @@ export const requestRules: Rules = {
 
 const conditionAdvice = "use a transaction with a condition, or a keyspace";
 /** These options of a keyspace's writes are refused here, because they would be ignored silently. */
-export const deleteRules: Rules = { ...requestRules, ifRevision: conditionAdvice };
+export const deleteRules: Rules = {
+  ...requestRules,
+  ifRevision: conditionAdvice,
+  fence: whenSet('use a transaction with the fence in "compare"'),
+  // Beside a range it is no condition: the object was made for a read of that range.
+  revision: (value, { prefix, fromKey, rangeEnd }) =>
+    value && !(prefix || fromKey || rangeEnd) ? conditionAdvice : undefined,
+};
 export const putRules: Rules = { ...deleteRules, ttl: 'grant a lease and pass it as "lease", or use a keyspace' };
 
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */

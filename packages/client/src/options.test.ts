@@ -35,6 +35,19 @@ describe("a mistake in the arguments", () => {
     ["the key must be a string, not null", () => keys.put(null, "v")],
     ['deleteAll has no option "keys"', () => keys.deleteAll({ keys: ["a"] })],
     ["options of deleteAll must be an object", () => keys.deleteAll(false)],
+    ["commit with op.delete", () => keys.deleteAll(new Set(["a"]))],
+    ["commit with op.delete", () => keys.deleteAll(["a"].values())],
+    ["commit with op.delete", () => keys.deleteAll(keys.list())],
+    ["commit with op.delete", () => keys.deleteAll(/a/)],
+    ["commit with op.delete", () => keys.deleteAll(Promise.resolve({ prefix: "a" }))],
+    ["not an instance of Map", () => keys.put("k", "v", new Map([["ttl", 5]]))],
+    ["not an instance of Set", () => etcd.commit(new Set([keys.op.delete("a")]))],
+    ['use "ifRevision"', () => keys.put("k", "v", { revision: 0 })],
+    ["if: [lock.fence]", () => keys.put("k", "v", { revision: 3, fence: keys.compare.exists("l") })],
+    ["op.put(key, value, { ttl })", () => etcd.commit({ then: [keys.op.put("k", "v")], ttl: 5 })],
+    ["use a transaction", () => etcd.client.kv.delete("k", { revision: 3 })],
+    ["use a transaction", () => etcd.client.kv.put("k", "v", { fence: keys.compare.exists("l") })],
+    ["fromRevision or withCurrent", () => keys.watchKey("k", { fromRevision: 3, withCurrent: true })],
     ["prefix of deleteAll must be a string", () => keys.deleteAll({ prefix: undefined })],
     ["directly in a branch of commit", () => etcd.client.kv.txn({ success: [keys.op.put("k", "v", { ttl: 5 })] })],
     ['watch has no option "startRevision"', () => keys.watch({ startRevision: 3 })],
@@ -140,6 +153,16 @@ describe("a call that release b0a6836 took", () => {
     const settings = { region: "eu", tls: null, credentials: { username: undefined, password: undefined } };
     expect(connect("127.0.0.1:1", settings).status).toBe("idle");
   });
+});
+
+it.each([
+  "http://app:secret@host:2379",
+  "app:secret@host:2379",
+  "https://secret@host",
+  "etcd://app:secret@host",
+  "a:1,http://app:secret,secret/@secret@host:2379",
+])("connect does not show the password in %s", (endpoint) => {
+  expect(() => connect(endpoint)).toThrow(/^(?!.*secret).*@host.*as credentials/);
 });
 
 it.each([

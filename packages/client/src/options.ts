@@ -12,10 +12,20 @@ export interface Rule {
   /** Applied first. Returns the value itself when it has no other form. */
   convert?(value: unknown): unknown;
   accepts(value: unknown): boolean;
+  /** A value of another type, or a similar name, is taken for the program's own property, and ignored. */
+  readonly isLenient?: boolean;
+}
+
+/** Says what to do instead of giving an option that the method lacks, or returns undefined if ignoring it does no harm. */
+export type Advice = (value: unknown, options: Readonly<Record<string, unknown>>) => string | undefined;
+
+/** Refuses an option unless its value, such as `false` or 0, asks for nothing. */
+export function whenSet(advice: string): Advice {
+  return (value) => (value ? advice : undefined);
 }
 
 /** The options of a method, by name. A string stands for a name that the method lacks, and says what to do instead. */
-export type Rules = Readonly<Record<string, Rule | string>>;
+export type Rules = Readonly<Record<string, Rule | Advice | string>>;
 
 /** A Uint8Array of any realm: test runners such as Jest have their own constructors. */
 export function isByteArray(value: unknown): value is Uint8Array {
@@ -115,8 +125,20 @@ export function oneOf(...names: readonly string[]): Rule {
   };
 }
 
-export const waitRules: Rules = { signal: is.signal, timeoutMs: is.number };
+const waitRules: Rules = { signal: is.signal, timeoutMs: is.number };
 export const callRules: Rules = { ...waitRules, metadata: is.array };
+/** For the methods that accepted any `metadata` in release 1.0.0, where it may be a property of the program's own. */
+export const lenientCallRules: Rules = {
+  ...waitRules,
+  metadata: { ...is.array, accepts: (value) => Array.isArray(value) && value.every(isHeader), isLenient: true },
+};
+
+function isHeader(entry: unknown): boolean {
+  return Array.isArray(entry) && typeof entry[0] === "string" && is.bytes.accepts(entry[1]);
+}
+
+/** These objects keep their contents elsewhere than in properties, so as options they would look empty. */
+const containerTag = /^\[object (Array|Set|Map|Promise|RegExp|Date)\]$/;
 
 /**
  * Returns the value in the rule's form, or throws TypeError. The message has the value's type, never text that may be
@@ -138,7 +160,7 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
   if (options === false || options === 0) return {} as T;
   // `keys.map(get)` passes an index. Where there is a TTL, a number was probably meant as one.
   if (typeof options === "number" && !Object.hasOwn(rules, "ttl")) return {} as T;
-  if (!isObject(options) || Array.isArray(options) || is.signal.accepts(options)) {
+  if (!isObject(options) || containerTag.test(Object.prototype.toString.call(options)) || is.signal.accepts(options)) {
     throw new TypeError(`the options of ${method} must be an object, not ${describe(options)}`);
   }
   let checked = options;
@@ -147,23 +169,24 @@ export function checkOptions<T>(method: string, options: T, rules: Rules): T {
     if (value === undefined) continue;
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
     if (typeof rule !== "object") {
-      if (value !== null) refuseMistake(method, name, options, rules);
+      if (value !== null) refuseMistake(method, name, options as Record<string, unknown>, rules);
     } else if (!rule.accepts(value)) {
-      const isAbsent = value === null && !rule.accepts(rule.convert?.(value));
+      const isAbsent = (value === null || rule.isLenient === true) && !rule.accepts(rule.convert?.(value));
       checked = { ...checked, [name]: isAbsent ? undefined : check(`the option ${name} of ${method}`, value, rule) };
     }
   }
   return checked;
 }
 
-function refuseMistake(method: string, name: string, options: object, rules: Rules): void {
-  const known = Object.keys(rules).filter((each) => typeof rules[each] === "object");
+function refuseMistake(method: string, name: string, options: Readonly<Record<string, unknown>>, rules: Rules): void {
+  const known = Object.keys(rules).filter((each) => typeof rules[each] === "object" && rules[each].isLenient !== true);
   // If the option itself is also present, a similar name is the program's own property.
   const meant = misspeltName(
     name,
     known.filter((each) => !(each in options)),
   );
-  const advice = Object.hasOwn(rules, name) ? rules[name] : meant && `did you mean "${meant}"?`;
+  const rule = Object.hasOwn(rules, name) ? rules[name] : meant && `did you mean "${meant}"?`;
+  const advice = typeof rule === "function" ? rule(options[name], options) : rule;
   if (advice !== undefined) throw new TypeError(`${method} has no option ${JSON.stringify(name)}; ${advice}`);
 }
 

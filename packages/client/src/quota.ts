@@ -5,6 +5,7 @@ import type { QuotaStatus } from "@etcd-ts/api/loadpb";
 import type { Caller, CallOptions } from "./caller.js";
 import type { KvClient } from "./kv.js";
 import type { EndpointOptions } from "./maintenance.js";
+import { wholeCall } from "./whole-call.js";
 
 export type { QuotaRule };
 
@@ -28,13 +29,14 @@ export class QuotaClient {
     const key = this.#keyOf(name);
     const error = quotaNameError(name) ?? quotaRuleError(rule);
     if (error !== undefined) throw new TypeError(error);
-    const present = await this.list(options);
+    const call = wholeCall(this.#caller.clock, options);
+    const present = await this.list({ ...options, ...call });
     if (present.length >= quotaRulesMax && !present.some((quota) => quota.name === name)) {
       throw new RangeError(`a cluster has at most ${quotaRulesMax} quota rules`);
     }
-    await this.#kv.put(key, JSON.stringify(rule), options);
+    await this.#kv.put(key, JSON.stringify(rule), { ...options, timeoutMs: call.timeoutMs });
     // The member reads the rules when it lists them.
-    await this.list(options);
+    await this.list({ ...options, ...call });
   }
 
   /** False if there was no such rule. */

@@ -8,13 +8,14 @@
 import { concatBytes, isEtcdError, latin1FromBytes } from "@etcd-ts/api";
 import type { RangeResponse, ResponseHeader, TxnResponse } from "@etcd-ts/api/etcdserverpb";
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
-import { type Bounds, bounded } from "../bounds.js";
+import { type Bounds, bounded, type Wait } from "../bounds.js";
 import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { deadlineError } from "../errors.js";
 import { type Bytes, toBytes, toText } from "../keys.js";
 import { compare, op } from "../ops.js";
 import { isOverLimit, isTemporary, persistently } from "../persist.js";
+import { isTransient } from "../retry.js";
 import { waitForDeletion } from "./deletion.js";
 import { ConcurrencyError, foreignKeyError } from "./errors.js";
 import type { LeaseHolder } from "./session.js";
@@ -34,7 +35,7 @@ export interface Place {
 }
 
 export interface JoinedPlace extends Place {
-  /** Of the transaction that put or found the key. */
+  /** The header of the transaction that put or found the key. */
   readonly header: ResponseHeader;
   /** The value of the key, when it was there already. */
   readonly previous: Uint8Array | undefined;
@@ -46,7 +47,7 @@ export interface JoinedPlace extends Place {
 
 export interface AcquireOptions extends Pick<CallOptions, "metadata"> {
   readonly value: Bytes;
-  /** False: rejects with the reason `locked` instead of waiting, and does not wait through outages either. */
+  /** False: rejects with the reason `locked` instead of waiting, and waits through an outage only if it has a timeout. */
   readonly mayWait: boolean;
   /** Called with the place before the wait begins. */
   readonly onJoined?: (place: JoinedPlace, signal: AbortSignal) => Promise<void> | void;
@@ -60,7 +61,7 @@ const joinedKeys: WeakMap<LeaseHolder, Set<string>> = new WeakMap();
 /** One session's view of a queue. */
 export class Queue {
   readonly session: LeaseHolder;
-  /** `<name>/`. */
+  /** The keys of the queue begin with this: `<name>/`. */
   readonly prefix: Uint8Array;
   /** The session's key: its lease in lower-case hexadecimal, without leading zeros. */
   readonly key: Uint8Array;
@@ -89,7 +90,7 @@ export class Queue {
     return bounded(client.clock, { signal, timeoutMs }, async (bounds) => {
       if (lost !== undefined) bounds.endWith(lost, () => new ConcurrencyError("sessionExpired"));
       // It runs to its end also when the caller gives up, so that the key it puts can be deleted.
-      const joining = this.#join(options, bounds.signal, this.#leaving);
+      const joining = this.#join(options, { signal: bounds.signal, timeoutMs }, this.#leaving);
       try {
         const place = await bounds.race(joining);
         await options.onJoined?.(place, bounds.signal);
@@ -106,7 +107,9 @@ export class Queue {
         // Otherwise it is not waited for: an unresponsive server may be why the wait ended.
         if (error instanceof ConcurrencyError && !bounds.signal.aborted)
           await bounds.race(this.#leaving).catch(() => {});
-        throw bounds.isTimedOut ? await timeoutError(client, this.prefix, this, this.lastRefusal) : error;
+        throw bounds.isTimedOut
+          ? await timeoutError(client, this.prefix, this, this.lastRefusal, options.metadata)
+          : error;
       }
     });
   }
@@ -140,7 +143,11 @@ export class Queue {
     return this.#waitsThroughOutages && !this.#isJoined && !(isEtcdError(error) && error.outcome === "notDone");
   }
 
-  async #join(options: AcquireOptions, signal: AbortSignal, leaving: Promise<void>): Promise<JoinedPlace> {
+  async #join(
+    options: AcquireOptions,
+    { signal, timeoutMs }: Wait & { readonly signal: AbortSignal },
+    leaving: Promise<void>,
+  ): Promise<JoinedPlace> {
     await leaving;
     const { session, key } = this;
     const first = op.get(this.prefix, oldestOnly);
@@ -155,7 +162,7 @@ export class Queue {
     const mayPass = (error: unknown): boolean => {
       isRetried = true;
       this.lastRefusal = error;
-      return options.mayWait && this.#waitsThroughOutages && isTemporary(error);
+      return this.#waitsThroughOutages && mayJoinAgain(error, { mayWait: options.mayWait, timeoutMs });
     };
     const response = await persistently(session.client, signal, () => session.client.kv.txn(txn, sending), mayPass);
     this.lastRefusal = undefined;
@@ -222,6 +229,11 @@ export class Queue {
   }
 }
 
+/** Whether a contender tries again after this error. One that does not wait for the lock still has all of its timeout. */
+export function mayJoinAgain(error: unknown, { mayWait, timeoutMs }: Pick<AcquireOptions, "mayWait"> & Wait): boolean {
+  return mayWait ? isTemporary(error) : timeoutMs !== undefined && isTransient(error);
+}
+
 /** `<name>/`: what the keys of a queue begin with. */
 export function queuePrefix(name: Bytes): Uint8Array {
   return concatBytes([toBytes(name), toBytes("/")]);
@@ -233,13 +245,14 @@ export async function timeoutError(
   prefix: Uint8Array,
   queue: Queue | undefined,
   refusal: unknown,
+  metadata: CallOptions["metadata"],
 ): Promise<Error> {
   const waited = `waiting for ${JSON.stringify(toText(prefix).slice(0, -1))}`;
   if (isOverLimit(refusal)) return deadlineError(`${waited} (${refusal.message})`);
   const isOther = (pair: KeyValue | undefined): pair is KeyValue =>
     pair !== undefined && pair.lease !== queue?.session.leaseId;
   try {
-    const [holder] = (await client.kv.get(prefix, { ...oldestOnly, timeoutMs: holderReadMs })).kvs;
+    const [holder] = (await client.kv.get(prefix, { ...oldestOnly, timeoutMs: holderReadMs, metadata })).kvs;
     return deadlineError(isOther(holder) ? `${waited}, which is held by ${describeHolder(holder)}` : waited);
   } catch (error) {
     const holder = queue?.lastHolder;

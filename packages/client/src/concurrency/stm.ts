@@ -55,9 +55,9 @@ export function stm<T>(
   apply: (transaction: Transaction) => Promise<T> | T,
   options: StmOptions = {},
 ): Promise<{ readonly result: T; readonly txn: WithHeader<TxnResponse> }> {
-  const { timeoutMs, ...rest } = options;
-  if (timeoutMs === undefined) return runs(client, apply, options);
-  return bounded(client.clock, options, ({ signal }) => runs(client, apply, { ...rest, signal }));
+  if (options.timeoutMs === undefined) return runs(client, apply, options);
+  // The signal ends all runs at the deadline. Each request keeps the timeout, so that the client's does not end it sooner.
+  return bounded(client.clock, options, ({ signal }) => runs(client, apply, { ...options, signal }));
 }
 
 async function runs<T>(

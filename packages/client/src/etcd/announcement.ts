@@ -8,7 +8,8 @@ import { Session } from "../concurrency/session.js";
 import { compare, op } from "../ops.js";
 import { check, checkOptions, is } from "../options.js";
 import { backOff, boundedInScope, isTemporary, persistently } from "../persist.js";
-import { endSession, type HoldOptions, holdRules, isLeaseLost, ttlOf } from "./held.js";
+import { sharedMetadata } from "../whole-call.js";
+import { endSession, type HoldOptions, holdRules, isLeaseLost, type LeaseOptions, ttlOf } from "./held.js";
 
 /** An announced key. Releasing it deletes the key. */
 export interface Announcement extends AsyncDisposable {
@@ -26,7 +27,10 @@ export async function announce(
   check("the key", key, is.bytes);
   check("the value", value, is.bytes);
   const checked = checkOptions("announce", options, holdRules);
-  const announcer = new Announcer(client, key, value, ttlOf(checked));
+  const announcer = new Announcer(client, key, value, {
+    ttl: ttlOf(checked),
+    metadata: sharedMetadata(checked.metadata),
+  });
   await announcer.start(checked);
   return announcer;
 }
@@ -40,17 +44,17 @@ class Announcer implements Announcement {
   readonly #client: EtcdClient;
   readonly #key: string;
   readonly #value: string;
-  readonly #ttl: number;
+  readonly #lease: LeaseOptions;
   readonly #over: AbortController = new AbortController();
   #running: Promise<void> = Promise.resolve();
   /** Revokes the lease of the last put that failed or was aborted, which may have been applied all the same. */
   #abandoned: Promise<void> = Promise.resolve();
 
-  constructor(client: EtcdClient, key: string, value: string, ttl: number) {
+  constructor(client: EtcdClient, key: string, value: string, lease: LeaseOptions) {
     this.#client = client;
     this.#key = key;
     this.#value = value;
-    this.#ttl = ttl;
+    this.#lease = lease;
   }
 
   async start(options: HoldOptions): Promise<void> {
@@ -74,13 +78,14 @@ class Announcer implements Announcement {
 
   /** Puts the key under a new lease. */
   async #put(signal: AbortSignal): Promise<Written> {
-    const session = await Session.create(this.#client, { ttl: this.#ttl, signal });
+    const { metadata } = this.#lease;
+    const session = await Session.create(this.#client, { ...this.#lease, signal });
     try {
       const put = op.put(this.#key, this.#value, { lease: session.leaseId });
-      const { header } = await this.#client.kv.txn({ success: [put] }, { signal, idempotent: true });
+      const { header } = await this.#client.kv.txn({ success: [put] }, { signal, metadata, idempotent: true });
       return { session, header };
     } catch (error) {
-      this.#abandoned = endSession(session, this.#ttl);
+      this.#abandoned = endSession(session, this.#lease);
       throw error;
     }
   }
@@ -99,7 +104,7 @@ class Announcer implements Announcement {
         current = await persistently(this.#client, signal, () => this.#put(signal), anyError);
       }
     } catch {
-      await Promise.all([endSession(current.session, this.#ttl), this.#abandoned]);
+      await Promise.all([endSession(current.session, this.#lease), this.#abandoned]);
     }
   }
 
@@ -109,6 +114,7 @@ class Announcer implements Announcement {
    */
   #restoreWhileLeased({ session, header: written }: Written): Promise<void> {
     const client = this.#client;
+    const { metadata } = this.#lease;
     const txn = {
       compare: [compare.createRevision(this.#key, "=", 0)],
       success: [op.put(this.#key, this.#value, { lease: session.leaseId })],
@@ -119,9 +125,9 @@ class Announcer implements Announcement {
       let header: ResponseHeader | undefined = written;
       for (let failures = 0; !signal.aborted; ) {
         try {
-          if (header !== undefined) await waitForDeletion(client, [this.#key], header, { signal });
+          if (header !== undefined) await waitForDeletion(client, [this.#key], header, { signal, metadata });
           header = undefined;
-          header = (await client.kv.txn(txn, { signal, idempotent: true })).header;
+          header = (await client.kv.txn(txn, { signal, metadata, idempotent: true })).header;
           failures = 0;
         } catch (error) {
           if (isLeaseLost(error)) return;

@@ -23,7 +23,7 @@ export class InvalidValueError extends TypeError {
 
   /** The whole key, with the keyspace's prefix. */
   readonly key: string;
-  /** At which the value was written. */
+  /** The revision at which the value was written. */
   readonly revision: number;
 
   constructor(key: string, revision: number, cause: unknown) {
@@ -37,8 +37,14 @@ export class InvalidValueError extends TypeError {
 /** UTF-8. Invalid bytes become U+FFFD. */
 export const text: Codec<string> = { encode: toBytes, decode: toText };
 
+// What is read must fit `new Response()`, which wants an ArrayBuffer behind it, and every Uint8Array may be written.
+// biome-ignore-start lint/suspicious: only `any` allows both, and the directive must stay in the declaration file
+/** @ts-ignore Before TypeScript 5.7, Uint8Array has no type parameter. */
+type ByteArray = Uint8Array<any>;
+// biome-ignore-end lint/suspicious: see above
+
 /** The bytes as they are. */
-export const bytes: Codec<Uint8Array> = { encode: toBytes, decode: (stored) => stored.slice() };
+export const bytes: Codec<ByteArray> = { encode: toBytes, decode: (stored) => stored.slice() };
 
 /**
  * JSON. `validate` makes a `T` of what was parsed, or throws: a schema's `parse` fits. It also checks what is written, in

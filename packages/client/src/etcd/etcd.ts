@@ -4,16 +4,19 @@
  *     await using etcd = connect("127.0.0.1:2379");
  *     const users = etcd.keyspace("users/", json<User>());
  *     await users.put("ada", { name: "Ada" });
- *  Every wait takes a `signal` and a `timeoutMs`. `client` is the same connection for direct use of etcd's API.
+ *
+ * Every wait takes a `signal` and a `timeoutMs`. `client` is the same connection for direct use of etcd's API.
  */
 
-import type { Wait } from "../bounds.js";
+import { EtcdError, isEtcdError } from "@etcd-ts/api";
+import type { CallOptions } from "../caller.js";
 import { EtcdClient, type EtcdClientOptions } from "../client.js";
 import { toText } from "../keys.js";
-import { type Loop, leavable } from "../leavable.js";
-import { type Compare, compareList, type Op, opList } from "../ops.js";
-import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
+import type { Loop } from "../leavable.js";
+import { type Compare, compareList, type Op, opList, type Txn } from "../ops.js";
+import { callRules, check, checkOptions, is, lenientCallRules, type Rules } from "../options.js";
 import type { ConnectionStatus, StatusListener } from "../status.js";
+import { type LoopCall, loopCall } from "../whole-call.js";
 import { type Announcement, announce } from "./announcement.js";
 import { type Codec, text } from "./codec.js";
 import { expiringTxn } from "./expiry.js";
@@ -30,6 +33,7 @@ import {
   tryHoldLock,
 } from "./held.js";
 import { Keyspace, type KeyspaceOptions } from "./keyspace.js";
+import { besideTxnRules } from "./method-rules.js";
 
 const defaultEndpoint = "localhost:2379";
 const commitRules: Rules = {
@@ -63,6 +67,8 @@ export function connect(
 
 /** A socket's path may contain commas, so it ends only where another URL begins. */
 function splitEndpoints(text: string): string[] {
+  // A password may contain commas too, and the error can hide it only if it is in one piece.
+  if (text.includes("@") && !/(^|,)\s*unixs?:/i.test(text)) return [text];
   const parts = text.split(/^unixs?:/i.test(text) ? /,\s*(?=(?:unixs?|https?):)/i : ",");
   return parts.length === 1 ? parts : parts.map((part) => part.trim()).filter((part) => part !== "");
 }
@@ -123,10 +129,10 @@ export class Etcd implements AsyncDisposable {
   }
 
   /** The leader's value now, and each time it changes; undefined while there is no leader. */
-  leader(name: string, wait: Wait = {}): Loop<string | undefined> {
+  leader(name: string, wait: CallOptions = {}): Loop<string | undefined> {
     const election = check("the name", name, is.name);
-    const checked = checkOptions("leader", wait, waitRules);
-    return leavable(this.client.clock, checked, (signal) => leaders(this.client, election, signal));
+    const checked = checkOptions("leader", wait, lenientCallRules);
+    return loopCall(this.client.clock, checked, (call) => leaders(this.client, election, call));
   }
 
   /** Keeps a key in place until it is released; puts it again when it was deleted or its lease was lost. */
@@ -135,18 +141,24 @@ export class Etcd implements AsyncDisposable {
   }
 
   /** Does `then` if all conditions hold, otherwise `else`, at one revision; resolves with whether they held. */
-  async commit(txn: Commit, wait: Wait = {}): Promise<boolean> {
+  async commit(txn: Commit, wait: CallOptions = {}): Promise<boolean> {
     return (await this.commitWithRevision(txn, wait)).succeeded;
   }
 
   /** As `commit`. `revision` is that of its writes, or the current one if it changed nothing. */
   async commitWithRevision(
     txn: Commit,
-    wait: Wait = {},
+    wait: CallOptions = {},
   ): Promise<{ readonly succeeded: boolean; readonly revision: number }> {
     const { if: compare, then: success, else: failure } = checkOptions("a transaction", txn, commitRules);
+    const request = { compare, success, failure };
+    const misplaced = besideTxnRules(request);
+    if (typeof txn === "object") checkOptions("a transaction", txn, misplaced);
+    if (typeof wait === "object") checkOptions("commit", wait, misplaced);
     const call = checkOptions("commit", wait, callRules);
-    const { response } = await expiringTxn(this.client, { compare, success, failure }, call);
+    const { response } = await expiringTxn(this.client, request, call).catch((error: unknown) => {
+      throw withOpsLimit(error, request);
+    });
     return { succeeded: response.succeeded, revision: response.header.revision };
   }
 
@@ -177,15 +189,28 @@ export class Etcd implements AsyncDisposable {
   }
 }
 
+/** The server's text must stay etcd's, which names neither the limit nor its value. */
+function withOpsLimit(error: unknown, { compare = [], success = [], failure = [] }: Txn): unknown {
+  if (!isEtcdError(error) || error.reason !== "tooManyOps") return error;
+  const { code, reason, outcome } = error;
+  const counts = `"if" has ${compare.length}, "then" ${success.length} and "else" ${failure.length}`;
+  const message = `${error.message}: ${counts}; the limit for each is the server's --max-txn-ops, 128 by default`;
+  return Object.assign(new EtcdError({ code, message, outcome }, error), { reason });
+}
+
 /** The candidate with the oldest key leads. Source: etcd client/v3/concurrency/election.go. */
 async function* leaders(
   client: EtcdClient,
   name: string,
-  signal: AbortSignal,
+  call: LoopCall,
 ): AsyncGenerator<string | undefined, void, undefined> {
   let last: string | undefined;
   let isFirst = true;
-  for await (const { values: candidates } of followPrefix(client, `${name}/`, (value) => ({ value }), signal)) {
+  for await (const { values: candidates } of followPrefix(
+    client,
+    { prefix: `${name}/`, read: (value) => ({ value }) },
+    call,
+  )) {
     const [oldest] = [...candidates.values()].sort((a, b) => a.createRevision - b.createRevision);
     const value = oldest === undefined ? undefined : toText(oldest.value);
     if (value === last && !isFirst) continue;

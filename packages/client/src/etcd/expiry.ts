@@ -2,20 +2,22 @@
 
 import { isEtcdError } from "@etcd-ts/api";
 import type { TxnResponse } from "@etcd-ts/api/etcdserverpb";
-import { bounded, type Wait } from "../bounds.js";
 import type { CallOptions, WithHeader } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import type { ExpiringOp, Op, Txn } from "../ops.js";
 import { checkOptions, type Rules } from "../options.js";
-import { keyHeader } from "../retry-positions.js";
+import { beforeWrite, wholeCall } from "../whole-call.js";
 
 /** When a written key is deleted. At most one of the two; by default never. */
-export interface ExpiryOptions extends Wait {
+export interface ExpiryOptions extends CallOptions {
   /** The key is deleted with this lease. */
   readonly lease?: bigint | undefined;
   /** The key is deleted after so many seconds, unless it is written again. The server raises a TTL below its minimum. */
   readonly ttl?: number | undefined;
 }
+
+/** The most times that one write is granted its leases, if they have expired each time before it arrived. */
+const grantsMax = 3;
 
 export function checkExpiry<T extends ExpiryOptions>(method: string, options: T, rules: Rules): T {
   const checked = checkOptions(method, options, rules);
@@ -35,26 +37,31 @@ export async function expiringTxn(
   const leases = new Map<number, bigint>();
   const ttls = ttlsOf([...success, ...failure]);
   if (ttls.size === 0) return { response: await client.kv.txn({ compare, success, failure }, options), leases };
-  return bounded(client.clock, options, async ({ signal }) => {
-    // The program's idempotency key names the transaction, and a lease call would use it up.
-    const call = { signal, metadata: options.metadata?.filter(([name]) => name.toLowerCase() !== keyHeader) };
+  const call = wholeCall(client.clock, options);
+  // The program's idempotency key goes with the transaction alone, and cannot name a second one with other leases.
+  const hasOwnKey = call.metadata?.length !== options.metadata?.length;
+  for (let grants = 1; ; grants++) {
+    const expiresAt = client.clock.now() + Math.min(...ttls) * 1000;
     // Until the transaction is sent, no key is attached to any of them.
     let used: ReadonlySet<number> = new Set();
     try {
-      for (const ttl of ttls) leases.set(ttl, (await client.lease.grant(ttl, call)).id);
+      for (const ttl of ttls) leases.set(ttl, (await beforeWrite(client.lease.grant(ttl, call), call)).id);
       const txn = { compare, success: withLeases(success, leases), failure: withLeases(failure, leases) };
       used = ttls;
-      const response = await client.kv.txn(txn, { signal, metadata: options.metadata });
+      const response = await client.kv.txn(txn, { ...call, metadata: options.metadata });
       used = ttlsOf(response.succeeded ? success : failure);
       return { response, leases };
     } catch (error) {
-      if (isEtcdError(error) && error.outcome === "notDone") used = new Set();
-      throw error;
+      if (!isEtcdError(error) || error.outcome !== "notDone") throw error;
+      used = new Set();
+      // An outage between the grant and the transaction can outlast the TTL.
+      const hasExpired = error.reason === "leaseNotFound" && client.clock.now() >= expiresAt;
+      if (!hasExpired || hasOwnKey || grants === grantsMax) throw error;
     } finally {
       // When a revocation fails, the lease runs out by itself.
       await Promise.allSettled([...leases].map(([ttl, id]) => used.has(ttl) || client.lease.revoke(id, call)));
     }
-  });
+  }
 }
 
 function ttlsOf(ops: readonly ExpiringOp[]): ReadonlySet<number> {

@@ -7,6 +7,7 @@ import type { EtcdClient } from "../client.js";
 import { HistoryChangedError } from "../history-check.js";
 import { toText } from "../keys.js";
 import { backOff, isTemporary, throwIfOver } from "../persist.js";
+import type { LoopCall } from "../whole-call.js";
 
 /** The values of a keyspace by key, as they were at a revision. */
 export interface FollowedState<V> {
@@ -17,6 +18,15 @@ export interface FollowedState<V> {
 
 /** Makes a value of a pair; undefined leaves the key out. `last` is what the key had before, unless it was deleted since. */
 export type ReadPair<V> = (kv: KeyValue, last: { readonly value: V } | undefined) => { readonly value: V } | undefined;
+
+/** What is followed. */
+interface Followed<V> {
+  /** The keys are named without it. */
+  readonly prefix: string;
+  /** Only the keys whose names start with this are followed. */
+  readonly part?: string | undefined;
+  readonly read: ReadPair<V>;
+}
 
 /** A key as it was last seen. */
 interface Seen<V> {
@@ -33,15 +43,14 @@ interface Seen<V> {
  */
 export async function* followPrefix<V>(
   client: EtcdClient,
-  prefix: string,
-  read: ReadPair<V>,
-  signal: AbortSignal,
+  followed: Followed<V>,
+  { signal, metadata }: LoopCall,
 ): AsyncGenerator<FollowedState<V>, void, undefined> {
   const seen = new Map<string, Seen<V>>();
   for (let failures = 0; ; failures++) {
     const round = new Bounds(client.clock, { signal });
     try {
-      for await (const state of followStream(client, { prefix, read, seen }, round)) {
+      for await (const state of followStream(client, { ...followed, seen, metadata }, round)) {
         failures = 0;
         yield state;
       }
@@ -70,10 +79,17 @@ function needsNewRead(error: unknown): boolean {
 /** `seen` outlasts the stream. */
 async function* followStream<V>(
   client: EtcdClient,
-  { prefix, read, seen }: { readonly prefix: string; readonly read: ReadPair<V>; readonly seen: Map<string, Seen<V>> },
+  {
+    prefix,
+    part = "",
+    read,
+    seen,
+    metadata,
+  }: Followed<V> & Pick<LoopCall, "metadata"> & { readonly seen: Map<string, Seen<V>> },
   round: Bounds,
 ): AsyncGenerator<FollowedState<V>, void, undefined> {
-  const { signal } = round;
+  // A read keeps the client's timeout: when it fails, the next round begins.
+  const range = { prefix: true, signal: round.signal, metadata };
   const values = new Map<string, V>();
   const apply = (kv: KeyValue, { isDeleted }: { readonly isDeleted: boolean }): void => {
     const { createRevision } = kv;
@@ -89,10 +105,10 @@ async function* followStream<V>(
     }
   };
   // The watch comes first, so that a restore during or after the read breaks its stream.
-  const watcher = client.watch(prefix, { prefix: true, signal, onInterrupted: (error) => round.end(error) });
+  const watcher = client.watch(prefix + part, { ...range, onInterrupted: (error) => round.end(error) });
   const created = await watcher.created;
   let revision = 0;
-  for await (const { header, kvs } of client.kv.responses(prefix, { prefix: true, signal })) {
+  for await (const { header, kvs } of client.kv.responses(prefix + part, range)) {
     if (header.clusterId !== created.clusterId || header.revision < created.revision) return;
     if (revision === 0) revision = header.revision;
     for (const kv of kvs) apply(kv, { isDeleted: false });

@@ -1,17 +1,19 @@
 /** Locks and leaderships, each under a lease of its own that ends with it. */
 
 import { isEtcdError } from "@etcd-ts/api";
-import { Bounds, type Wait } from "../bounds.js";
+import { Bounds } from "../bounds.js";
+import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { proclaim } from "../concurrency/election.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
 import { Ownership } from "../concurrency/ownership.js";
-import { Queue, queuePrefix, timeoutError } from "../concurrency/queue.js";
+import { mayJoinAgain, Queue, queuePrefix, timeoutError } from "../concurrency/queue.js";
 import { Session } from "../concurrency/session.js";
 import { type Compare, compare } from "../ops.js";
-import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
-import { aborted, backOff, boundedInScope, isRateLimited, isTemporary, persistently, throwIfOver } from "../persist.js";
+import { callRules, check, checkOptions, is, lenientCallRules, type Rules } from "../options.js";
+import { aborted, backOff, boundedInScope, isRateLimited, persistently, throwIfOver } from "../persist.js";
 import { isTransient } from "../retry.js";
+import { sharedMetadata } from "../whole-call.js";
 
 /** Something held under a lease, until it is released or lost. */
 export interface Held extends AsyncDisposable {
@@ -32,10 +34,10 @@ export interface Held extends AsyncDisposable {
 
 export interface HeldLeadership extends Held {
   /** Changes the value that others see. Rejects with the reason `electionNotLeader` when leadership was lost. */
-  proclaim(value: string, wait?: Wait): Promise<void>;
+  proclaim(value: string, wait?: CallOptions): Promise<void>;
 }
 
-export interface HoldOptions extends Wait {
+export interface HoldOptions extends CallOptions {
   /** Seconds after which others can take over when this process is gone. Default 10. */
   readonly ttl?: number | undefined;
 }
@@ -50,9 +52,9 @@ export interface LockOptions extends HoldOptions {
 /** The options of `Etcd.lead`, which has no timeout. */
 export type LeadOptions = Omit<HoldOptions, "timeoutMs">;
 
-export const holdRules: Rules = { ...waitRules, ttl: is.number };
+export const holdRules: Rules = { ...lenientCallRules, ttl: is.number };
 const lockRules: Rules = { ...holdRules, holder: is.string };
-const leadRules: Rules = { signal: is.signal, ttl: is.number, timeoutMs: 'use "signal"' };
+const leadRules: Rules = { ...holdRules, timeoutMs: 'use "signal"' };
 const defaultTtl = 10;
 
 export function ttlOf({ ttl }: Pick<HoldOptions, "ttl">): number {
@@ -103,10 +105,10 @@ export async function lead(
   options: LeadOptions,
 ): Promise<never> {
   check("the callback of lead", work, is.function);
-  const { ttl, signal: given } = checkOptions("lead", options, leadRules);
+  const { ttl, metadata, signal: given } = checkOptions("lead", options, leadRules);
   return boundedInScope(client, { signal: given }, async ({ signal }) => {
     for (;;) {
-      const term = await holdLeadership(client, name, value, { ttl, signal });
+      const term = await holdLeadership(client, name, value, { ttl, signal, metadata });
       const ending = new Bounds(client.clock, { signal });
       ending.endWith(term.signal, () => term.signal.reason);
       const release = (): Promise<void> => {
@@ -146,20 +148,23 @@ function hold(client: EtcdClient, request: Request, options: HoldOptions): Promi
   check("the name", name, is.bytes);
   check("the value", value, is.bytes);
   const ttl = ttlOf(options);
+  const metadata = sharedMetadata(options.metadata);
+  // The signal ends all attempts at the deadline, so the queue needs to know only that the call has one.
+  const timeoutMs = options.timeoutMs === undefined ? undefined : Number.POSITIVE_INFINITY;
   return boundedInScope(client, options, async (bounds) => {
     const { signal } = bounds;
     let queue: Queue | undefined;
     const attempt = async (): Promise<Holding> => {
       throwIfOver(client, signal);
-      const session = await Session.create(client, { ttl, signal });
+      const session = await Session.create(client, { ttl, signal, metadata });
       const { leaseId, lost } = session;
       queue = new Queue({ client, leaseId, lost, isAlive: () => session.isAlive(), isSingleUse: true }, name);
       try {
-        const { place, header } = await queue.acquire({ value, mayWait }, { signal });
-        const ownership = new Ownership(queue, place, header, undefined);
-        return { held: heldOf(session, ownership, ttl), queue, ownership };
+        const { place, header } = await queue.acquire({ value, mayWait, metadata }, { signal, timeoutMs });
+        const ownership = new Ownership(queue, place, header, metadata);
+        return { held: heldOf(session, ownership, { ttl, metadata }), queue, ownership };
       } catch (error) {
-        const closed = endSession(session, ttl);
+        const closed = endSession(session, { ttl, metadata });
         // After other errors it is not waited for: an unresponsive server may be their cause.
         if (error instanceof ConcurrencyError && !isLeaseLost(error)) await bounds.race(closed).catch(() => {});
         throw error;
@@ -168,13 +173,13 @@ function hold(client: EtcdClient, request: Request, options: HoldOptions): Promi
     let refusal: unknown;
     const mayPass = (error: unknown): boolean => {
       if (!signal.aborted) refusal = error;
-      return mayWait && (isTemporary(error) || isLeaseLost(error));
+      return isLeaseLost(error) ? mayWait || timeoutMs !== undefined : mayJoinAgain(error, { mayWait, timeoutMs });
     };
     try {
       return await persistently(client, signal, attempt, mayPass);
     } catch (error) {
       if (!bounds.isTimedOut) throw error;
-      throw await timeoutError(client, queuePrefix(name), queue, queue?.lastRefusal ?? refusal);
+      throw await timeoutError(client, queuePrefix(name), queue, queue?.lastRefusal ?? refusal, metadata);
     }
   });
 }
@@ -184,18 +189,23 @@ export function isLeaseLost(error: unknown): boolean {
   return isEtcdError(error) && error.reason === "leaseNotFound";
 }
 
-/** Never rejects: when the server cannot be reached, the lease runs out by itself. */
-export function endSession(session: Session, ttl: number): Promise<void> {
-  return session.close({ timeoutMs: Math.max(1, ttl) * 1000 }).catch(() => {});
+/** How the lease of a lock, a term or an announcement is granted and revoked. */
+export interface LeaseOptions extends Pick<CallOptions, "metadata"> {
+  readonly ttl: number;
 }
 
-function heldOf(session: Session, ownership: Ownership, ttl: number): Held {
+/** Never rejects: when the server cannot be reached, the lease runs out by itself. */
+export function endSession(session: Session, { ttl, metadata }: LeaseOptions): Promise<void> {
+  return session.close({ timeoutMs: Math.max(1, ttl) * 1000, metadata }).catch(() => {});
+}
+
+function heldOf(session: Session, ownership: Ownership, lease: LeaseOptions): Held {
   const { place, signal } = ownership;
   signal.addEventListener("abort", () => session.orphan());
   let released: Promise<void> | undefined;
   const release = (): Promise<void> => {
     ownership.release();
-    released ??= endSession(session, ttl);
+    released ??= endSession(session, lease);
     return released;
   };
   return {

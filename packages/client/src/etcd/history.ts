@@ -5,11 +5,12 @@ import { type Event, Event_EventType } from "@etcd-ts/api/mvccpb";
 import type { EtcdClient } from "../client.js";
 import { isCompactedError } from "../errors.js";
 import type { Timer } from "../transport.js";
+import type { LoopCall } from "../whole-call.js";
 
 /** The interval of the progress requests that show when the replay is complete. */
 const progressMs = 50;
 /** Gives replays a stream of their own: a progress response goes to every watch on its stream. */
-const metadata = [["etcd-ts-watch", "history"]] as const;
+const ownStream = ["etcd-ts-watch", "history"] as const;
 
 /**
  * The events of a key, oldest first, up to the revision at which this begins. After a compaction the first is the put of the
@@ -18,17 +19,17 @@ const metadata = [["etcd-ts-watch", "history"]] as const;
 export async function* keyHistory(
   client: EtcdClient,
   key: string,
-  signal: AbortSignal,
+  call: LoopCall,
 ): AsyncGenerator<Event, void, undefined> {
   for (let compacted = 0, hasYielded = false; ; ) {
     try {
-      const { header, kvs } = await client.kv.get(key, { keysOnly: true, signal });
-      const [oldest] = compacted === 0 ? [] : (await client.kv.get(key, { revision: compacted, signal })).kvs;
+      const { header, kvs } = await client.kv.get(key, { ...call, keysOnly: true });
+      const [oldest] = compacted === 0 ? [] : (await client.kv.get(key, { ...call, revision: compacted })).kvs;
       if (oldest !== undefined) {
         hasYielded = true;
         yield { type: Event_EventType.PUT, kv: oldest, prevKv: undefined };
       }
-      for await (const event of replay(client, key, compacted + 1, kvs[0]?.modRevision ?? header.revision, signal)) {
+      for await (const event of replay(client, key, compacted + 1, kvs[0]?.modRevision ?? header.revision, call)) {
         hasYielded = true;
         yield event;
       }
@@ -47,10 +48,11 @@ async function* replay(
   key: string,
   first: number,
   last: number,
-  signal: AbortSignal,
+  call: LoopCall,
 ): AsyncGenerator<Event, void, undefined> {
   if (first > last) return;
-  const watcher = client.watch(key, { startRevision: first, prevKv: true, signal, metadata });
+  const metadata = [...(call.metadata ?? []), ownStream];
+  const watcher = client.watch(key, { ...call, startRevision: first, prevKv: true, metadata });
   let timer: Timer | undefined;
   const askLater = (): void => {
     timer = client.clock.setTimer(progressMs, () => {

@@ -1,19 +1,22 @@
 /** Keys below a prefix, named without it, with typed values. */
 
 import type { KeyValue } from "@etcd-ts/api/mvccpb";
-import { bounded, type Wait } from "../bounds.js";
+import { bounded } from "../bounds.js";
+import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { ConcurrencyError } from "../concurrency/errors.js";
 import { pageLimit } from "../kv.js";
-import { type Loop, leavable } from "../leavable.js";
+import type { Loop } from "../leavable.js";
 import { type Compare, compare, type ExpiringOp, type Op, op } from "../ops.js";
-import { callRules, check, checkOptions, is, type Rules, waitRules } from "../options.js";
+import { check, checkOptions, is } from "../options.js";
+import { beforeWrite, loopCall, wholeCall } from "../whole-call.js";
 import type { Codec, InvalidValueError } from "./codec.js";
 import { type Change, Entries, type Entry, entryOf } from "./entries.js";
 import { checkExpiry, type ExpiryOptions, expiringTxn } from "./expiry.js";
 import { type FollowedState, followPrefix, valuesOf } from "./follow.js";
 import { keyHistory } from "./history.js";
-import { descendingPages, readKeys, watchEvents } from "./reads.js";
+import { checkDeleteAll, revisionToRead, rulesOf } from "./method-rules.js";
+import { currentAndLaterEvents, readKeys, readPages, watchEvents } from "./reads.js";
 
 /** The options of `Etcd.keyspace`. */
 export interface KeyspaceOptions {
@@ -25,19 +28,29 @@ export interface KeyspaceOptions {
 }
 
 /** A part of a keyspace. */
-export interface PrefixOptions extends Wait {
+export interface PrefixOptions extends CallOptions {
   /** Only the keys that start with this, after the keyspace's own prefix. */
   readonly prefix?: string | undefined;
 }
 
 export interface ListOptions extends PrefixOptions {
+  /** Reads the keys as they were at this revision; 0 = now. */
+  readonly revision?: number | undefined;
   /** At most so many entries; 0 = all. */
   readonly limit?: number | undefined;
-  /** By descending key. */
+  /** Lists by descending key. */
   readonly reverse?: boolean | undefined;
 }
 
-export interface FollowOptions extends Wait {
+/** Where a watch begins. It takes at most one of the two. */
+interface WatchStart extends CallOptions {
+  /** The first revision whose changes are wanted. */
+  readonly fromRevision?: number | undefined;
+  /** Yields the current state first: a put for each key that exists, and for `watchKey` a deletion if its key does not. */
+  readonly withCurrent?: boolean | undefined;
+}
+
+export interface FollowOptions extends PrefixOptions {
   /** A key that is overwritten with a value that cannot be decoded keeps its previous value, instead of leaving the map. */
   readonly keepLastValid?: boolean | undefined;
 }
@@ -60,20 +73,6 @@ export interface KeyspaceCompares {
   absent(key: string): Compare;
 }
 
-const readRules: Rules = { ...callRules, revision: is.integer };
-const getRules: Rules = { ...readRules, serializable: is.boolean, notBefore: is.integer };
-const expiryRules: Rules = { lease: is.id, ttl: is.positive };
-const putRules: Rules = { ...callRules, ...expiryRules, ifRevision: is.integer };
-const deleteRules: Rules = { ...callRules, ifRevision: is.integer };
-const prefixRules: Rules = { ...callRules, prefix: is.string };
-const watchRules: Rules = {
-  ...waitRules,
-  fromRevision: is.integer,
-  startRevision: 'use "fromRevision"',
-  revision: 'use "fromRevision"',
-};
-const notInTxn = "make it a condition of the transaction";
-const oneKeyOnly = "a condition applies to one key";
 /** Conflicts after which `update` gives up, and its longest pause between two attempts. */
 const conflictsMax = 1000;
 const conflictPauseMsMax = 100;
@@ -82,11 +81,14 @@ const conflictPauseMsMax = 100;
 export class Keyspace<T> {
   readonly op: KeyspaceOps<T> = {
     put: (key, value, options = {}): ExpiringOp => {
-      const { ttl, ...rest } = checkExpiry("op.put", options, { ...expiryRules, ifRevision: notInTxn });
+      const { ttl, ...rest } = checkExpiry("op.put", options, rulesOf.opPut);
       const put = op.put(this.#entries.fullKey(key), this.#entries.encode(key, value), rest);
       return ttl === undefined ? put : { ...put, ttl };
     },
-    delete: (key) => op.delete(this.#entries.fullKey(key)),
+    delete: (key, options?: unknown) => {
+      if (is.object.accepts(options)) checkOptions("op.delete", { ...(options as object) }, rulesOf.opDelete);
+      return op.delete(this.#entries.fullKey(key));
+    },
   };
   readonly compare: KeyspaceCompares = {
     revision: (key, revision) => compare.modRevision(this.#entries.fullKey(key), "=", revision),
@@ -104,47 +106,45 @@ export class Keyspace<T> {
     this.#entries = new Entries(check("the prefix", prefix, is.name), codec, onInvalid);
   }
 
-  /** `revision`: as it was then. Rejects with `InvalidValueError` when the value cannot be decoded. */
-  async get(key: string, options: Wait & { readonly revision?: number } = {}): Promise<Entry<T> | undefined> {
-    const { kvs } = await this.#client.kv.get(this.#entries.fullKey(key), checkOptions("get", options, getRules));
+  /** Reads a key now, or as it was at `revision`. Rejects with `InvalidValueError` when the value cannot be decoded. */
+  async get(key: string, options: CallOptions & { readonly revision?: number } = {}): Promise<Entry<T> | undefined> {
+    const { kvs } = await this.#client.kv.get(this.#entries.fullKey(key), checkOptions("get", options, rulesOf.get));
     return this.#decode(kvs[0]);
   }
 
   /** The entry of each key, or undefined, in the order of the keys and all at one revision. Rejects as `get` does. */
   async getMany(
     keys: readonly string[],
-    options: Wait & { readonly revision?: number } = {},
+    options: CallOptions & { readonly revision?: number } = {},
   ): Promise<(Entry<T> | undefined)[]> {
     const names = check("the keys", keys, is.array).map((key) => this.#entries.fullKey(key));
-    const { timeoutMs, ...call } = checkOptions("getMany", options, readRules);
-    const pairs = await bounded(this.#client.clock, { ...call, timeoutMs }, ({ signal }) =>
-      readKeys(this.#client, names, { ...call, signal }),
-    );
+    const checked = checkOptions("getMany", options, rulesOf.getMany);
+    const pairs = await readKeys(this.#client, names, checked, wholeCall(this.#client.clock, checked));
     return pairs.map((kv) => this.#decode(kv));
   }
 
   /** The number of keys, including those whose values cannot be decoded. */
-  async count(options: PrefixOptions = {}): Promise<number> {
-    const { prefix = "", signal, timeoutMs } = checkOptions("count", options, prefixRules);
-    const range = { prefix: true, countOnly: true, signal, timeoutMs };
+  async count(options: PrefixOptions & Pick<ListOptions, "revision"> = {}): Promise<number> {
+    const checked = checkOptions("count", options, rulesOf.count);
+    const { prefix = "", signal, timeoutMs, metadata } = checked;
+    const range = { prefix: true, countOnly: true, revision: revisionToRead(checked), signal, timeoutMs, metadata };
     return (await this.#client.kv.get(this.#entries.fullKey(prefix), range)).count;
   }
 
   /** Whole seconds until the key expires; Infinity when it never does, and undefined when there is no such key. */
-  async remainingTtl(key: string, wait: Wait = {}): Promise<number | undefined> {
+  async remainingTtl(key: string, wait: CallOptions = {}): Promise<number | undefined> {
     const name = this.#entries.fullKey(key);
-    return bounded(this.#client.clock, checkOptions("remainingTtl", wait, waitRules), async ({ signal }) => {
-      for (let expired = 0n; ; ) {
-        const [kv] = (await this.#client.kv.get(name, { signal })).kvs;
-        if (kv === undefined) return undefined;
-        if (kv.lease === 0n) return Number.POSITIVE_INFINITY;
-        if (kv.lease === expired) return 0;
-        const { ttl } = await this.#client.lease.timeToLive(kv.lease, { signal });
-        if (ttl >= 0) return ttl;
-        // The key is gone with its lease, about to go, or was written again meanwhile.
-        expired = kv.lease;
-      }
-    });
+    const call = wholeCall(this.#client.clock, checkOptions("remainingTtl", wait, rulesOf.remainingTtl));
+    for (let expired = 0n; ; ) {
+      const [kv] = (await this.#client.kv.get(name, call)).kvs;
+      if (kv === undefined) return undefined;
+      if (kv.lease === 0n) return Number.POSITIVE_INFINITY;
+      if (kv.lease === expired) return 0;
+      const { ttl } = await this.#client.lease.timeToLive(kv.lease, call);
+      if (ttl >= 0) return ttl;
+      // The key is gone with its lease, about to go, or was written again meanwhile.
+      expired = kv.lease;
+    }
   }
 
   /**
@@ -158,7 +158,7 @@ export class Keyspace<T> {
     value: T,
     options: ExpiryOptions & { readonly ifRevision?: number } = {},
   ): Promise<Entry<T> | undefined> {
-    const { ifRevision, lease = 0n, ttl, ...call } = checkExpiry("put", options, putRules);
+    const { ifRevision, lease = 0n, ttl, ...call } = checkExpiry("put", options, rulesOf.put);
     const name = check("the key", key, is.name);
     if (ifRevision === undefined && ttl === undefined) {
       const [fullKey, bytes] = [this.#entries.fullKey(name), this.#entries.encode(name, value)];
@@ -191,31 +191,31 @@ export class Keyspace<T> {
     options: ExpiryOptions = {},
   ): Promise<Entry<T> | undefined> {
     check("the callback of update", change, is.function);
-    const { ttl, lease: given, ...wait } = checkExpiry("update", options, { ...waitRules, ...expiryRules });
+    const { ttl, lease: given, ...wait } = checkExpiry("update", options, rulesOf.update);
     const name = this.#entries.fullKey(key);
     const { clock } = this.#client;
+    const call = wholeCall(clock, wait);
     return bounded(clock, wait, async (bounds) => {
-      const { signal } = bounds;
       for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
-        const [kv] = (await this.#client.kv.get(name, { signal })).kvs;
+        const [kv] = (await beforeWrite(this.#client.kv.get(name, call), call)).kvs;
         // The callback gets a copy of its own, because it may change it.
         const copy = this.#decode(kv && { ...kv, value: kv.value.slice() });
         const value = await bounds.race(Promise.resolve(change(copy?.value)));
         if (value === undefined) return this.#decode(kv);
         const lease = ttl === undefined ? (given ?? kv?.lease) : undefined;
-        const written = await this.put(key, value, { ifRevision: kv?.modRevision ?? 0, lease, ttl, signal });
+        const written = await this.put(key, value, { ...call, ifRevision: kv?.modRevision ?? 0, lease, ttl });
         if (written !== undefined) return written;
-        await this.#client.sleep(Math.min(conflictPauseMsMax, 2 ** conflicts) * clock.random(), signal);
+        await this.#client.sleep(Math.min(conflictPauseMsMax, 2 ** conflicts) * clock.random(), bounds.signal);
       }
       throw new ConcurrencyError("updateConflict", JSON.stringify(name));
     });
   }
 
   /** True when a key was deleted. With `ifRevision` only the value that was written at that revision is. */
-  async delete(key: string, options: Wait & { readonly ifRevision?: number } = {}): Promise<boolean> {
-    const { ifRevision, ...call } = checkOptions("delete", options, deleteRules);
+  async delete(key: string, options: CallOptions & { readonly ifRevision?: number } = {}): Promise<boolean> {
+    const { ifRevision, ...call } = checkOptions("delete", options, rulesOf.delete);
     if (ifRevision === undefined) return (await this.#client.kv.delete(this.#entries.fullKey(key), call)).deleted > 0;
-    checkOptions("delete with ifRevision", call, { prefix: oneKeyOnly, fromKey: oneKeyOnly, rangeEnd: oneKeyOnly });
+    checkOptions("delete with ifRevision", call, rulesOf.deleteIfRevision);
     const txn = { compare: [this.compare.revision(key, ifRevision)], success: [this.op.delete(key)] };
     const { succeeded } = await this.#client.kv.txn(txn, call);
     return succeeded && ifRevision !== 0;
@@ -223,41 +223,42 @@ export class Keyspace<T> {
 
   /** Deletes every key of the keyspace, or of a part of it, at one revision. Resolves with their number. */
   async deleteAll(options: PrefixOptions = {}): Promise<number> {
-    check("the options of deleteAll", options, is.object);
-    const { prefix = "", signal, timeoutMs, ...others } = checkOptions("deleteAll", options, prefixRules);
-    // Refuse `prefix: undefined` and unknown options, because ignoring them would delete the whole keyspace.
-    if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
-    const [other] = Object.keys(others);
-    if (other !== undefined) throw new TypeError(`deleteAll has no option ${JSON.stringify(other)}`);
-    return (await this.#client.kv.delete(this.#entries.fullKey(prefix), { prefix: true, signal, timeoutMs })).deleted;
+    const { prefix = "", signal, timeoutMs, metadata } = checkDeleteAll(options);
+    const range = { prefix: true, signal, timeoutMs, metadata };
+    return (await this.#client.kv.delete(this.#entries.fullKey(prefix), range)).deleted;
   }
 
   /** The entries by ascending key, however many, all at one revision. */
   list(options: ListOptions = {}): Loop<Entry<T>> {
-    const checked = checkOptions("list", options, { ...prefixRules, limit: is.limit, reverse: is.boolean });
+    const checked = checkOptions("list", options, rulesOf.list);
     if ((checked.limit ?? 0) < 0) throw new TypeError("the option limit of list must not be negative");
-    return leavable(this.#client.clock, checked, (signal) => this.#list(checked, signal));
+    return loopCall(this.#client.clock, checked, (call) => this.#list(checked, call));
   }
 
   /**
    * Each change, without a gap and without a repetition, whatever happens to connections. Throws `CompactedError` when changes
-   * were missed, and `HistoryChangedError` after a restore. Without `fromRevision` it begins when the server has registered it:
-   * a change made meanwhile may be left out.
+   * were missed, and `HistoryChangedError` after a restore. Without `fromRevision` or `withCurrent` it begins when the server has
+   * registered it, so a change made meanwhile may be left out.
    */
-  watch(options: Wait & { readonly fromRevision?: number } = {}): Loop<Change<T>> {
-    return this.#watch(this.#entries.prefix, { prefix: true }, checkOptions("watch", options, watchRules));
+  watch(options: WatchStart & PrefixOptions = {}): Loop<Change<T>> {
+    const checked = checkOptions("watch", options, rulesOf.watch);
+    return this.#watch(this.#entries.fullKey(checked.prefix ?? ""), { prefix: true }, checked);
   }
 
   /** As `watch`, for one key. */
-  watchKey(key: string, options: Wait & { readonly fromRevision?: number } = {}): Loop<Change<T>> {
-    return this.#watch(this.#entries.fullKey(key), { prefix: false }, checkOptions("watchKey", options, watchRules));
+  watchKey(key: string, options: WatchStart = {}): Loop<Change<T>> {
+    return this.#watch(
+      this.#entries.fullKey(key),
+      { prefix: false },
+      checkOptions("watchKey", options, rulesOf.watchKey),
+    );
   }
 
   /** The puts and deletions of a key up to now, oldest first, as far back as the last compaction. */
-  history(key: string, wait: Wait = {}): Loop<Change<T>> {
+  history(key: string, wait: CallOptions = {}): Loop<Change<T>> {
     const name = this.#entries.fullKey(key);
-    return leavable(this.#client.clock, checkOptions("history", wait, waitRules), (signal) =>
-      this.#entries.changes(keyHistory(this.#client, name, signal)),
+    return loopCall(this.#client.clock, checkOptions("history", wait, rulesOf.history), (call) =>
+      this.#entries.changes(keyHistory(this.#client, name, call)),
     );
   }
 
@@ -278,34 +279,31 @@ export class Keyspace<T> {
     options: FollowOptions,
     show: (states: AsyncGenerator<FollowedState<T>, void, undefined>) => AsyncGenerator<Item, void, undefined>,
   ): Loop<Item> {
-    const { keepLastValid, ...wait } = checkOptions("follow", options, { ...waitRules, keepLastValid: is.boolean });
+    const { keepLastValid, prefix: part, ...wait } = checkOptions("follow", options, rulesOf.follow);
     const read = (kv: KeyValue, last: { readonly value: T } | undefined): { readonly value: T } | undefined =>
       this.#entries.decodeValid(kv) ?? (keepLastValid === true ? last : undefined);
-    return leavable(this.#client.clock, wait, (signal) =>
-      show(followPrefix(this.#client, this.#entries.prefix, read, signal)),
+    return loopCall(this.#client.clock, wait, (call) =>
+      show(followPrefix(this.#client, { prefix: this.#entries.prefix, part, read }, call)),
     );
   }
 
-  #watch(
-    key: string,
-    range: { readonly prefix: boolean },
-    options: Wait & { readonly fromRevision?: number },
-  ): Loop<Change<T>> {
-    const request = { ...range, startRevision: options.fromRevision, prevKv: true };
-    return leavable(this.#client.clock, options, (signal) =>
-      this.#entries.changes(watchEvents(this.#client, key, { ...request, signal })),
+  #watch(key: string, range: { readonly prefix: boolean }, options: WatchStart): Loop<Change<T>> {
+    const { fromRevision, withCurrent } = options;
+    if (withCurrent && fromRevision) throw new TypeError("a watch takes fromRevision or withCurrent, not both");
+    const events = withCurrent ? currentAndLaterEvents : watchEvents;
+    return loopCall(this.#client.clock, options, (call) =>
+      this.#entries.changes(
+        events(this.#client, key, { ...call, ...range, startRevision: fromRevision, prevKv: true }),
+      ),
     );
   }
 
-  async *#list(options: ListOptions, signal: AbortSignal): AsyncGenerator<Entry<T>, void, undefined> {
+  async *#list(options: ListOptions, call: CallOptions): AsyncGenerator<Entry<T>, void, undefined> {
     const prefix = this.#entries.fullKey(options.prefix ?? "");
     let remaining = options.limit || Number.POSITIVE_INFINITY;
     const limit = Math.min(remaining, pageLimit);
-    const pages =
-      options.reverse === true
-        ? descendingPages(this.#client, prefix, { limit, signal })
-        : this.#client.kv.responses(prefix, { prefix: true, pageLimit: limit, signal });
-    for await (const { kvs } of pages) {
+    const pages = { limit, reverse: options.reverse === true, revision: revisionToRead(options) ?? 0 };
+    for await (const kvs of readPages(this.#client, prefix, pages, call)) {
       for (const kv of kvs) {
         const entry = this.#entries.decodeValid(kv);
         if (entry === undefined) continue;

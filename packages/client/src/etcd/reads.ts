@@ -1,33 +1,34 @@
 /** Reads of a keyspace that take several calls. Each sees one revision. */
 
-import { isEtcdError } from "@etcd-ts/api";
-import type { Event, KeyValue } from "@etcd-ts/api/mvccpb";
+import { isEtcdError, nextKey } from "@etcd-ts/api";
+import { createKeyValue, type Event, Event_EventType, type KeyValue } from "@etcd-ts/api/mvccpb";
 import type { CallOptions } from "../caller.js";
 import type { EtcdClient } from "../client.js";
 import { readPairs } from "../concurrency/queue.js";
-import { wireRange } from "../keys.js";
+import { toBytes, wireRange } from "../keys.js";
 import { op } from "../ops.js";
-import { backOff, isTemporary } from "../persist.js";
+import { backOff, isTemporary, persistently } from "../persist.js";
 import type { WatchOptions } from "../watch.js";
 
 /** Source: etcd's default of --max-txn-ops. */
 const txnOpsMax = 128;
 
-/** The pairs under a prefix by descending key, in pages of `limit`. */
-export async function* descendingPages(
+/** The pairs under a prefix by key, in pages of `limit`. `revision` 0 stands for that of the first page. */
+export async function* readPages(
   client: EtcdClient,
   prefix: string,
-  { limit, signal }: { readonly limit: number; readonly signal: AbortSignal },
-): AsyncGenerator<{ readonly kvs: readonly KeyValue[] }, void, undefined> {
-  const range = wireRange(prefix, { prefix: true });
-  const sort = { by: "KEY", order: "DESCEND" } as const;
-  for (let { rangeEnd } = range, revision = 0; ; ) {
-    const page = await client.kv.get(range.key, { rangeEnd, sort, limit, revision, signal });
-    revision ||= page.header.revision;
-    yield page;
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return;
-    rangeEnd = last.key;
+  { limit, reverse, revision }: { readonly limit: number; readonly reverse: boolean; readonly revision: number },
+  call: CallOptions,
+): AsyncGenerator<readonly KeyValue[], void, undefined> {
+  const sort = { by: "KEY", order: reverse ? "DESCEND" : "ASCEND" } as const;
+  for (let { key, rangeEnd } = wireRange(prefix, { prefix: true }); ; ) {
+    const { header, kvs, more } = await client.kv.get(key, { ...call, rangeEnd, sort, limit, revision });
+    if (revision <= 0) revision = header.revision;
+    yield kvs;
+    const last = kvs.at(-1);
+    if (!more || last === undefined) return;
+    if (reverse) rangeEnd = last.key;
+    else key = nextKey(last.key);
   }
 }
 
@@ -35,13 +36,14 @@ export async function* descendingPages(
 export async function readKeys(
   client: EtcdClient,
   keys: readonly string[],
-  options: CallOptions & { readonly revision?: number | undefined },
+  { revision = 0 }: { readonly revision?: number | undefined },
+  call: CallOptions,
 ): Promise<(KeyValue | undefined)[]> {
   const pairs: (KeyValue | undefined)[] = [];
-  for (let { revision = 0 } = options, count = txnOpsMax; pairs.length < keys.length; ) {
+  for (let count = txnOpsMax; pairs.length < keys.length; ) {
     const reads = keys.slice(pairs.length, pairs.length + count).map((key) => op.get(key, { revision }));
     try {
-      const response = await client.kv.txn({ success: reads }, options);
+      const response = await client.kv.txn({ success: reads }, call);
       revision ||= response.header.revision;
       pairs.push(...reads.map((_, index) => readPairs(response, index)[0]));
     } catch (error) {
@@ -51,6 +53,38 @@ export async function readKeys(
     }
   }
   return pairs;
+}
+
+/**
+ * A put for each key that exists, oldest first, and then the events that follow that read. For a single key that does not
+ * exist, the first event is a deletion at the revision of the read.
+ */
+export async function* currentAndLaterEvents(
+  client: EtcdClient,
+  key: string,
+  options: WatchOptions & { readonly signal: AbortSignal },
+): AsyncGenerator<Event, void, undefined> {
+  const { prefix, signal, metadata } = options;
+  const read = async (): Promise<{ readonly pairs: KeyValue[]; readonly revision: number }> => {
+    const state = { pairs: [] as KeyValue[], revision: 0 };
+    for await (const { header, kvs } of client.kv.responses(key, { prefix, signal, metadata })) {
+      state.revision ||= header.revision;
+      state.pairs.push(...kvs);
+    }
+    return state;
+  };
+  const mayPass = (error: unknown): boolean =>
+    isTemporary(error) || (isEtcdError(error) && error.reason === "compacted");
+  const { pairs, revision } = await persistently(client, signal, read, mayPass);
+  // The watch starts before the first yield, so that a compaction cannot overtake a slow consumer.
+  const later = watchEvents(client, key, { ...options, startRevision: revision + 1 });
+  if (prefix !== true && pairs.length === 0) {
+    const kv = { ...createKeyValue(), key: toBytes(key), modRevision: revision };
+    yield { type: Event_EventType.DELETE, kv, prevKv: undefined };
+  }
+  pairs.sort((a, b) => a.modRevision - b.modRevision);
+  for (const kv of pairs.splice(0)) yield { type: Event_EventType.PUT, kv, prevKv: undefined };
+  yield* later;
 }
 
 /** Starts a watch at once, and starts it again where it stopped when the server refuses it for a while. */

@@ -41,6 +41,9 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
   /** What was sent before the stream was opened. */
   #early: { readonly bytes: Uint8Array; readonly last: boolean }[] = [];
   #halfClosed = false;
+  /** The number of messages that the caller has tried to send, and the size of the last one. */
+  #messageCount = 0;
+  #lastSizeBytes = 0;
   #headersSeen = false;
   #encoding: string | undefined;
   #reader: MessageReader | undefined;
@@ -257,7 +260,13 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
     const final: Status = truncated ? { code: StatusCode.internal, message: "unexpected EOF" } : status;
     // The server has finished the call, but our side of the stream may still be open.
     if (this.#stream !== undefined) this.#config.connection.reset(this.#stream, ErrorCode.noError);
-    this.#finish({ ...final, unprocessed: false });
+    this.#finish({ ...final, unprocessed: this.#refusesRequestSize(final) });
+  }
+
+  /** Whether the server has refused the call's only message unread. A proxy uses the same text for a response, with its size. */
+  #refusesRequestSize({ code, message }: Status): boolean {
+    if (code !== StatusCode.resourceExhausted || this.#messageCount !== 1) return false;
+    return message.startsWith(`grpc: received message larger than max (${this.#lastSizeBytes} vs. `);
   }
 
   #malformed(message: string): void {
@@ -273,9 +282,11 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
     if (this.ended || this.#halfClosed) return false;
     const { connection } = this.#config;
     const sizeMax = connection.limits.sendMessageBytesMax;
+    this.#messageCount++;
+    this.#lastSizeBytes = sizeBytes;
     if (sizeBytes > sizeMax) {
       const message = `trying to send message larger than max (${sizeBytes} vs. ${sizeMax})`;
-      this.#abort({ code: StatusCode.resourceExhausted, message });
+      this.#abort({ code: StatusCode.resourceExhausted, message }, { isUnsent: this.#messageCount === 1 });
       return false;
     }
     const earlyBytes = this.#early.reduce((sum, { bytes }) => sum + bytes.length, 0);
@@ -308,9 +319,9 @@ export class GrpcClientCall implements ClientCall, StreamSink, TimerEntry {
 
   // --- the end ---
 
-  #abort(status: Status): void {
+  #abort(status: Status, { isUnsent = false } = {}): void {
     if (this.ended) return;
-    const unprocessed = this.#stream === undefined;
+    const unprocessed = isUnsent || this.#stream === undefined;
     if (this.#stream !== undefined) this.#config.connection.reset(this.#stream, ErrorCode.cancel);
     this.#finish({ ...status, unprocessed });
   }

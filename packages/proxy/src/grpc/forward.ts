@@ -149,7 +149,8 @@ async function relay(
     const { message, status } = await askOnce(upstream, request);
     // The client would take the refusal of a second copy for that of its whole attempt, so it has to send the copy itself.
     const isInDoubt = status.wasSent === true && upstream.hasPosition;
-    if (status.unprocessed && !isInDoubt && attempt < attemptsMax) continue;
+    const isTooLarge = status.code === StatusCode.resourceExhausted;
+    if (status.unprocessed && !isTooLarge && !isInDoubt && attempt < attemptsMax) continue;
     if (status.code !== StatusCode.ok || message === undefined) return call.end(status);
     if (!fits(message.length)) return;
     if (order === undefined || order.accepts(path, request, message, before)) {

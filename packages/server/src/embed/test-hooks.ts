@@ -23,7 +23,7 @@ export interface TestHooks {
 /**
  * A member for the tests of a file or suite, empty before each of them. It is there once tests run. It keeps its data in memory
  * unless the options name a data directory or set `memory: false`. The announcements, campaigns and waits for locks that a test
- * leaves behind end with it, and its history is compacted away.
+ * leaves behind end with it, and its history is compacted away. The subtests of node:test are part of their parent.
  */
 export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick<EmbeddedEtcd, "client" | "endpoints"> {
   let etcd: EmbeddedEtcd | undefined;
@@ -41,18 +41,25 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
     });
   });
   let test: AbortController | undefined;
-  const endTest = async (): Promise<void> => {
+  let running: TestContext | undefined;
+  const endTest = (): void => {
+    running = undefined;
     test?.abort();
     if (etcd !== undefined) etcd.client.client.scope = undefined;
   };
-  hooks.beforeEach(async () => {
-    await endTest();
+  // The context is taken from `this`, because Jest and Vitest give a hook's parameter meanings of their own.
+  hooks.beforeEach(async function (this: TestContext | undefined) {
+    if (isSubtest(this, running)) return;
+    endTest();
+    running = this;
     await started().reset();
     await forgetHistory(started());
     test = new AbortController();
     started().client.client.scope = test.signal;
   });
-  hooks.afterEach?.(endTest);
+  hooks.afterEach?.(async function (this: TestContext | undefined) {
+    if (!isSubtest(this, running)) endTest();
+  });
   afterAll(async () => {
     await etcd?.close();
   });
@@ -64,6 +71,17 @@ export function etcdForTests(hooks: TestHooks, options: EmbedOptions = {}): Pick
       return started().endpoints;
     },
   };
+}
+
+/** What node:test tells a hook about its test. The signal is aborted when the test has ended. */
+interface TestContext {
+  readonly fullName?: string;
+  readonly signal?: AbortSignal;
+}
+
+/** Counting the hooks would not do, because node:test runs no `afterEach` for a test that skips itself. */
+function isSubtest(test: TestContext | undefined, parent: TestContext | undefined): boolean {
+  return parent?.signal?.aborted === false && test?.fullName?.startsWith(`${parent.fullName} > `) === true;
 }
 
 /** A compaction keeps the events of its own revision, so the last revision is that of a key that no test uses. */

@@ -1,0 +1,125 @@
+/**
+ * The options of a keyspace's methods and of `commit`. A method refuses another method's option only where ignoring it would
+ * give a wrong result, because programs pass one object to several methods. tests/contract/sdk-options.test.ts has the table.
+ */
+
+import type { Compare, ExpiringOp, Txn } from "../ops.js";
+import { type Advice, callRules, check, checkOptions, is, lenientCallRules, type Rules, whenSet } from "../options.js";
+
+const inCommit = 'make it a condition in "if" of commit';
+const asCondition = 'use compare.revision(key, revision) in "if" of commit';
+const asFence = "use commit({ if: [lock.fence], then: [...] })";
+const oneKeyOnly = "a condition applies to one key";
+const notInUpdate = 'update compares the revision that it has read; use put with "ifRevision"';
+const wholeHistory = "it yields all changes, oldest first";
+
+const expiry: Rules = { lease: is.id, ttl: is.positive };
+const noConditions: Rules = { fence: whenSet(asFence), if: whenSet(inCommit) };
+const conditional: Rules = {
+  ...noConditions,
+  ifRevision: is.integer,
+  revision: (_, { ifRevision, fence }) => (ifRevision === undefined && !fence ? 'use "ifRevision"' : undefined),
+};
+const operation: Rules = { ...noConditions, ifRevision: asCondition, revision: asCondition };
+const read: Rules = { ...callRules, revision: is.integer };
+const watchKey: Rules = {
+  ...lenientCallRules,
+  fromRevision: is.integer,
+  withCurrent: is.boolean,
+  startRevision: 'use "fromRevision"',
+  revision: 'use "fromRevision"',
+};
+/** The low-level client's `prefix: true` asks for what a loop over a keyspace does anyway. */
+const watchedPart: Rules = { prefix: { ...is.string, convert: (value) => (typeof value === "boolean" ? "" : value) } };
+
+const noRevision =
+  (advice: string): Advice =>
+  (_, options) =>
+    revisionToRead(options) ? advice : undefined;
+
+type Method =
+  | ("get" | "getMany" | "count" | "list" | "remainingTtl" | "history")
+  | ("put" | "update" | "delete" | "deleteIfRevision" | "opPut" | "opDelete")
+  | ("watch" | "watchKey" | "follow");
+
+export const rulesOf: Readonly<Record<Method, Rules>> = {
+  get: { ...read, serializable: is.boolean, notBefore: is.integer },
+  getMany: read,
+  count: { ...read, prefix: is.string },
+  list: { ...read, prefix: is.string, limit: is.limit, reverse: is.boolean },
+  remainingTtl: { ...lenientCallRules, revision: noRevision("only the current TTL is known") },
+  history: {
+    ...lenientCallRules,
+    revision: noRevision('use get with "revision"'),
+    fromRevision: (value) => (Number(value) > 1 ? 'use watchKey with "fromRevision"' : undefined),
+    limit: whenSet(wholeHistory),
+    reverse: whenSet(wholeHistory),
+  },
+  put: { ...callRules, ...expiry, ...conditional },
+  update: { ...lenientCallRules, ...expiry, ...noConditions, ifRevision: notInUpdate, revision: notInUpdate },
+  delete: { ...callRules, ...conditional },
+  deleteIfRevision: { prefix: oneKeyOnly, fromKey: oneKeyOnly, rangeEnd: oneKeyOnly },
+  opPut: { ...expiry, ...operation },
+  opDelete: operation,
+  watch: { ...watchKey, ...watchedPart },
+  watchKey,
+  follow: {
+    ...lenientCallRules,
+    ...watchedPart,
+    keepLastValid: is.boolean,
+    revision: noRevision('use list with "revision", or watch with "fromRevision"'),
+  },
+};
+
+/** A program may pass a lock or a term as the options, for its signal. Its `revision` does not ask for old data. */
+export function revisionToRead<T>(options: { readonly revision?: T }): T | undefined {
+  return "fence" in options && "isHeld" in options ? undefined : options.revision;
+}
+
+/** Refuses everything that is not known, also `prefix: undefined`, because ignoring it would delete the whole keyspace. */
+export function checkDeleteAll<T extends object>(options: T): T {
+  const rules: Rules = { ...callRules, prefix: is.string };
+  const advice = "to delete some keys, use { prefix }, or commit with op.delete for each";
+  check("the options of deleteAll", options, {
+    expected: `an object with options (${advice})`,
+    accepts: () =>
+      is.object.accepts(options) && (isPlain(options) || Object.keys(rules).some((name) => name in options)),
+  });
+  const checked = checkOptions("deleteAll", options, { ...rules, ...operation });
+  if ("prefix" in options) check("the option prefix of deleteAll", options.prefix, is.string);
+  const other = Object.keys(options).find((name) => !Object.hasOwn(rules, name));
+  if (other !== undefined) throw new TypeError(`deleteAll has no option ${JSON.stringify(other)}; ${advice}`);
+  return checked;
+}
+
+/** Whether it is an object literal of any realm, and no collection. */
+function isPlain(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const isIterable = Symbol.iterator in value || Symbol.asyncIterator in value;
+  return !isIterable && (prototype === null || Object.getPrototypeOf(prototype) === null);
+}
+
+/** Refuses an expiry or a condition that stands beside a transaction, unless the transaction has it or does not need it. */
+export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn): Rules {
+  const puts = (): readonly Readonly<Record<"ttl" | "lease", unknown>>[] =>
+    [...success, ...failure].flatMap(({ ttl, request }: ExpiringOp) =>
+      request?.kind === "requestPut" ? { ttl, lease: request.value.lease } : [],
+    );
+  const inPut =
+    (name: "ttl" | "lease"): Advice =>
+    (value) => {
+      const isTaken = puts().some((put) => String(put[name]) === String(value));
+      const isLost = Boolean(value) && !isTaken && puts().some(({ ttl, lease }) => !ttl && !lease);
+      return isLost ? `use a keyspace's op.put(key, value, { ${name} })` : undefined;
+    };
+  const compares = (value: unknown): boolean =>
+    compare.some(({ targetUnion }) => String(targetUnion?.value) === String(value));
+  return {
+    ttl: inPut("ttl"),
+    lease: inPut("lease"),
+    revision: (value, { fence }) => (compares(value) || fence ? undefined : asCondition),
+    ifRevision: (value) => (compares(value) ? undefined : asCondition),
+    fence: (value) => (!value || compares((value as Compare).targetUnion?.value) ? undefined : asFence),
+    if: (value) => (Array.isArray(value) && value.length > compare.length ? "put it in the first argument" : undefined),
+  };
+}

@@ -1,0 +1,327 @@
+/** Every method of the high-level SDK against every option: it takes effect, is refused, or changes nothing. */
+
+import {
+  connect,
+  Etcd,
+  EtcdClient,
+  EtcdError,
+  Keyspace,
+  Mutex,
+  nodeClock,
+  Session,
+  SocketTransport,
+  stm,
+} from "@etcd-ts/client";
+import { startEtcd } from "@etcd-ts/server";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+
+let server;
+let other;
+let etcd;
+let keys;
+let held;
+let lease;
+/** The revision at which "a" was first written, before "b" existed. */
+let old;
+/** The requests of the client under test. */
+let sent = [];
+/** A simulated outage of 15 seconds begins before the request with this index. */
+let outageAt = -1;
+let outageLeftMs = 0;
+let skippedMs = 0;
+
+const clock = { ...nodeClock, now: () => nodeClock.now() + skippedMs };
+
+function observed(sockets) {
+  return {
+    endpoints: sockets.endpoints,
+    close: () => sockets.close(),
+    async connect(timeoutMs, signal) {
+      if (sent.length === outageAt) {
+        const waitedMs = Math.min(outageLeftMs, timeoutMs ?? outageLeftMs);
+        skippedMs += waitedMs;
+        outageLeftMs -= waitedMs;
+        if (outageLeftMs > 0) throw new EtcdError({ code: 4, message: "context deadline exceeded" });
+      }
+      const connection = await sockets.connect(undefined, signal);
+      return {
+        open(path, options, receiver) {
+          // All leases share the stream of renewals, so it belongs to no call.
+          if (!path.endsWith("KeepAlive")) sent.push({ path, ...options });
+          return connection.open(path, { ...options, timeoutMs: undefined }, receiver);
+        },
+      };
+    },
+  };
+}
+
+beforeAll(async () => {
+  server = await startEtcd({ memory: true });
+  other = connect(server.endpoints, { timeoutMs: 0 });
+  const sockets = new SocketTransport({
+    endpoints: server.endpoints,
+    clock: nodeClock,
+    dialTimeoutMs: 60_000,
+    waitForReady: true,
+    keepaliveTimeMs: 0,
+  });
+  etcd = new Etcd(new EtcdClient({ transport: observed(sockets), clock }));
+  keys = etcd.keyspace("k/");
+  held = await other.campaign("election", "me", { ttl: 600 });
+  lease = (await other.client.lease.grant(900)).id;
+});
+afterAll(async () => {
+  etcd?.close();
+  other?.close();
+  await server?.close();
+});
+
+async function reset() {
+  const theirs = other.keyspace("k/");
+  await theirs.deleteAll();
+  old = (await theirs.put("a", "1")).revision;
+  await other.client.kv.compact(old);
+  await other.commit({ then: [theirs.op.put("a", "2"), theirs.op.put("b", "3", { lease })] });
+  sent = [];
+  outageAt = -1;
+}
+beforeEach(reset);
+
+/** The keys under a prefix as text, with the TTLs of their leases. */
+async function stored(prefix = "k/") {
+  const shown = [];
+  for await (const entry of other.keyspace(prefix).list()) {
+    const ttl = entry.lease && (await other.client.lease.timeToLive(entry.lease)).grantedTtl;
+    shown.push(ttl ? `${entry.value}/${ttl}` : entry.value);
+  }
+  return shown.join(" ");
+}
+
+async function take(loop, count = Number.POSITIVE_INFINITY) {
+  const items = [];
+  for await (const item of loop) if (items.push(item) === count) break;
+  return items;
+}
+
+const values = (entries) => entries.map((entry) => (entry?.entry ?? entry)?.value ?? "-").join(" ");
+const first = async (loop) => (await take(loop, 1))[0];
+const written = (write) => write.then(() => stored());
+const holding = async (taking) => {
+  await using _ = await taking;
+  return await stored("k/held/");
+};
+const from = (options) => (options.withCurrent ? options : { fromRevision: old, ...options });
+
+/** Makes "a" invalid after the loop has shown its first state, and returns the second. */
+async function followed(method, options) {
+  const decode = (bytes) => String(JSON.parse(String(Buffer.from(bytes))));
+  const loop = etcd.keyspace("k/", { decode }, { onInvalid() {} })[method](options);
+  await loop.next();
+  await other.commit({ then: [keys.op.put("a", "{"), keys.op.put("b", "4")] });
+  const state = await first(loop);
+  return [...(state instanceof Map ? state : state.values)].join(" ");
+}
+
+async function led(options) {
+  const work = async () => Promise.reject({ shown: await stored("k/held/") });
+  return etcd.lead("k/held", "v", work, options).catch((error) => error.shown ?? Promise.reject(error));
+}
+
+const optionValues = () => ({
+  revision: old,
+  ifRevision: old,
+  fromRevision: old + 1,
+  withCurrent: true,
+  fence: held.fence,
+  if: [held.fence],
+  ttl: 700,
+  lease,
+  prefix: "b",
+  limit: 1,
+  reverse: true,
+  keepLastValid: true,
+  holder: "me",
+  requestId: "the program's own",
+});
+
+const refused = (names) => Object.fromEntries(names.split(" ").map((name) => [name, TypeError]));
+const noConditions = refused("revision ifRevision fence if");
+const expiring = { ttl: "v/700 3/900", lease: "v/900 3/900" };
+const following = { prefix: "b,4", keepLastValid: "a,2 b,4", ...refused("revision") };
+const locking = { ttl: "/700", holder: "me/600" };
+const misplaced = { ...noConditions, ...refused("ttl lease") };
+const putA = (options?) => ({ then: [keys.op.put("a", "v", options)] });
+
+/** Each method's call, its result without options, and the options that change the result. All others must not. */
+const methods = {
+  get: [async (o) => values([await keys.get("a", o)]), "2", { revision: "1", ...refused("prefix") }],
+  getMany: [async (o) => values(await keys.getMany(["a", "b"], o)), "2 3", { revision: "1 -" }],
+  count: [(o) => keys.count(o), 2, { revision: 1, prefix: 1 }],
+  list: [
+    async (o) => values(await take(keys.list(o))),
+    "2 3",
+    { revision: "1", prefix: "3", limit: "2", reverse: "3 2" },
+  ],
+  remainingTtl: [async (o) => (await keys.remainingTtl("b", o)) <= 900, true, refused("revision")],
+  history: [
+    async (o) => values(await take(keys.history("a", o))),
+    "1 2",
+    refused("revision fromRevision limit reverse"),
+  ],
+  put: [
+    (o) => written(keys.put("a", "v", o)),
+    "v 3/900",
+    { ...noConditions, ...expiring, ifRevision: "2 3/900", ...refused("prefix") },
+  ],
+  update: [(o) => written(keys.update("a", () => "v", o)), "v 3/900", { ...noConditions, ...expiring }],
+  delete: [
+    (o) => written(keys.delete("a", o)),
+    "3/900",
+    { ...noConditions, ifRevision: "2 3/900", ...refused("prefix") },
+  ],
+  deleteAll: [
+    (o) => written(keys.deleteAll(o)),
+    "",
+    { ...misplaced, ...refused("fromRevision withCurrent limit reverse keepLastValid holder requestId"), prefix: "2" },
+  ],
+  watch: [
+    async (o) => values([await first(keys.watch(from(o)))]),
+    "1",
+    { fromRevision: "2", withCurrent: "2", prefix: "3", ...refused("revision") },
+  ],
+  watchKey: [
+    async (o) => values([await first(keys.watchKey("a", from(o)))]),
+    "1",
+    { fromRevision: "2", withCurrent: "2", ...refused("revision") },
+  ],
+  follow: [(o) => followed("follow", o), "b,4", following],
+  followWithRevision: [(o) => followed("followWithRevision", o), "b,4", following],
+  commit: [(o) => written(etcd.commit(putA(), o)), "v 3/900", { ...misplaced, ...refused("prefix") }],
+  commitWithRevision: [
+    (o) => written(etcd.commitWithRevision(putA(), o)),
+    "v 3/900",
+    { ...misplaced, ...refused("prefix") },
+  ],
+  lock: [(o) => holding(etcd.lock("k/held", { ttl: 600, ...o })), "/600", locking],
+  tryLock: [(o) => holding(etcd.tryLock("k/held", { ttl: 600, ...o })), "/600", locking],
+  campaign: [(o) => holding(etcd.campaign("k/held", "v", { ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
+  announce: [(o) => holding(etcd.announce("k/held/a", "v", { ttl: 600, ...o })), "v/600", { ttl: "v/700" }],
+  lead: [(o) => led({ ttl: 600, ...o }), "v/600", { ttl: "v/700" }],
+  leader: [(o) => first(etcd.leader("election", o)), "me", {}],
+};
+const operations = {
+  "op.put": [(o) => written(etcd.commit(putA(o))), "v 3/900", { ...noConditions, ...expiring, ...refused("prefix") }],
+  "op.delete": [(o) => written(etcd.commit({ then: [keys.op.delete("a", o)] })), "3/900", noConditions],
+};
+/** Further ways through the methods that make other requests. */
+const paths = {
+  "put with a ttl": [(o) => written(keys.put("a", "v", { ...o, ttl: 700 })), expiring.ttl],
+  "update with a ttl": [(o) => written(keys.update("a", () => "v", { ...o, ttl: 700 })), expiring.ttl],
+  "commit with a ttl": [(o) => written(etcd.commit(putA({ ttl: 700 }), o)), expiring.ttl],
+  "getMany in two parts": [async (o) => (await keys.getMany(Array(129).fill("a"), o)).length, 129],
+  "get with notBefore": [async (o) => values([await keys.get("a", { ...o, notBefore: old })]), "2"],
+  "watchKey with withCurrent": [
+    async (o) => values([await first(keys.watchKey("a", { ...o, withCurrent: true }))]),
+    "2",
+  ],
+  stm: [(o) => written(stm(etcd.client, async (txn) => txn.put("k/a", await txn.get("k/b")), o)), "3 3/900"],
+};
+
+it("the table has every method", () => {
+  const names = [Etcd, Keyspace].flatMap(({ prototype }) => Object.getOwnPropertyNames(prototype));
+  const withoutCalls = ["constructor", "keyspace", "status", "on", "off", "close"];
+  expect(names.filter((name) => !withoutCalls.includes(name)).sort()).toEqual(Object.keys(methods).sort());
+});
+
+it.each(Object.entries({ ...methods, ...operations }))(
+  "%s uses, refuses or ignores each option",
+  async (_, [call, plain, changed]) => {
+    const [results, expected] = [{}, {}];
+    for (const name of Object.keys(optionValues())) {
+      await reset();
+      expected[name] = changed[name] ?? plain;
+      results[name] = await (async () => call({ [name]: optionValues()[name] }))().catch((error) =>
+        error instanceof TypeError && error.message.includes(name) && sent.length === 0 ? TypeError : error,
+      );
+    }
+    expect(results).toEqual(expected);
+  },
+);
+
+describe.each(Object.entries({ ...methods, ...paths }))("%s", (name, [call, plain]) => {
+  it("sends its metadata with every request", async () => {
+    expect(await call({ metadata: [["trace", "t"]] })).toBe(plain);
+    expect(new Set(sent.map(({ metadata }) => new Map(metadata).get("trace")))).toEqual(new Set(["t"]));
+  });
+
+  it("ends with its signal", async () => {
+    const reason = new Error("enough");
+    await expect(call({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
+    expect(await stored()).toBe("2 3/900");
+  });
+
+  it.each(name === "lead" ? [undefined] : [120_000, Number.POSITIVE_INFINITY])(
+    "outlasts an outage before any request with timeoutMs %s",
+    async (timeoutMs) => {
+      await call({});
+      for (const index of sent.map((_, at) => at)) {
+        await reset();
+        [outageAt, outageLeftMs] = [index, 15_000];
+        expect(await call({ timeoutMs })).toBe(plain);
+      }
+    },
+  );
+});
+
+it.each(["update with a ttl", "commit with a ttl", "getMany in two parts"])(
+  "the requests of %s share one deadline",
+  async (name) => {
+    [outageAt, outageLeftMs] = [0, 15_000];
+    await paths[name][0]({ timeoutMs: 120_000 });
+    expect(sent.at(-1).timeoutMs).toBeLessThanOrEqual(105_000);
+  },
+);
+
+it("a mutex's tryLock outlasts an outage only with a timeout", async () => {
+  const session = await Session.create(etcd.client, { ttl: 600 });
+  [outageAt, outageLeftMs] = [sent.length, 15_000];
+  await new Mutex(session, "k/m").tryLock({ timeoutMs: 120_000 });
+  [outageAt, outageLeftMs] = [sent.length, 15_000];
+  await expect(new Mutex(session, "k/n").tryLock()).rejects.toMatchObject({ code: 4 });
+  await session.close();
+});
+
+it("follow with a prefix leaves out the other keys from the start", async () => {
+  expect([...(await first(keys.follow({ prefix: "b" })))]).toEqual([["b", "3"]]);
+});
+
+it("withCurrent misses no write, and gives a revision for a key that does not exist", async () => {
+  const [one, all] = [keys.watchKey("new", { withCurrent: true }), keys.watch({ withCurrent: true })];
+  expect((await one.next()).value).toEqual({ type: "delete", key: "new", revision: old + 1 });
+  await all.next();
+  await other.keyspace("k/").put("new", "4");
+  expect([values(await take(one, 1)), values(await take(all, 2))]).toEqual(["4", "3 4"]);
+});
+
+it.each([
+  ["put", () => ({ ifRevision: undefined, revision: undefined, fence: false, if: null })],
+  ["put", () => ({ ifRevision: old + 1, revision: old + 1 })],
+  ["update", () => ({ metadata: { team: "a" } })],
+  ["lock", () => ({ metadata: ["tag"] })],
+  ["lock", () => ({ metadataId: 1 })],
+  ["watch", () => ({ prefix: true })],
+  ["follow", () => ({ prefix: true })],
+  ["follow", () => held],
+  ["list", () => held],
+  ["list", () => ({ limit: 0, revision: 0 })],
+  ["deleteAll", () => new AbortController()],
+])("%s still takes options that worked in 1.0.0: %s", async (name, options) => {
+  expect(await methods[name][0](options())).toBe(methods[name][1]);
+});
+
+it("commit still takes the options of its puts and the lock that fences it", async () => {
+  const shared = { ttl: 700, timeoutMs: 120_000 };
+  expect(await written(etcd.commit(putA(shared), shared))).toBe(expiring.ttl);
+  expect(await written(etcd.commit({ if: [held.fence], ...putA() }, held))).toBe("v 3/900");
+  expect(await written(etcd.commit({ then: [keys.op.delete("a")] }, shared))).toBe("3/900");
+});
