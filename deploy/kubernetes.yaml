@@ -152,6 +152,7 @@ spec:
             - { name: ETCD_CLUSTER_SIZE_FILE, value: "/etc/etcd/size/cluster-size" }
             - { name: ETCD_DATA_DIR, value: "/var/lib/etcd/data" }
             - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(ETCD_NAME).etcd-members:2380" }
+            - { name: ETCD_INITIAL_CLUSTER_TOKEN, value: "etcd.$(POD_NAMESPACE)" }
             - { name: ETCD_JOIN, value: "etcd-members" }
             - { name: ETCD_JOIN_TOKEN_FILE, value: "/etc/etcd/join/token" }
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379" }

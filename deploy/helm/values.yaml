@@ -1,4 +1,5 @@
 # docs/operations/kubernetes.md explains these values, and values.schema.json checks them.
+# A value that is null is off or empty, except for those in files/fallbacks.yaml.
 
 # For a parent chart's "condition: etcd-ts.enabled". This chart does not read it.
 # enabled: true
@@ -6,8 +7,8 @@
 # The number of pods.
 replicas: 3
 # The number of members, if it differs from replicas. Before pods are removed that the old size needs for its quorum
-# (3 to 1, 2 to 1, 4 to 2), lower this first.
-clusterSize: null
+# (3 to 1, 2 to 1, 4 to 2), lower this first. 0 means the same as replicas.
+clusterSize: 0
 
 # The StatefulSet's, such as { type: OnDelete } or { rollingUpdate: { partition: 2 } }.
 updateStrategy: {}
@@ -17,7 +18,7 @@ allowQuorumLoss: false
 rollbackCheck:
   enabled: true
 
-# Built by deploy/Dockerfile. An empty tag means the chart's appVersion.
+# Built by deploy/Dockerfile. An empty tag means the chart's appVersion. A repository with a tag or a digest is used as it is.
 image:
   repository: etcd-ts
   tag: ""

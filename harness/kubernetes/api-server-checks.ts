@@ -24,6 +24,7 @@ export async function checkWithApiServer(earlierManifest: string): Promise<void>
         await defineCustomKinds(server);
         await installVariants(server);
         await upgrade(server);
+        await reuseValues(server);
         for (const manifest of [earlierManifest, readFileSync(manifestPath, "utf8")]) {
           for (const object of objectsIn(manifest)) await apply(server, object);
         }
@@ -96,4 +97,20 @@ async function upgrade(server: ApiServer): Promise<void> {
   await change({ replicas: 3, clusterSize: 1 });
   await change({ replicas: 1 });
   assert.deepEqual(await lasting(), before, "scaling must keep the token and restart no pod");
+}
+
+/** The manual's steps of a restore, and scaling after them. */
+async function reuseValues(server: ApiServer): Promise<void> {
+  for (const [settings, size, warns] of [
+    ["replicas=3,podLabels=null,config.log-level=null", "3", false],
+    ["replicas=0,clusterSize=3", "3", false],
+    ["replicas=5", "3", true],
+    ["replicas=3,clusterSize=0", "3", false],
+    ["replicas=5", "5", false],
+  ] as const) {
+    const words = ["upgrade", "plain", chart, "--namespace=chart", "--reuse-values", `--set=${settings}`];
+    const notes = await helm(words, undefined, server.kubeconfig);
+    const { data } = JSON.parse(await expectSuccess(server, "GET", "/api/v1/namespaces/chart/configmaps/plain-etcd"));
+    assert.deepEqual([data["cluster-size"], notes.includes("WARNING: replicas")], [size, warns], settings);
+  }
 }

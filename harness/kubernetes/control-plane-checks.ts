@@ -165,6 +165,18 @@ async function afterFailedUpgrade({ plane, apply, rollBack, expect, setBroken }:
   await expect("b? b b");
 }
 
+const afterFailedGrowth =
+  (replicas: number) =>
+  async ({ apply, rollBack, expect }: Release) => {
+    const before = Array(replicas).fill("a").join(" ");
+    await apply({ replicas });
+    await expect(before);
+    await apply({ ...tag("bad"), replicas: replicas + 2 });
+    await expect(`${before} bad? bad?`);
+    await rollBack(1);
+    await expect(before);
+  };
+
 /** Waits until the scheduler has decided on `count` pods, and gives the number of pods on each node. */
 function placement({ pods }: Release, count: number, scheduled: number): Promise<readonly number[]> {
   return until(`${scheduled} of ${count} scheduled pods`, 120_000, async () => {
@@ -207,4 +219,6 @@ const checks = {
   rollbacks,
   "rollback-of-held-back-change": heldBack,
   "rollback-after-failed-upgrade": afterFailedUpgrade,
+  "rollback-after-failed-growth-from-1": afterFailedGrowth(1),
+  "rollback-after-failed-growth-from-3": afterFailedGrowth(3),
 };

@@ -37,7 +37,7 @@ export class ControlPlane {
   jobOutput = "";
   readonly #server: ApiServer;
   readonly #directory: string;
-  /** By namespace. A cluster has no more voters than it ever had pods. */
+  /** The most pods that have started in each namespace. A cluster has no more voters than that. */
   readonly #podsMax: Map<string, number> = new Map();
   #isRunning = true;
 
@@ -57,8 +57,8 @@ export class ControlPlane {
     };
     const config = join(this.#directory, "scheduler.json");
     writeFileSync(config, JSON.stringify(scheduler));
-    // The rollback check asks a pod through this program, with the pod's name as the last argument.
-    const mock = '#!/bin/sh\nfor host; do :; done\ncase " $READY " in *" $host "*) exit 0;; esac\nexit 1\n';
+    // The rollback check asks a pod through this program, with the pod's name as the fifth argument.
+    const mock = '#!/bin/sh\ncase " $READY " in *" $5 "*) echo "$METRICS"; exit 0;; esac\nexit 1\n';
     writeFileSync(join(this.#directory, "timeout"), mock, { mode: 0o700 });
     const start = (name: string, ...flags: readonly string[]) =>
       spawn(kubernetesProgram(name), ["--secure-port=0", "--leader-elect=false", ...flags], { stdio: "ignore" });
@@ -115,7 +115,9 @@ export class ControlPlane {
 
   /** A request that loses against a controller's is made again in the next round. */
   async #synchronise(pods: readonly LivePod[], map: LiveMap): Promise<void> {
-    const memberCount = pods.filter(({ metadata }) => metadata.labels["app"] === "etcd").length;
+    const memberCount = pods.filter(
+      ({ metadata, spec }) => metadata.labels["app"] === "etcd" && !/:bad$/.test(spec.containers[0].image),
+    ).length;
     const podsMax = Math.max(memberCount, this.#podsMax.get(map.metadata.namespace) ?? 0);
     this.#podsMax.set(map.metadata.namespace, podsMax);
     const size = Math.min(podsMax, Number(map.data?.["cluster-size"]));
@@ -148,6 +150,7 @@ export class ControlPlane {
         { ...map, kind: "ConfigMap" },
       ]),
       PATH: `${this.#directory}:/usr/bin:/bin`,
+      METRICS: "etcd_network_known_peers{} 1\n".repeat(this.#podsMax.get(metadata.namespace) ?? 0),
       READY: ready.map((pod) => `${pod.metadata.name}.etcd-members`).join(" "),
     };
     const { status, stdout, stderr } = spawnSync(program, words, { env, encoding: "utf8" });

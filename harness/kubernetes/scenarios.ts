@@ -27,6 +27,12 @@ type Step = (name: string, size: number, action: () => unknown) => Promise<void>
 
 const rendered = async (values: object): Promise<readonly KubernetesObject[]> => objectsIn(await render(values));
 
+const joinToken = secret("etcd-join", { token: "0123456789abcdef0123456789abcdef" });
+
+/** The objects as the chart 1.0.0 had them, which gave the cluster no name. */
+const unnamed = (manifest: string): readonly KubernetesObject[] =>
+  objectsIn(manifest.replace(/^.*ETCD_INITIAL_CLUSTER_TOKEN.*\n/m, ""));
+
 async function withCluster(
   options: ScenarioOptions,
   client: ConstructorParameters<typeof Writers>[1],
@@ -130,10 +136,23 @@ function lostQuorum(options: ScenarioOptions): Promise<void> {
 
 function upgrade(options: ScenarioOptions): Promise<void> {
   return withCluster(options, {}, async (set, step) => {
-    await step("apply the last release's manifest", 3, () => set.apply(objectsIn(options.earlierManifest)));
-    const token = secret("etcd-join", { token: "0123456789abcdef0123456789abcdef" });
-    await step("apply today's manifest", 3, () => set.apply([token, ...objectsIn(readFileSync(manifestPath, "utf8"))]));
+    const apply = (manifest: string) => set.apply([joinToken, ...objectsIn(manifest)]);
+    await step("apply the last release's manifest", 3, () => apply(options.earlierManifest));
+    await step("apply today's manifest", 3, () => apply(readFileSync(manifestPath, "utf8")));
     await step("wipe a volume", 3, () => set.delete(set.pods[0] as Pod, "SIGKILL", { withVolume: true }));
+    await expectHealthy(set);
+  });
+}
+
+function naming(options: ScenarioOptions): Promise<void> {
+  return withCluster(options, {}, async (set, step) => {
+    const manifest = readFileSync(manifestPath, "utf8");
+    const wipe = () => set.delete(set.pods[0] as Pod, "SIGKILL", { withVolume: true });
+    await step("install without a cluster name", 3, () => set.apply([joinToken, ...unnamed(manifest)]));
+    await step("give it a name", 3, () => set.apply([joinToken, ...objectsIn(manifest)]));
+    await step("wipe a volume", 3, wipe);
+    await step("roll back", 3, () => set.apply([joinToken, ...unnamed(manifest)]));
+    await step("wipe a volume again", 3, wipe);
     await expectHealthy(set);
   });
 }
@@ -219,6 +238,8 @@ function rollback(options: ScenarioOptions): Promise<void> {
       return (set.pods[0] as Pod).exec("env", ...variables.map((pair) => pair.join("=")), ...(container.command ?? []));
     };
     await step("install one member", 1, () => set.apply(one));
+    // The check reads the size 3, as after an upgrade whose new pods never started.
+    assert.deepEqual(await check(one), { code: 0, output: "The ready ordinals are: 0 \n" });
     await step("scale to 3", 3, () => set.apply(three));
     assert.deepEqual(await check(three), { code: 0, output: "The ready ordinals are: 0 1 2 \n" });
     assert.equal((await check(one)).code, 1);
@@ -249,7 +270,8 @@ function secured(options: ScenarioOptions): Promise<void> {
         auth: { enabled: true, existingSecret: "root" },
         backup: { url, credentialsSecret: "s3" },
       };
-      const objects = await rendered(values);
+      // The restore below gives the cluster a name that it did not have.
+      const objects = unnamed(await render(values));
       // In cert-manager's place.
       const issued = objects.flatMap(({ kind, spec }) => {
         const { secretName, commonName, dnsNames } = (spec ?? {}) as {
@@ -290,6 +312,7 @@ async function backedUp(leader: Pod, writers: Writers): Promise<void> {
 export const scenarios: Readonly<Record<string, (options: ScenarioOptions) => Promise<void>>> = {
   lifecycle,
   upgrade,
+  naming,
   secured,
   rollback,
   "own-certificate": ownCertificate,

@@ -14,6 +14,7 @@ export const variants: Readonly<Record<string, object>> = {
       url: "s3://bucket/prefix?region=a&path-style=true",
       credentialsSecret: "s3",
       recipients: ["age1a", "age1b"],
+      retention: "1d12h",
     },
     restore: { enabled: true, history: "35b8f4e8", identitySecret: "identity" },
     metrics: { serviceMonitor: { enabled: true, labels: { release: "a" } }, prometheusRule: { enabled: true } },

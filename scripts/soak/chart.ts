@@ -20,6 +20,7 @@ import { checkWithControlPlane } from "../../harness/kubernetes/control-plane-ch
 import { chart, helm, manifestPath, plainManifest, prepareHelm, render } from "../../harness/kubernetes/helm.js";
 import { environmentOf, objectsIn, secret, statefulSetIn } from "../../harness/kubernetes/objects.js";
 import { scenarios } from "../../harness/kubernetes/scenarios.js";
+import { checkValues } from "../../harness/kubernetes/value-checks.js";
 import { refusedValues, variants } from "../../harness/kubernetes/variants.js";
 import { MockDns } from "../../harness/mock-dns.js";
 import { buildRelease, releaseDirectory } from "../../harness/operate/earlier-build.js";
@@ -85,6 +86,7 @@ async function checkRendering(): Promise<void> {
   await helm(["template", "etcd", chart, "--is-upgrade"], { config: { "quota-backend-bytes": 8589934592 } });
   await checkPeerFlags();
   await checkNetworkPolicy();
+  await checkValues();
   await checkAsDependency();
 }
 
@@ -162,8 +164,13 @@ async function runScenario(name: string, earlier: string): Promise<SoakResult> {
   const network = Network.create();
   const nameServer = network.ownAddress;
   const dns = await MockDns.start(53, nameServer);
-  const image = statefulSetIn(objectsIn(manifestOf(repository))).spec.template.spec.containers[0].image;
-  const images = { [image]: join(repository, "bin"), "etcd-ts": join(earlier, "bin"), "go-etcd": foreignPrograms };
+  const imageOf = (build: string): string =>
+    statefulSetIn(objectsIn(manifestOf(build))).spec.template.spec.containers[0].image;
+  const images = {
+    [imageOf(repository)]: join(repository, "bin"),
+    [imageOf(earlier)]: join(earlier, "bin"),
+    "go-etcd": foreignPrograms,
+  };
   let steps = 0;
   const passed = (step: string): void => console.log(`  ${++steps}. ${step}`);
   try {

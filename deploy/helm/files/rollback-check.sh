@@ -9,25 +9,28 @@ refuse() {
 }
 
 # The image has no HTTP client but bash.
-is_ready() {
-  request='exec 3<>"/dev/tcp/$0/2381" && printf "GET /readyz HTTP/1.0\r\nHost: $0\r\n\r\n" >&3 && read -r _ code _ <&3 && [ "$code" = 200 ]'
-  timeout 5 bash -c "$request" "$NAME-$1.$DOMAIN" 2>/dev/null
+get() {
+  request='exec 3<>"/dev/tcp/$0/2381" && printf "GET $1 HTTP/1.0\r\nHost: $0\r\n\r\n" >&3 && read -r _ code _ <&3 && [ "$code" = 200 ] && cat <&3'
+  timeout 5 bash -c "$request" "$NAME-$1.$DOMAIN" "$2" 2>/dev/null
 }
 
-voters=$SIZE
-[ "$TARGET_REPLICAS" -gt $((voters / 2)) ] || refuse "Removing pods" "$TARGET_REPLICAS"
-
-ready=" " count=0 kept=0
+voters=$SIZE ready=" " count=0 kept=0 members=0
 for ordinal in 0 1 2 3 4 5 6 7 8; do
-  is_ready $ordinal || continue
+  get $ordinal /readyz >/dev/null || continue
   ready="$ready$ordinal " count=$((count + 1))
   [ $ordinal -lt "$SIZE" ] || voters=$((voters + 1))
   [ $ordinal -ge "$TARGET_REPLICAS" ] || kept=$((kept + 1))
+  metrics=$(get $ordinal /metrics) || continue
+  known=$(echo "$metrics" | grep -c '^etcd_network_known_peers{')
+  [ "$known" -le $members ] || members=$known
 done
 echo "The ready ordinals are:$ready"
+# The size is a goal: pods that never started have not joined.
+[ "$members" -eq 0 ] || [ "$members" -ge "$SIZE" ] || SIZE=$members voters=$members
+[ "$TARGET_REPLICAS" -gt $((SIZE / 2)) ] || refuse "Removing pods" "$TARGET_REPLICAS"
 # Without a quorum there is none to lose, and the rollback may be the repair.
 [ $count -gt 0 ] || exit 0
-# A failed upgrade may have raised the size without adding pods. Ready pods have a quorum, which bounds the number of voters.
+# The members may include learners. Ready pods have a quorum, which bounds the number of voters.
 [ $count -gt $((voters / 2)) ] || SIZE=$((2 * count - 1)) voters=$((2 * count - 1))
 [ $kept -gt $((voters / 2)) ] || refuse "Removing pods" $kept
 [ "$TEMPLATE" != "$TARGET_TEMPLATE" ] || exit 0

@@ -10,7 +10,7 @@ metadata:
   {{- end }}
 spec:
   {{- include "etcd-ts.podSettings" . | nindent 2 }}
-  {{- $affinity := deepCopy (default dict .Values.affinity) }}
+  {{- $affinity := deepCopy .Values.affinity }}
   {{- /* The scheduler ignores all preferred spreading on nodes that lack the label of a zone. */}}
   {{- if and (eq (list .Values.topologySpread.nodes .Values.topologySpread.zones | join " ") "ScheduleAnyway ScheduleAnyway") (not $affinity.podAntiAffinity) }}
   {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "etcd-ts.selector" . | fromYaml)) }}
@@ -73,9 +73,11 @@ spec:
         - { name: peer, containerPort: 2380 }
         - { name: metrics, containerPort: 2381 }
       {{- range $probe, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz" }}
+      {{- with index $.Values.probes $probe }}
       {{ $probe }}Probe:
         httpGet: { path: {{ $path }}, port: metrics }
-        {{- index $.Values.probes $probe | toYaml | nindent 8 }}
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- end }}
       resources:
         {{- toYaml .Values.resources | nindent 8 }}
@@ -126,5 +128,12 @@ imagePullSecrets:
 {{- end -}}
 
 {{- define "etcd-ts.image" -}}
-{{- printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) -}}
+{{- $tag := default .Chart.AppVersion .Values.image.tag | trimPrefix "@" -}}
+{{- .Values.image.repository -}}
+{{- if not (include "etcd-ts.repositoryVersion" .) }}{{ ternary "@" ":" (regexMatch "^[a-z0-9]+:" $tag) }}{{ $tag }}{{ end -}}
+{{- end -}}
+
+{{/* Empty unless image.repository ends with a tag or a digest. A registry's port is followed by a slash. */}}
+{{- define "etcd-ts.repositoryVersion" -}}
+{{- regexFind ":[^/]+$" .Values.image.repository -}}
 {{- end -}}

@@ -10,7 +10,7 @@ files/rollback-check.sh applies the same rules to a rollback.
 {{- /* A cluster that is stopped starts again with its new size. */ -}}
 {{- $running := default (include "etcd-ts.size" . | int) $replicas -}}
 {{- if le $running (div $size 2) -}}
-{{- fail (printf "%d of %d members are no quorum: first set clusterSize=%d, wait until the cluster has shrunk, and then lower replicas" $running $size $running) -}}
+{{- fail (printf "%d of %d members are no quorum: first set clusterSize=%d, wait until the cluster has shrunk, and then lower replicas and set clusterSize=0" $running $size $running) -}}
 {{- end -}}
 {{- $set := dict -}}
 {{- if and $size $replicas -}}
@@ -75,10 +75,10 @@ files/rollback-check.sh applies the same rules to a rollback.
 
 {{/* The lowest ordinal that the controller restarts when the pod template changes. */}}
 {{- define "etcd-ts.partition" -}}
-{{- $strategy := default dict .Values.updateStrategy -}}
+{{- $strategy := .Values.updateStrategy -}}
 {{- if eq (get $strategy "type") "OnDelete" -}}
 {{- int .Values.replicas -}}
 {{- else -}}
-{{- get (default dict $strategy.rollingUpdate) "partition" | int | min .Values.replicas -}}
+{{- get $strategy.rollingUpdate "partition" | int | min .Values.replicas -}}
 {{- end -}}
 {{- end -}}

@@ -10,6 +10,10 @@ listen-metrics-urls: http://0.0.0.0:2381
 advertise-client-urls: {{ include "etcd-ts.clientUrl" . }}
 initial-advertise-peer-urls: {{ $peer }}://$(ETCD_NAME).{{ include "etcd-ts.peerDomain" . }}:2380
 join: {{ include "etcd-ts.peerDomain" . | quote }}
+{{- if not (has "initial-cluster-token" (include "etcd-ts.ownFlags" . | fromJsonArray)) }}
+{{- /* This names the cluster. The value of join would not do, because it can be the same in two namespaces. */}}
+initial-cluster-token: {{ include "etcd-ts.name" . }}.$(POD_NAMESPACE)
+{{- end }}
 cluster-size-file: /etc/etcd/size/cluster-size
 auto-maintenance: {{ .Values.autoMaintenance }}
 {{- if $tls.client.enabled }}
@@ -63,14 +67,20 @@ which gives a longer name than the peer URL has. All pods share one certificate,
 instead. Flags in config or extraEnv that decide this otherwise take precedence.
 */}}
 {{- define "etcd-ts.peersByName" -}}
-{{- $own := keys (default dict .Values.config) -}}
-{{- range .Values.extraEnv }}{{ $own = append $own (.name | trimPrefix "ETCD_" | lower | replace "_" "-") }}{{ end -}}
+{{- $own := include "etcd-ts.ownFlags" . | fromJsonArray -}}
 {{- if not (or (has "peer-skip-client-san-verification" $own) (has "peer-client-cert-file" $own)) }}
 peer-skip-client-san-verification: true
 {{- if not (or (has "peer-cert-allowed-cn" $own) (has "peer-cert-allowed-hostname" $own)) }}
 peer-cert-allowed-hostname: $(ETCD_NAME).{{ include "etcd-ts.peerDomain" . }}
 {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/* The names of the flags that config and extraEnv set, as a JSON array. */}}
+{{- define "etcd-ts.ownFlags" -}}
+{{- $own := keys .Values.config -}}
+{{- range .Values.extraEnv }}{{ $own = append $own (.name | trimPrefix "ETCD_" | lower | replace "_" "-") }}{{ end -}}
+{{- toJson $own -}}
 {{- end -}}
 
 {{- define "etcd-ts.clientUrl" -}}
@@ -99,7 +109,7 @@ identity: {{ .Values.restore.identitySecret | quote }}
 {{- define "etcd-ts.validate" -}}
 {{- $replicas := int .Values.replicas -}}
 {{- if and (gt $replicas 0) (gt (int (include "etcd-ts.size" .)) $replicas) -}}
-{{- fail "clusterSize must not be greater than replicas" -}}
+{{- fail "clusterSize must not be greater than replicas: set clusterSize=0 to make it follow replicas" -}}
 {{- end -}}
 {{- if and (eq $replicas 0) (not .Values.clusterSize) -}}
 {{- fail "to stop the cluster with replicas=0, set clusterSize to its present size" -}}

@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 {{- if .Values.tls.certManager.enabled }}
 {{- $name := include "etcd-ts.name" . }}
 {{- $manager := .Values.tls.certManager }}

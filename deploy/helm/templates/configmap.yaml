@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 {{- include "etcd-ts.validate" . -}}
 # Members read the size while they run, so scaling restarts no pod.
 apiVersion: v1

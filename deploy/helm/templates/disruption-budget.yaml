@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 {{- if .Values.podDisruptionBudget.enabled -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,4 +1,5 @@
-{{- $policy := default dict .Values.networkPolicy -}}
+{{- include "etcd-ts.completeValues" . -}}
+{{- $policy := .Values.networkPolicy -}}
 {{- if $policy.enabled -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

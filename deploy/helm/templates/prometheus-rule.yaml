@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 {{- if .Values.metrics.prometheusRule.enabled -}}
 {{- $of := printf "{namespace=%q,job=%q}" .Release.Namespace (include "etcd-ts.name" .) -}}
 {{- $size := include "etcd-ts.size" . -}}

@@ -1,5 +1,6 @@
+{{- include "etcd-ts.completeValues" . -}}
 {{- /* A rollback renders no template, but runs the hooks that its target was rendered with. */ -}}
-{{- if and (dig "enabled" true (default dict .Values.rollbackCheck)) (gt (int .Values.replicas) 0) -}}
+{{- if and .Values.rollbackCheck.enabled (gt (int .Values.replicas) 0) -}}
 {{- $name := include "etcd-ts.name" . -}}
 apiVersion: batch/v1
 kind: Job
@@ -17,12 +18,12 @@ spec:
     metadata:
       # The members' label would put this pod behind their Services. A sidecar would keep the Job from ending.
       labels:
-        {{- merge (dict "app" (printf "%s-rollback" $name) "sidecar.istio.io/inject" "false") (default dict .Values.podLabels) | toYaml | nindent 8 }}
+        {{- merge (dict "app" (printf "%s-rollback" $name) "sidecar.istio.io/inject" "false") .Values.podLabels | toYaml | nindent 8 }}
       annotations: { linkerd.io/inject: disabled }
     spec:
       restartPolicy: Never
       {{- include "etcd-ts.podSettings" . | nindent 6 }}
-      {{- with (default dict .Values.affinity).nodeAffinity }}
+      {{- with .Values.affinity.nodeAffinity }}
       affinity: { nodeAffinity: {{ toJson . }} }
       {{- end }}
       containers:

@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 {{- if not (or .Values.tls.peer.enabled .Values.joinToken.existingSecret) }}
 ---
 {{ include "etcd-ts.generatedSecret" (list . (include "etcd-ts.joinSecret" .) .Values.joinToken.key) }}

@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 {{- if .Values.metrics.serviceMonitor.enabled -}}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

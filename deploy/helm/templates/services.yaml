@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 apiVersion: v1
 kind: Service
 metadata:

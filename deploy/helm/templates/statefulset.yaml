@@ -1,3 +1,4 @@
+{{- include "etcd-ts.completeValues" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -11,13 +12,13 @@ spec:
   minReadySeconds: 5
   {{- /* Kubernetes refuses rollingUpdate beside OnDelete, and Helm can remove it only if the chart has set it. */}}
   updateStrategy:
-    {{- $strategy := default dict .Values.updateStrategy }}
+    {{- $strategy := .Values.updateStrategy }}
     {{- if eq (get $strategy "type") "OnDelete" }}
     type: OnDelete
     rollingUpdate: null
     {{- else }}
     type: RollingUpdate
-    rollingUpdate: { partition: {{ get (default dict $strategy.rollingUpdate) "partition" | int }} }
+    rollingUpdate: { partition: {{ get $strategy.rollingUpdate "partition" | int }} }
     {{- end }}
   selector:
     matchLabels:
