@@ -325,3 +325,10 @@ it("commit still takes the options of its puts and the lock that fences it", asy
   expect(await written(etcd.commit({ if: [held.fence], ...putA() }, held))).toBe("v 3/900");
   expect(await written(etcd.commit({ then: [keys.op.delete("a")] }, shared))).toBe("3/900");
 });
+
+it("a program's idempotency key and position go with its write, and not with the lease's grant", async () => {
+  const metadata = Object.entries({ "idempotency-key": "order-1", "retry-position": "invalid" });
+  await Promise.allSettled([keys.put("a", "v", { ttl: 700, metadata })]);
+  const own = (request) => request.metadata.filter((entry) => metadata.includes(entry));
+  expect(sent.slice(0, 2).map(own)).toEqual([[], metadata]);
+});

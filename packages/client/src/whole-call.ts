@@ -4,7 +4,7 @@ import { EtcdError } from "@etcd-ts/api";
 import type { MetadataEntries } from "@etcd-ts/grpc";
 import type { CallOptions } from "./caller.js";
 import { type Loop, leavable } from "./leavable.js";
-import { keyHeader } from "./retry-positions.js";
+import { keyHeader, positionHeader } from "./retry-positions.js";
 import type { ClientClock } from "./transport.js";
 
 /** The options of a loop's requests. The signal is also aborted at the deadline, and when the loop is left. */
@@ -50,5 +50,5 @@ export function beforeWrite<T>(request: Promise<T>, { signal }: CallOptions): Pr
 
 /** Leaves out a program's idempotency key. It names one request, and the server would refuse it on the next. */
 export function sharedMetadata(metadata: MetadataEntries | undefined): MetadataEntries | undefined {
-  return metadata?.filter(([name]) => name.toLowerCase() !== keyHeader);
+  return metadata?.filter(([name]) => name.toLowerCase() !== keyHeader && name.toLowerCase() !== positionHeader);
 }
