@@ -16,8 +16,8 @@ test("writes with a deadline wait for the next leader, and the others time out a
   const clock = { now: () => incarnation.now, setTimer: incarnation.setTimer.bind(incarnation), random: () => 0.5 };
   const client = new EtcdClient({ transport: singleConnection(connection!), clock });
   const outcomes: string[] = [];
-  const put = (name: string, options: object, size = 1) =>
-    void client.kv.put("k", new Uint8Array(size), { timeoutMs: 60_000, ...options }).then(
+  const put = (name: string, options: object) =>
+    void client.kv.put("k", "v", { timeoutMs: 60_000, ...options }).then(
       () => outcomes.push(`${name} done`),
       () => outcomes.push(`${name} failed`),
     );
@@ -29,12 +29,15 @@ test("writes with a deadline wait for the next leader, and the others time out a
   put("needs a leader", { metadata: [["hasleader", "true"]] });
   await scenario.run(3000);
   put("short deadline", { timeoutMs: 10_000 });
-  // The last of them find the window of writes in flight full.
-  for (let count = 0; count < 8; count++) put("held", {}, 100_000);
+  put("held", {});
+  // Each of these counts as 64 KiB, so that they fill the window of writes in flight.
+  const deletes = Array.from({ length: 300 }, () => client.kv.delete("none/", { prefix: true, timeoutMs: 60_000 }));
+  void Promise.allSettled(deletes);
+  put("queued", {});
   await scenario.run(16_000);
   expect(outcomes.splice(0)).toEqual(["no deadline failed", "needs a leader failed", "short deadline failed"]);
-  await scenario.until("all have ended", 15_000, () => outcomes.length === 9);
-  expect(outcomes.toSorted()).toEqual(["forwarded done", ...Array(8).fill("held done")]);
+  await scenario.until("all have ended", 15_000, () => outcomes.length === 3);
+  expect(outcomes.toSorted()).toEqual(["forwarded done", "held done", "queued done"]);
   const read = await scenario.call(asked, kv.range, { key: bytesOf("k") });
-  expect(read).toMatchObject({ response: { kvs: [{ version: 9 }] } });
+  expect(read).toMatchObject({ response: { kvs: [{ version: 3 }] } });
 });
