@@ -13,8 +13,8 @@ import { LeaseLostError, MirroredLeases } from "./leases.js";
 const retryMs = 500;
 /** Writes that a full copy collects before it sends them. */
 const pendingWritesMax = 1000;
-/** gRPC's CANCELLED, DEADLINE_EXCEEDED and UNAVAILABLE. */
-const outageCodes: ReadonlySet<number> = new Set([1, 4, 14]);
+/** gRPC's CANCELLED, DEADLINE_EXCEEDED and UNAVAILABLE, and ALREADY_EXISTS and ABORTED for a retry whose outcome no member knows. */
+const outageCodes: ReadonlySet<number> = new Set([1, 4, 14, 6, 10]);
 
 export interface MirrorOptions {
   readonly prefix: Uint8Array;
