@@ -13,6 +13,7 @@ import {
   slowClient,
   tooLargeToSend,
 } from "../call.js";
+import type { ByteBudget } from "./byte-budget.js";
 import type { Http2Connection } from "./connection.js";
 import type { GrpcRequest } from "./grpc-request.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
@@ -32,6 +33,7 @@ export interface ServerCallConfig {
   readonly onError: OnError | undefined;
   /** See `ServerConnectionConfig`. */
   readonly refusal?: (() => string | undefined) | undefined;
+  readonly partialMessages?: ByteBudget | undefined;
 }
 
 const deadlineStatus: Status = { code: StatusCode.deadlineExceeded, message: "context deadline exceeded" };
@@ -436,11 +438,15 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   }
 
   #countHeld(): void {
-    const { connection } = this.#config;
     const held = this.#reader?.heldBytes ?? 0;
-    connection.partialMessageBytes += held - this.#countedBytes;
-    this.#countedBytes = held;
-    if (connection.partialMessageBytes > connection.limits.partialMessageBytesMax) {
+    if (held === this.#countedBytes) return;
+    const { connection, partialMessages } = this.#config;
+    const connectionBytes = connection.partialMessageBytes + held - this.#countedBytes;
+    const fitsConnection = connectionBytes <= connection.limits.partialMessageBytesMax;
+    if (fitsConnection && partialMessages?.resize(this.#countedBytes, held) !== false) {
+      connection.partialMessageBytes = connectionBytes;
+      this.#countedBytes = held;
+    } else {
       connection.reportLimit("partial-messages");
       this.#refuse({ code: StatusCode.resourceExhausted, message: "grpc: too many unfinished messages" });
     }
@@ -509,6 +515,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     const { connection, timers } = this.#config;
     timers.cancel(this);
     connection.partialMessageBytes -= this.#countedBytes;
+    if (this.#countedBytes > 0) this.#config.partialMessages?.release(this.#countedBytes);
     this.#countedBytes = 0;
     this.#stream.owedSinceMs = -1;
     if (!this.#delivering) this.#giveBack();

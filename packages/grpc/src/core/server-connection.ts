@@ -1,6 +1,7 @@
 /** The server's end of a connection: opens calls and plain HTTP exchanges on the streams that clients open. */
 import type { OnError, PeerInfo } from "../call.js";
 import type { HttpHandler } from "../http.js";
+import type { ByteBudget } from "./byte-budget.js";
 import { type ConnectionRole, Http2Connection } from "./connection.js";
 import {
   type GrpcRequest,
@@ -29,6 +30,8 @@ export interface ServerConnectionConfig {
   readonly limits: ConnectionLimits;
   readonly pool: ChunkPool;
   readonly load?: OutputLoad;
+  /** @internal Limits the incomplete messages of all connections together. */
+  readonly partialMessages?: ByteBudget | undefined;
   readonly timers: TimerWheel;
   readonly gunzip: Gunzip | undefined;
   readonly peer: PeerInfo;
@@ -62,9 +65,9 @@ export class ServerConnection implements ConnectionRole {
   constructor(config: ServerConnectionConfig, owner: ServerConnectionOwner) {
     this.#config = config;
     this.#owner = owner;
-    const { limits, pool, load, timers, gunzip, peer, seed, onError, refusal } = config;
+    const { limits, pool, load, timers, gunzip, peer, seed, onError, refusal, partialMessages } = config;
     this.connection = new Http2Connection(this, { role: "server", limits, pool, load, timers, seed });
-    this.#callConfig = { connection: this.connection, timers, gunzip, peer, onError, refusal };
+    this.#callConfig = { connection: this.connection, timers, gunzip, peer, onError, refusal, partialMessages };
   }
 
   /**

@@ -5,6 +5,7 @@ import type { Server as HttpServer } from "node:http";
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import type { OnError, ServiceTable } from "../call.js";
+import type { ByteBudget } from "../core/byte-budget.js";
 import type { Http2Connection } from "../core/connection.js";
 import { type GrpcServices, grpcServices } from "../core/grpc-request.js";
 import { type ConnectionLimits, type LimitName, serverLimits } from "../core/limits.js";
@@ -51,6 +52,8 @@ export interface GrpcServerOptions {
   readonly handshakeTimeoutMs?: number;
   /** Counts the bytes that are held for clients. While it keeps others waiting, clients that do not read are closed. */
   readonly responseGate?: ResponseGate;
+  /** @internal Limits the incomplete messages of all connections together. */
+  readonly partialMessages?: ByteBudget | undefined;
   /** @deprecated Use `responseGate`. */
   readonly answers?: ResponseGate;
   /** Called whenever a client reaches a limit, with the client's IP address. */
@@ -258,6 +261,7 @@ export class GrpcServer {
         seed: this.#seed,
         onError: this.#onError,
         refusal: this.#options.refusal,
+        partialMessages: this.#options.partialMessages,
         ...(this.#responseGate && { load: this.#responseGate }),
       },
       {

@@ -2,7 +2,7 @@ import { encodeUtf8 } from "@etcd-ts/api";
 import { describe, expect, test } from "vitest";
 import type { Bcrypt } from "../env.js";
 import { nodeBcrypt } from "../platform/bcrypt.js";
-import { Passwords } from "./passwords.js";
+import { comparedPart, Passwords } from "./passwords.js";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -86,3 +86,13 @@ describe("passwords", () => {
     expect(await Promise.all(guesses.slice(2001))).toEqual(Array.from({ length: 9 }, () => refused));
   });
 });
+
+test.each(["a", "ä", "𝄞", "a𝄞"])(
+  "of a long password of %s only the start is kept, with all that bcrypt reads",
+  (text) => {
+    const password = text.repeat(1000);
+    const kept = Buffer.from(comparedPart(password));
+    expect(kept).toEqual(Buffer.from(password).subarray(0, Math.min(Math.max(kept.length, 72), 4 * 72)));
+    expect(comparedPart(text)).toBe(text);
+  },
+);

@@ -16,6 +16,11 @@ const abandoned: Refused = { refusal: { code: 1, message: "context canceled" } }
 
 export type Refused = { readonly refusal: Refusal };
 
+/** Returns a start of the password that has all the bytes that bcrypt reads. It is a copy: a slice would keep the whole. */
+export function comparedPart(password: string): string {
+  return [...password.slice(0, 2 * passwordBytesMax)].slice(0, passwordBytesMax).join("");
+}
+
 export class Passwords {
   readonly #bcrypt: Bcrypt;
   readonly #cost: number;

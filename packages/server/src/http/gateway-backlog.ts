@@ -4,11 +4,16 @@
  */
 
 import type { PeerInfo, ResponseGate, ResponseHolder } from "@etcd-ts/grpc";
+import type { ByteBudget } from "@etcd-ts/grpc/internal";
 
 export interface GatewayBudget {
   readonly responseGate: Pick<ResponseGate, "add" | "holders">;
   /** Called when responses are given up because their client does not read. */
   reportUnread(peer: PeerInfo): void;
+  /** @internal Limits the request bodies that are being received or converted. */
+  readonly partialMessages?: ByteBudget;
+  /** @internal */
+  reportLimit?(limit: "partial-messages", address: string): void;
 }
 
 /** A call that holds responses. */

@@ -89,13 +89,16 @@ export class WholeBody implements HttpBodyReceiver {
   onData(bytes: Uint8Array): void {
     if (this.#call.ended) return;
     this.#bytes += bytes.length;
-    if (this.#bytes > this.#reader.textBytesMax) return this.#call.refuse(this.#reader.tooLarge());
-    this.#chunks.push(bytes.slice());
+    if (this.#bytes > this.#reader.textBytesMax) this.#call.refuse(this.#reader.tooLarge());
+    else this.#call.countBody(this.#bytes);
+    if (this.#call.ended) this.#chunks.length = 0;
+    else this.#chunks.push(bytes.slice());
   }
 
   onEnd(): void {
     if (this.#call.ended) return;
-    this.#reader.read(concatBytes(this.#chunks), (request) => {
+    this.#reader.read(concatBytes(this.#chunks.splice(0)), (request) => {
+      this.#call.countBody(0);
       if (request instanceof Uint8Array) this.#handle(request);
       else this.#call.refuse(request);
     });
@@ -111,6 +114,8 @@ export class StreamBody implements HttpBodyReceiver {
   #receiver: StreamReceiver | undefined;
   /** A request is being read, or handed on. */
   #isBusy = false;
+  /** The size of that request. */
+  #busyBytes = 0;
   #bodyEnded = false;
   #halfClosed = false;
 
@@ -126,8 +131,8 @@ export class StreamBody implements HttpBodyReceiver {
 
   onData(bytes: Uint8Array): void {
     if (this.#call.ended) return;
-    if (this.#values.push(bytes)) this.deliver();
-    else this.#call.refuse(this.#reader.tooLarge());
+    if (!this.#values.push(bytes)) this.#call.refuse(this.#reader.tooLarge());
+    this.deliver();
   }
 
   onEnd(): void {
@@ -139,8 +144,12 @@ export class StreamBody implements HttpBodyReceiver {
   deliver(): void {
     while (!this.#isBusy && !this.#call.ended && !this.#call.receivingPaused) {
       const value = this.#values.next() ?? (this.#bodyEnded ? this.#values.rest() : undefined);
-      if (value === undefined) return this.#halfClose();
+      if (value === undefined) {
+        this.#halfClose();
+        break;
+      }
       this.#isBusy = true;
+      this.#busyBytes = value.length;
       let isLater = false;
       this.#reader.read(value.slice(), (request) => {
         this.#handOn(request);
@@ -152,6 +161,8 @@ export class StreamBody implements HttpBodyReceiver {
       isLater = true;
       if (this.#isBusy) this.#call.holdBody(true);
     }
+    this.#call.countBody(this.#values.heldBytes + (this.#isBusy ? this.#busyBytes : 0));
+    if (this.#call.ended) this.#values.clear();
   }
 
   #handOn(request: Uint8Array | Status): void {

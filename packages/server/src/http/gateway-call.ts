@@ -17,7 +17,7 @@ import {
   slowClient,
 } from "@etcd-ts/grpc";
 import type { Timer } from "../env.js";
-import type { ConnectionBacklog, HeldResponse } from "./gateway-backlog.js";
+import type { ConnectionBacklog, GatewayBudget, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";
 import type { MemberExchange } from "./guarded-exchange.js";
 import { JsonResponse, type ResponseTools } from "./json-response.js";
@@ -61,6 +61,7 @@ export interface GatewayCallOptions {
   readonly tools: ResponseTools;
   /** Counts the responses that wait for the client. */
   readonly backlog: ConnectionBacklog | undefined;
+  readonly budget?: GatewayBudget | undefined;
   /** Monotonic milliseconds. */
   readonly arrivedMs: number;
   /** Observes the call once its handler gets it. */
@@ -85,6 +86,8 @@ export class GatewayCall implements ServerCall, HeldResponse {
   readonly #exchange: MemberExchange;
   readonly #response: JsonResponse;
   readonly #backlog: ConnectionBacklog | undefined;
+  readonly #budget: GatewayBudget | undefined;
+  #bodyBytes = 0;
   readonly #setTimer: GatewayCallOptions["setTimer"];
   #observer: CallObserver | undefined;
   /** The observer's handle for this call; undefined until the observer has been notified. */
@@ -95,7 +98,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   #onCancel: (status: Status) => void = () => undefined;
   #onDrain: () => void = () => undefined;
 
-  constructor({ method, exchange, head, tools, backlog, arrivedMs, observer, setTimer }: GatewayCallOptions) {
+  constructor({ method, exchange, head, tools, backlog, budget, arrivedMs, observer, setTimer }: GatewayCallOptions) {
     this.path = method.path;
     this.arrivedMs = arrivedMs;
     this.#observer = observer;
@@ -107,6 +110,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.#setTimer = setTimer;
     const shape = { typeName: method.response.typeName, headers: responseHeaders, streaming: method.serverStreaming };
     this.#backlog = backlog;
+    this.#budget = budget;
     this.#response = new JsonResponse(exchange, shape, tools, {
       onDrain: () => {
         if (!this.ended) this.#onDrain();
@@ -206,6 +210,17 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.#onCancel(status);
   }
 
+  /** Sets how much of the request body is in memory. Ends the call if the server has no room for that. */
+  countBody(bytes: number): void {
+    if (this.ended) return;
+    if (this.#budget?.partialMessages?.resize(this.#bodyBytes, bytes) !== false) {
+      this.#bodyBytes = bytes;
+      return;
+    }
+    this.#budget?.reportLimit?.("partial-messages", this.peer.address);
+    this.refuse({ code: StatusCode.resourceExhausted, message: "grpc: too many unfinished messages" });
+  }
+
   /** Lets no more of the body come while what has come is being read. */
   holdBody(isHeld: boolean): void {
     if (isHeld) this.#exchange.pauseReceiving();
@@ -276,6 +291,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   }
 
   #finish(code: StatusCode): void {
+    this.countBody(0);
     this.ended = true;
     if (this.#known !== undefined) this.#observer?.ended(code, this.#known);
     this.#observer = undefined;

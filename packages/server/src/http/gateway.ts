@@ -78,7 +78,17 @@ function startCall(
   const setTimer = (delayMs: number, callback: () => void) => clock.setTimer(delayMs, callback);
   const { observer } = handler;
   const backlog = budget && backlogOf(budget, exchange.peer);
-  const call = new GatewayCall({ method, exchange, head, tools, backlog, arrivedMs: clock.now(), observer, setTimer });
+  const call = new GatewayCall({
+    method,
+    exchange,
+    head,
+    tools,
+    backlog,
+    budget,
+    arrivedMs: clock.now(),
+    observer,
+    setTimer,
+  });
   const reader = new RequestReader({
     typeName: method.request.typeName,
     exchange,

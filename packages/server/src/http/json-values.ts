@@ -20,13 +20,24 @@ export class JsonValueSplitter {
     this.#valueBytesMax = valueBytesMax;
   }
 
+  /** The bytes that were pushed and not yet returned. */
+  get heldBytes(): number {
+    return this.#end - (this.#start ?? this.#scanned);
+  }
+
+  /** Drops the bytes that are held. */
+  clear(): void {
+    this.#bytes = new Uint8Array(0);
+    this.#end = 0;
+    this.#take(0, 0);
+  }
+
   /** Takes a copy of the bytes. False: a value is too long, and nothing more will come. */
   push(bytes: Uint8Array): boolean {
     const from = this.#start ?? this.#scanned;
     const kept = this.#end - from;
     if (kept + bytes.length > this.#valueBytesMax) return false;
-    // A stream that is quiet after a long value does not keep its large buffer.
-    if (kept === 0 || this.#end + bytes.length > this.#bytes.length) this.#makeRoom(from, kept + bytes.length);
+    if (this.#end + bytes.length > this.#bytes.length) this.#makeRoom(from, kept + bytes.length);
     this.#bytes.set(bytes, this.#end);
     this.#end += bytes.length;
     return true;
@@ -53,6 +64,8 @@ export class JsonValueSplitter {
       this.#start ??= this.#scanned - 1;
       if (this.#endsWith(byte)) return this.#take(this.#start, this.#scanned);
     }
+    // A stream that is quiet after a long value does not keep its large buffer.
+    if (this.#bytes.length > 4 * this.heldBytes) this.#makeRoom(this.#start ?? this.#scanned, this.heldBytes);
     return undefined;
   }
 

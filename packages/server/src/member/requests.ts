@@ -10,6 +10,7 @@
  */
 
 import type { Reason } from "@etcd-ts/api";
+import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import type {
   Access,
   AuthPort,
@@ -30,7 +31,8 @@ import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
 import type { ReadTimes, ReadType } from "../observability/metrics/read-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import { FairQueue, memberFlow } from "../scheduler/fair-queue.js";
-import { getBlocksPerIteration, waitLimits } from "../scheduler/limits.js";
+import { keptBytesBudget } from "../scheduler/kept-bytes.js";
+import { getBlocksPerIteration, keptRequests, waitLimits } from "../scheduler/limits.js";
 import type { Scheduler, WorkQueue } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";
 import { LongReads, type ReadMemory, responseTooLarge } from "./long-reads.js";
@@ -99,6 +101,8 @@ const waitingSlabBytes = 16 << 10;
 export class Requests {
   readonly #ports: RequestPorts;
   readonly #longReads: LongReads;
+  /** Counts the reads that wait for their confirmation or for the disk. */
+  readonly #waitingReads: ByteBudget;
   readonly #waitingWrites = new SlabAllocator(waitingSlabBytes);
   /** Blocks that gets have decoded in this event-loop iteration. */
   #decodedBlocks = 0;
@@ -107,6 +111,7 @@ export class Requests {
   constructor(ports: RequestPorts) {
     this.#ports = ports;
     const { scheduler, clock, metrics } = ports;
+    this.#waitingReads = keptBytesBudget(clock);
     this.#longReads = new LongReads(
       scheduler.queues.bulk,
       new FairQueue("long-reads", clock, metrics, ports.queueBytesMax),
@@ -151,7 +156,9 @@ export class Requests {
   /** `answer` is called at once, or when the read is confirmed. Refusals go to the requester. */
   read<Result>(requester: RequestContext, read: ShortRead<Result>): void {
     if (read.isSerializable) this.#readSoon(requester, read);
-    // Not by `confirm`, which would cost the most frequent request a second closure.
+    else if (read.keptBytes > keptRequests.smallBytesMax)
+      this.confirm(requester, () => this.#readSoon(requester, read), "Range", read.keptBytes);
+    // `confirm` would cost the most frequent request a second closure.
     else this.#ports.linearizableRead((refusal) => this.#readConfirmed(requester, read, refusal));
   }
 
@@ -160,7 +167,7 @@ export class Requests {
     const begin = (): void =>
       this.withinShare(requester, read.keptBytes, () => this.#readInSlices(requester, read, done));
     if (read.isSerializable) begin();
-    else this.confirm(requester, begin, read.type);
+    else this.confirm(requester, begin, read.type, read.keptBytes);
   }
 
   /** Calls `begin`, which may take a slice's time, in an iteration that has time for it; refuses when too many wait. */
@@ -231,8 +238,10 @@ export class Requests {
   }
 
   /** `done` is called once the state is linearizable, unless the requester has gone. `type`: what it is for, if measured. */
-  confirm(requester: RequestContext, done: () => void, type?: ReadType): void {
+  confirm(requester: RequestContext, done: () => void, type?: ReadType, keptBytes = 0): void {
+    if (!this.#waitingReads.take(keptBytes)) return this.#unconfirmed(requester, "requestTooManyRequests", type);
     this.#ports.linearizableRead((refusal) => {
+      this.#waitingReads.release(keptBytes);
       if (requester.ended) return;
       try {
         if (refusal === undefined) done();
@@ -330,6 +339,7 @@ export class Requests {
       isDropped = true;
       return false;
     }
+    isDropped ||= !this.#waitingReads.take(read.keptBytes);
     if (isDropped) {
       requester.refuse("requestTooManyRequests");
       return true;
@@ -337,6 +347,7 @@ export class Requests {
     this.#fetchingGets++;
     fetches.whenDone(() => {
       this.#fetchingGets--;
+      this.#waitingReads.release(read.keptBytes);
       this.#scheduleGet(requester, read);
     });
     return true;

@@ -44,7 +44,7 @@ export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "ineffective-frames": "closed a connection: its client sends too many HTTP/2 frames without effect",
   learners: "refused to add a learner: the cluster has reached --max-learners",
   "lease-ttl": "refused a lease: its TTL is too large",
-  "partial-messages": "refused a request: its connection has too many bytes of incomplete messages",
+  "partial-messages": "refused a request: incomplete messages hold too much memory",
   "peer-connections": "refused a connection to a peer port: it has too many",
   "peer-request-size": "refused a request to a peer port: its body is too large",
   "peer-snapshot-space": "refused a snapshot or a copy from another member: the disk has no room for it",
@@ -66,7 +66,7 @@ export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "tls-handshakes": "closed a connection: too many TLS handshakes are in progress",
   "txn-ops": "refused a transaction: it has more operations than --max-txn-ops allows",
   "unread-responses": "ended a stream or connection: its client does not read the responses",
-  watchers: "refused a watch: its stream has too many watchers",
+  watchers: "refused a watch: its stream has too many watchers, or long watched keys hold too much memory",
 };
 
 type LimitMetrics = Pick<MemberMetrics, "clientLimitsReached">;

@@ -5,6 +5,7 @@ import { nobody } from "../auth/authentication.js";
 import type { Clock, Timer } from "../env.js";
 import type { Caller } from "../member/request-context.js";
 import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { Scheduler } from "../scheduler/scheduler.js";
 import { Admission, type AdmittingMember } from "./admission.js";
 import type { Context } from "./context.js";
 import type { Handlers } from "./method.js";
@@ -166,4 +167,18 @@ test("a stream that asked for a leader ends after three looks without one", () =
   look();
   expect(call.status?.message).toBe("etcdserver: no leader");
   expect(timers).toEqual([]);
+});
+
+test("the requests that wait for their token are limited in bytes", () => {
+  caller = undefined;
+  new Scheduler(member.clock, undefined, 10_000);
+  const handler = admitted(kv.put.path, new Map([[kv.put.path, { kind: "request", handle: () => {} }]]));
+  const refusalOf = (bytes: number) => {
+    const call = new FakeCall();
+    if (handler.kind === "request") handler.handle(call, new Uint8Array(bytes));
+    return call.status?.message;
+  };
+  expect([10_000, 2000, 100].map(refusalOf)).toEqual([undefined, "etcdserver: too many requests", undefined]);
+  waiting[0]?.();
+  expect(refusalOf(2000)).toBeUndefined();
 });

@@ -8,6 +8,7 @@
 
 import { kv } from "@etcd-ts/api";
 import type { MethodHandler, ServerCall, ServiceTable, StreamReceiver } from "@etcd-ts/grpc";
+import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import type { Authentication } from "../auth/authentication.js";
 import type { Clock, Logger } from "../env.js";
 import type { Requests } from "../member/requests.js";
@@ -15,6 +16,7 @@ import { countCalls } from "../observability/metrics/counted-services.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { CallListener } from "../observability/telemetry/call-listeners.js";
 import type { Refusal } from "../refusal.js";
+import { keptBytesBudget } from "../scheduler/kept-bytes.js";
 import { Context, type ContextMember, type ResponseBudget } from "./context.js";
 import { LeaderMonitor } from "./leader-monitor.js";
 import type { Handler, Handlers, RequestHandler } from "./method.js";
@@ -42,6 +44,8 @@ export interface AdmittingMember {
 export class Admission {
   readonly #member: AdmittingMember;
   readonly #contexts: ContextMember;
+  /** Counts the requests that wait for their token to be checked. */
+  readonly #unidentified: ByteBudget;
   readonly #leaderless: LeaderMonitor;
   readonly #listeners: readonly CallListener[];
 
@@ -53,6 +57,7 @@ export class Admission {
     this.#listeners = listeners;
     const { authentication, logger } = member;
     this.#contexts = { authentication, logger, room };
+    this.#unidentified = keptBytesBudget(member.clock);
     this.#leaderless = new LeaderMonitor(member);
   }
 
@@ -80,7 +85,7 @@ export class Admission {
           if (rule === undefined || rule.access === "anybody" || context.identify()) {
             this.#handle(context, handler, rule, request);
           } else {
-            this.#handleOnceIdentified(context, handler, rule, new Uint8Array(request));
+            this.#handleOnceIdentified(context, handler, rule, request);
           }
         },
       };
@@ -104,9 +109,14 @@ export class Admission {
     };
   }
 
-  /** Apart, so that the calls of known requesters make no closure. */
-  #handleOnceIdentified(context: Context, handler: RequestHandler, rule: Rule | undefined, kept: Uint8Array): void {
-    this.#member.authentication.learn(context.call, () => this.#handle(context, handler, rule, kept));
+  /** This is a method of its own, so that the calls of known requesters make no closure. */
+  #handleOnceIdentified(context: Context, handler: RequestHandler, rule: Rule | undefined, request: Uint8Array): void {
+    if (!this.#unidentified.take(request.length)) return context.refuse("requestTooManyRequests");
+    const kept = new Uint8Array(request);
+    this.#member.authentication.learn(context.call, () => {
+      this.#unidentified.release(kept.length);
+      this.#handle(context, handler, rule, kept);
+    });
   }
 
   #handle(context: Context, handler: RequestHandler, rule: Rule | undefined, request: Uint8Array): void {

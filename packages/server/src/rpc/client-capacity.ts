@@ -1,6 +1,7 @@
 /** How much a process can hold for its clients, derived from its file and memory limits. */
 
 import { responseBudget } from "@etcd-ts/grpc";
+import { ByteBudget } from "@etcd-ts/grpc/internal";
 
 /** Files that a member keeps for itself. Source: etcd embed/etcd.go, reservedInternalFDNum. */
 const reservedFiles = 150;
@@ -23,4 +24,10 @@ export function connectionsMax({ fileLimit, memoryBytes, configured = 0 }: Conne
 /** The backlog of one connection at which its streams are reset: well above that at which its reads wait. */
 export function connectionBacklogBytesMax(memoryBytes: number): number {
   return Math.max(256 * 1024 * 1024, responseBudget(memoryBytes).totalBytes);
+}
+
+/** The requests that are still arriving, over gRPC or as JSON, share a quarter of the memory that the program leaves. */
+export function partialMessageBudget(memoryBytes: number): ByteBudget {
+  const programBytes = 128 << 20;
+  return new ByteBudget({ bytesMax: Math.max(32 << 20, (memoryBytes - programBytes) / 4), smallBytesMax: 32 << 10 });
 }

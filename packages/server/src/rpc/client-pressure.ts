@@ -10,11 +10,13 @@ import {
   responseBudget,
   type ServerCall,
 } from "@etcd-ts/grpc";
+import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import type { Env } from "../env.js";
 import { type ClientLimit, LimitLog, limitMessages } from "../observability/limit-log.js";
 import { LabelledNumbers } from "../observability/metrics/labelled.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { schedulerOf } from "../scheduler/scheduler.js";
+import { partialMessageBudget } from "./client-capacity.js";
 import type { ResponseBudget } from "./context.js";
 
 export type PressureMetrics = Pick<
@@ -31,6 +33,8 @@ export function createPressureMetrics(): PressureMetrics {
 export class ClientPressure implements PlacesObserver, ResponseBudget {
   /** Counts the responses that are held for clients. */
   readonly responseGate: ResponseGate;
+  /** @internal */
+  readonly partialMessages: ByteBudget;
   readonly #env: Pick<Env, "clock" | "logger">;
   readonly #metrics: PressureMetrics;
   readonly #log: LimitLog;
@@ -40,6 +44,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
     this.#env = env;
     this.#metrics = metrics;
     this.#log = new LimitLog(env, metrics);
+    this.partialMessages = partialMessageBudget(memoryBytes);
     const { clock } = env;
     const queue = schedulerOf(clock)?.queues.bulk ?? clock;
     const gateClock: GateClock = {
@@ -53,9 +58,9 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
   }
 
   /** The options with which a server reports here. */
-  get observers(): Required<Pick<GrpcServerOptions, "onError" | "onLimit" | "placesObserver">> {
+  get observers(): Required<Pick<GrpcServerOptions, "onError" | "onLimit" | "partialMessages" | "placesObserver">> {
     const onLimit = (limit: LimitName, address: string): void => this.#log.reached(limit, { "remote-ip": address });
-    return { onError: this.onError, onLimit, placesObserver: this };
+    return { onError: this.onError, onLimit, partialMessages: this.partialMessages, placesObserver: this };
   }
 
   hasRoomFor(call: ServerCall): boolean {

@@ -8,14 +8,17 @@
 import { errorSpecs, isEtcdError, watch } from "@etcd-ts/api";
 import { type Connection, EtcdClient, type LeaseHolder, singleConnection } from "@etcd-ts/client";
 import { connectInProcess, type MetadataEntries, type ServiceTable, type Status, StatusCode } from "@etcd-ts/grpc";
+import type { ByteBudget } from "@etcd-ts/grpc/internal";
 import { isThroughGateway } from "../auth/authentication.js";
 import type { Clock } from "../env.js";
+import { keptBytesBudget } from "../scheduler/kept-bytes.js";
+import { keptRequests } from "../scheduler/limits.js";
 import { Scheduler, schedulerOf, type WorkQueue } from "../scheduler/scheduler.js";
 import type { Context } from "./context.js";
 import { flowHeader } from "./flow.js";
 
-/** `queue` paces the calls that are served with it. */
-export type OwnClient = EtcdClient & { readonly queue: WorkQueue };
+/** `queue` paces the calls that are served with it, and `kept` counts their bytes until they end. */
+export type OwnClient = EtcdClient & { readonly queue: WorkQueue; readonly kept: ByteBudget };
 
 /** Nothing is repeated here: failures are the caller's to judge. */
 export function ownClient(services: ServiceTable, clock: Clock): OwnClient {
@@ -29,7 +32,10 @@ export function ownClient(services: ServiceTable, clock: Clock): OwnClient {
     timeoutMs: 0,
     attemptsMax: 1,
   });
-  return Object.assign(client, { queue: (schedulerOf(clock) ?? new Scheduler(clock)).queues.locks });
+  return Object.assign(client, {
+    queue: (schedulerOf(clock) ?? new Scheduler(clock)).queues.locks,
+    kept: keptBytesBudget(clock),
+  });
 }
 
 /** The SDK resumes a watch after DATA_LOSS, at another member. This client has no other, and its callers must move on. */
@@ -47,6 +53,8 @@ function endingWatches(connection: Connection): Connection {
   };
 }
 
+/** A name is also held as a prefix, as the end of its range and as a key. */
+const copiesOfRequest = 4;
 /** Seconds of a lease that is granted because the caller named none; nobody renews it. */
 const sessionTtl = 60;
 /** Names under which a token arrives over gRPC and HTTP. Source: etcd api/v3rpc/rpctypes/metadatafields.go. */
@@ -84,13 +92,14 @@ let callIsOver: Error | undefined;
  * because thousands of waiters may come or go at once. `work` keeps `keptBytes` of the request meanwhile.
  */
 export function serve(
-  { queue }: OwnClient,
+  { queue, kept }: OwnClient,
   requester: Context,
   keptBytes: number,
   work: (context: CallerContext) => Promise<void>,
 ): void {
   const { call, flow } = requester;
-  if (queue.rejects(flow)) return requester.refuse("requestTooManyRequests");
+  const countedBytes = keptBytes > keptRequests.smallBytesMax ? keptBytes * copiesOfRequest : 0;
+  if (queue.rejects(flow) || !kept.take(countedBytes)) return requester.refuse("requestTooManyRequests");
   const begin = async (): Promise<void> => {
     if (call.ended) return;
     const controller = new AbortController();
@@ -105,7 +114,12 @@ export function serve(
     metadata.push([flowHeader, flow]);
     await work({ signal: controller.signal, metadata });
   };
-  queue.run(() => void begin().catch((error: unknown) => call.end(statusOfError(error))), keptBytes, flow);
+  const fail = (error: unknown): void => call.end(statusOfError(error));
+  const run = (): void =>
+    void begin()
+      .catch(fail)
+      .finally(() => kept.release(countedBytes));
+  queue.run(run, keptBytes, flow);
 }
 
 function statusOfError(error: unknown): Status {

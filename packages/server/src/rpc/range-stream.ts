@@ -41,7 +41,7 @@ export function rangeStream(member: KvMember, options: { readonly maxRequestByte
         if (unsupported !== undefined) return call.end({ code: StatusCode.unimplemented, message: unsupported });
         const stream = new RangeStream(member, context, request, options.maxRequestBytes);
         if (request.serializable) stream.start();
-        else member.requests.confirm(context, () => stream.start());
+        else member.requests.confirm(context, () => stream.start(), undefined, bytes.length);
       },
     },
   ];

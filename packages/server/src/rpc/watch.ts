@@ -15,6 +15,7 @@ import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import type { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
 import type { AuditLog } from "../observability/telemetry/audit-log.js";
 import type { Quotas } from "../quotas/quotas.js";
+import { keptBytesMax } from "../scheduler/kept-bytes.js";
 import { runSlices } from "../scheduler/slices.js";
 import type { Context } from "./context.js";
 import { decodeRequest, type Handlers } from "./method.js";
@@ -188,6 +189,7 @@ function openSession(
       return member.requests.refusal(context, { refusal: (auth, caller) => auth.refuseRange(caller, ...range) });
     },
     currentRevision: () => member.mvcc.currentRevision(),
+    longKeyBytesMax: keptBytesMax(member.clock),
     onFull: () => onStreamFull?.(context.call),
   });
 }

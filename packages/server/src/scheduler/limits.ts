@@ -45,6 +45,7 @@ export const workQueues: Readonly<Record<WorkQueueName, WorkLimits>> = {
   reads: { weight: 8, costMsMin: 0, depthMax: 20_000, bytesMax: 64 * mebibyte },
   // Copies of the whole database. A follower or an operator waits for each, and few run at a time.
   transfers: { weight: 8, costMsMin: iterationBudgetMs },
+  // The gateway counts the bodies and responses that wait here.
   json: { weight: 4, costMsMin: 0.01 },
   locks: { weight: 4, costMsMin: 0.5, depthMax: 20_000, bytesMax: 64 * mebibyte },
   bulk: { weight: 2, costMsMin: 0.5 },
@@ -70,7 +71,7 @@ export const queueLimits: Readonly<Record<QueueName, QueueLimits>> = {
   ...workQueues,
   "long-reads": { depthMax: 10_000, bytesMax: 512 * mebibyte },
   writes: { depthMax: 20_000, bytesMax: 512 * mebibyte },
-  // After a restart all clients log in at once, often as one user.
+  // After a restart all clients log in at once, often as one user. rpc/auth.ts limits their bytes.
   passwords: { depthMax: 10_000, flowDepthMax: 2000 },
   // Its readers are limited: see `fetchingGets` and `longReads`.
   fetches: {},
@@ -104,6 +105,9 @@ export const waitLimits = {
   /** Calls of `top`, each of which costs every request some work. Refused. */
   measurements: 8,
 } as const;
+
+/** What the requests that wait in one place outside a fair queue may keep. A further one is refused, unless it is small. */
+export const keptRequests = { bytesMax: 536_870_912, smallBytesMax: 1024 } as const;
 
 /** A full queue still takes requests of flows that hold less than `flowShare` of it, up to `overflow` times its limit. */
 export const fullQueue = { flowShare: 0.01, overflow: 1.25 } as const;

@@ -47,6 +47,8 @@ export function schedulerOf(clock: object): Scheduler | undefined {
 
 export class Scheduler {
   readonly queues: Readonly<Record<WorkQueueName, WorkQueue>>;
+  /** @internal See `MemoryPlan.queueBytes`. */
+  readonly queueBytesMax: number | undefined;
   readonly #clock: SchedulerClock;
   readonly #lanes: Lane[] = [];
   /** Since the queues were last served, which may be many iterations ago: a callback for each would slow short reads. */
@@ -62,6 +64,7 @@ export class Scheduler {
 
   constructor(clock: SchedulerClock, metrics?: QueueMetrics, queueBytesMax?: number) {
     this.#clock = clock;
+    this.queueBytesMax = queueBytesMax;
     const names = Object.keys(workQueues) as WorkQueueName[];
     const queues = names.map((name) => [
       name,

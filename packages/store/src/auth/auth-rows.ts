@@ -56,6 +56,18 @@ export class AuthRows {
     this.#backend.put("auth", revisionKey, bytes);
   }
 
+  /** Returns the size of all users and roles. */
+  storedBytes(): number {
+    let sum = 0;
+    for (const bucket of ["authUsers", "authRoles"] as const) {
+      this.#backend.scan(bucket, emptyBytes, undefined, (_name, bytes) => {
+        sum += bytes.length;
+        return true;
+      });
+    }
+    return sum;
+  }
+
   user(name: string): User | undefined {
     const bytes = this.#backend.get("authUsers", encodeUtf8(name));
     return bytes === undefined ? undefined : decodeUser(bytes.slice());

@@ -116,6 +116,11 @@ export class AuthTable implements AuthPort {
     return this.#revision;
   }
 
+  /** @internal Reads all users and roles, and returns their size. */
+  storedBytes(): number {
+    return this.#rows.storedBytes();
+  }
+
   /** The user's bcrypt hash; "none" for a user created without a password, undefined when there is no such user. */
   passwordHash(username: string): Uint8Array | "none" | undefined {
     const user = this.#rows.user(username);

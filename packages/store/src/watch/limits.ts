@@ -40,3 +40,9 @@ export const eventSlabBytes: number = 32 * 1024;
 
 /** What `--max-request-bytes` is exceeded by before a response is split into fragments. */
 export const fragmentOverheadBytes: number = 512 * 1024;
+
+/** Returns what a watcher's key and range end count towards the limit on long ones. Those of usual sizes count nothing. */
+export function longKeyBytesOf(key: { readonly length: number }, end: { readonly length: number } | undefined): number {
+  const bytes = key.length + (end?.length ?? 0);
+  return bytes > 1024 ? bytes : 0;
+}

@@ -25,6 +25,7 @@ import { CatchUpFetcher, wantsPrevious } from "./catch-up-fetcher.js";
 import { CatchUpQueue } from "./catch-up-queue.js";
 import { EventSlab } from "./event-slab.js";
 import {
+  longKeyBytesOf,
   packedBytesMin,
   streamBytesMax,
   streamEventsMax,
@@ -72,6 +73,7 @@ export class WatchHub {
   /** Everything up to here was given to synced watchers. */
   #revision: number;
   #watcherCount = 0;
+  #longKeyBytes = 0;
   #eventsTotal = 0;
   #slab = new EventSlab();
   #fetcher: CatchUpFetcher | undefined;
@@ -116,7 +118,7 @@ export class WatchHub {
     assert(spec.startRevision >= 0, "a negative start revision was refused");
     const watcher = new Watcher(stream, spec);
     stream.addWatcher(watcher);
-    this.#watcherCount++;
+    this.#count(watcher, 1);
     const current = this.#source.currentRevision();
     if (spec.startRevision === 0 || spec.startRevision > current) {
       watcher.minRevision = Math.max(current + 1, spec.startRevision);
@@ -131,7 +133,7 @@ export class WatchHub {
   /** Removes a watcher; nothing more of it is sent, not even what is queued. */
   cancel(watcher: Watcher): void {
     if (watcher.state === "removed") return;
-    if (watcher.state !== "compacted") this.#watcherCount--;
+    if (watcher.state !== "compacted") this.#count(watcher, -1);
     this.#leave(watcher);
     watcher.stream.removeWatcher(watcher);
   }
@@ -291,6 +293,16 @@ export class WatchHub {
     return this.#watcherCount;
   }
 
+  /** @internal The sum of `longKeyBytesOf` over the watchers. */
+  get longKeyBytes(): number {
+    return this.#longKeyBytes;
+  }
+
+  #count({ key, end }: Watcher, change: 1 | -1): void {
+    this.#watcherCount += change;
+    this.#longKeyBytes += change * longKeyBytesOf(key, end);
+  }
+
   /** Watchers that are behind. */
   get slowWatcherCount(): number {
     return this.#watcherCount - this.#synced.size;
@@ -338,7 +350,7 @@ export class WatchHub {
       if (watcher.minRevision < compacted) {
         this.#leaveQueue(watcher);
         watcher.state = "compacted";
-        this.#watcherCount--;
+        this.#count(watcher, -1);
         watcher.stream.pushCompacted(watcher, compacted);
       } else if (watcher.minRevision > current) {
         this.#leaveQueue(watcher);

@@ -6,7 +6,7 @@
 
 import { compareBytes, errorSpecs, latin1FromBytes, type Reason } from "@etcd-ts/api";
 import type { WatchCreateRequest, WatchRequest } from "@etcd-ts/api/etcdserverpb";
-import { streamWatchersMax } from "./limits.js";
+import { longKeyBytesOf, streamWatchersMax } from "./limits.js";
 import type { WatchHub } from "./watch-hub.js";
 import { encodeReply } from "./watch-message.js";
 import type { WatchStream } from "./watch-stream.js";
@@ -23,7 +23,9 @@ export interface WatchSessionOptions {
   readonly admit?: () => string | undefined;
   /** How many watchers the stream may have; default in limits.ts. */
   readonly watchersMax?: number;
-  /** Called when a watcher is refused because the stream has that many. */
+  /** @internal A watcher with a long key is refused while the hub's `longKeyBytes` are this many. */
+  readonly longKeyBytesMax?: number;
+  /** Called when a watcher is refused because of a limit. */
   readonly onFull?: () => void;
 }
 
@@ -44,6 +46,7 @@ export class WatchSession {
   readonly #admit: (() => string | undefined) | undefined;
   readonly #currentRevision: () => number;
   readonly #watchersMax: number;
+  readonly #longKeyBytesMax: number;
   readonly #onFull: (() => void) | undefined;
   /** The next automatic id. */
   #nextId = 0n;
@@ -55,6 +58,7 @@ export class WatchSession {
     this.#admit = options.admit;
     this.#currentRevision = options.currentRevision;
     this.#watchersMax = options.watchersMax ?? streamWatchersMax;
+    this.#longKeyBytesMax = options.longKeyBytesMax ?? Number.POSITIVE_INFINITY;
     this.#onFull = options.onFull;
   }
 
@@ -125,7 +129,8 @@ export class WatchSession {
     if (denied !== undefined) return deniedText(denied);
     if (rangeEnd.length > 0 && !isUnbounded(rangeEnd) && compareBytes(key, rangeEnd) >= 0) return refusals.emptyRange;
     if (request.watchId !== 0n && this.#stream.watcher(request.watchId) !== undefined) return refusals.duplicateId;
-    if (this.#stream.watcherCount < this.#watchersMax) return undefined;
+    const fits = longKeyBytesOf(key, rangeEnd) === 0 || this.#hub.longKeyBytes < this.#longKeyBytesMax;
+    if (fits && this.#stream.watcherCount < this.#watchersMax) return undefined;
     this.#onFull?.();
     return errorSpecs.requestTooManyRequests.message;
   }

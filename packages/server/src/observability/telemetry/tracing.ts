@@ -30,6 +30,8 @@ export interface TracingPorts {
   readSteps(endedMs: number): readonly Step[];
 }
 
+/** Spans wait to be exported, and a valid trace state has at most 32 keys and values of 256 characters. */
+const traceStateLengthMax = 32 * (2 * 256 + 2);
 const million = 1_000_000;
 const none = new Uint8Array(0);
 
@@ -68,7 +70,8 @@ class TracedCall implements CallRecord {
     this.#ports = ports;
     this.#call = call;
     this.#method = method;
-    const traceState = parent === undefined ? "" : (call.header("tracestate") ?? "");
+    const sentState = parent === undefined ? "" : (call.header("tracestate") ?? "");
+    const traceState = sentState.length <= traceStateLengthMax ? sentState : "";
     this.#common = { traceId: parent?.traceId ?? ports.random.bytes(16), traceState };
     this.#parentSpanId = parent?.spanId ?? none;
     this.#spanId = ports.random.bytes(8);
