@@ -58,8 +58,7 @@ beforeEach(async () => {
   }, 20);
 });
 
-afterEach(async (c) => {
-  console.log("PEAK", c.task.name, peakMebibytes | 0, member.isRunning && member.cpuSeconds());
+afterEach(async () => {
   clearInterval(sampler);
   for (const client of clients) client.close();
   await member.stop({ force: true });

@@ -1,6 +1,7 @@
 /** A snapshot from a running member into a file. */
 
 import { createHash } from "node:crypto";
+import type { FileHandle } from "node:fs/promises";
 import type { CallOptions, EtcdClient } from "@etcd-ts/client";
 import { checksumBytes } from "./checksum.js";
 
@@ -15,7 +16,7 @@ export interface ReceiveOptions extends CallOptions {
 /** Returns the member's version, empty of old ones. Rejects unless what came has the checksum that came with it. */
 export async function receiveSnapshot(
   client: EtcdClient,
-  file: { appendFile(bytes: Uint8Array): Promise<void> } | { appendFile(bytes: Uint8Array): Promise<void> },
+  file: FileHandle | { appendFile(bytes: Uint8Array): Promise<void> } | { appendFile(bytes: Uint8Array): Promise<void> },
   { onProgress, ...options }: ReceiveOptions = {},
 ): Promise<string> {
   let version = "";
