@@ -204,7 +204,7 @@ export class Cluster {
       const config: LaunchParts["config"] = (moreFlags) => this.#configOf(node, moreFlags);
       return this.#events.launch(node, running, {
         env: this.#envOf(node, incarnation),
-        limits: this.#limits(),
+        limits: this.#limits(node),
         config,
       });
     }
@@ -254,7 +254,7 @@ export class Cluster {
       listenUrls: [node.peerUrl],
       restore: async () => {},
       metrics: this.#events.metrics(),
-      limits: this.#limits(),
+      limits: this.#limits(node),
       failed,
       removed: () => {
         if (!rejoins) node.removed = true;
@@ -316,7 +316,7 @@ export class Cluster {
     });
   }
 
-  #limits(): MemberLimits {
+  #limits(node: Node): MemberLimits {
     const options = this.#options;
     return {
       segmentSizeBytes: options.segmentSizeBytes,
@@ -325,6 +325,8 @@ export class Cluster {
       messageBytesMax: options.messageBytesMax,
       inflightMessagesMax: options.inflightMessagesMax,
       applyUnitsPerTurn: options.applyUnitsPerTurn,
+      // Every other member does, so that the two ways of hashing are compared.
+      detachesAllHashes: options.detachedHashes && this.nodes.indexOf(node) % 2 === 0,
       commitBytes: options.commitBytes,
       writeRecordBytes: options.writeRecordBytes,
       pacing: { heldMsMax: options.heldMsMax, quietAfterMs: options.heldMsMax > 10 ? 0 : 1000 },

@@ -97,8 +97,10 @@ export interface SimOptions {
   readonly compactionBatchLimit: number;
   readonly maxWals: number;
   readonly walBytesMax: number;
-  /** Whether snapshots travel as row streams and not as bbolt images. */
+  /** Whether snapshots travel as leaf streams and not as bbolt images. */
   readonly rowStreams: boolean;
+  /** Whether compactions are hashed from held roots, as those of a large database are. */
+  readonly detachedHashes: boolean;
   /** A follower that has missed more gets a snapshot. */
   readonly walCatchUpBytesMax: number;
   readonly preVote: boolean;
@@ -195,6 +197,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     walBytesMax: pick("walBytes", [100_000, 1e9, 1e9]),
     walCatchUpBytesMax: pick("walCatchUpBytes", [0, 20_000, 1e9, 1e9]),
     rowStreams: draw("rowStreams").chance(0.7),
+    detachedHashes: draw("detachedHashes").chance(0.5),
     preVote: draw("preVote").chance(0.8),
     headStart: draw("headStart").chance(0.5),
     progressNotifyMs: pick("progressNotify", [100, 600, 10_000]),

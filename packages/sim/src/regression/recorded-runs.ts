@@ -12,6 +12,7 @@ export const regressionOverrides: Overrides = {
   headStart: false,
   walBytesMax: 1e9,
   rowStreams: false,
+  detachedHashes: false,
   walCatchUpBytesMax: 0,
   retriers: 0,
   coldDisk: false,
