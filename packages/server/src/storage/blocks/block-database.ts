@@ -155,7 +155,7 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
 
   /** Reads see the commit when it has resolved, without `refresh`. */
   commit(batch: Batch): Promise<Committed> {
-    return this.#enqueue(() => this.#commit(batch, { isStaged: false }));
+    return this.#enqueue(() => this.#commit(batch, { removal: this.#retired.removalFor(batchSize(batch)) }));
   }
 
   /** Blocks without any root would look like damage, so the first batch cannot be staged. */
@@ -263,10 +263,9 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
     });
   }
 
-  async #commit(batch: Batch, { isStaged }: { readonly isStaged: boolean }): Promise<Committed> {
+  async #commit(batch: Batch, options: BlockCommitOptions): Promise<Committed> {
     if (this.#failure !== undefined) throw this.#failure;
-    const removal = isStaged ? undefined : this.#retired.removalFor(batchSize(batch));
-    const options = { isStaged, removal };
+    const { isStaged = false, removal } = options;
     const firstId = this.#latestRoot.nextId;
     try {
       const pin = this.#newPin();
@@ -290,7 +289,9 @@ export class BlockDatabase implements RowStore, DatabaseIntegrity {
       if (error instanceof CommitRefusedError) {
         this.#endCommit();
         this.#reader = this.#readerOf(this.#latestRoot);
-        throw error;
+        if (removal === undefined || removal.expired.length === 0) throw error;
+        // Removing blocks takes room too, and can wait.
+        return this.#commit(batch, { removal: { ...removal, expired: [] } });
       }
       this.#failure = this.#reported(error);
       throw this.#failure;

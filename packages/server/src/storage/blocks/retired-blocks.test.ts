@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { nodeClock } from "../../platform/clock.js";
 import { nodeDigest } from "../../platform/digest.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
@@ -69,6 +69,17 @@ test("many blocks are removed over several commits, and a refused commit forgets
   await expect(commit(database, [])).rejects.toThrow(CommitRefusedError);
   store.commit = Store.prototype.commit;
   await commit(database, []);
+  expect(await leftOver(store)).toBeGreaterThan(0);
+  await commit(database, []);
+  expect(await leftOver(store)).toBe(0);
+});
+
+test("a disk that has no room for the removal still takes the commit", async () => {
+  const { store, database, pinned } = await replacedWhileHeld();
+  pinned.release();
+  vi.spyOn(store, "commit").mockRejectedValueOnce(new CommitRefusedError("commit", "/data.mdb", "ENOSPC"));
+  await commit(database, version("third"));
+  expect(rowsOf(database)).toEqual(version("third"));
   expect(await leftOver(store)).toBeGreaterThan(0);
   await commit(database, []);
   expect(await leftOver(store)).toBe(0);
