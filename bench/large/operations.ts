@@ -99,12 +99,16 @@ async function replaceMember({ trio, run, report }: Context): Promise<void> {
 
 /** Of the leader, where all writes feel it. */
 async function defragment({ trio, report }: Context): Promise<void> {
-  report("the leader", { unit: "s", value: (await etcdctl(trio.leader, "defrag")) / 1000 });
+  report("the leader", { unit: "s", value: (await etcdctl(trio.leader, "defrag")) / 1000, ratioMax: 1 });
 }
 
 async function takeBackup({ trio, report }: Context): Promise<void> {
   const file = join(trio.leader.directory, "backup.db");
-  report("snapshot save", { unit: "s", value: (await etcdctl(trio.leader, "snapshot", "save", file)) / 1000 });
+  report("snapshot save", {
+    unit: "s",
+    value: (await etcdctl(trio.leader, "snapshot", "save", file)) / 1000,
+    ratioMax: 1,
+  });
   rmSync(file);
 }
 

@@ -22,7 +22,7 @@ export function smallValueReads(run: Run): Promise<void> {
       const keys = Math.min(count, listedKeys);
       const report = reporter(run, `${titleOf(data, count)}, cached`);
       const listed = await list(member.endpoint, data, keys);
-      report(`list of ${keys.toLocaleString("en-US")} keys`, { unit: "s", value: listed.ms / 1000 });
+      report(`list of ${keys.toLocaleString("en-US")} keys`, { unit: "s", value: listed.ms / 1000, valueMax: 3 });
       report("failed pages of that list", { unit: "", value: failures(listed), valueMax: 0 });
     }
     if (run.wants("cached")) {

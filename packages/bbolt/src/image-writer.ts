@@ -142,15 +142,20 @@ export function* layOutImage(
   return { pageSize, buckets, root, sizeBytes: nextId * pageSize };
 }
 
-/** The second pass: the file's bytes, in order, in pieces of whole pages, each the caller's. */
-export function* writeImage(layout: ImageLayout, source: RowSource): Generator<Uint8Array> {
+/** The second pass: the file's bytes, in order, in pieces of whole pages, each the caller's. Pages are allocated in that order. */
+export function* writeImage(
+  layout: ImageLayout,
+  source: RowSource,
+  allocate: (size: number) => Uint8Array = (size) => new Uint8Array(size),
+): Generator<Uint8Array> {
   const { pageSize, root, buckets } = layout;
+  const paging = { pageSize, allocate };
   const highWater = layout.sizeBytes / pageSize;
   const meta = { pageSize, rootPage: root.id, freelistPage: noFreelist, highWater };
   yield encodeMetaPage(0, { ...meta, transactionId });
   yield encodeMetaPage(1, { ...meta, transactionId: transactionId - 1n });
-  yield* writeBucket("", { name: "", levels: [[root]] }, { ...layout, source: rootSource(buckets), isRoot: true });
-  for (const bucket of buckets) yield* writeBucket(bucket.name, bucket, { ...layout, source, isRoot: false });
+  yield* writeBucket("", { name: "", levels: [[root]] }, { paging, source: rootSource(buckets), isRoot: true });
+  for (const bucket of buckets) yield* writeBucket(bucket.name, bucket, { paging, source, isRoot: false });
 }
 
 /** The buckets' names and, once pages are placed, their headers. */
@@ -165,16 +170,22 @@ function rootSource(buckets: readonly BucketLayout[]): RowSource {
   };
 }
 
+interface Paging {
+  readonly pageSize: number;
+  /** Returns so many zeros. */
+  allocate(size: number): Uint8Array;
+}
+
 interface BucketWriting {
   readonly source: RowSource;
-  readonly pageSize: number;
+  readonly paging: Paging;
   readonly isRoot: boolean;
 }
 
 function* writeBucket(
   name: string,
   bucket: BucketLayout,
-  { source, pageSize, isRoot }: BucketWriting,
+  { source, paging, isRoot }: BucketWriting,
 ): Generator<Uint8Array> {
   const pages = inOrder(bucket);
   let done: Uint8Array[] = [];
@@ -183,9 +194,9 @@ function* writeBucket(
   const nextLeaf = (): LeafWriter | undefined => {
     for (let next = pages.next(); next.done !== true; next = pages.next()) {
       const { page, children } = next.value;
-      if (children !== undefined) done.push(encodeBranch(page, children, pageSize));
-      else if (page.count === 0) done.push(startPage(page, pageFlag.leaf, pageSize).bytes);
-      else return new LeafWriter(page, pageSize, isRoot);
+      if (children !== undefined) done.push(encodeBranch(page, children, paging));
+      else if (page.count === 0) done.push(startPage(page, pageFlag.leaf, paging).bytes);
+      else return new LeafWriter(page, paging, isRoot);
     }
     return undefined;
   };
@@ -232,9 +243,9 @@ function* inOrder({ levels }: BucketLayout): Generator<PlacedPage> {
   yield* visit(levels.length - 1);
 }
 
-function startPage(page: Page, flags: number, pageSize: number): { bytes: Uint8Array; view: DataView } {
-  const bytes = new Uint8Array(page.span * pageSize);
-  const view = new DataView(bytes.buffer);
+function startPage(page: Page, flags: number, paging: Paging): { bytes: Uint8Array; view: DataView } {
+  const bytes = paging.allocate(page.span * paging.pageSize);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   view.setBigUint64(0, BigInt(page.id), true);
   view.setUint16(8, flags, true);
   view.setUint16(10, page.count, true);
@@ -251,8 +262,8 @@ class LeafWriter {
   #element = pageHeaderSize;
   #data: number;
 
-  constructor(page: Page, pageSize: number, isRoot: boolean) {
-    const { bytes, view } = startPage(page, pageFlag.leaf, pageSize);
+  constructor(page: Page, paging: Paging, isRoot: boolean) {
+    const { bytes, view } = startPage(page, pageFlag.leaf, paging);
     this.bytes = bytes;
     this.#view = view;
     this.#flags = isRoot ? bucketElementFlag : 0;
@@ -279,8 +290,8 @@ class LeafWriter {
   }
 }
 
-function encodeBranch(page: Page, children: readonly Page[], pageSize: number): Uint8Array {
-  const { bytes, view } = startPage(page, pageFlag.branch, pageSize);
+function encodeBranch(page: Page, children: readonly Page[], paging: Paging): Uint8Array {
+  const { bytes, view } = startPage(page, pageFlag.branch, paging);
   let element = pageHeaderSize;
   let data = pageHeaderSize + page.count * elementSize;
   for (const child of children) {

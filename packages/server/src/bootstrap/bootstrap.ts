@@ -210,12 +210,11 @@ function secondDatabases(
   const diskSpace = new DiskSpace(env, memberDirectory);
   const defragmentation = new Defragmentation(env, memberDirectory, diskSpace);
   defragmentation.chunkBytesMax = 4 * commitBytes;
-  return {
-    diskSpace,
-    received: new ReceivedSnapshots(env, memberDirectory, undefined, diskSpace),
-    defragmentation,
-    repairFiles: new RepairFiles(env, memberDirectory, diskSpace),
-  };
+  const received = new ReceivedSnapshots(env, memberDirectory, undefined, diskSpace);
+  const repairFiles = new RepairFiles(env, memberDirectory, diskSpace);
+  received.commitBytesMax = 2 * commitBytes;
+  repairFiles.commitBytesMax = 2 * commitBytes;
+  return { diskSpace, received, defragmentation, repairFiles };
 }
 
 /** Whether the flags describe a new cluster of one. */

@@ -23,6 +23,8 @@ const reserveBytesMin = 16 << 20;
 const reserveBytesMax = 80 << 20;
 
 export class RepairFiles {
+  /** @internal See `ImportOptions`. */
+  commitBytesMax: number | undefined;
   readonly #env: Env;
   readonly #member: string;
   readonly #staging: string;
@@ -45,6 +47,7 @@ export class RepairFiles {
     recordState?: ReceivedMessage["recordState"],
   ): Promise<void> {
     const receiving = new ReceivedSnapshots(this.#env, this.#staging, undefined, this.#space);
+    receiving.commitBytesMax = this.commitBytesMax;
     this.#receiving = receiving;
     await this.discard();
     await this.#env.disk.makeDirectory(this.#staging);

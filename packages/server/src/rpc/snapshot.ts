@@ -15,6 +15,8 @@ import { decodeRequest, type Handler, sendWith } from "./method.js";
 import { statusOf } from "./status.js";
 
 const chunkBytes = 32 * 1024;
+/** So much is queued before a wait, so that the socket gets large writes and a slice does not end with the client's window. */
+const unsentBytesMax = 1 << 20;
 
 export function snapshotService(
   member: Pick<Member, "clock" | "digest" | "images" | "logger">,
@@ -57,7 +59,8 @@ async function sendImage(call: ServerCall, image: DatabaseImage, sum: Sha256): P
     for (let at = 0; at < piece.length; at += chunkBytes) {
       const blob = piece.subarray(at, at + chunkBytes);
       remainingBytes -= blob.length;
-      if (!sendWith(call, maintenance.snapshot.response, { remainingBytes, blob, version })) await room.wait();
+      const hasRoom = sendWith(call, maintenance.snapshot.response, { remainingBytes, blob, version });
+      if (!hasRoom && call.unsentBytes >= unsentBytesMax) await room.wait();
       if (call.ended) return false;
     }
   }

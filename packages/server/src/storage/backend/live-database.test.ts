@@ -208,7 +208,7 @@ test("a move that is given up leaves the database as it was", async () => {
 
 test.each([
   [1 << 20, 8 << 20, 7],
-  [1 << 30, 8 << 20, 2],
+  [1 << 29, 8 << 20, 2],
   [1 << 30, 2 << 20, 4],
 ])(
   "a database of %i bytes with chunks of at most %i copies 8.5 MB in %i commits",

@@ -41,7 +41,7 @@ export interface FormerDatabase {
 }
 
 /** Each chunk costs syncs, so a large database has larger ones. */
-const chunk = { share: 1 / 256, bytesMin: 1 << 20 };
+const chunk = { share: 1 / 128, bytesMin: 1 << 20 };
 
 /** A database and how many pinned reads of it there are. */
 class Place {

@@ -311,13 +311,16 @@ test("apply's fetch overtakes the others, and closing ends all", async () => {
   expect(await until(Promise.all([others, database.close()]))).toBeLessThanOrEqual(2);
 });
 
-test("deleting one of two large values that do not compress rewrites only the other", async () => {
+test.each([
+  [15_000, 0],
+  [13_500, 1],
+])("deleting a value of %i bytes that does not compress rewrites %i others", async (bytes, others) => {
   const store = new Store();
   const database = await open(store, blockLimits);
-  const rows = Array.from({ length: 40 }, (_, i): Change => [keyOf(i), randomBytes(15_000).toString("latin1")]);
+  const rows = Array.from({ length: 40 }, (_, i): Change => [keyOf(i), randomBytes(bytes).toString("latin1")]);
   await commit(database, rows);
   store.writtenBytes = 0;
   await commit(database, [[keyOf(20)]]);
-  expect(store.writtenBytes).toBeLessThan(20_000);
+  expect(store.writtenBytes).toBeLessThan(others * bytes + 5000);
   expect(rowsOf(database)).toEqual(rows.toSpliced(20, 1));
 });

@@ -38,6 +38,12 @@ export interface Subtree {
 /** Stores a block, whose bytes are valid during the call only, and returns its new id. */
 export type StoreBlock = (bytes: Uint8Array) => number;
 
+type BlockSize = Pick<Reference, "entries" | "rows" | "bytes">;
+
+const pageBytes = 4096;
+/** This covers LMDB's header of a large value, and the header of a leaf with one row. */
+const leafOverheadBytes = 40;
+
 const buffer = new BlockBuffer();
 const allocate = (size: number): Uint8Array => buffer.take(size);
 
@@ -75,8 +81,7 @@ export class TreeBuilder {
     const { leafRows, leafBytes } = this.#limits;
     const size = { entries: leaf.count, rows: leaf.count, bytes: leaf.entryBytes };
     const isTooLarge = size.rows > leafRows || (size.rows > 1 && size.bytes > leafBytes);
-    const isSmall = size.rows * 4 <= leafRows && size.bytes * (leaf.isPlain ? 8 : 4) <= leafBytes;
-    if (isTooLarge || isSmall || this.canAbsorb(size, 1, leaf)) {
+    if (isTooLarge || this.isSmall(size, 1, leaf) || this.canAbsorb(size, 1, leaf)) {
       const decoded = leaf.isPlain ? leaf : leaf.decodeInto(new Uint8Array(leaf.decodedSize), this.#codec);
       for (let position = 0; position < leaf.count; position++) this.addRow(decoded.entry(position));
       return;
@@ -98,11 +103,7 @@ export class TreeBuilder {
    * Whether the unfinished block of that height is less than half full and has room for the entries of `next`. A leaf
    * of values that do not compress has half the room, since a larger one would be split again.
    */
-  canAbsorb(
-    next: Pick<Reference, "entries" | "rows" | "bytes">,
-    height: number,
-    { isPlain }: { readonly isPlain: boolean },
-  ): boolean {
+  canAbsorb(next: BlockSize, height: number, { isPlain }: { readonly isPlain: boolean }): boolean {
     const { leafRows, branchEntries } = this.#limits;
     const leafBytes = this.#limits.leafBytes / (isPlain ? 2 : 1);
     if (height > 1) {
@@ -113,6 +114,12 @@ export class TreeBuilder {
     const count = this.#rows.length;
     if (count === 0 || count * 2 >= leafRows || this.#rowBytes * 2 >= leafBytes) return false;
     return count + next.rows <= leafRows && this.#rowBytes + next.bytes <= leafBytes;
+  }
+
+  /** Whether a block of that height fills a quarter of its room at most. */
+  isSmall({ entries, rows, bytes }: BlockSize, height: number, { isPlain }: { readonly isPlain: boolean }): boolean {
+    const { leafRows, leafBytes, branchEntries } = this.#limits;
+    return height > 1 ? entries * 4 <= branchEntries : rows * 4 <= leafRows && bytes * (isPlain ? 8 : 4) <= leafBytes;
   }
 
   /** Undefined when the table is empty. */
@@ -140,9 +147,13 @@ export class TreeBuilder {
     this.#rowBytes = 0;
     const plain = encodeBlock(blockKind.leaf, rows, allocate);
     const compressed = bytes < this.#limits.compressedBytesMin ? undefined : plain.compress(this.#codec);
-    if (compressed !== undefined || rows.length === 1 || bytes * 2 <= this.#limits.leafBytes) {
-      return this.#storeLeaf(compressed ?? plain);
+    if (compressed !== undefined || rows.length === 1) return this.#storeLeaf(compressed ?? plain);
+    if (rows.every(fillsOwnPages)) {
+      // Deleting one of them then rewrites no other, and frees pages that the next of its size can take.
+      for (const row of rows) this.#storeLeaf(encodeBlock(blockKind.leaf, [row], allocate));
+      return;
     }
+    if (bytes * 2 <= this.#limits.leafBytes) return this.#storeLeaf(plain);
     // Without compression a large block gains nothing, and a point read copies all of it.
     const middle = Math.ceil(rows.length / 2);
     for (const half of [rows.slice(0, middle), rows.slice(middle)]) {
@@ -190,4 +201,11 @@ export class TreeBuilder {
     while (this.#levels.length <= height) this.#levels.push([]);
     return this.#levels[height] as Subtree[];
   }
+}
+
+/** Whether a leaf of only this row would take several pages, and leave no more than an eighth of them unused. */
+function fillsOwnPages({ key, value }: Entry): boolean {
+  const bytes = leafOverheadBytes + key.length + value.length;
+  const pages = Math.ceil(bytes / pageBytes);
+  return pages > 2 && bytes * 8 >= pages * pageBytes * 7;
 }

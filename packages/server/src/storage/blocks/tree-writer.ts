@@ -85,8 +85,8 @@ const deletedShareMax = 1 / 3;
 /** Walks the old tree and the changes together, and feeds the builder. `lo` and `hi` are positions in the changes. */
 class TreeUpdate {
   readonly #parts: UpdateParts;
-  /** How the leaf that was read last is stored. */
-  readonly #lastLeaf = { isPlain: false };
+  /** How the leaf that was read last is stored. Its neighbors are taken to be stored likewise. */
+  readonly #lastLeaf = { isPlain: true };
   /** What the new tree must hold. It is worked out from the changes, apart from what the builder is given. */
   readonly #expected = { rows: 0, bytes: 0 };
 
@@ -151,7 +151,7 @@ class TreeUpdate {
       // A small block is merged with a neighbor that is rewritten anyway.
       const isMerged =
         builder.canAbsorb(child.reference, height - 1, this.#lastLeaf) ||
-        (nextEnd > end && this.#isSmall(child.reference, height - 1));
+        (nextEnd > end && builder.isSmall(child.reference, height - 1, this.#lastLeaf));
       if (end > start || isMerged) this.#update(child, height - 1, start, end);
       else builder.addSubtree(child, height - 1);
       start = end;
@@ -228,11 +228,6 @@ class TreeUpdate {
       if (changes.isLeaf(change)) builder.addLeaf(new Block(value));
       else builder.addRow({ key, value, checksum: crc32c(crc32c(0, key), value) | 0 });
     }
-  }
-
-  #isSmall({ entries, rows, bytes }: Reference, height: number): boolean {
-    const { leafRows, leafBytes, branchEntries } = this.#parts.limits;
-    return height > 1 ? entries * 4 <= branchEntries : rows * 4 <= leafRows && bytes * 4 <= leafBytes;
   }
 
   /** The builder keeps views of it. */

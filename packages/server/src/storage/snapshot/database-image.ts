@@ -9,7 +9,7 @@
  * Source: etcd server/storage/backend (Snapshot), bbolt tx.go WriteTo.
  */
 
-import { assert, bytesFromLatin1, decodeUtf8 } from "@etcd-ts/api";
+import { assert, bytesFromLatin1, decodeUtf8, emptyBytes } from "@etcd-ts/api";
 import { type ImageLayout, layOutImage, writeImage } from "@etcd-ts/bbolt";
 import { type ConfState, confStateOf, type Member, memberFromJson, parseExact } from "@etcd-ts/store";
 import { readUint64 } from "@etcd-ts/store/internal/rows";
@@ -28,8 +28,8 @@ export interface ImageFacts {
   readonly storageVersion: string;
 }
 
-/** Pages are handed out in pieces of about this size. */
-const pieceBytes = 32 * 1024;
+/** Pages are handed out in pieces of this share of the image, within these sizes. */
+const pieceSize = { share: 1 / 256, bytesMin: 32 << 10, bytesMax: 256 << 10 };
 
 /** Passes pieces on, and may watch how they are taken. */
 type PieceFilter = (pieces: AsyncGenerator<Uint8Array>) => AsyncGenerator<Uint8Array>;
@@ -97,24 +97,23 @@ export class DatabaseImage implements ImageFacts {
 
   async *#pieces(): AsyncGenerator<Uint8Array> {
     const slices = new Slices(this.#clock, "transfers");
-    let pages: Uint8Array[] = [];
-    let bytes = 0;
+    const { share, bytesMin, bytesMax } = pieceSize;
+    const allocate = consecutiveViews(Math.min(bytesMax, Math.max(bytesMin, Math.floor(this.sizeBytes * share))));
+    let piece: Uint8Array = emptyBytes;
     this.#pin.check();
-    for (const page of writeImage(this.#layout, (bucket, visitor) => this.#rows.visit(bucket, visitor))) {
-      pages.push(page);
-      bytes += page.length;
-      if (bytes >= pieceBytes) {
-        const piece = joined(pages, bytes);
-        pages = [];
-        bytes = 0;
-        yield piece;
+    for (const page of writeImage(this.#layout, (bucket, visitor) => this.#rows.visit(bucket, visitor), allocate)) {
+      if (page.buffer === piece.buffer && page.byteOffset === piece.byteOffset + piece.length) {
+        piece = new Uint8Array(piece.buffer, piece.byteOffset, piece.length + page.length);
+      } else {
+        if (piece.length > 0) yield piece;
         this.#pin.check();
+        piece = page;
       }
       if (!slices.isOver) continue;
       await slices.next();
       this.#pin.check();
     }
-    if (bytes > 0) yield joined(pages, bytes);
+    yield piece;
   }
 
   /** Called when the image can no longer be read, because it took too long or was aborted, unless it was closed. */
@@ -151,12 +150,13 @@ function numberIn(rows: PinnedRows, name: string): number {
   return stored === undefined ? 0 : readUint64(stored, 0);
 }
 
-function joined(pages: readonly Uint8Array[], size: number): Uint8Array {
-  const piece = new Uint8Array(size);
-  let at = 0;
-  for (const page of pages) {
-    piece.set(page, at);
-    at += page.length;
-  }
-  return piece;
+/** Allocates from buffers of that size, so that neighboring pages form one piece without being copied. */
+function consecutiveViews(bufferBytes: number): (size: number) => Uint8Array {
+  let rest: Uint8Array = emptyBytes;
+  return (size) => {
+    if (size > rest.length) rest = new Uint8Array(Math.max(size, bufferBytes));
+    const view = rest.subarray(0, size);
+    rest = rest.subarray(size);
+    return view;
+  };
 }

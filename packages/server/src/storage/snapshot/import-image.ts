@@ -18,6 +18,7 @@ import {
 import type { Clock, Digest } from "../../env.js";
 import { Slices, unitSlices, whenDone } from "../../scheduler/slices.js";
 import { BatchWriter } from "../backend/batch.js";
+import { BufferPool } from "../backend/buffer-pool.js";
 import { type Database, tableNames } from "../backend/database.js";
 import { encodeLongRow, overflowTable } from "../backend/long-rows.js";
 import { checkLeaf } from "../blocks/copied-leaves.js";
@@ -38,11 +39,13 @@ export interface ImportOptions {
   readonly database: Database;
   /** Gets the rows of `key`, and is complete in the end, so that nobody has to read them again. */
   readonly rows?: RestoringIndex | undefined;
+  /** While the disk is busy with one transaction, the next may grow to this size, so that slow syncs are few. */
+  readonly commitBytesMax?: number | undefined;
   /** Called now and then; throws to give up. */
   readonly checkpoint?: () => void;
 }
 
-/** Bytes of one transaction, at the end of which the disk is waited for. */
+/** A transaction has at least this size, unless it is the last. */
 const commitBytes = 4 << 20;
 /** Rows between two looks at the clock. */
 const rowsPerLook = 64;
@@ -164,14 +167,18 @@ class Importer {
   readonly #digest: Digest;
   readonly #database: Database;
   readonly #rows: RestoringIndex | undefined;
+  readonly #commitBytesMax: number;
+  readonly #pool = new BufferPool<Uint8Array>(16);
   #writer = new BatchWriter();
+  #isCommitting = false;
   #index = 0;
   /** The last key of the leaves so far. */
   #lastKey: Uint8Array = emptyBytes;
   /** The commit under way; what it rejects with is met by who waits for it. */
   #committing: Promise<unknown> = Promise.resolve();
 
-  constructor({ digest, database, rows }: Pick<ImportOptions, "digest" | "database" | "rows">) {
+  constructor({ digest, database, rows, commitBytesMax = 0 }: Omit<ImportOptions, "clock" | "image">) {
+    this.#commitBytesMax = Math.max(commitBytes, commitBytesMax);
     this.#digest = digest;
     this.#database = database;
     this.#rows = rows;
@@ -182,7 +189,7 @@ class Importer {
   }
 
   get isFull(): boolean {
-    return this.#writer.size >= commitBytes;
+    return this.#writer.size >= (this.#isCommitting ? this.#commitBytesMax : commitBytes);
   }
 
   add(bucket: BucketName, key: Uint8Array, value: Uint8Array): void {
@@ -233,10 +240,14 @@ class Importer {
   /** Begins to write what was added, once what was before is durable: the next batch is filled meanwhile. */
   async commit(): Promise<void> {
     await this.#committing;
-    const batch = this.#writer.upTo(this.#writer.place);
-    this.#writer = new BatchWriter();
-    if (batch.length === 0) return;
-    this.#committing = this.#database.commit(batch);
+    const writer = this.#writer;
+    if (writer.operations === 0) return;
+    this.#writer = new BatchWriter(this.#pool);
+    this.#isCommitting = true;
+    this.#committing = this.#database.commit(writer.upTo(writer.place)).then(() => {
+      this.#isCommitting = false;
+      writer.release();
+    });
     this.#committing.catch(() => undefined);
   }
 

@@ -164,6 +164,24 @@ test("the limit of a snapshot counts leaves uncompressed", async () => {
   await expect(receive([leafOf([put(1, "v".repeat(9000))]).compress(codec)], 1000)).rejects.toThrow("exceeds 1000");
 });
 
+test("a receiver with a slow disk makes larger commits, up to its limit", async () => {
+  const value = new Uint8Array(1 << 20);
+  const rows = {
+    visitLeaves: () => [],
+    visit: (bucket, add) => Array.from({ length: bucket === "lease" ? 24 : 0 }, (_, i) => add(Uint8Array.of(i), value)),
+  };
+  const mebibytes = [];
+  const database = { commit: (batch) => pause().then(() => mebibytes.push(batch.length)) };
+  const stopped = { ...clock, now: () => 0 };
+  const pieces = writeRowStream({ digest }, rows, { slices: new Slices(stopped), check() {} }, leafStreamType);
+  await importRowStream(
+    { clock: stopped, digest, database, commitBytesMax: 10 << 20 },
+    new BodyReader(pieces),
+    1 << 30,
+  );
+  expect(mebibytes).toEqual([4, 10, 10]);
+});
+
 test("a leaf that is changed or cut at any byte is refused, or still has its rows", async () => {
   const rows = [put(1), put(2), put(3)];
   for (const { bytes } of [leafOf(rows), leafOf(rows).compress(codec)]) {

@@ -71,6 +71,8 @@ interface Received extends ReceivedDatabase {
 export class ReceivedSnapshots {
   /** Told how many milliseconds it took to make a complete database durable under its name. */
   onKept: (ms: number) => void = () => {};
+  /** @internal See `ImportOptions`. */
+  commitBytesMax: number | undefined;
   readonly #env: Env;
   readonly #member: string;
   readonly #imageBytesMax: number;
@@ -214,7 +216,12 @@ export class ReceivedSnapshots {
     try {
       await disk.makeDirectory(directory);
       const database = await openDatabase(directory);
-      const importing = importRowStream({ ...options, clock, digest, database }, body, this.#imageBytesMax);
+      const { commitBytesMax } = this;
+      const importing = importRowStream(
+        { ...options, clock, digest, database, commitBytesMax },
+        body,
+        this.#imageBytesMax,
+      );
       const found = await importing.finally(() => database.close());
       if (found !== index) throw new ImageFormatError(`the rows stand at index ${found}, their message at ${index}`);
       return directory;
@@ -234,7 +241,15 @@ export class ReceivedSnapshots {
     await disk.makeDirectory(directory);
     const database = await openDatabase(directory);
     try {
-      return await importImage({ clock, digest, image, database, rows, checkpoint: () => reception.check() });
+      return await importImage({
+        clock,
+        digest,
+        image,
+        database,
+        rows,
+        commitBytesMax: this.commitBytesMax,
+        checkpoint: () => reception.check(),
+      });
     } finally {
       await database.close();
     }
