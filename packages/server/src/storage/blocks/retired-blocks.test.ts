@@ -115,14 +115,16 @@ test("a reader gets a root even when each commit follows the last at once", asyn
     onFailure: expect.unreachable,
   });
   let index = 0;
+  let pinned: Promise<unknown> | undefined;
   store.during = () => {
     if (index === 9) return;
+    if (index === 2) pinned = backend.pinDurable(1).then(() => expect(index).toBeLessThan(9));
     backend.sealEntry(++index, 1);
     backend.requestCommit();
   };
   store.during();
-  await backend.pinDurable(1);
-  expect(index).toBeLessThan(9);
+  await backend.whenDurable(9);
+  await pinned;
   await backend.close();
   expect(store.openTransactions).toBe(0);
 });
