@@ -88,6 +88,8 @@ export class Node {
 }
 
 export interface ClusterEvents {
+  /** The network of another cluster, which this one shares. */
+  readonly fabric?: SimNetworkFabric;
   /** Where a member that is started counts. */
   metrics(): MemberMetrics;
   /** A member did what it never may. */
@@ -122,7 +124,7 @@ export class Cluster {
     this.#random = random;
     this.#options = options;
     this.#events = events;
-    this.fabric = new SimNetworkFabric(world, random.split("network"));
+    this.fabric = events.fabric ?? new SimNetworkFabric(world, random.split("network"));
     const names = founderNames(options);
     const initialCluster = names.map((name) => `${name}=${peerUrlOf(name)}`).join(",");
     for (const name of names) this.addNode(name, false, initialCluster).clusterSize = options.members;

@@ -7,24 +7,40 @@ import type { Load } from "./loader.js";
 export const bucketUrl = "s3://backups";
 
 export interface BucketEvents {
-  stored(name: string): void;
+  stored(name: string, facts: { readonly isNew: boolean }): void;
   removed(name: string): void;
 }
 
 export class Bucket {
   readonly objects: Map<string, Buffer>;
+  /** The objects that a neighbour has added. */
+  readonly #foreignNames = new Set<string>();
   readonly #events: BucketEvents | undefined;
   /** `loses responses`: a request has its effect, and fails all the same. */
   fault: "is down" | "is slow" | "loses responses" | "refuses full backups" | undefined;
 
-  constructor(events?: BucketEvents, objects: Iterable<[string, Buffer]> = []) {
+  constructor(events?: BucketEvents, objects: Map<string, Buffer> = new Map()) {
     this.#events = events;
-    this.objects = new Map(objects);
+    this.objects = objects;
   }
 
-  /** As it is now, without faults. */
+  /** Gives the bucket as it is now, without faults and without a neighbour's objects, which no backup may need. */
   copy(): Bucket {
-    return new Bucket(undefined, this.objects);
+    return new Bucket(undefined, new Map([...this.objects].filter(([name]) => !this.#foreignNames.has(name))));
+  }
+
+  /** Gives another cluster access to the same objects. */
+  forNeighbour(): Bucket {
+    const events: BucketEvents = {
+      stored: (name, { isNew }) => void (isNew && this.#foreignNames.add(name)),
+      removed: (name) => void (this.#foreignNames.delete(name) || this.#events?.removed(name)),
+    };
+    return new Bucket(events, this.objects);
+  }
+
+  removeNeighbour(): void {
+    for (const name of this.#foreignNames) this.objects.delete(name);
+    this.#foreignNames.clear();
   }
 
   /** The module `s3-store` of a process. */
@@ -58,8 +74,10 @@ export class Bucket {
         const bytes = Buffer.concat(pieces);
         return request(signal, () => {
           if (this.fault === "refuses full backups" && isFullBackup(name)) throw failure();
+          const isNew = !objects.has(name);
           objects.set(name, bytes);
-          this.#events?.stored(name);
+          this.#foreignNames.delete(name);
+          this.#events?.stored(name, { isNew });
           return bytes.length;
         });
       },

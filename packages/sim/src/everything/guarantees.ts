@@ -54,6 +54,7 @@ export const incidentKinds = [
   "wipe-founder",
   "old-copy",
   "clone",
+  "neighbour",
   "leftover-force",
   "lose-quorum",
   "restore",
@@ -139,6 +140,15 @@ export const guarantees: readonly Guarantee[] = [
     condition: "With `--join`, if the member reaches enough voters for a quorum as it starts. Otherwise the flag acts.",
     incidents: ["leftover-force"],
     when: hasSpareVoter,
+  },
+  {
+    fault:
+      "A neighbour shares the join token, the CA, an address or the backup store, or was forced on a copy of a volume",
+    outcome: "survived",
+    condition:
+      "With `--join`, if it has [another name](operations/automatic-membership.md#several-clusters). The cluster loses no member, write or availability.",
+    incidents: ["neighbour"],
+    when: (now) => now.joins && isIntact(now),
   },
   {
     fault: "The backup store is down or slow, or a manual backup runs beside the continuous one",

@@ -7,6 +7,7 @@ import { damageMember, isDamaged } from "../damage.js";
 import { bytesOf } from "../text.js";
 import { bucketUrl, isFullBackup } from "./bucket.js";
 import { deadlines, type IncidentKind } from "./guarantees.js";
+import { playNeighbour } from "./neighbour.js";
 import { ageKey } from "./node-host.js";
 import { endpointsFlag } from "./operator.js";
 import { type Incident, type Scene, unlessEtcdError } from "./scene.js";
@@ -17,6 +18,7 @@ const files = [/\/wal\//, /\/lmdb-|\/repair/, /\/index/, /backup-scratch/, /\/(C
 
 export const incidents: Readonly<Record<IncidentKind, Incident>> = {
   ...volumeIncidents,
+  neighbour: playNeighbour,
 
   async restart({ site, random }) {
     const node = random.pick(site.present);

@@ -25,6 +25,7 @@ export interface Diagnosis {
 }
 
 const roundsMax = 5;
+const formerMember = /waits with the files of member (\w+)/;
 
 export class Operator {
   readonly #site: Site;
@@ -90,9 +91,11 @@ export class Operator {
       const diagnosis = await this.diagnose();
       if (isWhole()) break;
       if (diagnosis.status === "healthy") return site.report(`doctor says healthy, but ${reason}`);
-      const hasOtherCluster = site.processes.some(
-        ({ member }) => member && member.clusterId !== site.timeline?.clusterId,
-      );
+      // A volume of a lost cluster may have come back, whether its process runs or waits.
+      const hasOtherCluster =
+        site.processes.some(({ member }) => member && member.clusterId !== site.timeline?.clusterId) ||
+        (site.timelines.length > 1 &&
+          diagnosis.checks.some(({ steps }) => steps.some(({ text }) => formerMember.test(text))));
       const mayGoOn = (mayHelp || hasOtherCluster || site.timeline?.model.alarms.length !== 0) && round < roundsMax;
       if (!mayGoOn || !((await this.#follow(diagnosis)) || round === 0)) {
         const problems = diagnosis.checks.filter(({ severity }) => severity === "warning" || severity === "critical");
@@ -175,6 +178,10 @@ export class Operator {
       return () => this.#rewrite();
     if (/move the database away/.test(text) && site.canary.wrong.length > 0)
       return () => this.#discard(site.canary.wrong);
+    const former = named(site.present, formerMember.exec(text)?.[1] ?? "");
+    if (former !== undefined) return () => this.#empty([former]);
+    const outsiders = site.processes.filter(({ isOutsider }) => isOutsider).map(({ node }) => node);
+    if (/Stop the processes of the other side/.test(text) && outsiders.length > 0) return () => this.#empty(outsiders);
     if (/data directory aside|empty data director/.test(text) && site.autoOperator !== undefined) {
       const isBad = (node: Node): boolean =>
         isDamaged(node) || site.refusals.has(node) || site.processOf(node)?.isOutsider === true;
@@ -191,6 +198,11 @@ export class Operator {
       for (const command of changes) await site.tool().etcdctl(command.replaceAll("'", "").split(" ").slice(1));
       return undefined;
     };
+  }
+
+  async #empty(nodes: readonly Node[]): Promise<"wait"> {
+    for (const node of nodes) this.#site.autoOperator?.replace(node, 100);
+    return "wait";
   }
 
   /** Every member has the wrong value: disarms the alarm, writes the right one, and removes the version that was kept. */

@@ -1,12 +1,13 @@
 /**
  * A run with everything on. The members are whole programs with all their features, incidents come beside the usual
- * faults, and five promises are checked:
+ * faults, and six promises are checked:
  *
  * 1. There is one cluster, no acknowledged write is lost, and no wrong byte is served: site.ts, timeline.ts, canary.ts.
  * 2. A lock has one holder, and long-running calls of the SDK outlive every temporary fault: recipes.ts.
  * 3. Any time or revision that the store offers restores to the state that the cluster had then: backup-checker.ts.
  * 4. While `/readyz`, the backup lag or `doctor` say that all is well, it is: operator.ts, backup-checker.ts.
  * 5. When the faults end, the cluster becomes whole by itself or by the steps that `doctor` prints: operator.ts.
+ * 6. A cluster without a fault of its own loses no member, write or availability to a neighbour: neighbour.ts.
  */
 
 import type { EtcdClient } from "@etcd-ts/client";

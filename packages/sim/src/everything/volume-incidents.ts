@@ -74,10 +74,7 @@ export const volumeIncidents: Readonly<Record<Kind, Incident>> = {
     if (site.processOf(node)?.isOutsider !== true) return;
     // doctor must be critical. Only the operator can know which of the two clusters is the right one.
     await site.sleep(deadlines.reportMs + 1000);
-    await scene.operator.diagnose();
-    // Machines that were waiting for a place may have joined the second cluster.
-    const joiners = site.processes.filter((each) => each.isOutsider && each.node !== node).map((each) => each.node);
-    for (const outsider of [node, ...joiners]) site.autoOperator?.replace(outsider, 100);
+    await scene.operator.makeWhole({ mayHelp: true, patienceMs: 0 });
     site.toleratesOutsider = false;
   },
 
@@ -242,7 +239,7 @@ async function overtake(site: Site, { model: former }: Timeline, { kv }: EtcdCli
   }
 }
 
-function fill(target: Volume, source: Volume, rename: (path: string) => string): void {
+export function fill(target: Volume, source: Volume, rename: (path: string) => string): void {
   target.disk.copyFrom(source.disk, rename);
   for (const [path, content] of source.databases) target.databases.set(rename(path), content.copy());
 }

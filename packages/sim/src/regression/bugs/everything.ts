@@ -64,6 +64,22 @@ export const everythingBugs: readonly Bug[] = [
     replay: run(1, ["clone"], three),
   },
   {
+    name: "forced-copy-believed",
+    history: "our own: members take the word of a copy that was forced on another machine, and give up their ids",
+    file: "server/src/auto-membership/identity.ts",
+    find: ".filter((witness) => isBelieved(own, witness))",
+    replace: "",
+    replay: run(3, ["neighbour"], three),
+  },
+  {
+    name: "neighbour-absorbed",
+    history: "our own: another team's founder at a dead member's address joins the cluster that calls it",
+    file: "server/src/auto-membership/cluster-name.ts",
+    find: "(contact.clusterName ?? own.clusterName) === own.clusterName",
+    replace: "true",
+    replay: run(1, ["neighbour"], three),
+  },
+  {
     name: "quota-ignores-proposals",
     history: "our own: concurrent transactions that each take the first free key are all admitted",
     file: "server/src/quotas/reservations.ts",
