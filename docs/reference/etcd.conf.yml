@@ -76,7 +76,7 @@ initial-cluster: "default=http://localhost:2380"
 # new starts a cluster, existing joins one. Ignored once the member has data.
 initial-cluster-state: "new"
 
-# Used to derive the IDs of the cluster and its members, so that clusters with the same URLs do not mix.
+# Used to derive the IDs of the cluster and its members, so that clusters with the same URLs do not mix. With --join it is the name of the cluster.
 initial-cluster-token: "etcd-cluster"
 
 # This member's client URLs, advertised to clients.

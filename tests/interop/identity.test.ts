@@ -36,3 +36,18 @@ test("a wiped founder waits while a Go member leads, and doctor's command ends t
   await cluster.etcdctl(...step.commands[0].split(" ").slice(1));
   expect((await cluster.settled(...nodes)).a).not.toBe(first.a);
 });
+
+test("a spare replaces a dead member at whose address an unrelated Go etcd runs", async () => {
+  const cluster = new JoinNodes();
+  onTestFailed(() => console.log(cluster.logs));
+  onTestFinished(() => cluster.close());
+  const [a, b, c, spare] = await Promise.all(["a", "b", "c", "spare"].map((name) => cluster.add(name)));
+  const flags = { ...cluster.flags([a, b, c], 3), "join-dead-time": "3s" };
+  for (const node of [a, b, c]) node.start(flags);
+  await cluster.settled(a, b, c);
+  await c.mount();
+  c.start({ "initial-cluster": `c=${c.peer}` }, commands.go);
+  await c.logs("ready to serve client requests");
+  spare.start(flags);
+  expect(Object.keys(await cluster.settled(a, b, spare)).sort()).toEqual(["a", "b", "spare"]);
+});

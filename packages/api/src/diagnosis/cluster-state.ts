@@ -99,6 +99,8 @@ export interface Rival {
    * the reporting member's id. `held`: it has a member's files at another URL, and takes no part.
    */
   readonly kind: "other-cluster" | "split" | "duplicate" | "held";
+  /** It waits, and serves no client. Release 1.0.0 does not say so. */
+  readonly isHeld?: boolean | undefined;
   readonly memberId: string;
   readonly clusterId: string;
 }

@@ -1,7 +1,7 @@
 /** What to do about a finding, as steps with the commands to run. */
 
 import { obstacleStep } from "./backups.js";
-import { type ClusterState, nameOf, type ReportedMember } from "./cluster-state.js";
+import { type ClusterState, nameOf, type ReportedMember, type Rival } from "./cluster-state.js";
 import { type Finding, quorumOf } from "./findings.js";
 import { formatId } from "./format.js";
 import { lacksJoin, leaderCandidate, leaderWithoutJoin } from "./identity.js";
@@ -50,7 +50,7 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
   const run = (command: string): string => etcdctl(context, command);
   switch (finding.kind) {
     case "twoClusters":
-      return [{ text: finding.sign === "held" ? steps.compareCopy : steps.chooseCluster, commands: [] }];
+      return rivalSteps(words, finding.rival).map((text) => ({ text, commands: [] }));
     case "copyHeld": {
       const update = `member update ${formatId(finding.member.id)} --peer-urls=${variable("PEER_URLS")}`;
       return [
@@ -104,6 +104,13 @@ export function remedyFor(finding: Finding, context: RemedyContext): readonly St
     default:
       return [];
   }
+}
+
+function rivalSteps(words: DiagnosisWords, { kind, isHeld, memberId }: Rival): readonly string[] {
+  const { compareCopy, chooseCluster, leaveNeighbour } = words.steps;
+  if (kind === "held") return [compareCopy];
+  if (isHeld === true) return [words.emptyFormerMember(formatId(memberId))];
+  return kind === "other-cluster" ? [leaveNeighbour, chooseCluster] : [chooseCluster];
 }
 
 function quorumSteps(context: RemedyContext, needed: number): readonly Step[] {

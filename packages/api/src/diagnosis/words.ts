@@ -5,6 +5,8 @@ export const diagnosisWords = {
     "No endpoint serves /debug/vars and /metrics. Check that the members are running, and check the --endpoints and certificates given to etcd console. Its log has the errors.",
   foundOtherCluster: (member: string, clusterId: string): string =>
     `There are two clusters: ${member} reaches a member of cluster ${clusterId} that has the same --join token or certificates.`,
+  emptyFormerMember: (memberId: string): string =>
+    `A process waits with the files of member ${memberId} of that cluster, and logs "this member waits". If this cluster has the data that you need, stop that process, move its data directory aside, and start it again. Otherwise stop this cluster, and start that process once with --unsafe-rejoin.`,
   foundSplit: (member: string, other: string): string =>
     `There are two clusters with one ID: ${member} reaches ${other}, which runs apart from it. Clients that use both see different data.`,
   foundDuplicate: (member: string): string =>
@@ -72,6 +74,8 @@ export const diagnosisWords = {
   noLeaderWithJoin: (leader: string): string =>
     `The leader ${leader} runs without --join, so it adds no member, and no other voter with it can take over. Restart the voters one by one as etcd-ts with --join.`,
   steps: {
+    leaveNeighbour:
+      "If the other cluster is meant to exist and has only got a member's address, leave both running. Correct DNS, or start a new member at another address, and give each cluster its own --initial-cluster-token. Otherwise take the next step.",
     chooseCluster:
       "Stop the clients, and find out which side has the data that you need. Stop the processes of the other side and keep a copy of their data directories, which may hold acknowledged writes. Then add those machines again with empty data directories.",
     emptyCopy: "If it runs on a copy, stop it and move its data directory aside. Then start it again, or not at all.",

@@ -101,6 +101,11 @@ export const healthWords = {
     (member, clusterId) =>
       `存在两个集群：${member} 连接到了集群 ${clusterId} 的一个成员，对方使用相同的 --join 令牌或证书。`,
   ),
+  emptyFormerMember: both(
+    english.emptyFormerMember,
+    (memberId) =>
+      `有一个进程持有该集群成员 ${memberId} 的文件并在等待，其日志中有 "this member waits"。如果本集群拥有所需的数据，请停止该进程，移走其数据目录后重新启动。否则请停止本集群，并以 --unsafe-rejoin 启动该进程一次。`,
+  ),
   foundSplit: both(
     english.foundSplit,
     (member, other) =>
@@ -230,6 +235,8 @@ export const healthWords = {
       `leader ${leader} 没有设置 --join，因此不会添加成员，也没有设置了该参数的投票成员可以接任。请以带 --join 的 etcd-ts 逐个重启投票成员。`,
   ),
   steps: both(english.steps, {
+    leaveNeighbour:
+      "如果另一个集群本应存在，只是占用了某个成员的地址，请让两者继续运行。修正 DNS，或在其他地址上启动新成员，并为每个集群设置各自的 --initial-cluster-token。否则请执行下一步。",
     chooseCluster:
       "先停止客户端，确认哪一方拥有所需的数据。停止另一方的进程并保留其数据目录的副本，其中可能有已确认的写入。然后以空数据目录重新添加这些机器。",
     emptyCopy: "如果它运行在副本上，请停止它并移走其数据目录；如仍需要，再重新启动。",

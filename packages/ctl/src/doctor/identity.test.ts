@@ -63,6 +63,14 @@ test.each(["other-cluster", "split", "duplicate"])("a sign of kind %s that membe
   ]);
 });
 
+test.each([
+  [false, /^critical identity: [^|]*\| If the other cluster is meant to exist/],
+  [true, /^critical identity: [^|]*\| A process waits with the files of member 1f [^|]*data directory aside[^|]*$/],
+])("the first step for a process of another cluster (it waits: %s) stops no client", (isHeld, line) => {
+  const reports = joined({ rivals: [{ kind: "other-cluster", memberId: "31", clusterId: "255", isHeld }] });
+  expect(problems([up("1", reports), up("2"), up("3")])).toEqual([expect.stringMatching(line)]);
+});
+
 test("a copy that does not start is a warning", () => {
   const reports = joined({ rivals: [{ kind: "held", memberId: "3", clusterId: "9" }] });
   expect(problems([up("1", reports), up("2"), up("3")])).toEqual([

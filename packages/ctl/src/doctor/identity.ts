@@ -9,8 +9,14 @@ import type { Survey } from "./survey.js";
 type Responder = EndpointProbe & { readonly view: NonNullable<EndpointProbe["view"]> };
 
 export function checkIdentity(survey: Survey): readonly CheckResult[] {
-  const step = { text: diagnosisWords.steps.chooseCluster, commands: [] };
-  const signs = [...new Set(signsIn(survey))].map((sign) => result("identity", "critical", sign, step));
+  const { leaveNeighbour, chooseCluster } = diagnosisWords.steps;
+  const { state, discovered } = survey;
+  const hasOtherCluster = discovered.some(({ clusterId = state.clusterId }) => clusterId !== state.clusterId);
+  const steps = (hasOtherCluster ? [leaveNeighbour, chooseCluster] : [chooseCluster]).map((text) => ({
+    text,
+    commands: [],
+  }));
+  const signs = [...new Set(signsIn(survey))].map((sign) => result("identity", "critical", sign, ...steps));
   return [...signs, ...checkFounders(survey.state)];
 }
 

@@ -5,6 +5,7 @@
 
 import type { Disk } from "../env.js";
 import { replaceFile } from "../storage/backend/directory.js";
+import { readOptionalFile } from "../storage/optional-file.js";
 import { textOf } from "./exchange.js";
 import { forceIdOf, parseFields } from "./messages.js";
 
@@ -35,7 +36,7 @@ export class ForceHistory {
   }
 
   async load(): Promise<void> {
-    const bytes = await this.#disk.readFile(`${this.#dataDir}/${fileName}`);
+    const bytes = await readOptionalFile(this.#disk, `${this.#dataDir}/${fileName}`);
     if (bytes === undefined) return;
     const { forceId, overruledIds } = parseFields(textOf(bytes));
     this.#ids = {

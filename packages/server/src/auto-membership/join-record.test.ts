@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { DiskError } from "../env.js";
 import { isStranger } from "./cluster-name.js";
 import { ForceHistory } from "./force-history.js";
 import { readRecord } from "./join-record.js";
@@ -12,6 +13,11 @@ const diskWith = (text) => ({ readFile: async () => Buffer.from(text), syncDirec
 
 test.each(Object.keys(records))("the record `%s` of 1.0.0 opens whole", async (kind) => {
   expect(await readRecord(diskWith(records[kind]), "data")).toMatchObject(JSON.parse(records[kind]));
+});
+
+test("a record with a bad sector counts as a lost one", async () => {
+  const error = Object.assign(Object.create(DiskError.prototype), { code: "EIO" });
+  expect(await readRecord({ readFile: () => Promise.reject(error) }, "data")).toBeUndefined();
 });
 
 test("a finding of 1.0.0 about another cluster names the URL that can withdraw it", async () => {

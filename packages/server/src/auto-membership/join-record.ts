@@ -7,6 +7,7 @@ import type { Disk } from "../env.js";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
+import { readOptionalFile } from "../storage/optional-file.js";
 import { textOf } from "./exchange.js";
 import type { Displacement } from "./identity.js";
 import { type Founding, forceIdOf, foundingOf, isId, parseFields } from "./messages.js";
@@ -60,7 +61,7 @@ export function removedRecord(member: Member, urls: readonly string[], finding?:
 }
 
 export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecord | undefined> {
-  const bytes = await disk.readFile(`${dataDir}/${fileName}`);
+  const bytes = await readOptionalFile(disk, `${dataDir}/${fileName}`);
   if (bytes === undefined) return undefined;
   // A process that was killed may have renamed the file and not synced the directory.
   await disk.syncDirectory(dataDir);

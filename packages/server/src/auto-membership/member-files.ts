@@ -3,7 +3,7 @@
 import { decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
-import type { Disk, Env } from "../env.js";
+import { type Disk, DiskError, type Env } from "../env.js";
 import { WalError } from "../storage/wal/errors.js";
 import { listSegments, readSegment } from "../storage/wal/log-reader.js";
 import { RecordType } from "../storage/wal/record.js";
@@ -34,7 +34,7 @@ export async function loggedClusterId(
       return undefined;
     },
   }).catch((error: unknown) => {
-    if (!(error instanceof WalError)) throw error;
+    if (!(error instanceof WalError || (error instanceof DiskError && error.code === "EIO"))) throw error;
   });
   return clusterId;
 }

@@ -23,7 +23,7 @@ export function rivalsOf(
   const rivals = witnessesIn(own, contacts).flatMap((witness): Rival[] => {
     const kind = rivalKind(own, witness) ?? (isDisputeLasting && disputesRemoval(own, witness) ? "split" : undefined);
     const [memberId, clusterId] = [String(idOf(witness.id)), String(idOf(witness.clusterId))];
-    return kind === undefined ? [] : [{ kind, memberId, clusterId }];
+    return kind === undefined ? [] : [{ kind, memberId, clusterId, isHeld: !witness.isRunning }];
   });
   return [...new Map(rivals.map((rival) => [`${rival.kind} ${rival.memberId}`, rival])).values()];
 }

@@ -154,7 +154,7 @@ export const flags = {
   "initial-cluster-state": { kind: "choice", default: "new", file: "initial-cluster-state", choices: ["new", "existing"], support: "full", group: "Clustering",
     help: "new starts a cluster, existing joins one. Ignored once the member has data." },
   "initial-cluster-token": { kind: "string", default: "etcd-cluster", file: "initial-cluster-token", support: "full", group: "Clustering",
-    help: "Used to derive the IDs of the cluster and its members, so that clusters with the same URLs do not mix." },
+    help: "Used to derive the IDs of the cluster and its members, so that clusters with the same URLs do not mix. With --join it is the name of the cluster." },
   "advertise-client-urls": { kind: "urls", default: "http://localhost:2379", file: "advertise-client-urls", support: "full", group: "Clustering",
     help: "This member's client URLs, advertised to clients." },
   "discovery-token": { kind: "string", default: "", file: "discovery-config.token", support: "full", group: "Clustering",

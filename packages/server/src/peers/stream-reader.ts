@@ -92,7 +92,11 @@ export class StreamReader {
     const isForeign = clusterId !== undefined && clusterId !== local.clusterId;
     if (stream.status === 200 && !isForeign) return this.#read(stream);
     stream.close();
-    if (stream.status === 410 && !isForeign) return this.#ports.removed();
+    if (stream.status === 410 && !isForeign) {
+      this.#ports.removed();
+      // A member with `--join` may go on after this report, and then needs the stream when the right peer is back.
+      return this.#retry();
+    }
     // One of another cluster that lets us in is as bad as one that refuses us.
     const refusedWith = stream.status === 200 ? 412 : stream.status;
     this.#logRefusal(refusedWith, url);

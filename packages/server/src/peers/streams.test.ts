@@ -143,7 +143,7 @@ test("a refusal is logged once, tried again at the next URL ten times a second, 
   network.streams.at(-1)?.accept(410);
   await clock.advance(1000);
   expect(events).toEqual(["removed"]);
-  expect(network.streams.length).toBe(6);
+  expect(network.streams.length).toBe(7);
 });
 
 test("a stopped reader closes its stream, one that is just being dialled too", async () => {
