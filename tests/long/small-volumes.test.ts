@@ -47,16 +47,18 @@ async function stalledSnapshot(member) {
 }
 
 test("stalled snapshots are ended before the disk is full, however many follow each other", async () => {
-  const { volume, member, client } = await start({ mebibytes: 60, flags: [quota] });
-  await write(client, 14, "kept");
+  let log = "";
+  const { volume, member, client } = await start({ mebibytes: 60, flags: [quota], onLog: (piece) => (log += piece) });
+  for (let i = 0; i < 4; i++) await write(client, 4, `kept${i}`);
   for (let round = 1; round <= 6; round++) {
     const readRest = await stalledSnapshot(member);
-    for (let i = 0; i < 8; i++) await write(client, 4);
+    // A reader keeps only what is replaced of its own state.
+    for (let i = 0; i < 8; i++) await write(client, 4, `kept${i % 4}`);
     expect(await reached(member, "snapshot-space")).toBe(round);
     await expect(readRest()).rejects.toThrow("the member's disk was filling up");
     expect(volume.freeBytes).toBeGreaterThan(12 * mebibyte);
   }
-  expect(member.logTail()).toContain("it keeps space from being reused");
+  expect(log).toContain("it keeps space from being reused");
 });
 
 test("with the WAL on the same volume, the member ends stalled snapshots and then raises NOSPACE", async () => {
@@ -66,7 +68,7 @@ test("with the WAL on the same volume, the member ends stalled snapshots and the
   await write(client, 4, "kept2");
   for (let round = 1; round <= 4; round++) {
     const readRest = await stalledSnapshot(member);
-    for (let i = 0; i < 8; i++) await write(client, 4);
+    for (let i = 0; i < 8; i++) await write(client, 4, `kept${i % 3}`);
     await expect(readRest()).rejects.toThrow("the member's disk was filling up");
   }
   const fill = async () => {
