@@ -241,3 +241,21 @@ test.each([
   await click("Refresh");
   await page.getByRole("cell", { name: "after" }).waitFor();
 });
+
+test("a folder's table shows a change that was made during a slow read", async () => {
+  await put("slow/a", "before");
+  const fresh = await desk.open();
+  await fresh.route(/kv\/range/, async (route) => {
+    const response = await route.fetch();
+    if ((await response.text()).includes(btoa("before"))) {
+      await put("slow/a", "after");
+      await put("slow/b", "");
+      await fresh.locator(".count", { hasText: "2" }).waitFor();
+    }
+    await route.fulfill({ response });
+  });
+  await fresh.evaluate('location.hash = "#/folder/slow/"');
+  await fresh.getByRole("cell", { name: "after" }).waitFor();
+  await fresh.unrouteAll({ behavior: "ignoreErrors" });
+  await fresh.close();
+});

@@ -38,16 +38,17 @@ export function FolderTable({ prefix, separator, at, revision, isLarge, onRefres
     async (signal) => {
       const query = { prefix, separator, ranges: readableIn(rights, prefixRange(prefix)), revision: at };
       const { rows, next } = await readFolderPage((range) => api.range(range, signal), query, from);
-      return { rows: [...earlier, ...rows], next };
+      return { rows: [...earlier, ...rows], next, revision };
     },
     [api, rights, from],
   );
   const { rows = earlier, next } = value ?? {};
   const bytes = rows.reduce((sum, row) => sum + (row.kind === "key" ? row.sizeBytes : 0), 0);
   const isLive = !isLarge && earlier.length === 0 && bytes <= liveBytesMax;
+  // A change during a read is noticed when that read has ended.
   useEffect(() => {
-    if (!isWaiting && isLive) again();
-  }, [revision]);
+    if (!isWaiting && isLive && value?.revision !== revision) again();
+  }, [revision, value?.revision]);
   return (
     <section class="folder-table">
       <h2>{words.folderContents}</h2>
