@@ -332,3 +332,7 @@ it("a program's idempotency key and position go with its write, and not with the
   const own = (request) => request.metadata.filter((entry) => metadata.includes(entry));
   expect(sent.slice(0, 2).map(own)).toEqual([[], metadata]);
 });
+
+it.each(["put", "update", "delete", "commit"])("%s refuses a fence in the place of its options", async (name) => {
+  await expect(methods[name][0](held.fence)).rejects.toThrow(/a condition belongs in "if" of commit/);
+});

@@ -9,12 +9,14 @@ import { type Advice, callRules, check, checkOptions, is, lenientCallRules, type
 const inCommit = 'make it a condition in "if" of commit';
 const asCondition = 'use compare.revision(key, revision) in "if" of commit';
 const asFence = "use commit({ if: [lock.fence], then: [...] })";
+/** `targetUnion` is a property of every condition, such as a `lock.fence` that was passed as the options. */
+const notAnOption = 'a condition belongs in "if" of commit';
 const oneKeyOnly = "a condition applies to one key";
 const notInUpdate = 'update compares the revision that it has read; use put with "ifRevision"';
 const wholeHistory = "it yields all changes, oldest first";
 
 const expiry: Rules = { lease: is.id, ttl: is.positive };
-const noConditions: Rules = { fence: whenSet(asFence), if: whenSet(inCommit) };
+const noConditions: Rules = { fence: whenSet(asFence), if: whenSet(inCommit), targetUnion: notAnOption };
 const conditional: Rules = {
   ...noConditions,
   ifRevision: is.integer,
@@ -120,6 +122,7 @@ export function besideTxnRules({ compare = [], success = [], failure = [] }: Txn
     revision: (value, { fence }) => (compares(value) || fence ? undefined : asCondition),
     ifRevision: (value) => (compares(value) ? undefined : asCondition),
     fence: (value) => (!value || compares((value as Compare).targetUnion?.value) ? undefined : asFence),
+    targetUnion: (value) => (compare.some((each) => each.targetUnion === value) ? undefined : notAnOption),
     if: (value) => (Array.isArray(value) && value.length > compare.length ? "put it in the first argument" : undefined),
   };
 }
