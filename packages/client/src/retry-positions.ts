@@ -4,6 +4,7 @@
  * before a member has confirmed their values on that very connection. See docs/internals/retries.md.
  */
 
+import { EtcdError, kv, zeroByte } from "@etcd-ts/api";
 import { retries } from "@etcd-ts/api/internal/services";
 import { GrpcError, type MetadataEntries, StatusCode, type UnaryRequest, unary } from "@etcd-ts/grpc";
 import { Code } from "./errors.js";
@@ -53,6 +54,13 @@ const request: UnaryRequest<RetryGrant | undefined> = {
   },
 };
 
+const localCount = { key: zeroByte, countOnly: true, serializable: true };
+const localRead: UnaryRequest<void> = {
+  sizeBytes: kv.range.request.size(localCount),
+  write: (target, offset) => void kv.range.request.encode(localCount, target, offset),
+  decode: () => {},
+};
+
 export class RetryPositions {
   readonly #clock: ClientClock;
   readonly #paths: WeakMap<Connection, Path> = new WeakMap();
@@ -64,7 +72,7 @@ export class RetryPositions {
 
   /**
    * The grant of a connection; a promise when the server has to be asked first. That rejects with an unprocessed `GrpcError` when
-   * the connection fails. `metadata` is sent along, for proxies that route or admit calls by it.
+   * no member is reached. `metadata` is sent along, for proxies that route or admit calls by it.
    */
   of(connection: Connection, metadata: MetadataEntries): RetryGrant | undefined | Promise<RetryGrant | undefined> {
     const path = this.#pathOf(connection);
@@ -113,10 +121,12 @@ export class RetryPositions {
       unary(connection, retries.position.path, request, options);
     let keptMs = freshMs;
     try {
-      // A call on a connection that has closed is unprocessed. If the second fails like the first, a proxy refuses the method.
-      const { message } = await ask().catch((error: unknown) =>
-        hasCode(error, Code.unavailable) ? ask() : Promise.reject(error),
-      );
+      const { message } = await ask().catch(async (error: unknown) => {
+        if (!hasCode(error, Code.unavailable)) throw error;
+        await this.#reachMember(connection, metadata);
+        // If this fails like the first, a proxy refuses the method.
+        return ask();
+      });
       // One prefix for a connection keeps its keys on one of the server's counters.
       path.grant = message && { ...message, keyPrefix: path.grant?.keyPrefix ?? message.keyPrefix };
     } catch (error) {
@@ -132,8 +142,23 @@ export class RetryPositions {
     path.usableUntilMs = path.freshUntilMs + (staysUsable ? usableMs - freshMs : 0);
     return path.grant;
   }
+
+  /**
+   * Rejects with an unprocessed error during an outage. A proxy reports one just as it does a method without a route, so this
+   * uses a read. A member's refusal of the read also shows that it was reached.
+   */
+  async #reachMember(connection: Connection, metadata: MetadataEntries): Promise<void> {
+    try {
+      await unary(connection, kv.range.path, localRead, { metadata, timeoutMs: fetchTimeoutMs });
+    } catch (error) {
+      if (!hasCode(error, Code.unavailable) || new EtcdError(error).reason !== undefined) return;
+      // The member may come back as a version without support.
+      this.expire(connection);
+      throw new GrpcError({ code: Code.unavailable, message: error.message, unprocessed: true });
+    }
+  }
 }
 
-function hasCode(error: unknown, code: number): boolean {
+function hasCode(error: unknown, code: number): error is GrpcError {
   return error instanceof GrpcError && error.code === code;
 }

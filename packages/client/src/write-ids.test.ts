@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { auth, etcdError, lease, messageBytes } from "@etcd-ts/api";
+import { auth, etcdError, kv, lease, messageBytes } from "@etcd-ts/api";
 import { retries } from "@etcd-ts/api/internal/services";
 import { expect, onTestFinished, test } from "vitest";
 import { EtcdClient } from "./client.js";
@@ -33,13 +33,18 @@ const forgotten = refuse(
 );
 const oldToken = refuse(16, etcdError("invalidAuthToken").message);
 
-/** The peer meets the nth write with the nth reaction. `ids` gets each write's number, or "none". */
+/**
+ * The peer meets the nth write with the nth reaction. `ids` gets each write's number, or "none". It responds to the calls
+ * that `proxy.fails` selects as a proxy without a member does.
+ */
 async function peer(reactions: Reaction[], confirms: (writeCount: number) => boolean = () => true) {
   const ids: string[] = [];
+  const proxy = { fails: (_path: string | undefined): boolean => false };
   const server = createServer().on("stream", (stream, { ":path": path, "idempotency-key": key }) => {
     stream.on("error", () => {}).resume();
+    if (proxy.fails(path)) return stream.respond({ ":status": 502 }, { endStream: true });
     if (path === lease.leaseKeepAlive.path) return;
-    if (path === auth.authenticate.path) return ok(stream);
+    if (path === auth.authenticate.path || path === kv.range.path) return ok(stream);
     if (path === retries.position.path) {
       const grant = { position: "1.1.1", keyPrefix: "p", headersMatch: confirms(ids.length) };
       return respond(messageBytes(retries.position.response, grant))(stream);
@@ -55,7 +60,7 @@ async function peer(reactions: Reaction[], confirms: (writeCount: number) => boo
     client.close();
     server.close();
   });
-  return { client, ids };
+  return { client, ids, proxy };
 }
 
 const writes = {
@@ -100,4 +105,27 @@ test.each([
   const { client, ids } = await peer([granted, reset, forgotten, forgotten, left]);
   await (await Session.create(client)).close();
   expect(ids).toEqual(["1", "2", "2", "2", ...then]);
+});
+
+test.each([1, 2, 3, 6])("a write waits for an id while a proxy without a member fails %i calls", async (count) => {
+  const { client, ids, proxy } = await peer([]);
+  await client.kv.get("k");
+  let failed = 0;
+  proxy.fails = () => failed++ < count;
+  await writes.put(client);
+  expect(ids).toEqual(["1"]);
+});
+
+test("a write is not done if the proxy never has a member", async () => {
+  const { client, proxy } = await peer([]);
+  await client.kv.get("k");
+  proxy.fails = () => true;
+  await expect(writes.put(client)).rejects.toMatchObject({ code: 14, outcome: "notDone" });
+});
+
+test("a write goes without an id through a proxy that has no route for positions", async () => {
+  const { client, ids, proxy } = await peer([]);
+  proxy.fails = (path) => path === retries.position.path;
+  await writes.put(client);
+  expect(ids).toEqual(["none"]);
 });
