@@ -1,6 +1,7 @@
 /** Which history a restore takes after drills, forced starts and changes of the recipients, and what doctor says meanwhile. */
 
-import { cpSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { closeSync, cpSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findRestorePoint, listBackups } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
@@ -149,6 +150,7 @@ test("leaders with different recipients stay current, and doctor names the membe
   closers.push(() => trio.stop());
   const usual = { "backup-url": store, "backup-recipient": key.recipients[0], "election-timeout": "3000" };
   await trio.start(root, [usual, usual, { ...usual, "backup-recipient": await newRecipient() }]);
+  await backedUp(await trio.leader());
   for (const name of ["m0", "m2", "m1"]) {
     const member = trio.members.find(({ dataDirectory }) => dataDirectory.endsWith(name));
     await trio.moveLeader(member);
@@ -161,4 +163,41 @@ test("leaders with different recipients stay current, and doctor names the membe
   const leader = await trio.leader();
   await backedUp(leader);
   expect(await restored()).toEqual(await stateOf(leader.client));
+});
+
+test.each([
+  ["the same cluster takes over", () => subject.stop(), "ok", ""],
+  ["an emptied cluster does not take over", () => subject.wipe(), "critical", "backup set-current"],
+])("when all proof is compacted during an outage, %s", async (_, end, severity, text) => {
+  await put("a")
+    .then(() => restart({ "backup-url": store }))
+    .then(backedUp)
+    .then(end);
+  await subject.start();
+  await put("a");
+  await subject.client.kv.delete("a");
+  for (let i = 0; i < 30; i++) await put("b");
+  await subject.client.kv.compact(30);
+  // The Raft log must not give the emptied cluster away.
+  for (let i = 0; i < 30; i++) await subject.client.auth.status();
+  await subject.restartWithoutJournal();
+  await restart({ "backup-url": store });
+  await doctorSays(subject, severity, text);
+  expect((await listBackups(store)).map(({ status }) => status)).toEqual(
+    severity === "ok" ? [undefined, "current"] : ["current", "undecided"],
+  );
+});
+
+test("a directory in which a read hangs is critical until it responds", async () => {
+  await restart({ "backup-url": store }).then(backedUp);
+  const pipe = join(store, ".current-9-none");
+  execFileSync("mkfifo", [pipe]);
+  try {
+    await doctorSays(subject, "critical", "may not be restorable");
+  } finally {
+    const other = openSync(pipe, "r+");
+    rmSync(pipe);
+    closeSync(other);
+  }
+  await doctorSays(subject, "ok");
 });

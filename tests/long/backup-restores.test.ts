@@ -1,6 +1,6 @@
 /** Restores that follow each other, from one store. */
 
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findRestorePoint, historiesIn, listBackups, Repository, takeBackup } from "@etcd-ts/backup";
@@ -107,6 +107,8 @@ test("a founder's scheduled backup succeeds the history that it has restored", a
 
 test("a founder with an empty backup directory succeeds the history in the copy that it has restored", async () => {
   const { root, store, subject, history } = await backedUpMember();
+  // A copy command gets no hidden files.
+  for (const name of readdirSync(store)) if (name.startsWith(".")) rmSync(join(store, name));
   const command = `cat >"${root}/upload" && mv "${root}/upload" "${store}/$ETCD_BACKUP_NAME"`;
   const flags = { "restore-from": store, "backup-dir": join(root, "empty"), "backup-copy-command": command };
   await subject.wipe().then(() => subject.start(flags));

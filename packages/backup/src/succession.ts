@@ -25,6 +25,8 @@ export interface Provenance {
   readonly predecessorRevision?: number | undefined;
   /** The `mark` of the restore point. */
   readonly predecessorMark?: Mark | undefined;
+  /** The history that the member has last backed this data directory up into. */
+  readonly lastHistory?: string | undefined;
   /** The cluster was started with `--force-new-cluster`, and has not been backed up since. */
   readonly isForced?: boolean | undefined;
 }
@@ -107,11 +109,11 @@ async function originOf(
   const lost = candidates.find(({ history }) => history.id === unproven?.history);
   if (lost !== undefined && lost.history.id !== predecessor) {
     if (lineOf(standing, lost.history.id).length === 0) return unknown;
-    const journal = hasNoProof(lost) ? await member.journalAfter(0) : undefined;
-    // An emptied cluster can overtake its backups between two runs of a timer. A writer that stays would have seen it empty.
+    const journal = await member.journalAfter(0);
+    // That nothing contradicts the history is not enough: an emptied cluster can overtake its backups unseen.
     const isProbable =
       unproven?.isRelated === true ||
-      (writer.isRepeated && !hasNoProof(lost)) ||
+      writer.lastHistory === lost.history.id ||
       (journal !== undefined && isProbablePredecessor(lost.history, journal));
     return isProbable ? { cause: "proof", predecessor: lost.history.id } : unknown;
   }
@@ -138,8 +140,8 @@ function hasNoProof({ header, history }: Candidate): boolean {
 
 /**
  * Whether a history is probably the member's: its journal shows that it was at
- * the last file's position at that file's time. That is not enough to continue the history. It only makes the member's new
- * history the default of a restore.
+ * the last file's position at that file's time. That is not enough to continue the history. It only lets the member's new
+ * history become current.
  */
 function isProbablePredecessor({ newest }: History, { start, end, timestamps }: MemberJournal): boolean {
   const index = newest.origin?.index;

@@ -45,7 +45,7 @@ export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgr
   /** Default: `same-cluster`. */
   readonly newHistory?: NewHistoryPolicy | undefined;
   /** @internal It is called when the store has the backup, before the wait for a predecessor. */
-  readonly onStored?: (() => Promise<void>) | undefined;
+  readonly onStored?: ((history: string) => Promise<void>) | undefined;
 }
 
 export interface BackupReport {
@@ -117,7 +117,7 @@ async function take(
   if (plainDirectory !== undefined) await prepare();
   const result =
     plainDirectory === undefined ? await uploadResult(repository, written, histories, signal, prepare) : written;
-  await options.onStored?.();
+  await options.onStored?.(result.history);
   // A continuous backup of the history then compares the new file with its member before it goes on.
   if (result.file !== undefined && (await writerOf(store, result.history, signal)) !== undefined) {
     await claimHistory(store, result.history, signal);
@@ -130,6 +130,7 @@ async function take(
       isRepeated: writer.isRepeated,
       signal,
     },
+    isFirst: histories.length === 0,
     confirm: async () =>
       member.source.isCurrent || member.source.isLearner ? confirmedRevision(client, { signal, timeoutMs }) : undefined,
   }).settle();

@@ -30,6 +30,8 @@ export interface Attachment {
   readonly writers: OtherWriters;
   /** Whether this backup has begun the history. */
   readonly hasBegun: boolean;
+  /** Whether the store was empty. */
+  readonly isFirst: boolean;
 }
 
 /** Where shipping begins. The buffer is running, and is the caller's. */
@@ -111,11 +113,19 @@ export class Attacher {
     if (proof === undefined) throw new BackupError("the backup has left no file to continue from");
     const paths = before?.files.map(({ path }) => path) ?? [];
     const writers = known?.writers ?? new OtherWriters(this.#repository, history, paths, () => this.openMember());
-    const attachment = { member, source, history, writers, hasBegun: known?.hasBegun ?? before === undefined };
+    const attachment = {
+      member,
+      source,
+      history,
+      writers,
+      isFirst: histories.length === 0,
+      hasBegun: known?.hasBegun ?? before === undefined,
+    };
     // A watch runs during the upload, which may take long enough for a compaction. The standby's outlasts a failed upload.
     const own = this.#standby.holding(position.revision) ? undefined : await this.startBuffer(position.revision);
     try {
       await this.#upload(result, histories, async () => {
+        if (before === undefined) await this.#refuseSecondBeginning(found);
         await recordOrigin(this.#repository, result, found, this.#writer, signal);
         if (before !== undefined) await writers.announce(this.#pacer);
       });
@@ -176,6 +186,14 @@ export class Attacher {
   async close(): Promise<void> {
     // What cannot be removed now goes with the scratch directory.
     await Promise.allSettled([this.#standby.close(), this.#snapshot.close()]);
+  }
+
+  /** The previous leader may have stored its first backup while this one took a snapshot. The next attempt continues it. */
+  async #refuseSecondBeginning({ histories, member }: Survey): Promise<void> {
+    const isNew = ({ id, clusterId }: History): boolean =>
+      clusterId === member.source.clusterId && !histories.some((each) => each.id === id);
+    const other = (await this.#repository.histories(this.#pacer.signal)).find(isNew);
+    if (other !== undefined) throw new BackupError(`another writer has begun history ${other.id} meanwhile`);
   }
 
   get #writer(): Writer {

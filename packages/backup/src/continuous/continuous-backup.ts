@@ -222,13 +222,13 @@ export class ContinuousBackup {
     return this.#startShipment(start);
   }
 
-  async #replacePresence({ history, member }: Attachment): Promise<void> {
+  async #replacePresence({ history, member, isFirst }: Attachment): Promise<void> {
     await this.#presence?.stop();
     this.#presence = undefined;
     if (this.#isFinishing || this.#closing.signal.aborted) return;
     const { restoreSettings, timeoutMs = defaults.timeoutMs } = this.#options;
     this.#presence = new Presence(this.#repository, {
-      ...{ history, restoreSettings, writer: writerText(this.#options.member, member.source) },
+      ...{ history, restoreSettings, isFirst, writer: writerText(this.#options.member, member.source) },
       confirm: async () => {
         const revision = await confirmedRevision(this.#client, { signal: this.#closing.signal, timeoutMs });
         // Another cluster may have taken the member's address since the last shipment.

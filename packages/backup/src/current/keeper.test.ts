@@ -186,3 +186,10 @@ test("a store in which only hidden files are left is empty", async () => {
   addFile(b, 1);
   expect(await run(2, keeperOf(b))).toEqual(["current"]);
 });
+
+test("of two leaders that begin in an empty store, the one that stays is current", async () => {
+  removeHidden();
+  addFile(b, 6);
+  const options = { history: b, writer: "m", isRepeated: true, isFirst: true, confirm: async () => 1 };
+  expect([await run(2, new HistoryKeeper(repository, options)), await restored()]).toEqual([["current"], b]);
+});

@@ -20,6 +20,8 @@ export interface KeeperOptions {
   readonly writer: string;
   /** False for a single backup. */
   readonly isRepeated: boolean;
+  /** Whether the writer has begun the history in an empty store. */
+  readonly isFirst?: boolean | undefined;
   /** Resolves to the cluster's revision, or to undefined if the member has no quorum. */
   confirm(): Promise<number | undefined>;
   readonly signal: CancelSignal | undefined;
@@ -110,7 +112,11 @@ export class HistoryKeeper {
     const { histories, records, record, current } = standing;
     const own = histories.find((history) => history.id === id);
     if (own === undefined) return false;
-    if (records.length === 0) await writeFirstRecord(this.#repository, standing, signal);
+    if (records.length === 0 && this.#options.isFirst === true) {
+      // A deposed leader may have begun a history at the same time. The record leaves it out, so it is set aside.
+      await takeOver(this.#repository, { ...standing, histories: [own] }, own, [], signal);
+      if (histories.length > 1) await this.#setNewcomersAside(await readStanding(this.#repository, signal));
+    } else if (records.length === 0) await writeFirstRecord(this.#repository, standing, signal);
     else if (histories.length === 1 && (record === undefined || (own !== current && isNewcomer(standing, own)))) {
       // The record is damaged, or is all that was left in an emptied store.
       await takeOver(this.#repository, standing, own, [], signal);

@@ -14,7 +14,7 @@ export interface Obstacle {
   readonly history: string;
 }
 
-export interface PresenceOptions extends Pick<KeeperOptions, "history" | "writer" | "confirm"> {
+export interface PresenceOptions extends Pick<KeeperOptions, "history" | "writer" | "confirm" | "isFirst"> {
   readonly restoreSettings?: RestoreSettings | undefined;
   /** It is called whenever `doubt` or `obstacle` may have changed. */
   changed(): void;

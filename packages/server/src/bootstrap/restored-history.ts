@@ -1,6 +1,7 @@
 /**
  * What a member's backups need to know of its cluster's past. The file `member/restored-from` names the backup that the cluster
  * was founded from. The file `member/forced-start` exists from `--force-new-cluster` until the first backup after it.
+ * The file `member/backup-history` names the history that the member has last written.
  */
 
 import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
@@ -10,6 +11,7 @@ import { replaceFile } from "../storage/backend/directory.js";
 import { readOptionalFile } from "../storage/optional-file.js";
 
 const name = "restored-from";
+const lastName = "backup-history";
 const forcedName = "forced-start";
 
 export interface RestoredHistory {
@@ -36,13 +38,22 @@ export async function forgetForcedStart(disk: Disk, memberDirectory: string): Pr
   await disk.syncDirectory(memberDirectory);
 }
 
+/** To be called when the store has a backup of the member. */
+export async function noteBackup(disk: Disk, memberDirectory: string, history: string): Promise<void> {
+  const { isForced, lastHistory } = await readProvenance(disk, memberDirectory);
+  if (isForced === true) await forgetForcedStart(disk, memberDirectory);
+  if (lastHistory !== history) await replaceFile(disk, memberDirectory, lastName, `${history}\n`);
+}
+
 /** A member that has joined its cluster later knows nothing of a restore or a forced start. */
 export async function readProvenance(disk: Disk, memberDirectory: string): Promise<Provenance> {
   const text = latin1FromBytes((await readOptionalFile(disk, `${memberDirectory}/${name}`)) ?? emptyBytes);
   const [, predecessor, restored] = /^([0-9a-f]{8})$(?:\nrevision (\d+)$)?/m.exec(text) ?? [];
   const [, index, revision, token] = /^mark (\d+) (\d+) ([0-9a-f]*)$/m.exec(text) ?? [];
+  const last = await readOptionalFile(disk, `${memberDirectory}/${lastName}`);
   return {
     predecessor,
+    lastHistory: last && latin1FromBytes(last).trim(),
     predecessorRevision: restored === undefined ? undefined : Number(restored),
     predecessorMark: token === undefined ? undefined : { index: Number(index), revision: Number(revision), token },
     isForced: await disk.exists(`${memberDirectory}/${forcedName}`),

@@ -1,7 +1,7 @@
 /** Connects `--backup-url` to a member. The backup package is loaded only when the flag is set. */
 
 import type { ContinuousOptions } from "@etcd-ts/backup";
-import { forgetForcedStart, readProvenance } from "../bootstrap/restored-history.js";
+import { forgetForcedStart, noteBackup, readProvenance } from "../bootstrap/restored-history.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
@@ -43,18 +43,15 @@ export async function openContinuousBackup(
       let provenance = await readProvenance(disk, `${dataDir}/member`);
       // The member may have been removed and closed meanwhile.
       if (isStopped) return;
-      const endForcedStart = (): void => {
-        if (provenance.isForced !== true) return;
-        provenance = { ...provenance, isForced: false };
-        forgetForcedStart(disk, `${dataDir}/member`).catch((error: Error) => {
-          member.logger.log("warn", "the backup will begin another history after the next start", {
-            error: error.message,
-          });
-        });
+      const started = (history: string): void => {
+        provenance = { ...provenance, isForced: false, lastHistory: history };
+        noteBackup(disk, `${dataDir}/member`, history).catch((error: unknown) => warnOfNote(member, error));
       };
       // Another leader takes the cluster's first backup, so this member must not begin a history when it leads again.
       member.onLeaderChange(() => {
-        if (member.leader !== 0n && member.leader !== member.memberId) endForcedStart();
+        if (provenance.isForced !== true || member.leader === 0n || member.leader === member.memberId) return;
+        provenance = { ...provenance, isForced: false };
+        forgetForcedStart(disk, `${dataDir}/member`).catch((error: unknown) => warnOfNote(member, error));
       });
       // A member in memory is another cluster at each start.
       const options = {
@@ -68,7 +65,7 @@ export async function openContinuousBackup(
         member,
         settings: { store: storeDigestOf(backupUrl), recipients: repository.recipientId },
         create: (listener) => new ContinuousBackup(client, repository, { ...options, ...provenance, listener }),
-        started: endForcedStart,
+        started,
         close: async () => {
           await repository.close();
           if (scratchParent !== undefined) await disk.remove(scratchParent);
@@ -83,6 +80,11 @@ export async function openContinuousBackup(
       return shipper?.stop().finally(release) ?? repository.close();
     },
   };
+}
+
+/** A full disk must not stop the backups. */
+export function warnOfNote({ logger }: Member, error: unknown): void {
+  logger.log("warn", "failed to note the backup history in the data directory", { error: String(error) });
 }
 
 /** A drill may have the same names as the cluster that it copies, so the address is added. */

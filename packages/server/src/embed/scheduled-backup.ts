@@ -2,13 +2,13 @@
 
 import type { BackupReport, TakenBackup } from "@etcd-ts/backup";
 import type { Presence } from "@etcd-ts/backup/internal";
-import { forgetForcedStart, readProvenance } from "../bootstrap/restored-history.js";
+import { noteBackup, readProvenance } from "../bootstrap/restored-history.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import { BackupSchedule } from "../maintenance/backup-schedule.js";
 import type { Member } from "../member/member.js";
 import { trustedOwnClient } from "../rpc/trusted-own-client.js";
-import { writerName } from "./continuous-backup.js";
+import { warnOfNote, writerName } from "./continuous-backup.js";
 
 /** Returns undefined when the member takes none. */
 export function scheduledBackups(
@@ -46,7 +46,8 @@ export function scheduledBackups(
   const take = async (signal: AbortSignal): Promise<BackupReport> => {
     const { CopyError, takeBackup } = await import("@etcd-ts/backup");
     const provenance = await readProvenance(disk, directory);
-    const onStored = provenance.isForced === true ? (): Promise<void> => forgetForcedStart(disk, directory) : undefined;
+    const onStored = (history: string): Promise<void> =>
+      noteBackup(disk, directory, history).catch((error: unknown) => warnOfNote(member, error));
     try {
       const backup = await takeBackup(client, backupDir, { ...options, ...provenance, onStored, signal });
       await keepAlive(backup, signal);

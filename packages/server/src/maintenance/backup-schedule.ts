@@ -48,6 +48,7 @@ export class BackupSchedule {
 
   /** Says why a restore may not take the member's backups, or with undefined that it would. */
   noteDoubt(reason: string | undefined, obstacle: BackupView["obstacle"]): void {
+    if (this.#stopping.signal.aborted) return;
     if (reason !== undefined && (this.#doubt === undefined || this.#doubt.obstacle?.kind !== obstacle?.kind)) {
       this.#ports.logger.log("error", "the latest state may not be restorable from the backup", { reason });
     }

@@ -12,7 +12,7 @@ export interface ShipperPorts {
   /** What all members have to agree on. */
   readonly settings?: BackupView["settings"];
   /** Called when the store has a history of this cluster. */
-  started?(): void;
+  started?(history: string): void;
   /** Called last. */
   close(): Promise<void>;
 }
@@ -97,7 +97,7 @@ export class BackupShipper {
     const { clock, logger, metrics } = this.#ports.member;
     return {
       started: (history, revision, reason) => {
-        this.#ports.started?.();
+        this.#ports.started?.(history);
         logger.log("info", "started the continuous backup", { history, revision });
         const message = "the backup begins a new history; earlier ones are kept";
         if (reason !== undefined) logger.log("warn", message, { history, reason });
