@@ -37,6 +37,8 @@ export class BackupChecker {
   lostAtMs: number = Number.NEGATIVE_INFINITY;
   /** Set when the operator wants an earlier state than the latest. */
   chosenRevision: number | undefined;
+  /** The history that the last leader has reported as not current. The operator knows it from doctor. */
+  unusedHistory: string | undefined;
   /** How many states were restored and compared. */
   restores = 0;
   readonly #site: Site;
@@ -73,6 +75,8 @@ export class BackupChecker {
         revision: mvcc.currentRevision(),
         isLeader,
       });
+      const { kind, history } = metrics.backupState?.obstacle ?? {};
+      if (kind === "not-current" || kind === "undecided") this.unusedHistory = history;
       timeline.shippedRevision = Math.max(timeline.shippedRevision, metrics.backup.revision);
     }
   }
@@ -141,15 +145,20 @@ export class BackupChecker {
     const site = this.#site;
     const revision = site.timeline?.model.revision ?? 0;
     const isCaughtUp = (): boolean => {
-      const backup = site.cluster.leader?.member?.metrics.backup;
-      return backup !== undefined && backup.revision >= revision && backup.lagSeconds < 2;
+      const { backup, backupState } = site.cluster.leader?.member?.metrics ?? {};
+      const needsOperator = (backupState?.obstacle?.kind ?? "waiting") !== "waiting";
+      return (
+        backup !== undefined &&
+        backup.revision >= revision &&
+        (backupState?.obstacle === undefined ? backup.lagSeconds < 2 : needsOperator)
+      );
     };
     if (!(await site.until(2 * deadlines.listingMs, isCaughtUp)))
       return site.report(`the backup does not reach revision ${revision}`);
     await this.checkReportedLag();
   }
 
-  /** The store must have all that the leader had applied `lagMs` ago, if it has led since then. */
+  /** The store must have all that the leader had applied `lagMs` ago, if it has led since then. Unless it reports a doubt, a restore must take that by default. */
   async checkLag(lagMs: number, claim: string): Promise<void> {
     const { cluster, world, timeline } = this.#site;
     const member = cluster.leader?.member;
@@ -158,12 +167,13 @@ export class BackupChecker {
     const due = own.findLast(({ atMs }) => atMs <= sinceMs);
     if (due === undefined || own.some(({ atMs, isLeader }) => atMs >= due.atMs && !isLeader)) return;
     if (world.now < this.lostAtMs + deadlines.listingMs + lagMs) return;
+    const isConfirmed = member?.metrics.backupState?.isFailing === false;
     await this.#withCopy(async (backup, repository) => {
       const found: string[] = [];
       for (const { id, clusterId } of await repository.histories()) {
         if (clusterId !== timeline?.clusterId) continue;
-        const point = await this.#restore(backup, repository, undefined, { history: id });
-        if (typeof point !== "string" && point.revision >= due.revision) return;
+        const point = await this.#restore(backup, repository, undefined, { history: isConfirmed ? undefined : id });
+        if (typeof point !== "string" && point.history.id === id && point.revision >= due.revision) return;
         found.push(typeof point === "string" ? point : `revision ${point.revision}`);
       }
       this.#site.report(

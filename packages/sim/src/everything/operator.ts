@@ -6,6 +6,7 @@
 import type { Node } from "../cluster.js";
 import { isDamaged, scrub } from "../damage.js";
 import type { SimRandom } from "../random.js";
+import { removeRestoreChoice, setCurrentHistory } from "./backup-operator.js";
 import { bucketUrl } from "./bucket.js";
 import { canaryKey, canaryValue } from "./canary.js";
 import { deadlines } from "./guarantees.js";
@@ -116,6 +117,7 @@ export class Operator {
     site.expected = "founding";
     const histories = await backups.histories();
     const latest = histories.at(-1)?.id ?? "";
+    if (backups.unusedHistory === latest) await setCurrentHistory(site, latest);
     const choose = (history: string, revision?: number): void => {
       flags["restore-history"] = history;
       if (revision === undefined) delete flags["restore-revision"];
@@ -137,8 +139,9 @@ export class Operator {
     const isRefused = (): boolean => site.present.some((node) => site.refusals.has(node));
     await site.until(deadlines.wholeMs, () => site.expected === undefined || isRefused());
     if (site.expected === undefined) return;
+    await setCurrentHistory(site, latest);
     for (const node of site.present) site.cluster.crash(node, { losesPower: false, downMs: 100 });
-    choose(latest);
+    removeRestoreChoice(site);
   }
 
   /** Takes the first step that applies. False if there is none. */

@@ -24,6 +24,7 @@ import { type HealedRun, Recovery } from "../recovery.js";
 import type { RunOptions, RunResult } from "../simulation.js";
 import { Workload } from "../workload.js";
 import type { World } from "../world.js";
+import { settleBackups } from "./backup-operator.js";
 import { canaryKey, canaryValue } from "./canary.js";
 import { deadlines, type IncidentKind, isCovered, mayNeedOperator } from "./guarantees.js";
 import { incidents } from "./incidents.js";
@@ -146,7 +147,6 @@ class EverythingRun implements HealedRun {
 
   async #script(): Promise<void> {
     const site = this.#site;
-    const { backups } = site;
     const random = this.#random.split("checks");
     site.cluster.start();
     this.workload.start();
@@ -164,7 +164,7 @@ class EverythingRun implements HealedRun {
     site.bucket.fault = undefined;
     await this.#operator.makeWhole({ mayHelp: false });
     if (site.has("sdk")) await this.#recipes.judge();
-    if (site.has("backup")) await backups.awaitCaughtUp();
+    if (site.has("backup")) await settleBackups(site, () => this.#operator.diagnose());
     await this.#inspect(random);
   }
 

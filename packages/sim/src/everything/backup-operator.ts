@@ -1,0 +1,36 @@
+/** What the operator does when a leader reports that a restore would not take its backups. */
+
+import { bucketUrl } from "./bucket.js";
+import type { Site } from "./site.js";
+
+export async function setCurrentHistory(site: Site, history: string): Promise<void> {
+  site.note(`making history ${history} current`);
+  await site.tool().etcdctl(["backup", "set-current", bucketUrl, history]);
+}
+
+export function removeRestoreChoice({ flags, backups }: Site): void {
+  delete flags["restore-history"];
+  delete flags["restore-revision"];
+  backups.chosenRevision = undefined;
+}
+
+/** Follows the steps of doctor until the lag is gone. `diagnose` returns its output. No fault may go on. */
+export async function settleBackups(site: Site, diagnose: () => Promise<unknown>): Promise<void> {
+  const { backups, cluster } = site;
+  for (let round = 0; round < 4; round++) {
+    await backups.awaitCaughtUp();
+    const { obstacle } = cluster.leader?.member?.metrics.backupState ?? {};
+    if (obstacle === undefined) return;
+    if (site.timelines.length === 1) return site.report(`the only cluster's history is ${obstacle.kind}`);
+    const advice = JSON.stringify(await diagnose());
+    const [, history] = /backup set-current \S+ ([0-9a-f]{8})/.exec(advice) ?? [];
+    if (history !== undefined) await setCurrentHistory(site, history);
+    else if (advice.includes("Remove --restore-history")) {
+      removeRestoreChoice(site);
+      for (const node of site.members) cluster.crash(node, { losesPower: false, downMs: 100 });
+    }
+    // The leader lists the store every ten seconds.
+    await site.sleep(13_000);
+  }
+  site.report("doctor's steps do not make the backups current");
+}
