@@ -97,8 +97,7 @@ function recipe(name: string, pages: readonly string[]): Row {
 }
 
 export const pageRows: readonly Row[] = [
-  recipe("docs/operations/install.md, restore.md", ["install.md", "restore.md"]),
-  recipe("docs/operations/backup.md, backup-restore.md", ["install.md", "backup.md", "backup-restore.md"]),
+  recipe("docs/operations/install.md, backup.md, restore.md", ["install.md", "backup.md", "restore.md"]),
   recipe("docs/operations/space.md", ["install.md", "space.md"]),
   recipe("docs/operations/move.md", ["install.md", "move.md"]),
   recipe("docs/operations/certificates.md", ["install.md", "certificates.md"]),

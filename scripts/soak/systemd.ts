@@ -19,9 +19,10 @@ function page(name: string): string {
 
 /** A restore that left the old data in place would still serve: a key from after the snapshot tells the two apart. */
 const restoring = (): string =>
-  `${page("restore.md")
-    .replace(/^systemctl kill/m, "etcdctl put later yes\n$&")
-    .replace(/(snapshot restore \S*)last\.db/, "$1backup.db")}
+  `${page("backup.md")}
+${page("restore.md")
+  .replace(/^etcdutl snapshot status/m, "etcdctl put later yes\n$&")
+  .replace(/(snapshot restore \S*)last\.db/, "$1backup.db")}
   test "$(etcdctl get greeting --print-value-only)" = hello
   test -z "$(etcdctl get later)"`;
 
@@ -44,7 +45,7 @@ const withoutNotifyModule = `
 /** What follows install.md, by name. */
 const recipes: Readonly<Record<string, () => string>> = {
   restore: restoring,
-  backup: () => `${page("backup.md")}\n${page("backup-restore.md")}`,
+  backup: () => `${page("backup.md")}\n${page("restore.md")}`,
   space: () => page("space.md"),
   move: () => page("move.md").replaceAll("/usr/bin/etcd", "/opt/go-etcd"),
   certificates: () => page("certificates.md"),
