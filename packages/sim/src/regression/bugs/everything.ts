@@ -137,7 +137,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "backup/src/founding.ts",
     find: "if (predecessor !== point.history.id) await refuseStaleChoice(repository, { ...standing, histories: others }, point, choice);",
     replace: "",
-    replay: run(1, ["restore"], backedUp),
+    replay: run(1, ["restore"], { ...backedUp, seconds: 90 }),
   },
   {
     name: "continued-history-refused",
@@ -163,7 +163,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "backup/src/founding.ts",
     find: "bumpAbove(revision, [history, ...others]);",
     replace: "bumpStep;",
-    replay: run(11, ["restore"], backedUp),
+    replay: run(11, ["restore"], { ...backedUp, seconds: 90 }),
   },
   {
     name: "twins-share-history",
