@@ -45,6 +45,31 @@ test("only a fresh and well-formed response under the same token counts", async 
   expect(await contact(async () => ({ status: 404 }))).toEqual({ url, kind: "unmanaged" });
 });
 
+test("a connection to a host name is kept only while it leads to the right peer", async () => {
+  const members = JSON.stringify([{ id: 1, peerURLs: [url] }]);
+  const flags = { isQuarantined: false, isSubjectRemoved: false };
+  const peer = { kind: "member", id: "1", clusterId: "a", name: "m", clusterSize: 1, members, ...flags };
+  let [server, connection] = [serverOf("ours", peer), ""];
+  const exchange = exchangeOf("ours", (request) => {
+    connection = request.headers.connection ?? "kept";
+    return server(request);
+  });
+  const connectionTo = async (next, target = url) => {
+    server = next;
+    await exchange.request(target);
+    await exchange.request(target);
+    return connection;
+  };
+  expect(await connectionTo(serverOf("ours", peer))).toBe("close");
+  exchange.redials.keepPeersOf(0xan);
+  expect(await connectionTo(serverOf("ours", peer))).toBe("kept");
+  expect(await connectionTo(serverOf("ours", { ...peer, clusterId: "b" }))).toBe("close");
+  expect(await connectionTo(serverOf("ours", { ...peer, id: "2" }))).toBe("close");
+  expect(await connectionTo(serverOf("theirs"))).toBe("close");
+  expect(await connectionTo(async () => ({ status: 404 }))).toBe("kept");
+  expect(await connectionTo(serverOf("theirs"), "http://10.0.0.1:1")).toBe("kept");
+});
+
 test("a missing or invalid token or size stops the start, and later the last valid size stays", async () => {
   const files = new Map([["short", "too short\n"]]);
   const disk = { readFile: async (path) => (files.has(path) ? Buffer.from(files.get(path)) : undefined) };

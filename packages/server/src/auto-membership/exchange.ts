@@ -9,6 +9,7 @@ import { BootstrapError } from "../config/bootstrap-error.js";
 import type { Digest, Disk, Env, ServedRequest } from "../env.js";
 import { readBody } from "../peers/body.js";
 import { type Contact, parseRequest, parseStatus, type Status, type StatusRequest } from "./messages.js";
+import { Redials } from "./redials.js";
 
 export const joinPath = "/members/join";
 
@@ -27,6 +28,7 @@ export class StatusExchange {
   readonly #key: Uint8Array;
   readonly #clusterName: string;
   readonly timeoutMs: number;
+  readonly redials: Redials = new Redials();
 
   constructor(
     env: ExchangeEnv,
@@ -41,6 +43,13 @@ export class StatusExchange {
 
   /** Never rejects. */
   async request(url: string, request: StatusRequest = {}): Promise<Contact> {
+    const contact = await this.#post(url, request);
+    this.redials.note(contact);
+    return contact;
+  }
+
+  async #post(url: string, request: StatusRequest): Promise<Contact> {
+    const closing = this.redials.isDue(url) ? { connection: "close" } : undefined;
     const challenge = hex(this.#env.random.bytes(16));
     const text = JSON.stringify({ ...request, clusterName: this.#clusterName, recipientUrl: url, challenge });
     const signature = this.#sign(`request ${text}`);
@@ -49,7 +58,7 @@ export class StatusExchange {
       const { status, headers, body } = await this.#env.network.post({
         url: `${url}${joinPath}`,
         method: "POST",
-        headers: { "content-type": "application/json", [signatureHeader]: signature },
+        headers: { "content-type": "application/json", [signatureHeader]: signature, ...closing },
         body: encodeUtf8(text),
         timeoutMs: this.timeoutMs,
         responseBytesMax,

@@ -104,7 +104,7 @@ function judgeSuccessor(own: OwnIdentity, others: readonly Witness[]): Supersede
   const { url, clusterId } = successor;
   const reason =
     `its files are of cluster ${hexId(own.clusterId)}, but its peer URL belongs to the larger cluster ${clusterId} ` +
-    `at ${url}; to join that one, move the data directory aside, and to keep these files, stop that cluster ` +
+    `at ${url}; if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster ` +
     "and start this member once with --unsafe-rejoin";
   return { kind: "superseded", reason, url, clusterId };
 }
@@ -134,7 +134,7 @@ function judgeQuorum(own: OwnIdentity, others: readonly Witness[], contacts: rea
   if (heir === undefined || isSoleVoter(own) || 2 * left.length > voters.length) return undefined;
   const reason =
     `its files are of cluster ${hexId(own.clusterId)}, which has no quorum left, and cluster ${heir.clusterId} runs in its place ` +
-    `at ${heir.url}; to join that one, move the data directory aside, and to keep these files, stop that cluster`;
+    `at ${heir.url}; if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster`;
   return { kind: "doubtful", reason };
 }
 

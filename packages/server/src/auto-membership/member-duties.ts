@@ -62,6 +62,7 @@ export class MemberDuties {
   }
 
   start(): void {
+    this.#parts.exchange.redials.keepPeersOf(this.#opened.member.clusterId);
     this.#reconciler.start();
     this.#watch.start();
   }
