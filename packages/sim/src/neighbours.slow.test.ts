@@ -1,5 +1,6 @@
 /** A second cluster with the same join token, reused addresses, and addresses that change under `--join`. */
 
+import { updateMemberChange } from "@etcd-ts/store";
 import { describe, expect, test } from "vitest";
 import { JoinScenario } from "./testing/join-scenario.js";
 
@@ -262,6 +263,26 @@ test("members whose addresses have all changed find each other with --unsafe-rej
   for (const node of nodes) node.flags = joinOf(...nodes);
   await expectRestartKeeps(scenario, nodes);
   expect((await scenario.get(nodes[2])).response.count).toBe(1);
+});
+
+test("members that have swapped addresses propose nothing until the operator frees one URL", async () => {
+  const [scenario, ...nodes] = await production();
+  const ids = nodes.map(({ member }) => member.memberId);
+  scenario.stop(...nodes);
+  const volumes = nodes.map((node) => scenario.copyOf(node));
+  for (const [index, node] of nodes.entries()) {
+    scenario.mount(node, volumes[(index + 1) % 3]);
+    node.flags = { name: nodes[(index + 1) % 3].name, "unsafe-rejoin": "true" };
+  }
+  scenario.start(...nodes);
+  await scenario.run(15_000);
+  const { member } = nodes[0];
+  const { appliedIndex } = member;
+  await scenario.run(5000);
+  expect(member.appliedIndex).toBe(appliedIndex);
+  member.proposeConfChange(updateMemberChange(ids[0], ["http://unused.invalid:2380"]), () => {});
+  await scenario.run(15_000);
+  for (const node of nodes) expect(member.membership.member(node.member.memberId).peerUrls).toEqual([node.peerUrl]);
 });
 
 test("a sole voter leaves the default peer URL before anybody joins", async () => {

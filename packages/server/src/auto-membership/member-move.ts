@@ -2,6 +2,7 @@
 
 import { parseUrl, updateMemberChange } from "@etcd-ts/store";
 import { isLocalUrl } from "../config/peer-urls.js";
+import { hexId } from "../peers/identity.js";
 import { listsAt, sharesUrl } from "./addresses.js";
 import { storedUrlsOf } from "./identity.js";
 import { type Contact, idOf } from "./messages.js";
@@ -22,6 +23,7 @@ export class MemberMove {
   readonly #parts: JoinParts;
   readonly #running: RunningMember;
   #isPending: boolean;
+  #loggedHolderId: bigint | undefined;
   #withdraw: (() => void) | undefined;
 
   constructor(parts: JoinParts, running: RunningMember, { hasMoved }: { readonly hasMoved: boolean }) {
@@ -42,6 +44,8 @@ export class MemberMove {
     if (member.leader === 0n || !this.#isPending) return;
     const urls = advertisedUrls(this.#parts).toSorted();
     this.stop();
+    const holder = own.members.find(({ id, peerUrls }) => id !== own.id && peerUrls.some((url) => urls.includes(url)));
+    if (holder !== undefined) return this.#logHolder(holder.id);
     if (member.membership.member(member.memberId)?.peerUrls.join() === urls.join()) {
       this.#isPending = false;
       member.logger.log("info", "automatic membership: updated this member's peer URLs", { "peer-urls": urls });
@@ -51,6 +55,17 @@ export class MemberMove {
   stop(): void {
     this.#withdraw?.();
     this.#withdraw = undefined;
+  }
+
+  /** The table takes a URL only once, so members that have swapped addresses wait for each other. */
+  #logHolder(id: bigint): void {
+    if (id === this.#loggedHolderId) return;
+    this.#loggedHolderId = id;
+    const command = `etcdctl member update ${hexId(id)} --peer-urls=http://${hexId(id)}.invalid:2380`;
+    const message = "automatic membership: the member list still gives this member's new peer URL to another member";
+    this.#running.member.logger.log("warn", message, {
+      step: `if "etcdctl member list" goes on showing that, free the URL with "${command}"`,
+    });
   }
 
   /** When most members have moved at once, no leader can update the table until they dial each other's new URLs. */
