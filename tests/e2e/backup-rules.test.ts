@@ -214,6 +214,24 @@ describe("a history is continued only when data proves it", () => {
     expect(await restored(second.seen.history)).toEqual(await stateOf(twin.client));
   });
 
+  test("an idle cluster notices the files of its twin after ten seconds", async () => {
+    await put("shared");
+    const twin = await startTwin();
+    const first = await shipperOf(subject);
+    await first.ship();
+    await twin.stop().then(() => twin.start());
+    const second = await shipperOf(twin);
+    await put("a", "twin", twin).then(second.ship).then(second.close);
+    expect(second.seen.history).toBe(first.seen.history);
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 10_000);
+    closers.unshift(async () => clock.mockRestore());
+    for (let step = 0; step < 3; step++) await first.ship();
+    expect(first.seen.doubt).toEqual(expect.stringContaining("a restore refuses to choose"));
+    await expect(restored()).rejects.toThrow("has 2 histories");
+    expect(await restored(first.seen.history)).toEqual(await stateOf(subject.client));
+  });
+
   test("a restart returns to its own history, although a later one without keys fits too", async () => {
     const twin = await startTwin();
     const { history } = await put("a").then(() => backUp());

@@ -31,7 +31,7 @@ import { isRestorable } from "./takeover.js";
 const beginDelayIntervalsMax = 30;
 /** Time until a listing that has failed is repeated. */
 const relistMs = 5000;
-/** Time between the listings that only look for missing and resized files. */
+/** Time between the listings that only look for missing and resized files, and for later ones of another writer. */
 const checkIntervalMs = 10_000;
 /** A store that cannot delete grows until its listing is slow. Those listings take at most this share of the time. */
 const checkShareMax = 0.1;
@@ -291,6 +291,9 @@ export class ContinuousBackup {
   async #check(id: string, shipped: Position): Promise<void> {
     await this.#merging;
     const history = (await this.#list()).find((each) => each.id === id);
+    // An idle member uploads nothing, so only the maintenance would compare it with the files of a copy of its cluster.
+    if (history !== undefined && this.#attachment?.writers.hasOvertaken(history, shipped) === true)
+      this.#listAt = Number.NEGATIVE_INFINITY;
     // The state file of a new full backup may still be on its way.
     const loss = reaches(history, shipped)
       ? await this.#readBack.findResized(history, this.#closing.signal)

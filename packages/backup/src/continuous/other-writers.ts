@@ -7,6 +7,8 @@
  * still miss each other for the duration of one upload; the proofs then keep a restore from joining their files.
  */
 
+import type { Position } from "@etcd-ts/api/backuppb";
+import type { BackupFile } from "../backup-file.js";
 import { positionOf } from "../candidates.js";
 import type { History } from "../catalogue.js";
 import { BackupError } from "../error.js";
@@ -48,6 +50,12 @@ export class OtherWriters {
     return hasMetOthers;
   }
 
+  /** Whether another writer has stored a later state than `shipped`, which `check` has not seen yet. */
+  hasOvertaken({ newest }: History, shipped: Position): boolean {
+    const { index, revision } = positionOf(newest);
+    return this.#isUnchecked(newest) && (index > shipped.index || revision > shipped.revision);
+  }
+
   /** To be called before each upload. Rejects with `ForeignFileError`. */
   async announce(pacer: Pacer): Promise<void> {
     const { store } = this.#repository;
@@ -64,7 +72,7 @@ export class OtherWriters {
   /** Rejects with `ForeignFileError`. */
   async check(history: History | undefined, pacer: Pacer): Promise<void> {
     const files = history?.files ?? [];
-    const others = files.filter((file) => !this.#repository.hasUploaded(file) && !this.#checked.has(file.path));
+    const others = files.filter((file) => this.#isUnchecked(file));
     const [first, last] = [others[0], others.at(-1)];
     if (first !== undefined && last !== undefined) {
       this.#hasMetOthers = true;
@@ -83,5 +91,9 @@ export class OtherWriters {
       }
     }
     this.#checked = new Set(files.map(({ path }) => path));
+  }
+
+  #isUnchecked(file: BackupFile): boolean {
+    return !this.#repository.hasUploaded(file) && !this.#checked.has(file.path);
   }
 }
