@@ -99,7 +99,7 @@ export const diagnosisWords = {
       "Stop it, move its data directory aside and check its disk. Then add it again, and start it with the settings that this prints:",
     awaitHistory: "Wait. The history becomes current when the one that it comes from has shown no life for 20 seconds.",
     chooseHistory:
-      "If this cluster is a drill or a copy, give it another backup location. If it is the one to restore, set BACKUP_URL to its --backup-url or --backup-dir, and make its history current:",
+      "If this cluster is a drill or a copy, give it another backup location. If it has lost its data, restore a backup (docs/operations/restore.md). Only if it has the data that you want to keep, set BACKUP_URL to its --backup-url or --backup-dir, and make its history current:",
     removeRestoreChoice:
       "Remove --restore-history, --restore-revision and --restore-time, and restart the members one at a time.",
     correctRestoreStore: "Set --restore-from to the --backup-url, or remove it, and restart the members one at a time.",

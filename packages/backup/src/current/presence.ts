@@ -132,7 +132,7 @@ export function writerText(member: string | undefined, { memberId }: BackupSourc
 }
 
 export function obstacleText({ kind, history }: Obstacle): string {
-  const step = `if this cluster is the one to restore, run "etcdctl backup set-current STORE ${history}"`;
+  const step = `if this cluster has the data that you want to keep, run "etcdctl backup set-current STORE ${history}"`;
   const texts: Readonly<Record<Obstacle["kind"], string>> = {
     waiting: `history ${history} is not the current one until its predecessor has shown no life for ${silenceMs / 1000} s`,
     undecided: `a restore refuses to choose between history ${history} and another; ${step}`,

@@ -256,7 +256,7 @@ export const healthWords = {
     addAgain: "停止该成员，移走其数据目录并检查磁盘。然后重新添加它，并用此命令输出的设置启动：",
     awaitHistory: "请等待。其来源历史连续 20 秒没有活动后，该历史将成为当前历史。",
     chooseHistory:
-      "如果此集群是演练或副本，请为它指定其他备份位置。如果它才是应恢复的集群，请将 BACKUP_URL 设为其 --backup-url 或 --backup-dir，并将其历史设为当前历史：",
+      "如果此集群是演练或副本，请为它指定其他备份位置。如果它丢失了数据，请从备份恢复（docs/operations/restore.md）。仅当它拥有您要保留的数据时，才将 BACKUP_URL 设为其 --backup-url 或 --backup-dir，并将其历史设为当前历史：",
     removeRestoreChoice: "请删除 --restore-history、--restore-revision 和 --restore-time，并逐个重启成员。",
     correctRestoreStore: "请将 --restore-from 设为 --backup-url 的值或将其删除，并逐个重启成员。",
     correctRestoreIdentity: "请将某个 --backup-recipient 的私钥写入 --restore-identity-file，或删除该参数。",
