@@ -21,6 +21,9 @@
  *   --greedy-scale F multiplies the callers, keys, watchers and waiters of the rows "fairness", which run once (1)
  *   --no-ceiling     leaves out the generator's own rate against the null server
  *
+ * `--only cluster-writes` measures puts through etcd's Go client and all endpoints of three members; it needs Go. Each run
+ * starts a new cluster, and `--seconds` is the time that is measured after the first 20 s.
+ *
  * `--only large` measures large databases through etcd's Go client, once; it needs Go.
  *
  *   --only large:ROW  one member: size, load, memory, restart, compaction, with the data pods or random; several
@@ -44,6 +47,7 @@ import type { LoopResult } from "../harness/generator/closed-loop.js";
 import { Member, splitCommand } from "../harness/member.js";
 import { type Server, Side } from "../harness/side.js";
 import { Trio } from "../harness/trio.js";
+import { measureClusterWrites } from "./cluster-writes.js";
 import { measureFailover } from "./failover.js";
 import { type FairnessRow, fairnessLoads, measureFairness, missedTargets, renderFairness } from "./fairness.js";
 import { isLarge, measureLarge } from "./large/measure.js";
@@ -160,6 +164,7 @@ for (const tokens of ["simple", "jwt"] as const) {
   add(await measureTokens(tokens, { ...options, ...options.servers, flags: memberFlags }));
 }
 if (isWanted("3 members: write gap after kill -9 of the leader", "failover")) add(await measureFailover(options));
+await measureClusterWrites({ ...options, flags: memberFlags }, isWanted, add);
 await measureQuiet(options, isWanted, add);
 if (isWanted(tlsRowName, "tls")) add([await measureTls(options)]);
 for (const name of sdkRowNames) {
