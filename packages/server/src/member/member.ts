@@ -63,6 +63,7 @@ import { MemberHeaders } from "./member-headers.js";
 import type { Live, MemberParts, MemberSettings, Promoted, Promotion } from "./member-parts.js";
 import { logMembership } from "./membership-log.js";
 import { OwnRequests } from "./own-requests.js";
+import { ProgressTimer } from "./progress-timer.js";
 import { Quarantine } from "./quarantine.js";
 import { Requests } from "./requests.js";
 import type { SnapshotInstaller } from "./snapshot-installer.js";
@@ -111,6 +112,7 @@ export class Member {
   readonly scheduler: Scheduler;
   /** @deprecated Use `scheduler`. */
   readonly share: TurnShare;
+  readonly #progress: ProgressTimer;
   readonly #writes: WriteQueue;
   /** How long the entry applied last took. */
   #applyMs = 0;
@@ -155,6 +157,7 @@ export class Member {
     this.quarantine = this.#makeQuarantine();
     this.watchHub = new WatchHub(parts.mvcc, { ...parts.watch, onWork: () => this.syncWatchersSoon() });
     this.watchHub.follow(parts.mvcc);
+    this.#progress = this.#makeProgressTimer();
     this.watchSends = new WatchSendTimes(parts.metrics);
     this.flushQueue = new FlushQueue(parts.clock, (ms) => this.watchSends.took(ms));
     this.headers = new MemberHeaders(parts, () => this.appliedTerm);
@@ -255,6 +258,7 @@ export class Member {
     this.#autoCompactor?.stop();
     this.#consensus.stop();
     this.#writes.stop();
+    this.#progress.cancel();
     this.#background.stop();
     this.#parts.transport?.stop();
     this.mvcc.close();
@@ -554,7 +558,7 @@ export class Member {
       ticked: (now) => {
         this.#expiryClock.ticked(now);
         this.#writes.tick(now, this.requestTimeoutMs, this.#consensus.leaderlessAtMs);
-        this.#notifyProgress(now);
+        this.#progress.tick(now);
         this.lastHour.ticked(now);
         this.#database.updateCheckpoint();
         this.#memoryQuota?.update();
@@ -638,10 +642,13 @@ export class Member {
     this.#ownRequests.raiseNoSpace(() => this.#consensus.settle(id, outcome));
   }
 
-  #notifyProgress(now: number): void {
-    if (this.watchHub.nextTickMs() > now) return;
-    this.watchHub.tick(now);
-    this.metrics.watchProgressSeconds.observe((this.clock.now() - now) / 1000);
+  #makeProgressTimer(): ProgressTimer {
+    return new ProgressTimer({
+      clock: this.clock,
+      hub: this.watchHub,
+      heartbeatMs: this.#parts.settings.heartbeatMs,
+      took: (ms) => this.metrics.watchProgressSeconds.observe(ms / 1000),
+    });
   }
 
   #termBegan(): void {
