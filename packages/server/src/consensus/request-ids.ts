@@ -47,6 +47,13 @@ export class RequestIds {
     return scratch.getUint16(2) * 2 ** 32 + scratch.getUint32(4);
   }
 
+  /** @internal Returns the prefix of an id that another member made, and undefined for this member's. */
+  otherMemberOf(id: bigint): number | undefined {
+    scratch.setBigUint64(0, id);
+    const prefix = scratch.getUint16(0);
+    return prefix === this.#prefix ? undefined : prefix;
+  }
+
   /** A lease id: a request id without its sign bit, never 0. */
   nextLeaseId(): bigint {
     for (;;) {

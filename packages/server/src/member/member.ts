@@ -116,6 +116,7 @@ export class Member {
   readonly #writes: WriteQueue;
   /** How long the entry applied last took. */
   #applyMs = 0;
+  #appliedBytes = 0;
   readonly #parts: MemberParts;
   readonly #database: MemberDatabase;
   readonly #consensus: Consensus;
@@ -548,6 +549,7 @@ export class Member {
       },
       entryApplied: (entry, outcome, ms) => {
         this.#applyMs = ms;
+        this.#appliedBytes = entry.data?.length ?? 0;
         this.slow.applied(entry, outcome, ms);
       },
       applied: (id, outcome) => this.#applied(id, outcome),
@@ -613,8 +615,9 @@ export class Member {
   // Inside.
 
   #applied(id: bigint, outcome: Outcome): void {
-    if (this.#writes.isLoaded && this.ids.suffixOf(id) === undefined) {
-      this.#writes.sawOtherMember(this.#consensus.applier.appliedAtMs);
+    const proposer = this.ids.otherMemberOf(id);
+    if (proposer !== undefined) {
+      this.#writes.sawOtherMember(this.#consensus.applier.appliedAtMs, proposer, this.#appliedBytes);
     }
     if (outcome.kind === "alarm") this.quarantine.update();
     if (outcome.kind === "compaction") this.#database.updateCheckpoint();

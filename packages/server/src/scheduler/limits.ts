@@ -122,6 +122,10 @@ export const writes = {
   windowBytesMin: 262_144,
   /** It holds fewer entries than `waitLimits.proposals`. */
   windowBytesMax: 16_777_216,
+  /** While no flow is greedy, a shared window holds at least what one write of the WAL can take. */
+  evenWindowBytesMin: 4_194_304,
+  /** A flow is greedy when it has lately written more than this multiple of what another writer has. */
+  greedyFactor: 4,
   /** A shared window aims at this multiple of the unloaded latency, and at least at `targetMsMin`. */
   latencyFactor: 4,
   targetMsMin: 8,

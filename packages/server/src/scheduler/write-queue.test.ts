@@ -110,7 +110,55 @@ test("a flow that writes alone fills the largest window, unless another member's
   expect(log.entries).toHaveLength(168);
 });
 
-test("so does a flow that begins long after another has ended", () => {
+/** One flow's callers, for each of whose writes two other members apply one as well. */
+function throughAllMembers(log: Log, callers: number, bytes: number): void {
+  const again = (): void =>
+    log.write("client", bytes, () => {
+      for (const member of [1, 2]) log.queue.sawOtherMember(log.nowMs, member, bytes);
+      again();
+    });
+  for (let i = 0; i < callers; i++) again();
+}
+
+test.each([
+  [400, 1300],
+  [60, 16_000],
+  [30, 100_000],
+])("%d callers of %d bytes lose no throughput to writers like them on a slow cluster", (callers, bytes) => {
+  const [alone, members, flows] = [new Log(60), new Log(60), new Log(60)];
+  alone.callers("client", callers, bytes);
+  throughAllMembers(members, callers, bytes);
+  for (let flow = 0; flow < 10; flow++) flows.callers(`flow ${flow}`, callers / 10, bytes);
+  const total = (log: Log): number => {
+    log.advance(5000);
+    return Object.values(log.bytesOf).reduce((sum, each) => sum + each);
+  };
+  const possible = total(alone);
+  expect(total(members) / possible).toBeGreaterThan(0.97);
+  expect(total(flows) / possible).toBeGreaterThan(0.97);
+});
+
+test("a careful flow that joins equal writers is protected after its first write, until it has left", () => {
+  const log = new Log();
+  throughAllMembers(log, 2000, 5000);
+  log.advance(1000);
+  const [firstMs, ...laterMs] = log.careful(2);
+  expect(firstMs).toBeLessThan(50);
+  expect(Math.max(...laterMs)).toBeLessThan(12);
+  log.advance(4000);
+  expect(log.entries.length).toBeGreaterThan(800);
+});
+
+test("so is a careful client of a third member", () => {
+  const log = new Log();
+  throughAllMembers(log, 2000, 5000);
+  log.advance(1000);
+  log.queue.sawOtherMember(log.nowMs, 3, 300);
+  log.advance(100);
+  expect(log.entries.length).toBeLessThan(240);
+});
+
+test("a flow that begins long after another has ended fills the largest window", () => {
   const log = new Log();
   log.write("earlier", 1300);
   log.advance(3000);

@@ -83,11 +83,13 @@ export class WriteQueue {
     if (this.#isApplyBehind()) return undefined;
     if (this.#waiting.depth === 0 && this.#hasRoom(arrivedMs)) {
       this.#inFlightBytes += bytes;
+      this.#window.shares.add(flow, bytes, arrivedMs);
       return immediateTicket(flow, bytes, this.#inFlightBytes, arrivedMs);
     }
     // A small write of a flow without a backlog would otherwise wait for one round trip more.
     if (this.#expressBytes + bytes > writes.expressBytesMax || this.#waiting.depthOf(flow) > 0) return undefined;
     this.#expressBytes += bytes;
+    this.#window.shares.add(flow, bytes, arrivedMs);
     return immediateTicket(flow, bytes, 0, arrivedMs);
   }
 
@@ -112,9 +114,11 @@ export class WriteQueue {
     this.#drain();
   }
 
-  /** An entry of another member was applied: its clients are flows too. */
-  sawOtherMember(nowMs: number): void {
-    this.#window.shared(nowMs);
+  /** An entry of another member was applied: its clients are flows too. `member` tells those members apart. */
+  sawOtherMember(nowMs: number, member = 0, entryBytes = 0): void {
+    if (this.isLoaded) this.#window.shared(nowMs);
+    else if (nowMs - this.#lastWriteMs >= writes.sharedForMs) return;
+    this.#window.shares.add(member, entryBytes + writes.entryBytes, nowMs);
   }
 
   /** To be called at every tick. `leaderlessAtMs`: when this member was last seen without a working leader. */
@@ -160,6 +164,7 @@ export class WriteQueue {
       if (item.isAbandoned()) continue;
       const { bytes, arrivedMs } = item;
       this.#saw(flow, proposedMs);
+      this.#window.shares.add(flow, bytes, proposedMs);
       this.#waiting.charge(flow, bytes / writes.bytesPerMs);
       this.#inFlightBytes += bytes;
       const timeoutFromMs = this.#timeoutFrom(item);

@@ -2,9 +2,12 @@
  * How much may be proposed and not yet applied. Nothing overtakes inside the Raft log, so this bounds how long one flow's
  * writes delay another's. A flow that writes alone gets the largest window. While several write, the window is what the
  * cluster finishes within a few times the latency of an unloaded write, so it also fits slow disks and distant members.
+ * On a busy machine that window is small, which costs throughput. That helps nobody unless a flow is greedy, so the window
+ * has a much higher minimum otherwise.
  */
 
 import { writes } from "./limits.js";
+import { WriteShares } from "./write-shares.js";
 
 const { windowBytesMin, windowBytesMax, latencyFactor, targetMsMin, largeTargetMsMin, largeBytes, sharedForMs } =
   writes;
@@ -17,6 +20,7 @@ interface AppliedWrite {
 }
 
 export class WriteWindow {
+  readonly shares: WriteShares = new WriteShares();
   #sharedBytes: number = windowBytesMin;
   #sharedUntilMs = Number.NEGATIVE_INFINITY;
   /** The typical latency of a write with little ahead of it. */
@@ -24,7 +28,8 @@ export class WriteWindow {
   #adjustedAtMs = Number.NEGATIVE_INFINITY;
 
   bytesAt(nowMs: number): number {
-    return nowMs < this.#sharedUntilMs ? this.#sharedBytes : windowBytesMax;
+    if (nowMs >= this.#sharedUntilMs) return windowBytesMax;
+    return this.shares.hasGreedyFlow ? this.#sharedBytes : Math.max(this.#sharedBytes, writes.evenWindowBytesMin);
   }
 
   /** Another flow has written at that time. */
