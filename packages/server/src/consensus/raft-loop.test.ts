@@ -186,7 +186,7 @@ test("it is known which proposals went to an earlier leader", () => {
 });
 
 test("what comes in during a write becomes writes of limited size, and is acknowledged when all of them are done", async () => {
-  const { loop, turn, heartbeat, sent, writes } = follower();
+  const { loop, turn, heartbeat, steps, writes } = follower();
   heartbeat();
   const data = new Uint8Array(writeBytesMax / 4);
   const count = 40;
@@ -202,7 +202,11 @@ test("what comes in during a write becomes writes of limited size, and is acknow
   }
   expect(Math.max(...writes)).toBeLessThanOrEqual(writeBytesMax);
   expect(writes.reduce((sum, size) => sum + size, 0)).toBe(count * data.length);
-  expect(sent.filter((type) => type === MessageType.appResp)).toHaveLength(count);
+  const firstAcknowledged = steps.findIndex((step) => step.startsWith("acknowledged"));
+  const writesBefore = steps.slice(0, firstAcknowledged).filter((step) => step === "writes").length;
+  expect(steps[firstAcknowledged]).toBe("acknowledged 23");
+  expect(writes.slice(0, writesBefore).reduce((sum, size) => sum + size, 0)).toBe(22 * data.length);
+  expect(steps.at(-1)).toBe(`acknowledged ${count + 1}`);
 });
 
 test.each([
@@ -271,4 +275,18 @@ test("a follower without clients starts its write before it applies", async () =
   steps.length = 0;
   await append(3);
   expect(steps).toEqual(["writes", "applied 2", "acknowledged 3"]);
+});
+
+test("the appends of one write are acknowledged once", async () => {
+  const { loop, turn, steps } = follower();
+  for (let index = 1; index <= 5; index++) {
+    const entries = [{ type: EntryType.normal, term: 1, index: index + 1, data: undefined }];
+    loop.step(createMessage({ type: MessageType.app, from: 2n, to: 1n, term: 1, logTerm: 1, index, entries }));
+    turn();
+  }
+  for (let write = 0; write < 2; write++) {
+    await new Promise((resolve) => setImmediate(resolve));
+    turn();
+  }
+  expect(steps).toEqual(["writes", "acknowledged 2", "writes", "acknowledged 6"]);
 });

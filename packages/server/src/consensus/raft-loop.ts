@@ -40,6 +40,7 @@ import type { Clock, Logger } from "../env.js";
 import { boundProposal } from "../retries/peer-messages.js";
 import { inLoopBytesMax } from "../storage/wal/wal.js";
 import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./append-work.js";
+import { coalesce } from "./coalesce.js";
 import { DiskStall } from "./disk-stall.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
 import { LogLostError } from "./log-lost-error.js";
@@ -431,7 +432,7 @@ export class RaftLoop {
 
   /** A suspended leader sends nothing, so that the other members elect a new one. */
   #send(messages: readonly Message[]): void {
-    if (!this.isLeader || !this.isSuspended) this.#events.send(messages);
+    if (!this.isLeader || !this.isSuspended) this.#events.send(coalesce(messages));
   }
 
   /**
@@ -461,7 +462,7 @@ export class RaftLoop {
     const self = this.#raft.id;
     for (const response of responses) if (response.to !== self) toPeers.push(response);
     // Send to peers first, because a leader is waiting for these responses.
-    if (toPeers.length > 0) this.#events.send(toPeers);
+    if (toPeers.length > 0) this.#events.send(coalesce(toPeers));
     for (const response of responses) if (response.to === self) this.step(response);
   }
 
@@ -543,7 +544,9 @@ export class RaftLoop {
   #finishWrite(work: AppendWork): void {
     if (work.hardState !== undefined) this.#log.setHardState(work.hardState);
     if (work.entries.length > 0) this.#log.append(work.entries);
-    for (const message of work.messages) this.#deliver(message.responses);
+    const responses: Message[] = [];
+    for (const message of work.messages) for (const response of message.responses) responses.push(response);
+    this.#deliver(responses);
   }
 
   #fail(error: Error): void {
