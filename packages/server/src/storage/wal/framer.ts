@@ -1,12 +1,13 @@
 /**
  * Frames records and chains their checksums, into large blocks. A record never crosses blocks; the parts of a batch lie
- * one after the other in the segment. A block is never written twice and is left to the garbage collector.
+ * one after the other in the segment. The last block is used again once its bytes are written, because fresh memory
+ * costs page faults and garbage collections.
  *  Performance: an entry costs one copy and one checksum, both over the same bytes. The checksum's varint precedes the
  *  data that it covers. The data is therefore placed on the assumption that the varint takes five bytes, as 15 of 16
  *  do, and is moved if it takes fewer.
  */
 
-import { sizeVarint32, writeVarint32 } from "@etcd-ts/api";
+import { assert, sizeVarint32, writeVarint32 } from "@etcd-ts/api";
 import { encodeEntry, encodeHardState, sizeEntry, sizeHardState } from "@etcd-ts/api/raftpb";
 import type { Entry, HardState } from "@etcd-ts/raft";
 import type { Digest } from "../../env.js";
@@ -15,7 +16,7 @@ import { alignFrame, frameAlignment, RecordType, writeFrame } from "./record.js"
 
 /** Blocks start small and grow, because a member that has just started may write little. */
 const firstBlockSizeBytes = 1 << 14;
-const blockSizeBytesMax = 1 << 20;
+const blockSizeBytesMax = 4 << 20;
 const blockGrowth = 4;
 const crcVarintSizeMax = 5;
 
@@ -76,7 +77,7 @@ export class Framer {
     this.#used = writeFrame(this.#block, this.#used, end - payload);
   }
 
-  /** What was framed since the last call, in order. The bytes never change. */
+  /** What was framed since the last call, in order. The bytes do not change before `rewind`. */
   take(): readonly Uint8Array[] {
     const parts = this.#full;
     parts.push(this.#block.subarray(this.#taken, this.#used));
@@ -84,6 +85,15 @@ export class Framer {
     this.#fullBytes = 0;
     this.#taken = this.#used;
     return parts;
+  }
+
+  /** Declares that nothing that `take` has returned is in use any more. */
+  rewind(): void {
+    assert(this.size === 0, "framed records are taken before their block is used again");
+    // A block that was made for one huge record is not kept.
+    if (this.#block.length > blockSizeBytesMax) this.#block = new Uint8Array(0);
+    this.#taken = 0;
+    this.#used = 0;
   }
 
   #record(type: RecordType, data: Uint8Array): void {

@@ -313,3 +313,24 @@ function replaceMethod<T extends object, K extends keyof T>(target: T, name: K, 
     },
   });
 }
+
+test("batches share one buffer, and one that is framed during a write is not overwritten", () =>
+  withDirectory(async (root) => {
+    const env = testEnv();
+    const buffers = new Set<ArrayBufferLike>();
+    const crc32c: WalEnv["digest"]["crc32c"] = (crc, bytes, start, end) => {
+      buffers.add(bytes.buffer);
+      return env.digest.crc32c(crc, bytes, start, end);
+    };
+    const wal = await Wal.create({ ...env, digest: { ...env.digest, crc32c } }, `${root}/wal`, metadata);
+    const saved = Array.from({ length: 12 }, (_, i) => entry(i + 1, 1, 5000 - 101 * i));
+    buffers.clear();
+    for (let i = 0; i < saved.length; i += 3) {
+      await Promise.all(saved.slice(i, i + 3).map((each) => wal.save(state(i), [each])));
+    }
+    expect(buffers.size).toBe(1);
+    await wal.close();
+    const opened = await Wal.open(env, `${root}/wal`, beginning);
+    await opened.wal.close();
+    expect(opened.entries).toEqual(saved);
+  }));

@@ -319,7 +319,7 @@ export class Wal {
     } catch (error) {
       throw this.#fail(error);
     }
-    this.#preallocateSegment();
+    this.#written();
     return true;
   }
 
@@ -523,6 +523,12 @@ export class Wal {
     } catch (error) {
       throw this.#fail(error);
     }
+    this.#written();
+  }
+
+  #written(): void {
+    // Records that were framed during the write still need the block.
+    if (this.#framer.size === 0 && this.#pieces.length === 0) this.#framer.rewind();
     this.#preallocateSegment();
   }
 
