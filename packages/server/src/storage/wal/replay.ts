@@ -109,6 +109,9 @@ export class Replay {
       }
       this.#entries.length = position;
       this.#entries.push(entry);
+    } else if (this.#entries.length > 0) {
+      // This entry is not returned, but it replaces all that are.
+      this.#entries.length = 0;
     }
     this.#lastIndex = index;
     this.#lastTerm = term;

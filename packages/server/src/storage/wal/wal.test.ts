@@ -334,3 +334,16 @@ test("batches share one buffer, and one that is framed during a write is not ove
     await opened.wal.close();
     expect(opened.entries).toEqual(saved);
   }));
+
+test("entries that were replaced from before the snapshot record do not come back", () =>
+  withDirectory(async (root) => {
+    const env = testEnv();
+    const wal = await Wal.create(env, `${root}/wal`, metadata);
+    await wal.save(state(1), [entry(1), entry(2), entry(3), entry(4)]);
+    await wal.save(state(2, 2), [entry(2, 2)]);
+    await wal.saveSnapshot({ index: 2, term: 2, confState });
+    await wal.close();
+    const opened = await Wal.open(env, `${root}/wal`, { index: 2, term: 2 });
+    await opened.wal.close();
+    expect(opened.entries).toEqual([]);
+  }));
