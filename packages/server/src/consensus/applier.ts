@@ -8,7 +8,7 @@
  * Source: etcd server/etcdserver/server.go applyEntries, applyConfChange.
  */
 
-import { emptyBytes } from "@etcd-ts/api";
+import { assert, emptyBytes } from "@etcd-ts/api";
 import { decodeConfChange } from "@etcd-ts/api/raftpb";
 import { type ConfChange, type ConfState, type Entry, EntryType } from "@etcd-ts/raft";
 import {
@@ -232,6 +232,7 @@ export class Applier {
         const backend = this.#ports.backend();
         if (this.#ports.machine.busy ? backend.spill?.() : backend.isCongested) return this.#waitForRelief();
         const entry = batch.entries[batch.next] as Entry;
+        assert(entry.index === this.#index + 1, "entries are applied once, in order");
         const fetches = backend.isCold?.() === true && !this.#ports.machine.busy ? this.#fetchesOf(entry) : undefined;
         if (fetches !== undefined && fetches.pending > 0) {
           // The following entries would otherwise wait for the disk one after the other.

@@ -43,6 +43,7 @@ import { type AppendWork, takeAppendWork, writesOf, writtenBytes } from "./appen
 import { coalesce } from "./coalesce.js";
 import { DiskStall } from "./disk-stall.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
+import { LoopInvariants } from "./invariants.js";
 import { LogLostError } from "./log-lost-error.js";
 import { Pacing, type PacingLimits, quietResponse } from "./pacing.js";
 import { WritePlace } from "./write-place.js";
@@ -157,6 +158,7 @@ export class RaftLoop {
   #softState: SoftState = { lead: none, raftState: RaftState.follower };
   readonly #stall: DiskStall;
   readonly #pacing: Pacing;
+  readonly #invariants: LoopInvariants;
   readonly #place = new WritePlace();
   /** The reads whose round began in this iteration. */
   #reads = 0;
@@ -175,6 +177,7 @@ export class RaftLoop {
     this.#forwardedHoldMs = 2 * options.electionTimeoutMs;
     this.#stall = new DiskStall(options);
     const { raft, clock } = options;
+    this.#invariants = new LoopInvariants(raft.basicStatus().hardState);
     this.#pacing = new Pacing({ raft, clock, released: () => this.#pokeIfNeeded() }, options.pacing);
   }
 
@@ -360,7 +363,7 @@ export class RaftLoop {
       this.#startWrite();
       this.#events.afterIteration();
     } catch (error) {
-      this.#fail(error instanceof Error ? error : new Error(String(error)));
+      this.#fail(error);
     }
   }
 
@@ -449,6 +452,7 @@ export class RaftLoop {
   }
 
   #apply(message: Message): void {
+    this.#invariants.committing(message.entries, this.#raft.committed);
     this.#events.committed(message.entries, () => {
       // Flush the response before Raft's bookkeeping, so that a sequential client can send its next write sooner.
       if (this.hasPeers && message.entries.length === 1) this.#events.flushResponses();
@@ -485,6 +489,7 @@ export class RaftLoop {
     const startedAt = this.#clock.now();
     const synced = this.#writer.saveNow(work.hardState, work.entries);
     if (synced) {
+      this.#invariants.saved(work.hardState, work.entries);
       const endedAt = this.#clock.now();
       this.#place.tookInLoop(endedAt - startedAt);
       this.#events.written(work.entries, startedAt, endedAt);
@@ -516,10 +521,14 @@ export class RaftLoop {
       () => {
         this.#writing = false;
         if (this.#stopped) return;
-        this.#finishWrite(work);
+        try {
+          this.#finishWrite(work);
+        } catch (error) {
+          this.#fail(error);
+        }
         this.poke();
       },
-      (error: unknown) => this.#fail(error instanceof Error ? error : new Error(String(error))),
+      (error: unknown) => this.#fail(error),
     );
   }
 
@@ -530,6 +539,7 @@ export class RaftLoop {
       const startedAt = this.#clock.now();
       const synced = await this.#writer.save(hardState, entries);
       if (!synced) continue;
+      this.#invariants.saved(hardState, entries);
       const endedAt = this.#clock.now();
       this.#place.tookOnThread(endedAt - startedAt);
       this.#events.written(entries, startedAt, endedAt);
@@ -537,11 +547,13 @@ export class RaftLoop {
     this.#stall.writeEnded();
     const snapshot = work.snapshot;
     if (snapshot === undefined || this.#stopped) return;
+    this.#invariants.installing(snapshot.metadata.index);
     this.#log.applySnapshot(snapshot);
     await new Promise<void>((installed) => this.#events.snapshotPersisted(snapshot, installed));
   }
 
   #finishWrite(work: AppendWork): void {
+    this.#invariants.responding(work);
     if (work.hardState !== undefined) this.#log.setHardState(work.hardState);
     if (work.entries.length > 0) this.#log.append(work.entries);
     const responses: Message[] = [];
@@ -549,9 +561,9 @@ export class RaftLoop {
     this.#deliver(responses);
   }
 
-  #fail(error: Error): void {
+  #fail(error: unknown): void {
     if (this.#stopped) return;
     this.stop();
-    this.#events.failed(error);
+    this.#events.failed(error instanceof Error ? error : new Error(String(error)));
   }
 }

@@ -50,14 +50,16 @@ export class Framer {
   entry(entry: Entry): void {
     const size = sizeEntry(entry);
     const at = this.#reserve(size);
-    encodeEntry(entry, this.#block, at);
+    const end = encodeEntry(entry, this.#block, at);
+    assert(end === at + size, "an entry fills its record");
     this.#finish(RecordType.entry, at, size);
   }
 
   state(state: HardState): void {
     const size = sizeHardState(state);
     const at = this.#reserve(size);
-    encodeHardState(state, this.#block, at);
+    const end = encodeHardState(state, this.#block, at);
+    assert(end === at + size, "a hard state fills its record");
     this.#finish(RecordType.state, at, size);
   }
 

@@ -28,6 +28,7 @@ import type { Disk, DiskLock, Env, FileState } from "../../env.js";
 import { WalError } from "./errors.js";
 import { Framer } from "./framer.js";
 import { WalHistory } from "./history.js";
+import { assertConsecutive, assertMayFollow } from "./invariants.js";
 import { type LogContents, listSegments, readLog, type SegmentsRead, segmentsFrom } from "./log-reader.js";
 import type { SnapshotMark } from "./messages.js";
 import { isPreallocatedName, joinPath, type SegmentName, segmentName } from "./names.js";
@@ -211,6 +212,8 @@ export class Wal {
     try {
       for (const segment of segments) locks.push(await lockSegment(disk, directory, segment));
       const contents = await readLog(disk, digest, directory, segments, start, options.read);
+      assertConsecutive(contents.entries, start.index + 1);
+      assert((contents.entries.at(-1)?.index ?? 0) <= contents.lastIndex, "no replaced entry is returned");
       options.check?.(contents);
       const { end, lastIndex } = contents;
       const path = joinPath(directory, end.segment.name);
@@ -297,6 +300,7 @@ export class Wal {
     this.#check();
     const state = this.#newest(hardState);
     if (this.#needsSync(state)) return false;
+    assertMayFollow(this.#hardState, this.#lastIndex, [], state);
     this.#keep(state);
     return true;
   }
@@ -310,16 +314,16 @@ export class Wal {
   /** Like `save`, but blocks the event loop until the data is synced. Takes at most `inLoopBytesMax` framed bytes. */
   saveNow(hardState: HardState | undefined, entries: readonly Entry[]): boolean {
     this.#check();
+    assert(this.#flush === undefined, "one write is in progress at a time");
     if (!this.#frame(hardState, entries)) return false;
     this.#endPiece();
     this.#markDue = true;
     try {
       for (const piece of this.#pieces.splice(0)) this.#segment.writeAndSyncNow(piece.parts);
-      this.checkInPlace();
+      this.#written();
     } catch (error) {
       throw this.#fail(error);
     }
-    this.#written();
     return true;
   }
 
@@ -418,6 +422,7 @@ export class Wal {
   /** Frames a save; false when nothing of it needs to be written now. */
   #frame(hardState: HardState | undefined, entries: readonly Entry[]): boolean {
     const state = hardState === undefined ? this.#hardState : this.#newest(hardState);
+    assertMayFollow(this.#hardState, this.#lastIndex, entries, state);
     const needsSync = entries.length > 0 || this.#needsSync(state);
     if (needsSync) {
       // Begin before the state is updated, because a new segment's header must hold the previous hard state.
@@ -519,16 +524,19 @@ export class Wal {
         if (piece.begins !== undefined) await this.#startSegment(piece.begins, piece.parts);
         else await this.#segment.writeAndSync(piece.parts);
       }
-      this.checkInPlace();
+      this.#written();
     } catch (error) {
       throw this.#fail(error);
     }
-    this.#written();
   }
 
   #written(): void {
+    this.checkInPlace();
     // Records that were framed during the write still need the block.
-    if (this.#framer.size === 0 && this.#pieces.length === 0) this.#framer.rewind();
+    if (this.#framer.size === 0 && this.#pieces.length === 0) {
+      assert(this.#segment.offset === this.#framedOffset, "every framed byte is written once");
+      this.#framer.rewind();
+    }
     this.#preallocateSegment();
   }
 
