@@ -133,11 +133,13 @@ const meanings: Readonly<Record<string, string>> = {
 /** `code` is the operating system's name of the failure: ENOSPC, EIO, EACCES, … */
 export class DiskError extends Error {
   override readonly name = "DiskError";
+  readonly operation: string;
   readonly code: string;
   readonly path: string;
   constructor(operation: string, path: string, code: string, cause?: unknown) {
     const reason = meanings[code] === undefined ? code : `${code}: ${meanings[code]}`;
     super(`${operation} ${path}: ${reason}`, cause === undefined ? undefined : { cause });
+    this.operation = operation;
     this.code = code;
     this.path = path;
   }

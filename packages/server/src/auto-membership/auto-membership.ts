@@ -10,6 +10,7 @@ import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
+import { isUnreadableWal } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
 import { Callers } from "./callers.js";
 import { clusterNameOf } from "./cluster-name.js";
@@ -345,5 +346,5 @@ function founderConfig(config: MemberConfig, { initialCluster, ids }: Founding):
 /** Whether the start was refused because the member has forgotten what it told the others. */
 function hasLostRecords(error: unknown): error is Error {
   if (error instanceof WalError) return error.code === "corrupt" || error.code === "incomplete";
-  return error instanceof LostRecordsError;
+  return error instanceof LostRecordsError || isUnreadableWal(error);
 }

@@ -32,10 +32,16 @@ export function withAdvice(finding: string, advice: string = replaceOrRestore): 
   return `${finding}. No data was deleted. To recover: ${advice}`;
 }
 
+/** Whether a segment of the log has a bad sector. A failed write does not count, because the records are still there. */
+export function isUnreadableWal(error: unknown): error is DiskError {
+  return (
+    error instanceof DiskError && error.operation === "read" && error.code === "EIO" && error.path.endsWith(".wal")
+  );
+}
+
 /** Adds the advice to the error of a damaged log; returns any other error as it is. */
 export function explainWalError(error: unknown): unknown {
-  const isUnreadable = error instanceof DiskError && error.code === "EIO" && error.path.endsWith(".wal");
-  if (isUnreadable || (error instanceof WalError && error.code !== "locked" && error.code !== "exists")) {
+  if (isUnreadableWal(error) || (error instanceof WalError && error.code !== "locked" && error.code !== "exists")) {
     error.message = withAdvice(error.message, replaceOrKeepDatabase);
   }
   return error;
