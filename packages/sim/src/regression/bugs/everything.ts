@@ -137,7 +137,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "backup/src/founding.ts",
     find: "if (predecessor !== point.history.id) await refuseStaleChoice(repository, { ...standing, histories: others }, point, choice);",
     replace: "",
-    replay: run(1, ["restore"], { ...backedUp, seconds: 90 }),
+    replay: run(3, ["restore"], { ...backedUp, seconds: 90 }),
   },
   {
     name: "continued-history-refused",
