@@ -61,8 +61,10 @@ export class DatabaseCopy {
     await this.#writing;
     let from: ScrubPosition | undefined;
     do {
+      // As with a chunk, a step must cover more than the copy has just gained, or it would never reach the end.
+      const gainedBytes = this.#isBehind ? this.#backlog.bytes : 0;
       if (this.#isBehind) await this.catchUp();
-      from = (await this.#target.integrity?.scrub?.(from, chunkBytes))?.next;
+      from = (await this.#target.integrity?.scrub?.(from, chunkBytes + 2 * gainedBytes))?.next;
       if (from !== undefined && pace.isOver) await pace.next();
       checkpoint();
     } while (from !== undefined);

@@ -235,3 +235,23 @@ test.each([0, 8])(
     expect(await leftOver(target)).toBe(0);
   },
 );
+
+test("a defragmentation ends although each commit appends more than a chunk", async () => {
+  const live = new LiveDatabase(await open(new Store()));
+  let last = 0;
+  const append = () =>
+    commit(
+      live,
+      Array.from({ length: 50 }, () => put(++last)),
+      keyTable,
+    );
+  await append();
+  let isMoved = false;
+  const moving = live
+    .moveTo(await open(new Store()), { ...plainMove, chunkBytesMax: 1000 })
+    .finally(() => (isMoved = true));
+  while (!isMoved && last < 3000) await append();
+  await moving;
+  expect(last).toBeLessThan(3000);
+  expect(contentOf(live)).toHaveLength(last);
+});
