@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createNodeEnv, damagePorts } from "@etcd-ts/server/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { contentsOf, unpackData } from "../../harness/kept-data.js";
 import { Member } from "../../harness/member.js";
@@ -38,6 +39,22 @@ test.each(readdirSync(data))("data of %s", async (name) => {
   } finally {
     await member.close();
   }
+});
+
+test("the blocks that a stored list names are removed by the first commit", async () => {
+  unpackData(join(data, "format-2-retired-blocks.json.br"), directory);
+  const path = join(directory, "member/lmdb-1");
+  const rowCounts = (): number[] => {
+    const file = damagePorts.openRawFile(path);
+    const counts = ["blocks", "root"].map((table) => [...file.rows(table, new Uint8Array())].length);
+    file.close();
+    return counts;
+  };
+  const before = rowCounts();
+  const database = await createNodeEnv({ logLevel: "error" }).openDatabase(path);
+  await database.commit([]);
+  await database.close();
+  expect({ before, after: rowCounts() }).toEqual({ before: [12, 2], after: [9, 1] });
 });
 
 test.each(readdirSync(snapshots))("snapshot and backups of %s", async (name) => {

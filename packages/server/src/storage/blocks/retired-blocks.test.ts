@@ -128,3 +128,28 @@ test("a reader gets a root even when each commit follows the last at once", asyn
   await backend.close();
   expect(store.openTransactions).toBe(0);
 });
+
+test("a list that the disk returns twice is removed once", async () => {
+  const disk = crashed((await replacedWhileHeld()).store);
+  const { scan } = disk;
+  disk.scan = (...range) => {
+    scan(...range);
+    scan(...range);
+  };
+  await commit(await open(disk), []);
+  expect(await leftOver(disk)).toBe(0);
+});
+
+test("a block that was staged before a crash is removed when a list takes its id", async () => {
+  const store = new Store();
+  const database = await open(store);
+  await commit(database, version("first"));
+  await commit({ commit: database.stage }, version("staged"));
+  const disk = crashed(store);
+  const restarted = await open(disk);
+  const pinned = restarted.pin();
+  await commit(restarted, version("second", 1));
+  pinned.release();
+  await commit(restarted, version("third"));
+  expect(await leftOver(disk)).toBe(0);
+});

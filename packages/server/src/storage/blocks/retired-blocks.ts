@@ -63,6 +63,8 @@ export class RetiredBlocks {
       // A damaged list might name current blocks. Its own stay in the file until a defragmentation.
       if (list === undefined) return true;
       if (list.id >= root.nextId) throw new BlockDamage("its root is older than its list of replaced blocks");
+      // A stale page can repeat the lists of another.
+      if (list.id <= (this.#lists.at(-1)?.id ?? 0)) return true;
       this.#lists.push(list);
       this.bytes += list.bytes;
       return true;
@@ -103,6 +105,8 @@ export function writeRemoval(
   const kept = replaced.filter(({ id }) => id < keptBelowId);
   for (let start = 0; start < kept.length; start += listBlocksMax) {
     const key = blockKey(takeId());
+    // A block that was staged before a crash may have this id, and no other will overwrite it now.
+    output.add(blocksTable, key, undefined);
     output.add(rootTable, key, encodeList(key, kept.slice(start, start + listBlocksMax)));
   }
 }

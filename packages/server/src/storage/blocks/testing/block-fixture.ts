@@ -41,11 +41,14 @@ export class Store implements BlockMap {
   }
   async commit(batch: Batch): Promise<DatabaseSize> {
     this.tables = this.tables.map((rows) => new Map(rows));
+    const missing: string[] = [];
     forEachOperation(batch, (number, key, value) => {
       this.writtenBytes += value?.length ?? 0;
-      if (value === undefined) assert(this.tables[number]?.delete(latin1FromBytes(key)) === true, "it is stored");
-      else this.tables[number]?.set(latin1FromBytes(key), value);
+      const name = latin1FromBytes(key);
+      if (value !== undefined) this.tables[number]?.set(name, value);
+      else if (this.tables[number]?.delete(name) !== true) missing.push(name);
     });
+    for (const name of missing) assert(this.tables[1]?.has(name) === true, "it is stored, or a list takes its id");
     this.during();
     return this.size();
   }
