@@ -1,9 +1,9 @@
 /** Which history a restore takes after drills, forced starts and changes of the recipients, and what doctor says meanwhile. */
 
 import { execFileSync } from "node:child_process";
-import { closeSync, cpSync, openSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, cpSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findRestorePoint, listBackups } from "@etcd-ts/backup";
+import { findRestorePoint, listBackups, takeBackup } from "@etcd-ts/backup";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
 import { restoredStateOf, stateOf } from "../../harness/backups/state.js";
@@ -48,6 +48,12 @@ function doctorSays({ endpoint }, severity, text = "") {
       (each) => each.check === "backup" && each.severity === severity && JSON.stringify(each).includes(text),
     );
   });
+}
+
+/** Stands in for a production that runs elsewhere, and writes the store's only history. */
+async function showLife() {
+  const [{ id }] = await read((backups) => backups.histories());
+  writeFileSync(join(store, `.${id}-alive`), JSON.stringify({ token: "1", writer: "m1", revision: 1, timeMs: 0 }));
 }
 
 async function startOther(flags) {
@@ -200,4 +206,62 @@ test("a directory in which a read hangs is critical until it responds", async ()
     closeSync(other);
   }
   await doctorSays(subject, "ok");
+});
+
+test("a member with --backup-dir does not set itself aside after an election and a compaction", async () => {
+  const trio = new Trio();
+  closers.push(() => trio.stop());
+  await trio.start(root, [{ "backup-dir": store, "backup-interval": "15s" }]);
+  const member = trio.members.find(({ dataDirectory }) => dataDirectory.endsWith("m0"));
+  await put("a", "1", member);
+  await backedUp(member);
+  // The last file is another member's, so the journal proves nothing.
+  const other = trio.members.find((each) => each !== member);
+  await put("b", "1", other);
+  await takeBackup(other.client, store, { fullIntervalMs: 1e12, keptMs: 0 });
+  const leader = await trio.leader();
+  await trio.moveLeader(trio.members.find((each) => each !== leader));
+  await member.client.kv.delete("b");
+  for (let i = 0; i < 3; i++) await put("c", "1", member);
+  await member.client.kv.compact(7, { physical: true });
+  await backedUp(member);
+  expect((await listBackups(store)).map(({ status }) => status)).toEqual([undefined, "current"]);
+});
+
+test("a timer that has replaced a continuous backup stays current when it loses its proof", async () => {
+  await restart({ "backup-url": store, "backup-recipient": await newRecipient() }).then(backedUp);
+  await put("a").then(() => backedUp());
+  await subject.restartWithoutJournal();
+  await put("b");
+  expect(await backUp()).toMatchObject({ isNewHistory: true, isDefaultHistory: true });
+});
+
+test("production does not go on in the history of a drill that etcdutl has restored", async () => {
+  const flags = { "backup-dir": store };
+  const parked = join(root, "parked");
+  for (let i = 0; i < 10; i++) await put("a");
+  await restart(flags)
+    .then(() => restart(flags))
+    .then(backedUp)
+    .then(() => subject.stop());
+  cpSync(subject.dataDirectory, parked, { recursive: true });
+  await subject.restore(store);
+  await showLife();
+  await restart(flags)
+    .then(backedUp)
+    .then(() => subject.wipe());
+  cpSync(parked, subject.dataDirectory, { recursive: true });
+  await subject.start();
+  await put("b")
+    .then(() => restart(flags))
+    .then(backedUp);
+  expect(await restored()).toEqual(await stateOf(subject.client));
+});
+
+test("a member can read the small objects that root has written into its directory", async () => {
+  const { history } = await backUp();
+  await runTool("etcdctl", "backup", "set-current", store, history);
+  const modeOf = (name) => statSync(join(store, name)).mode & 0o777;
+  const full = readdirSync(store).find((name) => name.includes("-full-"));
+  expect(["", full, `.current-3-${history}`].map(modeOf)).toEqual([0o700, 0o600, 0o644]);
 });

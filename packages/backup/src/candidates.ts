@@ -25,6 +25,12 @@ export interface Survey {
   readonly candidates: readonly Candidate[];
 }
 
+/** A member that backs itself up remembers the history that it has last written. A client does not. */
+interface Memory {
+  readonly member?: string | undefined;
+  readonly lastHistory?: string | undefined;
+}
+
 /** Comparing a member with a history may take a download of its last chain. */
 const candidateCountMax = 8;
 /** A timer may have taken any number of backups of an idle cluster's state. */
@@ -34,6 +40,7 @@ const headerCountMax = 16;
 export function survey(
   repository: Repository,
   openMember: () => Promise<SourceMember>,
+  writer: Memory,
   signal: CancelSignal | undefined,
 ): Promise<Survey> {
   return withStableListing(repository, async () => {
@@ -51,10 +58,12 @@ export function survey(
       const fullHeader = await firstHeader(repository, lastFull.reverse(), signal);
       candidates.push({ history, header, fullHeader, position: header?.end ?? positionOf(newest) });
     }
+    const isOwn = ({ history, header }: Candidate): boolean =>
+      writer.member === undefined ? header?.memberId === member.source.memberId : history.id === writer.lastHistory;
     const isLast = (candidate: Candidate): boolean =>
       candidates.some((other) => supersedes(standing, other, candidate)) ||
       isSpare(standing, candidate.history.id) ||
-      isIdleCopy(standing, candidate, member);
+      (isIdleCopy(standing, candidate) && !isOwn(candidate));
     const ordered = candidates.toSorted((left, right) => Number(isLast(left)) - Number(isLast(right)));
     return { histories, standing, member, candidates: inOrderOfTrial(ordered) };
   });
@@ -69,10 +78,11 @@ export function supersedes(standing: Standing, { history }: Candidate, { history
   );
 }
 
-/** The history of a forced copy that has written nothing would fit the original cluster too. */
-function isIdleCopy(standing: Standing, { history, header }: Candidate, { source }: SourceMember): boolean {
-  const isCopy = standing.origins.get(history.id)?.cause === "force" && lineOf(standing, history.id).length === 0;
-  return isCopy && history.files[0]?.last === history.newest.last && header?.memberId !== source.memberId;
+/** The history of a forced or restored copy that has written nothing would fit the original cluster too. */
+function isIdleCopy(standing: Standing, { history }: Candidate): boolean {
+  const cause = standing.origins.get(history.id)?.cause;
+  const isCopy = cause !== undefined && cause !== "proof" && cause !== "fork";
+  return isCopy && lineOf(standing, history.id).length === 0 && history.files[0]?.last === history.newest.last;
 }
 
 /**

@@ -21,12 +21,16 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /** The list is empty where there is no directory. */
-  async list(): Promise<readonly StoredObject[]> {
+  async list(signal?: CancelSignal, progressed?: () => void): Promise<readonly StoredObject[]> {
     const sizes = new Map<string, number | undefined>();
     for (let reading = 1; ; reading++) {
       const names = (await unlessMissing(readdir(this.directory)))?.sort() ?? [];
       const unseen = names.filter((name) => !sizes.has(name));
-      for (const name of unseen) sizes.set(name, (await unlessMissing(stat(join(this.directory, name))))?.size);
+      for (const name of unseen) {
+        throwIfAborted(signal);
+        progressed?.();
+        sizes.set(name, (await unlessMissing(stat(join(this.directory, name))))?.size);
+      }
       // A file that has gone may have been merged into one that was not there yet, and would leave a gap.
       if (reading < readingsMax && unseen.some((name) => sizes.get(name) === undefined)) continue;
       return names.flatMap((name) => {
@@ -72,6 +76,8 @@ export class DirectoryStore implements ObjectStore {
           await file.appendFile(piece);
           sizeBytes += piece.length;
         }
+        // Hidden objects hold no keys, and a member has to read those that root writes. Some file systems have no modes.
+        if (name.startsWith(".")) await Promise.allSettled([file.chmod(0o644)]);
         await file.sync();
       } finally {
         await file.close();

@@ -27,6 +27,7 @@ type Mode = { readonly mode: number };
 export interface FileHandle {
   read(target: Uint8Array, at: number, length: number, offset: number): Promise<{ readonly bytesRead: number }>;
   appendFile(bytes: Uint8Array): Promise<void>;
+  chmod(mode: number): Promise<void>;
   stat(): Promise<FileStatus>;
   sync(): Promise<void>;
   close(): Promise<void>;
@@ -107,6 +108,7 @@ export async function open(path: string, flags: string, mode?: number): Promise<
       return { bytesRead: bytes.length };
     },
     appendFile: (bytes) => call("appendFile", bytes),
+    chmod: (newMode) => call("chmod", newMode),
     stat: () => call("stat"),
     sync: () => call("sync"),
     close() {

@@ -27,6 +27,16 @@ test.each([
   expect(await failure).toBe(`cannot ${action}: no response within ${seconds} s`);
 });
 
+test("a listing may take any time while it makes progress", async () => {
+  const list = async (_, progressed) => {
+    for (let i = 0; i < 100; i++) await pause(1000).then(progressed);
+    return [];
+  };
+  const objects = new LimitedStore({ ...hanging, list }, 10_000).list();
+  await vi.runAllTimersAsync();
+  expect(await objects).toEqual([]);
+});
+
 test("an upload may take any time while it makes progress or waits for its content", async () => {
   const put = async (_, content) => {
     for await (const _ of content) await pause(9000);

@@ -4,38 +4,33 @@
  */
 
 import type { CancelSignal } from "@etcd-ts/client";
+import type { DirectoryStore } from "./directory-store.js";
 import type { ObjectStore, StoredObject } from "./object-store.js";
 import { withTimeLimit } from "./time-limit.js";
 
 /** The sync at the end of an upload may have all of the file left to write. */
 const syncedBytesPerMsMin = 1000;
-const listingMsMax = 600_000;
 const cleanUpMs = 1000;
 
 export class LimitedStore implements ObjectStore {
   readonly location: string;
   readonly directory: string | undefined;
-  readonly #store: ObjectStore;
+  readonly #store: DirectoryStore;
   readonly #limitMs: number;
-  #listingMs: number;
 
   /** A call fails when it makes no progress for `limitMs`. */
-  constructor(store: ObjectStore, limitMs: number) {
+  constructor(store: DirectoryStore, limitMs: number) {
     this.location = store.location;
     this.directory = store.directory;
     this.#store = store;
     this.#limitMs = limitMs;
-    this.#listingMs = 3 * limitMs;
   }
 
-  /** A listing shows no progress, so its limit follows the time that the last one took. */
-  async list(signal?: CancelSignal): Promise<readonly StoredObject[]> {
-    const startedAt = performance.now();
-    try {
-      return await this.#limited("list", this.#listingMs, signal, (limited) => this.#store.list(limited));
-    } finally {
-      this.#listingMs = Math.max(3 * this.#limitMs, Math.min(listingMsMax, 2 * (performance.now() - startedAt)));
-    }
+  /** Reading the names of a large directory is one step, so a listing gets more time. */
+  list(signal?: CancelSignal): Promise<readonly StoredObject[]> {
+    return this.#limited("list", 3 * this.#limitMs, signal, (limited, allow) =>
+      this.#store.list(limited, () => allow(3 * this.#limitMs)),
+    );
   }
 
   async *get(name: string, signal?: CancelSignal): AsyncGenerator<Uint8Array> {
@@ -48,7 +43,7 @@ export class LimitedStore implements ObjectStore {
       }
     } finally {
       // This would wait for a read that hangs.
-      void Promise.allSettled([pieces.return?.()]);
+      void Promise.allSettled([pieces.return(undefined)]);
     }
   }
 
@@ -76,7 +71,7 @@ export class LimitedStore implements ObjectStore {
   }
 
   remove(name: string, signal?: CancelSignal): Promise<void> {
-    return this.#limited(`remove ${name} in`, this.#limitMs, signal, (limited) => this.#store.remove(name, limited));
+    return this.#limited(`remove ${name} in`, this.#limitMs, signal, () => this.#store.remove(name));
   }
 
   close(): void {

@@ -5,13 +5,12 @@ import type { NewHistoryPolicy, RunResult } from "./backup-run.js";
 import { type Candidate, positionOf, type Survey } from "./candidates.js";
 import type { History } from "./catalogue.js";
 import { writeFirstRecord } from "./current/decide.js";
-import { type Mark, type Origin, type OriginName, readSignOfLife, setAside, writeOrigin } from "./current/objects.js";
+import { type Mark, type Origin, type OriginName, writeOrigin } from "./current/objects.js";
 import { isSpare, lineOf, markOf } from "./current/standing.js";
 import { isEncrypted } from "./encoding.js";
 import { canFollow } from "./lineage.js";
 import type { ObjectStore } from "./object-store.js";
 import { contradicts, type Finding } from "./proof-check.js";
-import { writerOf } from "./records.js";
 import type { Repository } from "./repository.js";
 import type { MemberJournal } from "./source-member.js";
 
@@ -79,13 +78,7 @@ export async function recordOrigin(
     if (predecessor !== undefined) await repository.recordSuccession(history, predecessor, signal, predecessorRevision);
     return;
   }
-  const origin = await originOf(store, result, found, writer, signal);
-  await writeOrigin(store, history, origin, signal);
-  if (origin.cause !== "proof" || origin.predecessor === undefined || writer.isRepeated) return;
-  // A single backup never takes the place of a member's own backups, or of continuous ones.
-  const isRepeated = (await readSignOfLife(store, origin.predecessor, signal))?.isRepeated === true;
-  if (isRepeated || (await writerOf(store, origin.predecessor, signal)) !== undefined)
-    await setAside(store, history, signal);
+  await writeOrigin(store, history, await originOf(store, result, found, writer, signal), signal);
 }
 
 async function originOf(

@@ -102,7 +102,12 @@ async function take(
   if (copyCommand !== "" && plainDirectory === undefined)
     throw new BackupError("a copy command needs a directory of plain backups");
   const { store, proofKeys } = repository;
-  const found = await survey(repository, () => SourceMember.open(client, { signal, onProgress, timeoutMs }), signal);
+  const found = await survey(
+    repository,
+    () => SourceMember.open(client, { signal, onProgress, timeoutMs }),
+    options,
+    signal,
+  );
   const { histories, member } = found;
   refuseClearText(repository, histories);
   const directory = plainDirectory ?? (await repository.scratch());

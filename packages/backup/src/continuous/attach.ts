@@ -55,6 +55,7 @@ export class Attacher {
   /** Histories that have files of another cluster, by their ids. */
   readonly #abandoned = new Map<string, Finding>();
   #newHistory: NewHistoryPolicy;
+  #lastHistory: string | undefined;
   /** These apply to the next history that is begun. */
   #events: { readonly isForced: boolean; readonly hasForked: boolean };
 
@@ -63,6 +64,7 @@ export class Attacher {
     this.#repository = repository;
     this.#options = options;
     this.#pacer = pacer;
+    this.#lastHistory = options.lastHistory;
     this.#events = { isForced: options.isForced === true, hasForked: false };
     this.#newHistory = options.newHistory ?? "same-cluster";
     this.#snapshot = new StandbySnapshot(client, options.timeoutMs ?? defaults.timeoutMs);
@@ -71,7 +73,8 @@ export class Attacher {
   /** With `earlier`, and if the member is still the same process, its history gets a full backup for `fullReason`. */
   async attach(earlier: Attachment | undefined, fullReason: string | undefined): Promise<Start> {
     await this.#repository.clearDownloads();
-    const list = (): Promise<Survey> => survey(this.#repository, () => this.openMember(), this.#pacer.signal);
+    const list = (): Promise<Survey> =>
+      survey(this.#repository, () => this.openMember(), this.#writer, this.#pacer.signal);
     if (earlier !== undefined) return this.#attach(await list(), earlier, fullReason);
     const directory = await this.#repository.scratch();
     this.#standby.start(this.#client, directory, this.#options.buffer ?? bufferDefault);
@@ -137,6 +140,8 @@ export class Attacher {
     const buffer = own ?? (await this.#standby.take(position.revision)) ?? (await this.startBuffer(position.revision));
     await this.close();
     this.#events = { isForced: false, hasForked: false };
+    // A client cannot know that it still talks to the same data directory.
+    if (this.#options.member !== undefined) this.#lastHistory = history;
     if (this.#newHistory === "unless-proven") this.#newHistory = "allow";
     if (earlier?.history !== history || source.journalId !== earlier.source.journalId) {
       listener?.started?.(history, position.revision, result.isNewHistory ? result.reason : undefined);
@@ -197,7 +202,7 @@ export class Attacher {
   }
 
   get #writer(): Writer {
-    return { ...this.#options, ...this.#events, isRepeated: true };
+    return { ...this.#options, ...this.#events, lastHistory: this.#lastHistory, isRepeated: true };
   }
 
   async #place(

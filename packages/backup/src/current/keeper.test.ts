@@ -110,6 +110,21 @@ test("the previous leader's last shipment does not stop a successor, nor does a 
   expect([await run(22, await begin(c, "proof", b)), await restored()]).toEqual([["current"], c]);
 });
 
+test("a single backup that has lost its proof gives way to a writer that is alive", async () => {
+  await begin(b, "proof", a);
+  const manual = new HistoryKeeper(repository, { history: b, writer: "c", isRepeated: false, confirm: async () => 1 });
+  expect(await run(2, manual)).toEqual(["waiting"]);
+  await production.showLife();
+  expect([await run(2, manual), await restored()]).toEqual([["not-current"], a]);
+});
+
+test("a successor that waits overwrites its sign of life once in a round", async () => {
+  const successor = await begin(b, "restore", a);
+  const put = vi.spyOn(repository.store, "put");
+  await run(10, successor);
+  expect(put).toHaveBeenCalledTimes(5);
+});
+
 test("an outage of the store is not silence", async () => {
   const drill = await begin(b, "restore", a);
   await run(18, drill);

@@ -4,9 +4,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { CancelSignal } from "@etcd-ts/client";
 import type { History } from "../catalogue.js";
 import { throwIfAborted } from "../checksum.js";
+import { writerOf } from "../records.js";
 import type { Repository } from "../repository.js";
 import { takeOver, writeFirstRecord } from "./decide.js";
-import { type CurrentRecord, setAside, showLife } from "./objects.js";
+import { type CurrentRecord, readSignOfLife, setAside, showLife } from "./objects.js";
 import { defaultHistory, hasShownLife, isNewcomer, lineOf, markOf, readStanding, type Standing } from "./standing.js";
 
 /**
@@ -46,6 +47,8 @@ export class HistoryKeeper {
   #silentMs = 0;
   /** Undefined unless the last review has watched the predecessors, and nothing has failed since. */
   #watchedAt: number | undefined;
+  /** When the last sign of life was stored, unless one has failed since. */
+  #shownAt = Number.NEGATIVE_INFINITY;
   #reviewAt = Number.NEGATIVE_INFINITY;
 
   constructor(repository: Repository, options: KeeperOptions) {
@@ -70,6 +73,7 @@ export class HistoryKeeper {
       isShown = true;
       return true;
     } finally {
+      this.#shownAt = isShown ? performance.now() : Number.NEGATIVE_INFINITY;
       // What keeps this writer from the store may silence its predecessor too.
       if (!isShown) this.#watchedAt = undefined;
     }
@@ -138,13 +142,15 @@ export class HistoryKeeper {
     const { store } = this.#repository;
     const { isRepeated, signal } = this.#options;
     const predecessors = lineOf(standing, own.id).slice(1).reverse();
-    if (predecessors.length === 0 || !(await this.showLife())) return false;
+    // Some services refuse to overwrite an object twice within a second.
+    const isShown = performance.now() - this.#shownAt < 2 * lifeIntervalMs;
+    if (predecessors.length === 0 || !(isShown || (await this.showLife()))) return false;
     const marks: CurrentRecord["replaced"][number][] = [];
     for (const history of predecessors) marks.push({ id: history.id, ...(await markOf(store, history, signal)) });
     const isAlive = marks.some((mark) => this.#marks.some((seen) => seen.id === mark.id && hasShownLife(seen, mark)));
     const now = performance.now();
     const hasLostProof = (standing.origins.get(own.id)?.cause ?? "proof") === "proof";
-    if (isAlive && !(hasLostProof && now - this.#startedAt < handoverMs)) {
+    if (isAlive && !(isRepeated && hasLostProof && now - this.#startedAt < handoverMs)) {
       await setAside(store, own.id, signal);
       return true;
     }
@@ -153,10 +159,20 @@ export class HistoryKeeper {
     this.#silentMs = isAlive || this.#watchedAt === undefined ? 0 : this.#silentMs + watchedMs;
     this.#watchedAt = now;
     this.#marks = marks;
-    // A single backup that has lost its proof is its predecessor's timer: succession.ts sets any other aside.
-    const isTimer = !isRepeated && hasLostProof && predecessors.every(({ clusterId }) => clusterId === own.clusterId);
+    const isTimer = !isRepeated && hasLostProof && (await this.#haveOnlyTimers(predecessors, own));
     if (verdictOn(standing, own.id) !== "waiting" || (this.#silentMs < silenceMs && !isTimer)) return false;
     await takeOver(this.#repository, standing, own, marks, signal);
+    return true;
+  }
+
+  /** Whether the histories are of the same cluster, and have never had a writer whose life is worth waiting for. */
+  async #haveOnlyTimers(histories: readonly History[], own: History): Promise<boolean> {
+    const { store } = this.#repository;
+    const { signal } = this.#options;
+    for (const { id, clusterId } of histories) {
+      if (clusterId !== own.clusterId || (await writerOf(store, id, signal)) !== undefined) return false;
+      if ((await readSignOfLife(store, id, signal))?.isRepeated === true) return false;
+    }
     return true;
   }
 }

@@ -6,7 +6,7 @@ import { DirectoryStore } from "../directory-store.js";
 import { Repository } from "../repository.js";
 import { type BackupSource, SourceMember, type SourceOptions } from "../source-member.js";
 import { HistoryKeeper, type KeeperOptions, lifeIntervalMs, silenceMs, type Verdict } from "./keeper.js";
-import { type RestoreSettings, type SettingsFault, settingsFault } from "./restore-settings.js";
+import { type RestoreSettings, SettingsCheck, type SettingsFault } from "./restore-settings.js";
 
 /** Why a restore would not give a writer's state, although its files are intact. */
 export interface Obstacle {
@@ -16,13 +16,15 @@ export interface Obstacle {
 
 export interface PresenceOptions extends Pick<KeeperOptions, "history" | "writer" | "confirm" | "isFirst"> {
   readonly restoreSettings?: RestoreSettings | undefined;
+  /** No review begins while this is true: the writer may be beginning a history, which must not be set aside. */
+  isBusy?(): boolean;
   /** It is called whenever `doubt` or `obstacle` may have changed. */
   changed(): void;
 }
 
 export class Presence {
   readonly history: string;
-  readonly #repository: Repository;
+  readonly #settings: SettingsCheck | undefined;
   readonly #options: PresenceOptions;
   readonly #keeper: HistoryKeeper;
   readonly #stopping = new AbortController();
@@ -32,7 +34,7 @@ export class Presence {
 
   constructor(repository: Repository, options: PresenceOptions) {
     this.history = options.history;
-    this.#repository = repository;
+    this.#settings = options.restoreSettings && new SettingsCheck(repository, options.history, options.restoreSettings);
     this.#options = options;
     this.#keeper = new HistoryKeeper(repository, { ...options, isRepeated: true, signal: this.#stopping.signal });
   }
@@ -77,14 +79,11 @@ export class Presence {
   }
 
   async #review(): Promise<void> {
-    if (!this.#keeper.isReviewDue) return;
-    const { history, restoreSettings } = this.#options;
+    if (!this.#keeper.isReviewDue || this.#options.isBusy?.() === true) return;
+    const { history } = this.#options;
     await this.#attempt("review", async () => {
       const verdict = await this.#keeper.review();
-      const kind =
-        verdict === "current"
-          ? restoreSettings && (await settingsFault(this.#repository, history, restoreSettings, this.#stopping.signal))
-          : verdict;
+      const kind = verdict === "current" ? await this.#settings?.fault(this.#stopping.signal) : verdict;
       this.#obstacle = kind && { kind, history };
     });
   }
@@ -110,13 +109,13 @@ export async function presenceAfter(
   {
     member,
     signal,
-    changed,
-  }: Pick<PresenceOptions, "changed"> & { readonly member: string; readonly signal: AbortSignal },
+    ...options
+  }: Pick<PresenceOptions, "changed" | "isBusy"> & { readonly member: string; readonly signal: AbortSignal },
 ): Promise<Presence> {
   const confirm = (): Promise<number | undefined> => confirmedRevision(client, { signal, timeoutMs: silenceMs });
   // Nothing is downloaded, so the repository needs no closing.
   const repository = await Repository.open(new DirectoryStore(directory));
-  return new Presence(repository, { history, writer: writerText(member, source), confirm, changed });
+  return new Presence(repository, { history, writer: writerText(member, source), confirm, ...options });
 }
 
 /** The cluster's revision, or undefined if the member has no quorum. A learner cannot ask one, so it only needs a leader. */

@@ -1,6 +1,7 @@
 /** Whether the `--restore-*` flags of a member would bring back the history that it writes. */
 
 import type { CancelSignal } from "@etcd-ts/client";
+import { isLater, type NamedFile } from "../backup-file.js";
 import { Repository } from "../repository.js";
 import { defaultHistory, readStanding } from "./standing.js";
 
@@ -15,18 +16,40 @@ export interface RestoreSettings {
 
 export type SettingsFault = "restore-choice" | "restore-store" | "restore-identity";
 
-/** `history` is the current one of the repository. Undefined when nothing is wrong. */
-export async function settingsFault(
-  repository: Repository,
-  history: string,
-  settings: RestoreSettings,
-  signal: CancelSignal,
-): Promise<SettingsFault | undefined> {
-  const { otherLocation, identityFile } = settings;
-  if (settings.isEarlierState || (settings.history ?? history) !== history) return "restore-choice";
-  // Without the flag, the operator keeps the private key away from the members until it is needed.
-  if (identityFile !== undefined && !(await repository.isReadableWith(identityFile))) return "restore-identity";
-  if (otherLocation === undefined) return undefined;
-  const [other] = await Promise.allSettled([Repository.use(otherLocation, {}, (from) => readStanding(from, signal))]);
-  return other.status === "fulfilled" && defaultHistory(other.value)?.id === history ? undefined : "restore-store";
+/** A replica may be as far behind as `doctor` lets the backup be. */
+const replicaLagMsMax = 60_000;
+
+export class SettingsCheck {
+  readonly #repository: Repository;
+  readonly #history: string;
+  readonly #settings: RestoreSettings;
+  /** A file of the writer's store whose state the other location has yet to reach. */
+  #awaited: { readonly file: NamedFile; readonly since: number } | undefined;
+
+  constructor(repository: Repository, history: string, settings: RestoreSettings) {
+    this.#repository = repository;
+    this.#history = history;
+    this.#settings = settings;
+  }
+
+  /** To be called while the history is the current one. Returns undefined when nothing is wrong. */
+  async fault(signal: CancelSignal): Promise<SettingsFault | undefined> {
+    const { otherLocation, identityFile, isEarlierState, history = this.#history } = this.#settings;
+    if (isEarlierState || history !== this.#history) return "restore-choice";
+    // Without the flag, the operator keeps the private key away from the members until it is needed.
+    if (identityFile !== undefined && !(await this.#repository.isReadableWith(identityFile))) return "restore-identity";
+    return otherLocation === undefined || (await this.#keepsUp(otherLocation, signal)) ? undefined : "restore-store";
+  }
+
+  /** A store that was copied once, as for a move to another location, has the same history but stays behind. */
+  async #keepsUp(location: string, signal: CancelSignal): Promise<boolean> {
+    const own = (await this.#repository.histories(signal)).find(({ id }) => id === this.#history);
+    const [read] = await Promise.allSettled([Repository.use(location, {}, (from) => readStanding(from, signal))]);
+    const other = read.status === "fulfilled" ? defaultHistory(read.value) : undefined;
+    if (other?.id !== this.#history) return false;
+    const now = performance.now();
+    if (this.#awaited === undefined || !isLater(this.#awaited.file, other.newest))
+      this.#awaited = own && { file: own.newest, since: now };
+    return now - (this.#awaited?.since ?? now) <= replicaLagMsMax;
+  }
 }

@@ -34,20 +34,33 @@ export function scheduledBackups(
     member: writerName(config),
   } as const;
   let presence: Presence | undefined;
+  let isTaking = false;
   const keepAlive = async (backup: TakenBackup, signal: AbortSignal): Promise<void> => {
-    if (presence?.history === backup.history) return;
+    isTaking = false;
+    if (presence !== undefined) return;
     const { presenceAfter } = await import("@etcd-ts/backup/internal");
-    await presence?.stop();
     const changed = (): void => schedule.noteDoubt(presence?.doubt, presence?.obstacle);
-    presence = await presenceAfter(client, backupDir, backup, { member: options.member, signal, changed });
+    presence = await presenceAfter(client, backupDir, backup, {
+      member: options.member,
+      signal,
+      changed,
+      isBusy: () => isTaking,
+    });
     await presence.step();
     if (!signal.aborted) presence.start();
   };
   const take = async (signal: AbortSignal): Promise<BackupReport> => {
     const { CopyError, takeBackup } = await import("@etcd-ts/backup");
     const provenance = await readProvenance(disk, directory);
-    const onStored = (history: string): Promise<void> =>
-      noteBackup(disk, directory, history).catch((error: unknown) => warnOfNote(member, error));
+    const onStored = async (history: string): Promise<void> => {
+      if (presence?.history !== history) {
+        // A new history takes over only when the one that the member has left shows no more life.
+        await presence?.stop();
+        presence = undefined;
+      }
+      await noteBackup(disk, directory, history).catch((error: unknown) => warnOfNote(member, error));
+    };
+    isTaking = true;
     try {
       const backup = await takeBackup(client, backupDir, { ...options, ...provenance, onStored, signal });
       await keepAlive(backup, signal);
@@ -55,6 +68,8 @@ export function scheduledBackups(
     } catch (error) {
       if (error instanceof CopyError) await keepAlive(error.backup, signal);
       throw error;
+    } finally {
+      isTaking = false;
     }
   };
   const schedule = new BackupSchedule({ clock, logger, metrics, intervalMs, take });
