@@ -46,7 +46,7 @@ export class LeaseClient {
     return this.#grant({ ttl: check("the TTL", ttl, is.number), id }, write, call);
   }
 
-  /** @internal Grants the lease of a session. */
+  /** @internal Grants a lease that only the SDK uses: that of a session, or of a write with a `ttl`. */
   grantForSession(ttl: number, options: CallOptions): Promise<WithHeader<LeaseGrantResponse>> {
     return this.#grant({ ttl }, sessionWrite, options);
   }

@@ -7,7 +7,9 @@ import { auth, etcdError, kv, lease, messageBytes } from "@etcd-ts/api";
 import { retries } from "@etcd-ts/api/internal/services";
 import { expect, onTestFinished, test } from "vitest";
 import { EtcdClient } from "./client.js";
+import { Etcd3 } from "./compat/etcd3/index.js";
 import { Session } from "./concurrency/session.js";
+import { Etcd } from "./etcd/etcd.js";
 
 type Reaction = (stream: ServerHttp2Stream) => void;
 
@@ -95,6 +97,23 @@ test("a session's own lease is granted and revoked again where writes get no id"
   const { client, ids } = await peer([reset, granted, reset], never);
   await (await Session.create(client)).close();
   expect(ids).toEqual(["none", "none", "none", "none"]);
+});
+
+test("the lease of a put with a ttl is granted again where writes get no id", async () => {
+  const written = respond(messageBytes(kv.txn.response, { succeeded: true }));
+  const { client } = await peer([reset, granted, written], never);
+  expect(await new Etcd(client).keyspace("").put("k", "v", { ttl: 6000 })).toMatchObject({ lease: 1n });
+});
+
+test("the etcd3 API repeats the calls of a Lease, and not those for an id of the program's", async () => {
+  const { client, ids } = await peer([reset, granted, reset, ok, reset]);
+  const etcd3 = new Etcd3({ hosts: [...client.endpoints] });
+  onTestFinished(() => etcd3.close());
+  const own = etcd3.lease(6000, { autoKeepAlive: false });
+  expect(await own.grant()).toBe("1");
+  await own.revoke();
+  await expect(etcd3.leaseClient.leaseRevoke({ ID: "1" })).rejects.toMatchObject({ cause: { outcome: "unknown" } });
+  expect(ids).toHaveLength(5);
 });
 
 test.each([

@@ -45,7 +45,7 @@ export async function expiringTxn(
     // Until the transaction is sent, no key is attached to any of them.
     let used: ReadonlySet<number> = new Set();
     try {
-      for (const ttl of ttls) leases.set(ttl, (await beforeWrite(client.lease.grant(ttl, call), call)).id);
+      for (const ttl of ttls) leases.set(ttl, (await beforeWrite(client.lease.grantForSession(ttl, call), call)).id);
       const txn = { compare, success: withLeases(success, leases), failure: withLeases(failure, leases) };
       used = ttls;
       const response = await client.kv.txn(txn, { ...call, metadata: options.metadata });

@@ -51,7 +51,8 @@ export class Lease extends EventEmitter {
     if (!(ttl >= 1)) throw new RangeError(`The TTL in an etcd lease must be at least 1 second. Got: ${ttl}`);
     this.#pool = pool;
     this.#namespace = namespace;
-    this.#client = new LeaseClient(pool);
+    // The server chooses the id, so a repeat only leaves an unused lease to expire, or finds the lease gone.
+    this.#client = new LeaseClient(pool.repeating);
     this.#options = rest;
     this.#id = this.#grant(ttl, options, autoKeepAlive);
     // A caller that does not await the grant learns of its failure from the `lost` event.

@@ -118,12 +118,27 @@ export class ConnectionPool implements ICallable {
     this.caller.close();
   }
 
-  async exec<T>(service: ServiceName, method: string, params: unknown, options?: CallOptions): Promise<T> {
+  exec<T>(service: ServiceName, method: string, params: unknown, options?: CallOptions): Promise<T> {
+    return this.#exec({ isRepeatable: repeatable.has(method) }, service, method, params, options);
+  }
+
+  /** @internal The same pool, for a caller who knows that repeating its calls does no harm. */
+  get repeating(): ICallable {
+    return {
+      exec: (...call) => this.#exec({ isRepeatable: true }, ...call),
+      openStream: (...call) => this.openStream(...call),
+    };
+  }
+
+  async #exec<T>(
+    { isRepeatable }: { readonly isRepeatable: boolean },
+    ...[service, method, params, options]: Parameters<ICallable["exec"]>
+  ): Promise<T> {
     if (this.#mock?.exec !== undefined) return this.#mock.exec(service, method, params);
     const context = { service, method, params, isStream: false } as CallContext;
     const call = (endpoint?: string): Promise<T> =>
       this.#call(service, method, params as Fields, {
-        rules: { repeatable: repeatable.has(method), endpoint },
+        rules: { repeatable: isRepeatable, endpoint },
         timeoutMs: timeoutOf(options, this.callOptionsFactory, context),
       });
     const attempt = (): Promise<T> => (this.#hosts.length === 0 ? call() : this.#throughHosts(call));
