@@ -218,6 +218,7 @@ const paths = {
   "put with a ttl": [(o) => written(keys.put("a", "v", { ...o, ttl: 700 })), expiring.ttl],
   "update with a ttl": [(o) => written(keys.update("a", () => "v", { ...o, ttl: 700 })), expiring.ttl],
   "commit with a ttl": [(o) => written(etcd.commit(putA({ ttl: 700 }), o)), expiring.ttl],
+  "commit with the options in its transaction": [(o) => written(etcd.commit({ ...putA(), ...o })), "v 3/900"],
   "getMany in two parts": [async (o) => (await keys.getMany(Array(129).fill("a"), o)).length, 129],
   "get with notBefore": [async (o) => values([await keys.get("a", { ...o, notBefore: old })]), "2"],
   "watchKey with withCurrent": [

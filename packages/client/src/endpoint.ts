@@ -30,10 +30,16 @@ export function parseEndpoint(text: string): Endpoint {
   throw invalid(text, "is not host:port, nor an http, https, unix or unixs URL");
 }
 
-/** Errors end up in logs, so the message hides whatever may be a user name and a password. */
+/** Errors end up in logs, so they show an endpoint without the parts that may hold a password. */
+export function shownEndpoint(text: string): string {
+  // Such an `@` may be in a query's password, or follow a user's.
+  if (/[?#].*@/s.test(text)) return "***";
+  return text.replace(/^([a-z]+:\/\/)?.*@/is, "$1***@").replace(/([?#]).*/s, "$1***");
+}
+
 function invalid(text: string, why: string): TypeError {
-  const shown = String(text).replace(/^([a-z]+:\/\/)?.*@/is, "$1***@");
-  const advice = shown.includes("@") ? "; give the user and the password as credentials, not in the endpoint" : "";
+  const shown = shownEndpoint(String(text));
+  const advice = shown.includes("***") ? "; give the user and the password as credentials, not in the endpoint" : "";
   return new TypeError(`endpoint ${JSON.stringify(shown)} ${why}${advice}`);
 }
 
@@ -43,7 +49,7 @@ function authorityOf(address: string): string {
 }
 
 function hostAndPort(text: string, address: string): { host: string; port: number } {
-  const match = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([^:/@[\]\s]+))(?::(\d{1,5}))?$/i.exec(address);
+  const match = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([^:/@?#[\]\s]+))(?::(\d{1,5}))?$/i.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3] ?? defaultPort);
   if (host === undefined || port > 65_535) throw invalid(text, "is not host:port");

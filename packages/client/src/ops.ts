@@ -19,7 +19,7 @@ import {
   RangeRequest_SortTarget,
 } from "@etcd-ts/api/etcdserverpb";
 import { type Bytes, type RangeOptions, toBytes, wireRange } from "./keys.js";
-import { callRules, check, checkOptions, is, oneOf, type Rule, type Rules, whenSet } from "./options.js";
+import { callRules, check, checkOptions, is, oneOf, otherTtlRules, type Rule, type Rules, whenSet } from "./options.js";
 
 /** What pairs are sorted by. */
 export type SortTarget = keyof typeof RangeRequest_SortTarget;
@@ -127,7 +127,8 @@ export const deleteRules: Rules = {
   revision: (value, { prefix, fromKey, rangeEnd }) =>
     value && !(prefix || fromKey || rangeEnd) ? conditionAdvice : undefined,
 };
-export const putRules: Rules = { ...deleteRules, ttl: 'grant a lease and pass it as "lease", or use a keyspace' };
+const expiryAdvice = 'grant a lease and pass it as "lease", or use a keyspace';
+export const putRules: Rules = { ...deleteRules, ...otherTtlRules(expiryAdvice), ttl: expiryAdvice };
 
 /** A list of objects that have this field. It catches the promise of a call given in place of an operation. */
 function listWith(field: string, expected: string): Rule {

@@ -1,4 +1,6 @@
-import { describe, expect, it } from "vitest";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { compare, connect, Etcd, EtcdClient, json, op, singleConnection } from "./index.js";
 
 describe("a mistake in the arguments", () => {
@@ -47,6 +49,12 @@ describe("a mistake in the arguments", () => {
     ["op.put(key, value, { ttl })", () => etcd.commit({ then: [keys.op.put("k", "v")], ttl: 5 })],
     ["use a transaction", () => etcd.client.kv.delete("k", { revision: 3 })],
     ["use a transaction", () => etcd.client.kv.put("k", "v", { fence: keys.compare.exists("l") })],
+    ['"ttl", in seconds', () => keys.put("k", "v", { ttlMs: 5000 })],
+    ['"ttl", in seconds', () => keys.update("k", () => "v", { ttlSeconds: 5 })],
+    ['"ttl", in seconds', () => keys.op.put("k", "v", { ttlMs: 5000 })],
+    ["grant a lease", () => etcd.client.kv.put("k", "v", { ttlMs: 5000 })],
+    ['keyspace has no option "ttl"', () => etcd.keyspace("n/", positive, { ttl: 5 }).put("k", 1)],
+    ['keyspace has no option "lease"', () => etcd.keyspace("n/", positive, { lease: 5n }).op.put("k", 1)],
     ["fromRevision or withCurrent", () => keys.watchKey("k", { fromRevision: 3, withCurrent: true })],
     ["prefix of deleteAll must be a string", () => keys.deleteAll({ prefix: undefined })],
     ["directly in a branch of commit", () => etcd.client.kv.txn({ success: [keys.op.put("k", "v", { ttl: 5 })] })],
@@ -114,6 +122,12 @@ describe("a call that release b0a6836 took", () => {
     [({ keys }) => keys.put("a", "v", { signal: null, timeoutMs: null }), ({ keys }) => keys.put("a", "v")],
     [({ keys }) => keys.get("a", { requestId: 1, port: 80, url: "", name: "" }), ({ keys }) => keys.get("a")],
     [({ keys }) => keys.put("a", "v", false), ({ keys }) => keys.put("a", "v")],
+    [({ keys }) => keys.put("a", "v", { lease: 5n, ttlMs: 9 }), ({ keys }) => keys.put("a", "v", { lease: 5n })],
+    [({ etcd }) => etcd.keyspace("k/", json(), { ttl: 5 }).get("a"), ({ keys }) => keys.get("a")],
+    [
+      ({ etcd }) => etcd.keyspace("k/", json(), { lease: 5n }).put("a", 1, { lease: 5n }),
+      ({ keys }) => keys.put("a", "1", { lease: 5n }),
+    ],
     [({ kv }) => kv.get("a", 0), ({ kv }) => kv.get("a")],
     [({ etcd }) => etcd.keyspace("k/", json(null as never)).put("a", 1), ({ keys }) => keys.put("a", "1")],
     [
@@ -172,4 +186,22 @@ it.each([
   ["unix:///x,unix:///y", ["unix:///x", "unix:///y"]],
 ])("connect splits the endpoints %j", (text, endpoints) => {
   expect(connect(text).client.endpoints).toEqual(endpoints);
+});
+
+it.each([
+  "http://host:2379?password=secret",
+  "http://host?password=secret",
+  "etcd://host/#secret",
+  "http://host:2379?password=a@secret",
+  "http://app:secret?secret@host",
+])("connect does not show the query of %s", (endpoint) => {
+  expect(() => connect(endpoint)).toThrow(/^(?!.*secret).*is not host:port/);
+});
+
+it("a call that reaches no server does not show an endpoint's query", async () => {
+  const server = createServer((socket) => socket.destroy());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  await using etcd = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}/?password=secret`);
+  await expect(etcd.client.kv.get("k", { timeoutMs: 100 })).rejects.toThrow(/^(?!.*secret).*127\.0\.0\.1/);
 });

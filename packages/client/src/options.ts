@@ -24,6 +24,12 @@ export function whenSet(advice: string): Advice {
   return (value) => (value ? advice : undefined);
 }
 
+/** Refuses the names that other libraries have for a TTL, unless the write expires anyway. */
+export function otherTtlRules(advice: string): Rules {
+  const rule: Advice = (value, { ttl, lease }) => (value && !ttl && !lease ? advice : undefined);
+  return { ttlMs: rule, ttlMillis: rule, ttlSec: rule, ttlSecs: rule, ttlSeconds: rule };
+}
+
 /** The options of a method, by name. A string stands for a name that the method lacks, and says what to do instead. */
 export type Rules = Readonly<Record<string, Rule | Advice | string>>;
 

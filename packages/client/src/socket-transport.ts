@@ -5,7 +5,7 @@
 
 import { GrpcChannel } from "@etcd-ts/grpc";
 import { clientTlsSource, type DialTls, isRefusalText } from "@etcd-ts/grpc/internal";
-import { type Endpoint, parseEndpoint } from "./endpoint.js";
+import { type Endpoint, parseEndpoint, shownEndpoint } from "./endpoint.js";
 import { abortReason, closedError, deadlineError, UnreachableError } from "./errors.js";
 import type { CancelSignal, ClientClock, Connection, Timer, Transport } from "./transport.js";
 
@@ -203,7 +203,12 @@ export class SocketTransport implements Transport {
   }
 
   #whyNotReady(): string {
-    return this.#servers.map(({ endpoint, why }) => `${endpoint.text}: ${why || "still connecting"}`).join("; ");
+    return this.#servers
+      .map(
+        ({ endpoint, why }) =>
+          `${"path" in endpoint.target ? endpoint.text : shownEndpoint(endpoint.text)}: ${why || "still connecting"}`,
+      )
+      .join("; ");
   }
 
   #serverOf(text: string): Server {

@@ -155,7 +155,7 @@ export class Etcd implements AsyncDisposable {
     const misplaced = besideTxnRules(request);
     if (typeof txn === "object") checkOptions("a transaction", txn, misplaced);
     if (typeof wait === "object") checkOptions("commit", wait, misplaced);
-    const call = checkOptions("commit", wait, callRules);
+    const call = withCallOptionsOf(txn, checkOptions("commit", wait, callRules));
     const { response } = await expiringTxn(this.client, request, call).catch((error: unknown) => {
       throw withOpsLimit(error, request);
     });
@@ -187,6 +187,14 @@ export class Etcd implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
+}
+
+/** A deadline, signal or metadata inside the transaction applies too, unless the options have their own. */
+function withCallOptionsOf(txn: Commit & CallOptions, call: CallOptions): CallOptions {
+  const inTxn = { signal: txn.signal, timeoutMs: txn.timeoutMs, metadata: txn.metadata };
+  const defaults = checkOptions("a transaction", inTxn, lenientCallRules);
+  const { signal = defaults.signal, timeoutMs = defaults.timeoutMs, metadata = defaults.metadata } = call;
+  return { ...call, signal, timeoutMs, metadata };
 }
 
 /** The server's text must stay etcd's, which names neither the limit nor its value. */

@@ -82,6 +82,7 @@ export class Keyspace<T> {
   readonly op: KeyspaceOps<T> = {
     put: (key, value, options = {}): ExpiringOp => {
       const { ttl, ...rest } = checkExpiry("op.put", options, rulesOf.opPut);
+      this.#checkNoExpiryIsLost({ ttl, lease: rest.lease });
       const put = op.put(this.#entries.fullKey(key), this.#entries.encode(key, value), rest);
       return ttl === undefined ? put : { ...put, ttl };
     },
@@ -97,11 +98,14 @@ export class Keyspace<T> {
   };
   readonly #client: EtcdClient;
   readonly #entries: Entries<T>;
+  /** The name of an expiry option that was given to the keyspace, where it has no effect. */
+  readonly #misplacedExpiry: string | undefined;
 
   constructor(client: EtcdClient, prefix: string, codec: Codec<T>, options: KeyspaceOptions = {}) {
     // A program that only reads or only writes needs only one half of a codec.
     check("the codec's encode or decode", codec?.encode ?? codec?.decode, is.function);
     const { onInvalid = warnOfInvalid } = checkOptions("keyspace", options, { onInvalid: is.function });
+    this.#misplacedExpiry = (["ttl", "lease"] as const).find((name) => (options as ExpiryOptions)[name]);
     this.#client = client;
     this.#entries = new Entries(check("the prefix", prefix, is.name), codec, onInvalid);
   }
@@ -159,6 +163,7 @@ export class Keyspace<T> {
     options: ExpiryOptions & { readonly ifRevision?: number } = {},
   ): Promise<Entry<T> | undefined> {
     const { ifRevision, lease = 0n, ttl, ...call } = checkExpiry("put", options, rulesOf.put);
+    this.#checkNoExpiryIsLost({ ttl, lease });
     const name = check("the key", key, is.name);
     if (ifRevision === undefined && ttl === undefined) {
       const [fullKey, bytes] = [this.#entries.fullKey(name), this.#entries.encode(name, value)];
@@ -285,6 +290,12 @@ export class Keyspace<T> {
     return loopCall(this.#client.clock, wait, (call) =>
       show(followPrefix(this.#client, { prefix: this.#entries.prefix, part, read }, call)),
     );
+  }
+
+  /** The constructor cannot refuse it, because a program may pass one object to the keyspace and to its writes. */
+  #checkNoExpiryIsLost({ ttl, lease }: ExpiryOptions): void {
+    if (this.#misplacedExpiry === undefined || ttl || lease) return;
+    throw new TypeError(`keyspace has no option "${this.#misplacedExpiry}"; give it to each write`);
   }
 
   #watch(key: string, range: { readonly prefix: boolean }, options: WatchStart): Loop<Change<T>> {

@@ -4,7 +4,17 @@
  */
 
 import type { Compare, ExpiringOp, Txn } from "../ops.js";
-import { type Advice, callRules, check, checkOptions, is, lenientCallRules, type Rules, whenSet } from "../options.js";
+import {
+  type Advice,
+  callRules,
+  check,
+  checkOptions,
+  is,
+  lenientCallRules,
+  otherTtlRules,
+  type Rules,
+  whenSet,
+} from "../options.js";
 
 const inCommit = 'make it a condition in "if" of commit';
 const asCondition = 'use compare.revision(key, revision) in "if" of commit';
@@ -15,7 +25,7 @@ const oneKeyOnly = "a condition applies to one key";
 const notInUpdate = 'update compares the revision that it has read; use put with "ifRevision"';
 const wholeHistory = "it yields all changes, oldest first";
 
-const expiry: Rules = { lease: is.id, ttl: is.positive };
+const expiry: Rules = { lease: is.id, ttl: is.positive, ...otherTtlRules('use "ttl", in seconds') };
 const noConditions: Rules = { fence: whenSet(asFence), if: whenSet(inCommit), targetUnion: notAnOption };
 const conditional: Rules = {
   ...noConditions,
