@@ -1,6 +1,6 @@
 /** A second cluster with the same join token, reused addresses, and addresses that change under `--join`. */
 
-import { updateMemberChange } from "@etcd-ts/store";
+import { removeMemberChange, updateMemberChange } from "@etcd-ts/store";
 import { describe, expect, test } from "vitest";
 import { JoinScenario } from "./testing/join-scenario.js";
 
@@ -302,10 +302,9 @@ test("a sole voter leaves the default peer URL before anybody joins", async () =
   await scenario.settled();
 });
 
-test("a cluster grows and replaces a member while its members have different --join lists", async () => {
+test("a new member with another --join list joins the cluster that has most of its founders", async () => {
   const [scenario, a] = await production(1);
   const [b, c, d] = ["m2", "m3", "m4"].map((name) => scenario.add(name, 3));
-  b.flags = c.flags = joinOf(a, b, c);
   scenario.start(b, c);
   await scenario.settled([a, b, c]);
   scenario.stop(c);
@@ -313,3 +312,72 @@ test("a cluster grows and replaces a member while its members have different --j
   scenario.start(d);
   await scenario.settled([a, b, d]);
 });
+
+test.each([2, 3])("%i founders do not join a neighbour that has the address of one of them", async (size) => {
+  const [scenario, neighbour] = await production(1);
+  const founders = ["x2", "x3"].slice(0, size - 1).map((name) => scenario.add(name, size));
+  for (const node of founders) node.flags = joinOf(neighbour, ...founders);
+  scenario.start(...founders);
+  await scenario.run(12_000);
+  expect(urlsOf(neighbour)).toEqual([neighbour.peerUrl]);
+  // If it was meant to grow, the step in their log does that.
+  scenario.stop(neighbour);
+  neighbour.flags = founders[0].flags;
+  scenario.start(neighbour);
+  await scenario.settled();
+});
+
+test.each(["runs", "is down"])("a member that %s follows one that is forced with another --join", async (state) => {
+  const [scenario, a, b, c] = await production();
+  scenario.stop(a, c);
+  if (state === "runs") scenario.isolate(b);
+  else scenario.stop(b);
+  a.flags = { ...joinOf(a), ...force };
+  scenario.start(a);
+  await scenario.settled([a]);
+  scenario.cluster.fabric.heal();
+  if (state === "is down") scenario.start(b);
+  await scenario.settled([a, b]);
+});
+
+test("a follower stays when DNS gives a copy of its cluster that has removed it", async () => {
+  const [scenario, ...nodes] = await production();
+  const { fabric } = scenario.cluster;
+  const follower = nodes.findLast(({ member }) => !member.isLeader);
+  const originals = nodes.filter((node) => node !== follower);
+  const resolveToCopies = ({ machine }) => {
+    for (const { name } of nodes) fabric.resolve({ at: machine.host, name: `${name}:2380`, to: `copy-${name}:2380` });
+  };
+  const copies = originals.map((original) => {
+    const copy = scenario.add(`copy-${original.name}`, 2);
+    scenario.mount(copy, scenario.copyOf(original));
+    copy.flags = { "initial-advertise-peer-urls": original.peerUrl, "initial-cluster-token": "copy" };
+    resolveToCopies(copy);
+    return copy;
+  });
+  scenario.start(...copies);
+  await scenario.settled(copies);
+  const before = livesOf(nodes);
+  resolveToCopies(follower);
+  await scenario.run(5000);
+  expect([livesOf(nodes), rivalsOf(follower)[0]]).toEqual([before, "split"]);
+});
+
+test.each([true, false])(
+  "removing a member that is cut off shows no second cluster (it returns: %s)",
+  async (returns) => {
+    const [scenario, ...nodes] = await production();
+    const [leader, follower] = [true, false].map((leads) => nodes.find(({ member }) => member.isLeader === leads));
+    scenario.isolate(follower);
+    leader.member.proposeConfChange(removeMemberChange(follower.member.memberId), () => {});
+    await scenario.run(200);
+    if (returns) {
+      scenario.cluster.fabric.heal();
+      await scenario.until("it exits", 2000, () => follower.running === undefined);
+    }
+    for (let round = 0; round < 24; round++) {
+      await scenario.run(250);
+      expect(rivalsOf(leader)).toEqual([]);
+    }
+  },
+);

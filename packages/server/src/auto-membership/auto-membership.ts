@@ -161,7 +161,7 @@ export class AutoMembership {
       return this.#enter(ports, { isEmpty: true, agreed: record?.kind === "agreed" ? record : undefined });
     if (files === "leftovers") return this.#enterAgain(ports, "its write-ahead log is missing");
     if (record?.kind === "removed" && record.finding !== undefined && !isForced) {
-      return this.#enterAgain(ports, record.finding, record.contacts);
+      return this.#enterAgain(ports, record.finding, record);
     }
     if (record !== undefined && isForced) await removeRecord(env.disk, config.dataDir);
     if (this.#isForcing) await history.begin(hex(env.random.bytes(8)));
@@ -223,7 +223,7 @@ export class AutoMembership {
       if (outcome.kind === "start" && hasRecordedFinding)
         await (record ? writeRecord(env.disk, config.dataDir, record) : removeRecord(env.disk, config.dataDir));
       if (outcome.kind === "start") await beforeStart();
-      else await writeRecord(env.disk, config.dataDir, removedRecord(opened.member, outcome.urls, outcome.reason));
+      else await writeRecord(env.disk, config.dataDir, removedRecord(opened.member, outcome.urls, outcome));
       return outcome;
     };
     this.#checking = checking;
@@ -234,18 +234,19 @@ export class AutoMembership {
       return { opened, admitted, hasMoved: outcome.hasMoved };
     }
     await ports.abandon(opened);
-    return this.#enterAgain(ports, outcome.reason, outcome.urls);
+    return this.#enterAgain(ports, outcome.reason, { contacts: outcome.urls, forceId: outcome.forceId });
   }
 
   async #enterAgain<Opened extends RunningMember>(
     ports: OpenPorts<Opened>,
     reason: string,
-    contacts: readonly string[] = [],
+    { contacts = [], forceId }: Pick<NewcomerOptions, "contacts" | "forceId"> = {},
   ): Promise<Checked<Opened>> {
     const message = "automatic membership: this member needs a new id; its files stay until the cluster admits it";
     const { env, config } = this.#parts;
     env.logger.log("warn", message, { reason });
-    return this.#enter(ports, { isEmpty: false, contacts, formerClusterId: await loggedClusterId(env, config) });
+    const formerClusterId = await loggedClusterId(env, config);
+    return this.#enter(ports, { isEmpty: false, contacts, forceId, formerClusterId });
   }
 
   async #enter<Opened extends RunningMember>(

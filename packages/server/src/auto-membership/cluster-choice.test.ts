@@ -5,7 +5,13 @@ import { clusterNameOf } from "./cluster-name.js";
 
 const urlOf = (id) => `http://m${id}:1`;
 /** The first of three founders. */
-const seeker = { clusterName: "join:ours", forceId: "", otherFounders: [2, 3].map(urlOf), hasListened: true };
+const seeker = {
+  clusterName: "join:ours",
+  forceId: "",
+  founderCount: 3,
+  otherFounders: [2, 3].map(urlOf),
+  hasListened: true,
+};
 const member = (id, ids, more = {}) => ({
   ...{ kind: "member", url: urlOf(id), id: String(id), clusterId: "a", clusterName: "join:ours", forceId: "" },
   ...{ members: JSON.stringify(ids.map((each) => ({ id: each, peerURLs: [urlOf(each)] }))), hasLeader: true, ...more },
@@ -22,6 +28,7 @@ test.each([
   ["a forced copy responds too", {}, [member(2, [2], { forceId: "f" }), member(3, [1, 2, 3])], [3]],
   ["the founders run with another list", {}, [member(2, [2, 3, 4], otherList)], [2]],
   ["it has not listened for its own yet", { hasListened: false }, [member(2, [2, 3, 4], otherList)], []],
+  ["its files are of another cluster than theirs", { formerClusterId: 0xbn }, [member(2, [2, 3, 4], otherList)], []],
   ["the founders run with another token", {}, [member(2, [2, 3, 4], otherToken)], []],
   ["a neighbour has one founder's URL", {}, [member(2, [2, 7], otherList), { kind: "waiting", url: urlOf(3) }], []],
 ])("when %s", (_, own, contacts, ids) => {

@@ -1,15 +1,17 @@
 /** Which of the clusters that respond is that of a process without an id. */
 
-import { listsAt, listsUrl, sharesUrl } from "./addresses.js";
+import { listsAt, listsUrl } from "./addresses.js";
 import { isFromToken, isStranger } from "./cluster-name.js";
 import { type Contact, claimAt, idOf, type MemberStatus, tableOf } from "./messages.js";
 import { isForcedApart } from "./witnesses.js";
 
 export interface Seeker {
   readonly clusterName: string;
-  /** These two are those of the files of a former member, if it holds any. */
+  /** The cluster of the files of a former member, if it holds any. */
   readonly formerClusterId: bigint | undefined;
+  /** The force id of those files, or of the peer that has shown them to be obsolete. */
   readonly forceId: string;
+  readonly founderCount: number;
   /** The founders' URLs without its own. */
   readonly otherFounders: readonly string[];
   /** Every running member of a cluster with its name has had the time to call. */
@@ -24,7 +26,7 @@ export function chooseCluster(seeker: Seeker, contacts: readonly Contact[]): rea
   const isFormer = (member: MemberContact): boolean =>
     idOf(member.clusterId) === seeker.formerClusterId && !isForcedApart(seeker, member);
   const named = members.filter((member) => !isStranger(seeker, member) || isFormer(member));
-  const candidates = named.length > 0 ? named : members.filter((member) => hasOtherList(seeker, member, contacts));
+  const candidates = named.length > 0 ? named : members.filter((member) => hasOtherList(seeker, member));
   const [best] = candidates.toSorted(
     (a, b) =>
       foundersIn(seeker, b).length - foundersIn(seeker, a).length ||
@@ -44,19 +46,16 @@ export function isUnrelated(seeker: Seeker, contact: Contact): boolean {
   return isStranger(seeker, contact) && foundersIn(seeker, contact).length === 0;
 }
 
-/** Whether `--join` plainly means this member's cluster, although that runs with another list and so has another name. */
-function hasOtherList(seeker: Seeker, member: MemberContact, contacts: readonly Contact[]): boolean {
-  const { otherFounders, clusterName, hasListened } = seeker;
-  const listed = foundersIn(seeker, member);
-  if (!hasListened || isFromToken(clusterName) || isFromToken(member.clusterName) || !listed.includes(member.url))
+/**
+ * Whether this member's cluster has most of the founders, although it runs with another list and so has another name.
+ * The files of a former member say which cluster is meant.
+ */
+function hasOtherList(seeker: Seeker, member: MemberContact): boolean {
+  const { founderCount, formerClusterId, clusterName, hasListened } = seeker;
+  if (!hasListened || formerClusterId !== undefined || [clusterName, member.clusterName].some(isFromToken))
     return false;
-  if (2 * listed.length > otherFounders.length) return true;
-  // The list names a whole cluster, and the machines by which that is to grow.
-  const waiting = contacts.filter(({ kind }) => kind === "waiting").map(({ url }) => url);
-  return (
-    tableOf(member).every(({ peerUrls, isLearner }) => isLearner || sharesUrl(peerUrls, otherFounders)) &&
-    otherFounders.every((url) => listed.includes(url) || waiting.includes(url))
-  );
+  const listed = foundersIn(seeker, member);
+  return listed.includes(member.url) && 2 * listed.length > founderCount;
 }
 
 function foundersIn({ otherFounders }: Seeker, contact: Contact): readonly string[] {

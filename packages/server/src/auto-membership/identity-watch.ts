@@ -51,8 +51,8 @@ export class IdentityWatch {
   #rivals: readonly Rival[] = [];
   /** The last leader with which it was in a quorum of two or more voters. */
   #lastLeader: { readonly id: bigint; readonly seenAt: number } | undefined;
-  /** Since when it and another process have disagreed about a removal. */
-  #disputedSince: number | undefined;
+  /** The times of the first and the latest response that disagreed with it about a removal. */
+  #dispute: { readonly since: number; readonly until: number } | undefined;
   #loggedKind: Verdict["kind"] = "current";
   #timer: Timer | undefined;
   #isStopped = false;
@@ -66,7 +66,7 @@ export class IdentityWatch {
     this.#poll = new Poll(
       parts,
       (url) => requestOf(this.#own, url),
-      () => this.#judge(),
+      (url) => this.#judge(url),
     );
   }
 
@@ -140,7 +140,7 @@ export class IdentityWatch {
     ];
   }
 
-  #judge(): void {
+  #judge(respondedUrl: string): void {
     if (this.#isStopped) return;
     const [own, contacts] = [this.#ports.own(), this.#poll.contacts];
     const verdict = judgeIdentity(own, contacts);
@@ -154,7 +154,7 @@ export class IdentityWatch {
       if (verdict.kind !== this.#loggedKind) this.#member.logger.log("warn", message, { finding: verdict.reason });
     }
     this.#loggedKind = verdict.kind;
-    this.#noteRivals(rivalsOf(own, contacts, { isDisputeLasting: this.#noteDispute(own, contacts) }));
+    this.#noteRivals(rivalsOf(own, contacts, { isDisputeLasting: this.#noteDispute(own, contacts, respondedUrl) }));
   }
 
   #yieldsTo(verdict: StoppingVerdict, own: OwnIdentity, contacts: readonly Contact[]): boolean {
@@ -181,7 +181,9 @@ export class IdentityWatch {
     return true;
   }
 
+  /** A leader disconnects the member that it removes. Until then, the response may be that of a copy of the leader. */
   #isRemovedByLeader(own: OwnIdentity, contacts: readonly Contact[]): boolean {
+    if (this.#noteLeader(own)) return false;
     return witnessesIn(own, contacts)
       .filter((peer) => peer.isSubjectRemoved && isSameCluster(own, peer) && !isForcedApart(own, peer))
       .some(({ id, url }) => idOf(id) === this.#lastLeader?.id && listsAt(own.members, idOf(id), url));
@@ -191,13 +193,16 @@ export class IdentityWatch {
    * Returns whether a dispute about a removal lasts. A quorum that works beside a forced cluster acknowledges writes
    * which that lacks, so a later restart must not decide for the forced one.
    */
-  #noteDispute(own: OwnIdentity, contacts: readonly Contact[]): boolean {
+  #noteDispute(own: OwnIdentity, contacts: readonly Contact[], respondedUrl: string): boolean {
     const { clock, logger } = this.#member;
     const { config, history } = this.#parts;
     const opponents = witnessesIn(own, contacts).filter((witness) => disputesRemoval(own, witness));
-    const since = this.#disputedSince ?? clock.now();
-    this.#disputedSince = opponents.length === 0 ? undefined : since;
-    if (clock.now() - since <= leaderLossTimeouts * config.electionMs) return false;
+    if (opponents.length === 0) this.#dispute = undefined;
+    // The last response of a machine that has died stays among the contacts until the next request times out.
+    if (opponents.some(({ url }) => url === respondedUrl))
+      this.#dispute = { since: this.#dispute?.since ?? clock.now(), until: clock.now() };
+    const { since = 0, until = 0 } = this.#dispute ?? {};
+    if (until - since <= leaderLossTimeouts * config.electionMs) return false;
     const forced = opponents.find((peer) => peer.isSubjectRemoved && isForcedApart(own, peer) && isBelieved(own, peer));
     if (forced?.forceId !== undefined && !this.#member.quarantine.isActive && this.#noteLeader(own)) {
       history

@@ -50,14 +50,20 @@ export interface RemovedRecord {
   readonly contacts: readonly string[];
   /** Set when a signed response has shown that the id is obsolete, so that nothing is left to verify. */
   readonly finding?: string | undefined;
+  /** The force id in that response, if it is not the member's own. The process may then join that forced cluster. */
+  readonly forceId?: string | undefined;
 }
 
 export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord | Displacement;
 
 /** `urls`: where members may be, besides those of its table. */
-export function removedRecord(member: Member, urls: readonly string[], finding?: string): RemovedRecord {
+export function removedRecord(
+  member: Member,
+  urls: readonly string[],
+  verdict?: { readonly reason: string; readonly forceId?: string | undefined },
+): RemovedRecord {
   const contacts = [...new Set([...urls, ...member.membership.members().flatMap(({ peerUrls }) => peerUrls)])];
-  return { kind: "removed", id: hexId(member.memberId), contacts, finding };
+  return { kind: "removed", id: hexId(member.memberId), contacts, finding: verdict?.reason, forceId: verdict?.forceId };
 }
 
 export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecord | undefined> {
@@ -85,9 +91,10 @@ export async function readRecord(disk: Disk, dataDir: string): Promise<JoinRecor
   if (!isId(id)) return undefined;
   if (kind === "agreed" && founding !== undefined) return { kind, id, founding };
   const finding = typeof fields["finding"] === "string" ? fields["finding"] : undefined;
-  if (kind === "removed" && Array.isArray(contacts)) return { kind, id, contacts: contacts.map(String), finding };
-  if (kind !== "admitted" || !isId(clusterId) || typeof members !== "string") return undefined;
   const forceId = forceIdOf(fields["forceId"]);
+  if (kind === "removed" && Array.isArray(contacts))
+    return { kind, id, contacts: contacts.map(String), finding, forceId };
+  if (kind !== "admitted" || !isId(clusterId) || typeof members !== "string") return undefined;
   return { kind, id, clusterId, members, forceId, hasStarted, mustSetAside: fields["mustSetAside"] === true };
 }
 

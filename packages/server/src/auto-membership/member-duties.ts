@@ -97,7 +97,7 @@ export class MemberDuties {
   #recordOf(verdict: StoppingVerdict): JoinRecord | undefined {
     if (verdict.kind === "doubtful") return undefined;
     if (verdict.kind !== "obsolete") return verdict;
-    return removedRecord(this.#opened.member, this.#parts.callers.urls, verdict.reason);
+    return removedRecord(this.#opened.member, this.#parts.callers.urls, verdict);
   }
 
   #end(record: JoinRecord | undefined, reason?: string): void {

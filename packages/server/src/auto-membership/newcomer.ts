@@ -22,6 +22,8 @@ export interface NewcomerOptions {
   readonly isEmpty: boolean;
   /** The cluster of those files, if their log tells it. */
   readonly formerClusterId?: bigint | undefined;
+  /** See `RemovedRecord`. */
+  readonly forceId?: string | undefined;
   readonly agreed?: AgreedRecord | undefined;
   /** Peer URLs to try besides the founders'. */
   readonly contacts?: readonly string[];
@@ -35,6 +37,7 @@ export class Newcomer {
   readonly #peerUrls: readonly string[];
   readonly #firstContacts: readonly string[];
   readonly #formerClusterId: bigint | undefined;
+  readonly #forceId: string;
   #id: string;
   #agreed: Founding | undefined;
   /** The members of its cluster in the last round. Until there is one, this process may be a late founder, and does not apply. */
@@ -46,12 +49,13 @@ export class Newcomer {
   #listensUntil = 0;
   #logged = { reason: "", at: 0 };
 
-  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [], formerClusterId }: NewcomerOptions) {
+  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [], formerClusterId, forceId }: NewcomerOptions) {
     this.#parts = parts;
     this.#isEmpty = isEmpty;
     this.#peerUrls = advertisedUrls(parts);
     this.#firstContacts = contacts;
     this.#formerClusterId = formerClusterId;
+    this.#forceId = forceId ?? parts.history.ids.forceId;
     this.#id = agreed?.id ?? randomId(parts.env.random);
     this.#agreed = agreed?.founding;
   }
@@ -94,12 +98,14 @@ export class Newcomer {
   }
 
   get #seeker(): Seeker {
-    const { env, join, size, clusterName, history } = this.#parts;
+    const { env, join, size, clusterName } = this.#parts;
+    const founders = founderUrls(join.target, size.value);
     return {
       clusterName,
       formerClusterId: this.#formerClusterId,
-      forceId: history.ids.forceId,
-      otherFounders: founderUrls(join.target, size.value).filter((url) => !this.#peerUrls.includes(url)),
+      forceId: this.#forceId,
+      founderCount: founders.length,
+      otherFounders: founders.filter((url) => !this.#peerUrls.includes(url)),
       hasListened: env.clock.now() >= this.#listensUntil,
     };
   }

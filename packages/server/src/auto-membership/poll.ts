@@ -18,10 +18,10 @@ interface Asked {
 export class Poll {
   readonly #parts: JoinParts;
   readonly #request: (url: string) => StatusRequest;
-  readonly #responded: () => void;
+  readonly #responded: (url: string) => void;
   #asked = new Map<string, Asked>();
 
-  constructor(parts: JoinParts, request: (url: string) => StatusRequest, responded: () => void = () => {}) {
+  constructor(parts: JoinParts, request: (url: string) => StatusRequest, responded: (url: string) => void = () => {}) {
     this.#parts = parts;
     this.#request = request;
     this.#responded = responded;
@@ -66,7 +66,7 @@ export class Poll {
     void this.#parts.exchange.request(url, this.#request(url)).then((contact) => {
       asked.isPending = false;
       asked.contact = contact;
-      this.#responded();
+      this.#responded(url);
     });
     return asked;
   }

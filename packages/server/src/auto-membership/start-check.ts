@@ -31,7 +31,7 @@ export interface StartCheckPorts {
 }
 
 export type StartOutcome =
-  | { readonly kind: "obsolete"; readonly reason: string; readonly urls: readonly string[] }
+  | (Extract<Verdict, { readonly kind: "obsolete" }> & { readonly urls: readonly string[] })
   /** `hasMoved`: the member table has to get the advertised URLs. `committed`: see `latestCommitted`. */
   | { readonly kind: "start"; readonly hasMoved: boolean; readonly committed: EntryId | undefined };
 
