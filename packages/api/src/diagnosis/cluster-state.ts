@@ -90,6 +90,8 @@ export interface AutoMembershipView {
   /** How many founders `--join` stands for. Earlier releases give neither this nor `rivals`. */
   readonly founderCount?: number | undefined;
   readonly rivals?: readonly Rival[] | undefined;
+  /** It has a new peer URL, which the member list does not have yet. */
+  readonly isMoving?: boolean | undefined;
 }
 
 /** A process with the same join token that does not fit into the reporting member's cluster. */

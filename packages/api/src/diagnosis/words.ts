@@ -122,7 +122,8 @@ export const diagnosisWords = {
       "Only if its data is lost: replace it, then start it with an empty data directory and the settings that the second command prints.",
     replaceAutomatically:
       "Only if its data is lost or stays damaged: stop it, move its data directory aside and start it again with --join. It rejoins by itself under a new ID.",
-    rejoins: "It rejoins by itself under a new ID, and needs no restart. If it goes on waiting, its log says what for.",
+    rejoins:
+      "It rejoins by itself under a new ID, and needs no restart, provided that it has the same --join and --initial-cluster-token as the others. If it goes on waiting, its log says what for.",
     checkProcess: "It may be frozen or overloaded, or not reachable from here. To check it:",
     startOrRemove: "Start it with --initial-cluster-state=existing, or remove it:",
   },

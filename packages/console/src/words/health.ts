@@ -273,7 +273,8 @@ export const healthWords = {
     replace: "仅当其数据已丢失时：替换该成员，再以空数据目录和第二条命令输出的设置启动它。",
     replaceAutomatically:
       "仅当其数据已丢失或持续损坏时：停止该成员，移走其数据目录后带 --join 重新启动。它会以新的 ID 自动重新加入。",
-    rejoins: "它会以新的 ID 自动重新加入，无需重启。如果一直在等待，其日志会说明原因。",
+    rejoins:
+      "只要它的 --join 和 --initial-cluster-token 与其他成员相同，它就会以新的 ID 自动重新加入，无需重启。如果一直在等待，其日志会说明原因。",
     checkProcess: "它可能已卡死、过载，或从这里无法访问。检查命令：",
     startOrRemove: "请用 --initial-cluster-state=existing 启动它，或将其移除：",
   }),

@@ -133,3 +133,10 @@ test("fewer founders than members are a warning, unless the release does not cou
   expect(withFounders(1)).toEqual([expect.stringMatching(/^warning founders: --join lists 1 founder for 3 members/)]);
   expect(withFounders(undefined)).toEqual([]);
 });
+
+test("members whose new peer URLs are not in the list yet are a warning", () => {
+  const moving = joined({ isMoving: true });
+  expect(problems([up("1"), up("2", moving), up("3", moving)])).toEqual([
+    expect.stringMatching(/^warning identity: .*old peer URL for m2, m3.*member update/),
+  ]);
+});

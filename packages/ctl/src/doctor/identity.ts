@@ -17,7 +17,7 @@ export function checkIdentity(survey: Survey): readonly CheckResult[] {
     commands: [],
   }));
   const signs = [...new Set(signsIn(survey))].map((sign) => result("identity", "critical", sign, ...steps));
-  return [...signs, ...checkFounders(survey.state)];
+  return [...signs, ...checkMoves(state), ...checkFounders(survey.state)];
 }
 
 function signsIn({ state, given, discovered }: Survey): readonly string[] {
@@ -60,6 +60,17 @@ function areTwoProcesses(one: Responder, other: Responder): boolean {
 
 function leadsWithout({ view, members }: Responder, other: Responder): boolean {
   return view.leader === view.id && members?.every(({ id }) => id !== other.view.leader) === true;
+}
+
+function checkMoves(state: ClusterState): readonly CheckResult[] {
+  const names = viewsIn(state).flatMap(({ id, autoMembership }) =>
+    autoMembership?.isMoving ? nameOfId(state, id) : [],
+  );
+  if (names.length === 0) return [];
+  const message = `The member list still has an old peer URL for ${names.join(", ")}.`;
+  const text =
+    'Keep --unsafe-rejoin until the list changes. If it does not, run the "etcdctl member update" command that one of them logs.';
+  return [result("identity", "warning", message, { text, commands: [] })];
 }
 
 function checkFounders(state: ClusterState): readonly CheckResult[] {

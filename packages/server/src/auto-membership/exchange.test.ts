@@ -66,7 +66,7 @@ test("a connection to a host name is kept only while it leads to the right peer"
   expect(await connectionTo(serverOf("ours", { ...peer, clusterId: "b" }))).toBe("close");
   expect(await connectionTo(serverOf("ours", { ...peer, id: "2" }))).toBe("close");
   expect(await connectionTo(serverOf("theirs"))).toBe("close");
-  expect(await connectionTo(async () => ({ status: 404 }))).toBe("kept");
+  expect(await connectionTo(async () => ({ status: 404 }))).toBe("close");
   expect(await connectionTo(serverOf("theirs"), "http://10.0.0.1:1")).toBe("kept");
 });
 

@@ -58,6 +58,7 @@ export class MemberDuties {
       waitingFor: this.#reconciler.waitingFor,
       steps: steps.recent,
       rivals: this.#watch.rivals,
+      isMoving: this.#move.isPending || undefined,
     };
   }
 

@@ -31,8 +31,6 @@ export class Redials {
   }
 
   #isPeer(contact: Contact): boolean {
-    // A member without --join does not tell its cluster.
-    if (contact.kind === "unmanaged") return this.#clusterId !== undefined;
     const claim = claimAt(contact);
     if (claim === undefined || idOf(claim.clusterId) !== this.#clusterId) return false;
     const others = tableOf(claim).filter(({ id }) => id !== idOf(claim.id));
