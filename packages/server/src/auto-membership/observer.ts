@@ -1,5 +1,6 @@
 /** What a leader has seen of members and applicants during one term. A new leader starts every clock again. */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import type { Member } from "../member/member.js";
 import { hexId } from "../peers/identity.js";
@@ -120,7 +121,10 @@ export class Observer {
   #noteUnreachable(contacts: readonly { readonly url: string; readonly error: string }[]): void {
     for (const { url, error } of contacts) {
       if (this.#unreachableUrls.includes(url)) continue;
-      this.#member.logger.log("warn", "automatic membership: failed to reach a new member", { url, error });
+      this.#member.logger.log("warn", "automatic membership: failed to reach a new member", {
+        url: shownUrl(url),
+        error,
+      });
     }
     this.#unreachableUrls = contacts.map(({ url }) => url);
   }

@@ -3,6 +3,7 @@
  * configuration change, which members of any release can apply.
  */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import { addMemberChange, type ConfChange, promoteMemberChange, removeMemberChange } from "@etcd-ts/store";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
@@ -104,7 +105,12 @@ export class Reconciler {
 
   async #change(step: ChangeKind, subject: Candidate): Promise<void> {
     const { logger } = this.#member;
-    const fields = { step, "member-id": hexId(subject.id), name: subject.name, "peer-urls": subject.peerUrls };
+    const fields = {
+      step,
+      "member-id": hexId(subject.id),
+      name: subject.name,
+      "peer-urls": subject.peerUrls.map(shownUrl),
+    };
     logger.log("info", "automatic membership: proposing a step", fields);
     const refusal = await this.#propose(changeFor(step, subject));
     if (refusal === undefined) return this.#parts.steps.record(step, subject);

@@ -7,6 +7,7 @@
  */
 
 import { decodeUtf8 } from "@etcd-ts/api";
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { InitialCluster, Member } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import { difference, isSameText } from "../config/peer-urls.js";
@@ -36,7 +37,7 @@ export async function fetchCluster(
     const response = await env.network
       .post({ url: `${url}/members`, method: "GET", headers: {}, timeoutMs: options.timeoutMs, responseBytesMax })
       .catch((error: unknown) => {
-        const fields = { address: `${url}/members`, error: String(error) };
+        const fields = { address: `${shownUrl(url)}/members`, error: String(error) };
         if (options.logsFailures) env.logger.log("warn", "failed to get cluster response", fields);
         return undefined;
       });
@@ -142,7 +143,7 @@ async function nameIn(env: Env, configured: InitialCluster, { id, peerUrls }: Me
     last = await difference(env, peerUrls, urls);
     if (last === undefined) return name;
   }
-  const which = `(${hexId(id)}, [${peerUrls.join(" ")}])`;
+  const which = `(${hexId(id)}, [${peerUrls.map(shownUrl).join(" ")}])`;
   throw new BootstrapError(
     `error validating peerURLs: PeerURLs: no match found for existing member ${which}, last resolver error (${last})`,
   );
