@@ -1,6 +1,6 @@
 /** No output of a log stops a member or a proxy, or keeps it from ending. */
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
@@ -103,6 +103,23 @@ test("a member starts with a full log volume, and logs whole lines when there is
   await logMuch(1);
   const messages = () => parsed(fs.readFileSync(`${volume}/log`, "utf8")).map(({ msg }) => msg);
   await expect.poll(messages, patience).toEqual(expect.arrayContaining(["dropped log lines", "updated member"]));
+});
+
+test("the threads of log files fit into a limited address space", async () => {
+  program.start({ "log-outputs": "stderr,first,second" }, shell('ulimit -v 2000000; exec "$@" 2>errors'));
+  await serves();
+  await logMuch(1);
+  await expect.poll(() => fs.readFileSync(pathOf("second"), "utf8"), patience).toContain("updated member");
+});
+
+test.each([
+  ["an embedding program keeps its exit code", "", 7],
+  ["a program of ours is killed", "exit.killIfLogBlocksExit();", "SIGKILL"],
+])("when a log's thread does not end in time, %s", (_, setup, expected) => {
+  const script = `import * as exit from "${new URL("../../packages/server/dist/platform/log/exit.js", import.meta.url)}";
+    ${setup} exit.logThreads.add({ close() {}, isWorking: () => true }); process.exit(7);`;
+  const { status, signal } = spawnSync(process.execPath, ["--input-type=module", "--eval", script]);
+  expect(status ?? signal).toBe(expected);
 });
 
 test("a proxy whose standard error is not read serves and ends", async () => {

@@ -7,7 +7,7 @@
 import { type Command, type Invocation, nodeIo, runProgram } from "@etcd-ts/cli";
 import { withoutSecrets } from "@etcd-ts/cli/internal";
 import { ignoreUnusedSignals } from "@etcd-ts/cli/signals";
-import { endBySignal, printText } from "@etcd-ts/server/internal";
+import { endBySignal, killIfLogBlocksExit, printText } from "@etcd-ts/server/internal";
 import { consoleCommand } from "./console/command.js";
 import { grpcProxyCommand } from "./grpc/command.js";
 import { proxyLogger } from "./logger.js";
@@ -28,5 +28,6 @@ const root: Command<Invocation> = {
 const program = { root, execute: (run: (invocation: Invocation) => Promise<void>, made: Invocation) => run(made) };
 const io = Object.assign(nodeIo(), { error: (text: string) => printText("stderr", withoutSecrets(text)) });
 ignoreUnusedSignals();
+killIfLogBlocksExit();
 for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => endBySignal(signal));
 void runProgram(program, process.argv.slice(2), io).then((exitCode) => process.exit(exitCode));

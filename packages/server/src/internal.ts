@@ -67,7 +67,7 @@ export { createNodeEnv, damagePorts } from "./platform/env.js";
 export { nodeGzip } from "./platform/gzip.js";
 export { memoryBytes } from "./platform/host.js";
 export { type IssuedCertificate, issueCertificate } from "./platform/issue-certificate.js";
-export { endBySignal, flushLogs } from "./platform/log/exit.js";
+export { endBySignal, flushLogs, killIfLogBlocksExit } from "./platform/log/exit.js";
 export { createNodeLogger } from "./platform/log/logger.js";
 export { printText } from "./platform/log/writers.js";
 export { processFacts } from "./platform/process-facts.js";

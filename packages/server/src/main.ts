@@ -16,7 +16,7 @@ import { blockingCalls, offLoopCalls } from "./platform/file-calls.js";
 import { fileThreads } from "./platform/file-threads.js";
 import { setHeapGrowth } from "./platform/heap-growth.js";
 import { defaultHost } from "./platform/host.js";
-import { endBySignal } from "./platform/log/exit.js";
+import { endBySignal, killIfLogBlocksExit } from "./platform/log/exit.js";
 import { printText } from "./platform/log/writers.js";
 import { memoryLimits } from "./platform/memory-limits.js";
 import { serverVersion } from "./version.js";
@@ -26,6 +26,7 @@ const fileThreadsDelayMs = 250;
 /** A function of its own, since what is bundled for `require` cannot use top-level await. */
 async function main(): Promise<void> {
   ignoreUnusedSignals();
+  killIfLogBlocksExit();
   const start = { argv: process.argv.slice(2), environment: process.env };
   // The member is loaded once there is one to run, and the file's parser, a sixth of all, only for a file.
   const parser = configFilePath(start) === "" ? undefined : await import("./config/config-file.js");

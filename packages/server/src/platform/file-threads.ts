@@ -8,15 +8,13 @@
 
 import { clearTimeout, setTimeout } from "@etcd-ts/grpc/internal";
 import { type Call, FileThread, type Job, type SyncTimes, type Write } from "./file-thread.js";
-import { availableAddressSpace } from "./lmdb-map-size.js";
+import { hasRoomForThread } from "./lmdb-map-size.js";
 
 /** Appends may start more, so that no WAL waits for another. Each WAL has one append at a time. */
 const threadsMax = 4;
 /** A call that has waited this long starts another thread, which takes about as long. */
 const waitMsMax = 25;
 const idleMsMax = 10_000;
-/** V8 aborts when a thread gets no address space, and the database and its commit thread need some too. */
-const addressSpaceBytesMin = 2 ** 30;
 
 export class FileThreads {
   #threads: FileThread[] = [];
@@ -89,7 +87,7 @@ export class FileThreads {
   }
 
   #grow(): void {
-    if (this.#threads.at(-1)?.state === "starting" || availableAddressSpace() < addressSpaceBytesMin) return;
+    if (this.#threads.at(-1)?.state === "starting" || !hasRoomForThread()) return;
     try {
       this.#threads.push(new FileThread(this.#onChange));
     } catch {

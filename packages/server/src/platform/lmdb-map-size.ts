@@ -33,6 +33,11 @@ export function checkAddressSpace(mapBytes: number, availableBytes: number = ava
   );
 }
 
+/** V8 aborts when a thread gets no address space, and the database and its commit thread need some too. */
+export function hasRoomForThread(): boolean {
+  return availableAddressSpace() >= 2 ** 30;
+}
+
 /** Infinite where there is no limit, or the system does not report it. */
 export function availableAddressSpace(): number {
   try {

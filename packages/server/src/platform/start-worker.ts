@@ -1,10 +1,13 @@
-/** Starts the program of a storage thread. */
+/** Starts the program of a thread. */
 
 import { Worker, type WorkerOptions } from "node:worker_threads";
 
+/** By default V8 reserves up to 512 MiB of address space for each thread's code, and aborts where `ulimit -v` leaves less. */
+const codeRangeSizeMb = 32;
+
 export function startWorker(file: string, given: WorkerOptions): Worker {
   // Options of the process such as --input-type, or conditions that select sources, do not apply to this file.
-  const options = { ...given, execArgv: [] };
+  const options = { ...given, execArgv: [], resourceLimits: { codeRangeSizeMb, ...given.resourceLimits } };
   if (file.endsWith(".cjs") || process.features.require_module !== true) return new Worker(file, options);
   // Node reads an imported ES module on its pool, which may be full, and a required one on the thread itself.
   return new Worker(`require(${JSON.stringify(file)})`, { ...options, eval: true });

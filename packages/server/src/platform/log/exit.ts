@@ -1,7 +1,5 @@
 /** Gives the logs two seconds when the process ends, and keeps an output that hangs from holding up the end. */
 
-import { isMainThread } from "node:worker_threads";
-
 export const flushMsMax = 2000;
 /** A thread that has not closed its output after this time is blocked in the kernel. */
 const closeMsMax = 2000;
@@ -18,6 +16,12 @@ export interface LogThread {
 }
 
 let isListening = false;
+let mayKill = false;
+
+/** Only our own programs call this. One that embeds a member keeps its exit code, and waits as for a write of its own. */
+export function killIfLogBlocksExit(): void {
+  mayKill = true;
+}
 
 /** A set that the end of the process has to attend to. */
 function attendedSet<Item>(items: Set<Item>): Pick<Set<Item>, "add" | "delete"> {
@@ -67,7 +71,7 @@ export function waitUntil(condition: () => boolean, waitMsMax: number): boolean 
 function onExit(code: number): void {
   flushLogs();
   for (const thread of threads) thread.close();
-  if (waitUntil(() => ![...threads].some((thread) => thread.isWorking()), closeMsMax) || !isMainThread) return;
+  if (waitUntil(() => ![...threads].some((thread) => thread.isWorking()), closeMsMax) || !mayKill) return;
   // Node would wait for the blocked thread for ever. Only a signal ends the process without it.
   const listeners = process.listeners("exit");
   for (const listener of listeners.slice(listeners.indexOf(onExit) + 1)) listener(code);

@@ -1,7 +1,9 @@
 /** An output with a thread of its own (log.worker.ts), so that a call that hangs holds up nothing else. */
 
-import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { MessageChannel, type MessagePort, receiveMessageOnPort } from "node:worker_threads";
 import { workerFile } from "../bundled-file.js";
+import { hasRoomForThread } from "../lmdb-map-size.js";
+import { startWorker } from "../start-worker.js";
 import { type LogThread, logThreads, waitUntil } from "./exit.js";
 import type { Batch, Output } from "./output.js";
 import { openTarget, type Refusal, type Target, type ThreadData, type ThreadReport } from "./target.js";
@@ -72,12 +74,11 @@ export class ThreadOutput implements Output, LogThread {
 
   #start(): void {
     const file = workerFile("log");
-    if (file === undefined) return this.#continueLocally();
+    if (file === undefined || !hasRoomForThread()) return this.#continueLocally();
     const { port1, port2 } = new MessageChannel();
-    const worker = new Worker(file, {
+    const worker = startWorker(file, {
       workerData: { target: this.#target, port: port2 } satisfies ThreadData,
       transferList: [port2],
-      execArgv: [],
       resourceLimits: { maxYoungGenerationSizeMb: 2 },
     });
     this.#port = port1;
