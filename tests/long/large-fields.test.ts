@@ -9,6 +9,7 @@ import { request } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import { WebSocket } from "ws";
 import { type LargeField, largeFields, largeRequest, type RawCall, RawClient } from "../../harness/large-fields.js";
 import { Member } from "../../harness/member.js";
 import { repository } from "../../harness/repository.js";
@@ -164,6 +165,19 @@ test("requests that arrive interleaved on many connections", async () => {
   );
   const outcomes = await Promise.all(calls.map(({ outcome }) => outcome));
   expect(outcomes).toContain("response");
+  await expectUnharmed(outcomes);
+});
+
+test("WebSocket messages that are never finished", async () => {
+  const outcomes: string[] = [];
+  const part = Buffer.alloc(largestBytes, " ");
+  for (let i = 0; i < burstCalls; i++) {
+    const socket = new WebSocket(`ws://${member.endpoint}/v3/watch`, { generateMask: (mask) => mask.fill(0) });
+    socket.on("error", () => {}).on("close", () => outcomes.push("closed"));
+    await once(socket, "open");
+    await new Promise((resolve) => socket.send(part, { fin: false }, resolve));
+  }
+  expect(outcomes.length).toBeGreaterThan(burstCalls / 2);
   await expectUnharmed(outcomes);
 });
 

@@ -9,6 +9,7 @@ export { IdTable } from "./core/id-table.js";
 export { ChunkPool } from "./core/output.js";
 export { ServerConnection, type ServerConnectionConfig } from "./core/server-connection.js";
 export { TimerWheel } from "./core/timer-wheel.js";
+export { UploadBudget, type Uploader } from "./core/upload-budget.js";
 export { clientContexts, wasChainRefused, wasChainRefusedByAlert } from "./sockets/client-chain.js";
 export { type ClientTlsSettings, clientTlsSource } from "./sockets/client-tls.js";
 export { type DialTls, dial, httpDialer } from "./sockets/dial.js";

@@ -14,20 +14,14 @@ export class ByteBudget {
 
   /** Returns false, and counts nothing, when there is no room. */
   take(bytes: number): boolean {
-    return this.resize(0, bytes);
+    if (bytes <= this.#smallBytesMax) return true;
+    if (this.#usedBytes >= this.#bytesMax) return false;
+    this.#usedBytes += bytes;
+    return true;
   }
 
   /** Gives back what one request holds. */
   release(bytes: number): void {
-    this.resize(bytes, 0);
-  }
-
-  /** Changes what one request holds. Returns false, and changes nothing, when it has no room to grow. */
-  resize(fromBytes: number, toBytes: number): boolean {
-    const othersBytes = this.#usedBytes - (fromBytes > this.#smallBytesMax ? fromBytes : 0);
-    const countedBytes = toBytes > this.#smallBytesMax ? toBytes : 0;
-    if (countedBytes > fromBytes && othersBytes >= this.#bytesMax) return false;
-    this.#usedBytes = othersBytes + countedBytes;
-    return true;
+    if (bytes > this.#smallBytesMax) this.#usedBytes -= bytes;
   }
 }

@@ -40,7 +40,7 @@ export class ReceiveWindows {
     this.giveBack(bytes);
     if (stream.remoteEnded || stream.closed) return;
     stream.unreturnedBytes += bytes;
-    if (stream.unreturnedBytes < this.#streamReturnBytes) return;
+    if (stream.unreturnedBytes < this.#streamReturnBytes || stream.isWindowWithheld) return;
     this.#control.windowUpdate(stream.id, stream.unreturnedBytes);
     stream.receiveWindow += stream.unreturnedBytes;
     stream.unreturnedBytes = 0;

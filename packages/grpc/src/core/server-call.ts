@@ -13,7 +13,6 @@ import {
   slowClient,
   tooLargeToSend,
 } from "../call.js";
-import type { ByteBudget } from "./byte-budget.js";
 import type { Http2Connection } from "./connection.js";
 import type { GrpcRequest } from "./grpc-request.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
@@ -23,6 +22,7 @@ import { ErrorCode, frameHeaderBytes, readUint32, writeUint32 } from "./protocol
 import { okFrame, type ResponseHead, responseHead, trailersBlock, trailersOnlyBlock } from "./response-head.js";
 import type { Http2Stream, StreamClosure, StreamSink } from "./stream.js";
 import type { TimerEntry, TimerWheel } from "./timer-wheel.js";
+import { smallUploadBytesMax, type UploadBudget, type Uploader } from "./upload-budget.js";
 
 export interface ServerCallConfig {
   readonly connection: Http2Connection;
@@ -33,7 +33,7 @@ export interface ServerCallConfig {
   readonly onError: OnError | undefined;
   /** See `ServerConnectionConfig`. */
   readonly refusal?: (() => string | undefined) | undefined;
-  readonly partialMessages?: ByteBudget | undefined;
+  readonly partialMessages?: UploadBudget | undefined;
 }
 
 const deadlineStatus: Status = { code: StatusCode.deadlineExceeded, message: "context deadline exceeded" };
@@ -74,6 +74,8 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #unconsumedBytes = 0;
   /** What the connection counts as held for this call. */
   #countedBytes = 0;
+  /** It is made for the first large message. */
+  #uploader: Uploader | undefined;
   /** Set while the handler has the call. */
   #observer: CallObserver | undefined;
   /** The observer's handle for this call. */
@@ -277,6 +279,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
   #receive(bytes: Uint8Array, start: number, end: number, endStream: boolean): void {
     const size = end - start;
     this.#unconsumedBytes += size;
+    if (this.ended) return this.#giveBack();
     if (this.#reader === undefined && !this.#paused && isWholeMessage(bytes, start, end, this.#sizeMax)) {
       this.#delivering = true;
       this.onMessage(bytes.subarray(start + messagePrefixBytes, end));
@@ -441,15 +444,27 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     const held = this.#reader?.heldBytes ?? 0;
     if (held === this.#countedBytes) return;
     const { connection, partialMessages } = this.#config;
-    const connectionBytes = connection.partialMessageBytes + held - this.#countedBytes;
-    const fitsConnection = connectionBytes <= connection.limits.partialMessageBytesMax;
-    if (fitsConnection && partialMessages?.resize(this.#countedBytes, held) !== false) {
-      connection.partialMessageBytes = connectionBytes;
-      this.#countedBytes = held;
-    } else {
-      connection.reportLimit("partial-messages");
-      this.#refuse({ code: StatusCode.resourceExhausted, message: "grpc: too many unfinished messages" });
-    }
+    connection.partialMessageBytes += held - this.#countedBytes;
+    this.#countedBytes = held;
+    if (connection.partialMessageBytes > connection.limits.partialMessageBytesMax) return this.#refuseUnfinished();
+    if (held > smallUploadBytesMax) this.#uploader ??= this.#newUploader();
+    if (this.#uploader !== undefined) partialMessages?.hold(this.#uploader, held);
+  }
+
+  #newUploader(): Uploader {
+    return {
+      setWaiting: (isWaiting) => {
+        this.#stream.isWindowWithheld = isWaiting;
+        this.#config.connection.consume(this.#stream, 0);
+      },
+      refuse: () => this.#refuseUnfinished(),
+    };
+  }
+
+  #refuseUnfinished(): void {
+    this.#reader = undefined;
+    this.#config.connection.reportLimit("partial-messages");
+    this.#refuse({ code: StatusCode.resourceExhausted, message: "grpc: too many unfinished messages" });
   }
 
   #halfClose(): void {
@@ -515,7 +530,7 @@ export class GrpcServerCall implements ServerCall, StreamSink, TimerEntry {
     const { connection, timers } = this.#config;
     timers.cancel(this);
     connection.partialMessageBytes -= this.#countedBytes;
-    if (this.#countedBytes > 0) this.#config.partialMessages?.release(this.#countedBytes);
+    if (this.#uploader !== undefined) this.#config.partialMessages?.hold(this.#uploader, 0);
     this.#countedBytes = 0;
     this.#stream.owedSinceMs = -1;
     if (!this.#delivering) this.#giveBack();

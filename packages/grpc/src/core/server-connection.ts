@@ -1,7 +1,6 @@
 /** The server's end of a connection: opens calls and plain HTTP exchanges on the streams that clients open. */
 import type { OnError, PeerInfo } from "../call.js";
 import type { HttpHandler } from "../http.js";
-import type { ByteBudget } from "./byte-budget.js";
 import { type ConnectionRole, Http2Connection } from "./connection.js";
 import {
   type GrpcRequest,
@@ -22,6 +21,7 @@ import type { OutputLoad } from "./send-scheduler.js";
 import { GrpcServerCall, type ServerCallConfig } from "./server-call.js";
 import type { Http2Stream } from "./stream.js";
 import type { TimerWheel } from "./timer-wheel.js";
+import type { UploadBudget } from "./upload-budget.js";
 
 export interface ServerConnectionConfig {
   readonly services: GrpcServices;
@@ -31,7 +31,7 @@ export interface ServerConnectionConfig {
   readonly pool: ChunkPool;
   readonly load?: OutputLoad;
   /** @internal Limits the incomplete messages of all connections together. */
-  readonly partialMessages?: ByteBudget | undefined;
+  readonly partialMessages?: UploadBudget | undefined;
   readonly timers: TimerWheel;
   readonly gunzip: Gunzip | undefined;
   readonly peer: PeerInfo;

@@ -64,6 +64,8 @@ export class Http2Stream {
   receiveWindow: number;
   /** Received, consumed, and not yet given back by WINDOW_UPDATE. */
   unreturnedBytes = 0;
+  /** @internal The stream's window is not given back for now. The connection's is, so other streams go on. */
+  isWindowWithheld = false;
   /** Bytes of body that content-length still promises; −1 = it said nothing. */
   contentBytesLeft = -1;
   /** After an early response the server keeps reading the request, and does not reset the stream. */

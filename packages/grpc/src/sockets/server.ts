@@ -5,12 +5,12 @@ import type { Server as HttpServer } from "node:http";
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import type { OnError, ServiceTable } from "../call.js";
-import type { ByteBudget } from "../core/byte-budget.js";
 import type { Http2Connection } from "../core/connection.js";
 import { type GrpcServices, grpcServices } from "../core/grpc-request.js";
 import { type ConnectionLimits, type LimitName, serverLimits } from "../core/limits.js";
 import { ErrorCode } from "../core/protocol.js";
 import { ServerConnection } from "../core/server-connection.js";
+import type { UploadBudget } from "../core/upload-budget.js";
 import type { HttpHandler } from "../http.js";
 import type { ResponseGate, ResponseHolder } from "../response-gate.js";
 import { BoundPort, type PortPlace } from "./bound-port.js";
@@ -53,7 +53,7 @@ export interface GrpcServerOptions {
   /** Counts the bytes that are held for clients. While it keeps others waiting, clients that do not read are closed. */
   readonly responseGate?: ResponseGate;
   /** @internal Limits the incomplete messages of all connections together. */
-  readonly partialMessages?: ByteBudget | undefined;
+  readonly partialMessages?: UploadBudget | undefined;
   /** @deprecated Use `responseGate`. */
   readonly answers?: ResponseGate;
   /** Called whenever a client reaches a limit, with the client's IP address. */

@@ -8,6 +8,7 @@ import { clientPreface } from "../core/protocol.js";
 import type { OutputLoad } from "../core/send-scheduler.js";
 import { ServerConnection } from "../core/server-connection.js";
 import { TimerWheel } from "../core/timer-wheel.js";
+import type { UploadBudget } from "../core/upload-budget.js";
 import type { HttpHandler } from "../http.js";
 import { concat, type Frame, FrameDescriber, settings, splitFrames } from "./frames.js";
 
@@ -20,6 +21,7 @@ export interface MemoryServerOptions {
   /** Its own when absent. */
   readonly wheel?: TimerWheel;
   readonly load?: OutputLoad;
+  readonly partialMessages?: UploadBudget;
   readonly onError?: OnError;
 }
 
@@ -49,6 +51,7 @@ export class MemoryServer {
         gunzip: options.gunzip,
         peer: options.peer ?? { address: "test:1", tls: false, commonName: undefined },
         ...(options.load && { load: options.load }),
+        partialMessages: options.partialMessages,
         onError: options.onError,
       },
       {

@@ -278,7 +278,7 @@ function httpHandler(
     gateway: config.enableGrpcGateway
       ? withWebSockets(
           createGateway({ ...gatewayOptions, budget: pressure, onTooLarge }),
-          webSocketAcceptor(2 * requestBytesMax, onTooLarge),
+          webSocketAcceptor(2 * requestBytesMax, onTooLarge, pressure),
           env.logger,
         )
       : undefined,

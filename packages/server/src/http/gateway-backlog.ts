@@ -4,14 +4,14 @@
  */
 
 import type { PeerInfo, ResponseGate, ResponseHolder } from "@etcd-ts/grpc";
-import type { ByteBudget } from "@etcd-ts/grpc/internal";
+import type { UploadBudget } from "@etcd-ts/grpc/internal";
 
 export interface GatewayBudget {
   readonly responseGate: Pick<ResponseGate, "add" | "holders">;
   /** Called when responses are given up because their client does not read. */
   reportUnread(peer: PeerInfo): void;
   /** @internal Limits the request bodies that are being received or converted. */
-  readonly partialMessages?: ByteBudget;
+  readonly partialMessages?: UploadBudget;
   /** @internal */
   reportLimit?(limit: "partial-messages", address: string): void;
 }

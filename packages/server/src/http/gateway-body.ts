@@ -84,6 +84,7 @@ export class WholeBody implements HttpBodyReceiver {
     this.#call = call;
     this.#reader = reader;
     this.#handle = handle;
+    call.onBodyRefused(() => this.#chunks.splice(0));
   }
 
   onData(bytes: Uint8Array): void {
@@ -97,6 +98,7 @@ export class WholeBody implements HttpBodyReceiver {
 
   onEnd(): void {
     if (this.#call.ended) return;
+    this.#call.countBody(this.#bytes, { hasArrived: true });
     this.#reader.read(concatBytes(this.#chunks.splice(0)), (request) => {
       this.#call.countBody(0);
       if (request instanceof Uint8Array) this.#handle(request);
@@ -123,6 +125,7 @@ export class StreamBody implements HttpBodyReceiver {
     this.#call = call;
     this.#reader = reader;
     this.#values = new JsonValueSplitter(reader.textBytesMax);
+    call.onBodyRefused(() => this.#values.clear());
   }
 
   open(receiver: StreamReceiver): void {
@@ -161,7 +164,7 @@ export class StreamBody implements HttpBodyReceiver {
       isLater = true;
       if (this.#isBusy) this.#call.holdBody(true);
     }
-    this.#call.countBody(this.#values.heldBytes + (this.#isBusy ? this.#busyBytes : 0));
+    this.#call.countBody(this.#values.heldBytes + (this.#isBusy ? this.#busyBytes : 0), { hasArrived: this.#isBusy });
     if (this.#call.ended) this.#values.clear();
   }
 

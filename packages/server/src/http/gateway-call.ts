@@ -16,6 +16,7 @@ import {
   sizeOfPieces,
   slowClient,
 } from "@etcd-ts/grpc";
+import type { Uploader } from "@etcd-ts/grpc/internal";
 import type { Timer } from "../env.js";
 import type { ConnectionBacklog, GatewayBudget, HeldResponse } from "./gateway-backlog.js";
 import type { CallHead } from "./gateway-metadata.js";
@@ -87,7 +88,10 @@ export class GatewayCall implements ServerCall, HeldResponse {
   readonly #response: JsonResponse;
   readonly #backlog: ConnectionBacklog | undefined;
   readonly #budget: GatewayBudget | undefined;
-  #bodyBytes = 0;
+  readonly #uploader: Uploader;
+  #waitsForRoom = false;
+  #isBodyHeld = false;
+  #dropBody: () => void = () => undefined;
   readonly #setTimer: GatewayCallOptions["setTimer"];
   #observer: CallObserver | undefined;
   /** The observer's handle for this call; undefined until the observer has been notified. */
@@ -111,6 +115,11 @@ export class GatewayCall implements ServerCall, HeldResponse {
     const shape = { typeName: method.response.typeName, headers: responseHeaders, streaming: method.serverStreaming };
     this.#backlog = backlog;
     this.#budget = budget;
+    this.#uploader = {
+      // A paused HTTP/2 exchange uses up the window of its whole connection.
+      setWaiting: exchange.protocol === "HTTP/1.1" ? (isWaiting) => this.#setWaiting(isWaiting) : undefined,
+      refuse: () => this.#refuseUnfinished(),
+    };
     this.#response = new JsonResponse(exchange, shape, tools, {
       onDrain: () => {
         if (!this.ended) this.#onDrain();
@@ -210,21 +219,38 @@ export class GatewayCall implements ServerCall, HeldResponse {
     this.#onCancel(status);
   }
 
-  /** Sets how much of the request body is in memory. Ends the call if the server has no room for that. */
-  countBody(bytes: number): void {
+  /** Sets how much of the request body is in memory. When the server is short of room, the client waits or the call ends. */
+  countBody(bytes: number, { hasArrived = false }: { readonly hasArrived?: boolean } = {}): void {
     if (this.ended) return;
-    if (this.#budget?.partialMessages?.resize(this.#bodyBytes, bytes) !== false) {
-      this.#bodyBytes = bytes;
-      return;
-    }
+    this.#budget?.partialMessages?.hold(this.#uploader, bytes);
+    if (hasArrived) this.#budget?.partialMessages?.markArrived(this.#uploader);
+  }
+
+  /** The callback frees the body of a call that has lost its room. */
+  onBodyRefused(callback: () => void): void {
+    this.#dropBody = callback;
+  }
+
+  #refuseUnfinished(): void {
+    this.#dropBody();
     this.#budget?.reportLimit?.("partial-messages", this.peer.address);
     this.refuse({ code: StatusCode.resourceExhausted, message: "grpc: too many unfinished messages" });
   }
 
+  #setWaiting(isWaiting: boolean): void {
+    this.#waitsForRoom = isWaiting;
+    this.#controlBody();
+  }
+
   /** Lets no more of the body come while what has come is being read. */
   holdBody(isHeld: boolean): void {
-    if (isHeld) this.#exchange.pauseReceiving();
-    else if (!this.#receivingPaused) this.#exchange.resumeReceiving();
+    this.#isBodyHeld = isHeld;
+    this.#controlBody();
+  }
+
+  #controlBody(): void {
+    if (this.#isBodyHeld || this.#waitsForRoom || this.#receivingPaused) this.#exchange.pauseReceiving();
+    else this.#exchange.resumeReceiving();
   }
 
   pauseReceiving(): void {
@@ -235,7 +261,7 @@ export class GatewayCall implements ServerCall, HeldResponse {
   resumeReceiving(): void {
     if (!this.#receivingPaused) return;
     this.#receivingPaused = false;
-    this.#exchange.resumeReceiving();
+    this.#controlBody();
     this.#onResume();
   }
 

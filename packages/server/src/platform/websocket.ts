@@ -2,11 +2,22 @@
 
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import type { Uploader } from "@etcd-ts/grpc/internal";
 import type { WebSocket, WebSocketServer } from "ws";
+import type { GatewayBudget } from "../http/gateway-backlog.js";
 import type { AcceptWebSocket, WebSocketListener, WebSocketPort } from "../http/websocket.js";
 
+type Budget = Pick<GatewayBudget, "partialMessages" | "reportLimit">;
+
+/** A client's control frame has two bytes and a mask before its payload. Source: RFC 6455 §5.2. */
+const controlHeaderBytes = 6;
+
 /** A client that sends a message above `messageBytesMax` is closed with status 1009, and its address is reported. */
-export function webSocketAcceptor(messageBytesMax: number, onTooLarge?: (address: string) => void): AcceptWebSocket {
+export function webSocketAcceptor(
+  messageBytesMax: number,
+  onTooLarge?: (address: string) => void,
+  budget: Budget = {},
+): AcceptWebSocket {
   let loading: Promise<WebSocketServer> | undefined;
   return async (connection, open) => {
     const socket = connection.socket as Socket;
@@ -17,6 +28,7 @@ export function webSocketAcceptor(messageBytesMax: number, onTooLarge?: (address
         webSocket.on("error", ({ code }: NodeJS.ErrnoException) => {
           if (code === "WS_ERR_UNSUPPORTED_MESSAGE_LENGTH") onTooLarge?.(address);
         });
+        countPartialMessages(webSocket, socket, budget);
         socket.resume();
         connect(webSocket, socket, open(portOf(webSocket, socket)));
       });
@@ -37,6 +49,31 @@ async function createServer(maxPayload: number): Promise<WebSocketServer> {
     autoPong: false,
     handleProtocols: (offered) => offered.has("Bearer") && "Bearer",
   });
+}
+
+/** The library does not say what it holds, so the bytes since the last message are counted. That may miss one chunk. */
+function countPartialMessages(webSocket: WebSocket, socket: Socket, budget: Budget): void {
+  let heldBytes = 0;
+  const uploader: Uploader = {
+    setWaiting: undefined,
+    refuse() {
+      budget.reportLimit?.("partial-messages", socket.remoteAddress ?? "");
+      webSocket.terminate();
+    },
+  };
+  const release = (): void => {
+    heldBytes = 0;
+    budget.partialMessages?.hold(uploader, 0);
+  };
+  const skip = (payload: Buffer): void => {
+    heldBytes = Math.max(0, heldBytes - controlHeaderBytes - payload.length);
+  };
+  // The library parses each chunk between these two listeners.
+  socket.prependListener("data", (chunk: Buffer) => {
+    heldBytes += chunk.length;
+  });
+  socket.on("data", () => budget.partialMessages?.hold(uploader, socket.destroyed ? 0 : heldBytes));
+  webSocket.on("message", release).on("close", release).on("ping", skip).on("pong", skip);
 }
 
 function portOf(webSocket: WebSocket, socket: Socket): WebSocketPort {

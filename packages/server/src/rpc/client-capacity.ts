@@ -1,7 +1,6 @@
 /** How much a process can hold for its clients, derived from its file and memory limits. */
 
 import { responseBudget } from "@etcd-ts/grpc";
-import { ByteBudget } from "@etcd-ts/grpc/internal";
 
 /** Files that a member keeps for itself. Source: etcd embed/etcd.go, reservedInternalFDNum. */
 const reservedFiles = 150;
@@ -27,7 +26,7 @@ export function connectionBacklogBytesMax(memoryBytes: number): number {
 }
 
 /** The requests that are still arriving, over gRPC or as JSON, share a quarter of the memory that the program leaves. */
-export function partialMessageBudget(memoryBytes: number): ByteBudget {
+export function partialMessageBytesMax(memoryBytes: number): number {
   const programBytes = 128 << 20;
-  return new ByteBudget({ bytesMax: Math.max(32 << 20, (memoryBytes - programBytes) / 4), smallBytesMax: 32 << 10 });
+  return Math.max(32 << 20, (memoryBytes - programBytes) / 4);
 }

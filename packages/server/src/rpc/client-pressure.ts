@@ -10,13 +10,13 @@ import {
   responseBudget,
   type ServerCall,
 } from "@etcd-ts/grpc";
-import type { ByteBudget } from "@etcd-ts/grpc/internal";
+import { UploadBudget } from "@etcd-ts/grpc/internal";
 import type { Env } from "../env.js";
 import { type ClientLimit, LimitLog, limitMessages } from "../observability/limit-log.js";
 import { LabelledNumbers } from "../observability/metrics/labelled.js";
 import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
 import { schedulerOf } from "../scheduler/scheduler.js";
-import { partialMessageBudget } from "./client-capacity.js";
+import { partialMessageBytesMax } from "./client-capacity.js";
 import type { ResponseBudget } from "./context.js";
 
 export type PressureMetrics = Pick<
@@ -34,7 +34,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
   /** Counts the responses that are held for clients. */
   readonly responseGate: ResponseGate;
   /** @internal */
-  readonly partialMessages: ByteBudget;
+  readonly partialMessages: UploadBudget;
   readonly #env: Pick<Env, "clock" | "logger">;
   readonly #metrics: PressureMetrics;
   readonly #log: LimitLog;
@@ -44,7 +44,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
     this.#env = env;
     this.#metrics = metrics;
     this.#log = new LimitLog(env, metrics);
-    this.partialMessages = partialMessageBudget(memoryBytes);
+    this.partialMessages = new UploadBudget(env.clock, partialMessageBytesMax(memoryBytes));
     const { clock } = env;
     const queue = schedulerOf(clock)?.queues.bulk ?? clock;
     const gateClock: GateClock = {
