@@ -37,5 +37,4 @@ export {
   type RestorePoint,
 } from "./restoring.js";
 export type { BackupSource } from "./source-member.js";
-export type { Provenance } from "./succession.js";
 export { type BackupOptions, type BackupReport, CopyError, type TakenBackup, takeBackup } from "./take-backup.js";

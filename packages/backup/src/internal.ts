@@ -8,3 +8,4 @@ export { candidatesText } from "./moment-at-time.js";
 export { storeDigestOf } from "./object-store.js";
 export { bumpForRestore } from "./revision-bump.js";
 export { removeAllScratch } from "./scratch.js";
+export type { Provenance } from "./succession.js";

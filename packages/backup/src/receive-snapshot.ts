@@ -16,7 +16,7 @@ export interface ReceiveOptions extends CallOptions {
 /** Returns the member's version, empty of old ones. Rejects unless what came has the checksum that came with it. */
 export async function receiveSnapshot(
   client: EtcdClient,
-  file: FileHandle | { appendFile(bytes: Uint8Array): Promise<void> } | { appendFile(bytes: Uint8Array): Promise<void> },
+  file: FileHandle | { appendFile(bytes: Uint8Array): Promise<void> },
   { onProgress, ...options }: ReceiveOptions = {},
 ): Promise<string> {
   let version = "";
