@@ -17,17 +17,28 @@ const canMount = spawnSync("unshare", ["--mount", "sh", "-c", mount, tmpdir()]).
 test.skipIf(!canMount).concurrent.for([
   ["--backup-url", []],
   ["--backup-dir", ["--backup-interval", "1s", "--backup-copy-command", "cat > /dev/null"]],
+  ["--restore-from", []],
 ] as const)("a member whose %s hangs writes, signs users in and exits", async ([flag, more], { onTestFinished }) => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-mount-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
+  const isReplica = flag === "--restore-from";
+  const store = isReplica ? mkdtempSync(join(tmpdir(), "etcd-mount-")) : directory;
+  if (isReplica) onTestFinished(() => rmSync(store, { recursive: true }));
+  const flags = ["--log-level=info", isReplica ? "--backup-url" : flag, store, ...more];
   // As PID 1 the member cannot end by a signal, and Node waits for its threads. One call would fill this pool.
   const member = await Member.start({
     name: "mount",
     command: ["unshare", "--mount", "--pid", "--kill-child", process.execPath, join(repository, "bin/etcd")],
-    flags: ["--log-level=info", flag, directory, ...more],
+    flags,
     environment: { UV_THREADPOOL_SIZE: "1" },
   });
   onTestFinished(() => member.stop({ force: true }).then(() => member.close()));
+  if (isReplica) {
+    // Only a member that has data starts with an empty store.
+    await member.stop({ force: true });
+    flags.push(flag, directory);
+    await member.boot();
+  }
   const post = async (path: string, body: object) =>
     expect(await member.post(`/v3/${path}`, JSON.stringify(body))).toMatchObject({ status: 200 });
   while (!readFileSync(member.logFile, "utf8").includes("took a backup")) await delay(50);
@@ -44,8 +55,8 @@ test.skipIf(!canMount).concurrent.for([
   onTestFinished(() => void holder.kill());
   const [printed] = await Promise.race([once(holder.stdout, "data"), once(holder.stderr, "data")]);
   expect(String(printed)).toBe("\n");
-  // Several backups become due meanwhile.
-  for (let i = 0; i < 20; i++) {
+  // Several backups become due meanwhile. A replica is read every ten seconds.
+  for (let i = 0; i < (isReplica ? 70 : 20); i++) {
     await post("kv/put", { key: "a2V5", value: Buffer.alloc(200_000).toString("base64") });
     await delay(200);
   }

@@ -5,7 +5,7 @@ export { type Presence, presenceAfter } from "./current/presence.js";
 export { OtherHistoryError } from "./error.js";
 export { isolateDirectory } from "./files.js";
 export { candidatesText } from "./moment-at-time.js";
-export { storeDigestOf } from "./object-store.js";
+export { directoryAt, storeDigestOf } from "./object-store.js";
 export { bumpForRestore } from "./revision-bump.js";
 export { removeAllScratch } from "./scratch.js";
 export type { Provenance } from "./succession.js";

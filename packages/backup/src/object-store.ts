@@ -75,6 +75,16 @@ export function parseStoreUrl(text: string): StoreAddress {
   return { kind: "s3", bucket, prefix, endpoint, region, isPathStyle };
 }
 
+/** Returns undefined for a bucket, and for a location that is not valid. */
+export function directoryAt(url: string): string | undefined {
+  try {
+    const address = parseStoreUrl(url);
+    return address.kind === "directory" ? address.path : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** A digest by which members compare their stores. It is the same for different spellings of one location. */
 export function storeDigestOf(url: string): string {
   const address = parseStoreUrl(url);

@@ -29,8 +29,11 @@ export async function openContinuousBackup(
   const repository = await Repository.open(backupUrl, { recipients, scratchParent }).catch((error: Error) => {
     throw new BootstrapError(`cannot use --backup-url: ${error.message}`);
   });
-  const { isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
-  let release: (() => void) | undefined;
+  const { directoryAt, isolateDirectory, storeDigestOf } = await import("@etcd-ts/backup/internal");
+  let releases: readonly (() => void)[] = [];
+  const release = (): void => {
+    for (const each of releases) each();
+  };
   let shipper: BackupShipper | undefined;
   let isStopped = false;
   return {
@@ -71,8 +74,8 @@ export async function openContinuousBackup(
           if (scratchParent !== undefined) await disk.remove(scratchParent);
         },
       });
-      const { directory } = repository.store;
-      if (directory !== undefined) release = isolateDirectory(directory);
+      // The leader also reads `--restore-from`, to check that it keeps up.
+      releases = [backupUrl, config.restoreFrom ?? ""].flatMap((url) => directoryAt(url) ?? []).map(isolateDirectory);
       shipper.start();
     },
     stop: () => {
