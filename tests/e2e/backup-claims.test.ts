@@ -65,6 +65,23 @@ test("the continuous chain restores without a manual backup to a retired key", a
   ]);
 });
 
+test("a backup to another key expires nothing until the continuous backup has ended", async () => {
+  const other = [await identityToRecipient(await generateIdentity())];
+  const { ship, close } = await shipperOf();
+  const removedBy = async (recipients) => {
+    vi.setSystemTime(Date.now() + 2000);
+    return (await backUp({ keptMs: 1000, isFull: true }, recipients)).removed;
+  };
+  const removed = [];
+  for (const recipients of [key.recipients, key.recipients, other, other]) {
+    await put("a").then(ship);
+    removed.push(await removedBy(recipients));
+  }
+  expect(await stateAt()).toEqual(await stateOf(subject.client));
+  await close();
+  expect([...removed, await removedBy(other)]).toEqual([0, 1, 0, 0, 3]);
+});
+
 test.each([
   ["a crash", () => subject.restartWithoutJournal(), { revision: 2, candidateRevisions: { first: 2, last: 4 } }],
   ["an orderly restart", () => subject.stop().then(() => subject.start()), { revision: 3 }],

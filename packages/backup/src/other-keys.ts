@@ -4,9 +4,10 @@ import type { CancelSignal } from "@etcd-ts/client";
 import { type BackupFile, isLater } from "./backup-file.js";
 import { type History, historiesOf, lastRevision } from "./catalogue.js";
 import { peekHeader } from "./changes-file.js";
+import { readSignOfLife } from "./current/objects.js";
 import { isEncrypted } from "./encoding.js";
 import { EncryptedFileError, isUnreadable } from "./error.js";
-import { eachConcurrently } from "./repository.js";
+import { eachConcurrently, type Repository } from "./repository.js";
 
 export interface ReadableHistory {
   readonly history: History;
@@ -39,6 +40,24 @@ export async function withoutOtherKeys(whole: History, signal?: CancelSignal): P
     skipped.push(error.message);
   }
   return { history, skipped };
+}
+
+/**
+ * Whether a continuous backup, which may have other recipients, has shown life since the last single backup. A single backup then
+ * leaves the retention to it, so as not to remove the only full backup that the cluster's key decrypts.
+ */
+export async function mayHaveWriterWithOtherKey(
+  repository: Repository,
+  { id, chains }: History,
+  signal: CancelSignal | undefined,
+): Promise<boolean> {
+  const { store, proofKeys, isEncrypting } = repository;
+  if (!isEncrypting || (await readSignOfLife(store, id, signal))?.isRepeated !== true) return false;
+  for (const { state } of chains) {
+    const header = state && (await repository.headerOf({ ...state, kind: "state" }, signal));
+    if (header?.proof === undefined || !proofKeys.canExtend(header.proof)) return true;
+  }
+  return false;
 }
 
 async function keyErrorOf(file: BackupFile, signal: CancelSignal | undefined): Promise<EncryptedFileError | undefined> {

@@ -16,6 +16,7 @@ import { DirectoryStore } from "./directory-store.js";
 import { isEncrypted } from "./encoding.js";
 import { BackupError } from "./error.js";
 import { removeExpired, removeExpiredBefore, settleRetention } from "./expire.js";
+import { mayHaveWriterWithOtherKey } from "./other-keys.js";
 import { Pacer } from "./pacer.js";
 import type { ReceiveOptions } from "./receive-snapshot.js";
 import { claimHistory, writerOf } from "./records.js";
@@ -174,6 +175,9 @@ async function applyRetention(
     ...{ markBefore: own && markOf(before, member.source), markAfter: markOf(after, member.source) },
   };
   const keptMs = await settleRetention(repository.store, history, after, writer, signal);
+  // A member's schedule would take its own sign of life for another writer's.
+  if (options.member === undefined && (await mayHaveWriterWithOtherKey(repository, history, signal)))
+    return { keptMs, removed: 0 };
   const removed = await removeExpired(repository, history, keptMs ?? 0, signal);
   return { keptMs, removed: removed + (await removeExpiredBefore(repository, history, after, keptMs ?? 0, signal)) };
 }
