@@ -14,8 +14,9 @@ const member = (name, version = "3.7.5", build = undefined) => ({
   },
 });
 
-function severityOf(check, values, words = []) {
+function severityOf(check, values, words = [], backup = undefined) {
   const members = [member("m1")];
+  members[0].probe.view.backup = backup;
   const metrics = Object.entries(values).map(([name, value]) => `${name} ${value}\n`);
   const context = { state: { members, alarms: [] }, words: diagnosisWords, revision: 5, isAuthEnabled: false };
   return checkMetrics([{ member: members[0], metrics: metrics.join(""), arguments: words }], context, now * 1000)
@@ -117,4 +118,9 @@ test("control characters in a member's name do not reach the terminal", () => {
   });
   expect(text).toContain("a?[2J");
   expect(text).not.toContain("\u001b[2J");
+});
+
+test.each(["continuous", "scheduled"])("a %s backup is not healthy before its first success", (kind) => {
+  expect(severityOf("backup", {}, [], { kind })).toBe("warning");
+  expect(severityOf("backup", { etcd_ts_backup_last_success_timestamp_seconds: now }, [], { kind })).toBe("ok");
 });

@@ -171,7 +171,17 @@ function checkBackup(all: readonly Measured[], nowMs: number): readonly CheckRes
   if (highest("etcd_ts_backup_failures_total") > 0) {
     return [result("backup", "warning", "Every backup since the members started has failed.", step)];
   }
+  // The lag starts at 0, and a store that hangs causes no failure until its time limit.
+  if (all.some(takesBackups)) {
+    const wait = { text: "The first one may still be running. Run this command again in a minute.", commands: [] };
+    return [result("backup", "warning", "No backup has succeeded since the members started.", wait)];
+  }
   return [result("backup", "unknown", "No member reports a backup. Those that other programs take are not seen here.")];
+}
+
+function takesBackups({ member }: Measured): boolean {
+  const { view } = member.probe;
+  return view?.backup !== undefined && (view.backup.kind === "scheduled" || view.leader === view.id);
 }
 
 export function checkCertificates(certificates: readonly Validity[], nowMs: number): readonly CheckResult[] {
