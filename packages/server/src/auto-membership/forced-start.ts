@@ -3,6 +3,7 @@
  * flag that was left set would discard whatever they have committed without this member.
  */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { hexId } from "../peers/identity.js";
 import { replaceFile } from "../storage/backend/directory.js";
@@ -31,7 +32,8 @@ export function objectionToForce({ instance, ownUrls, isLeftOver, contacts }: Fo
     return "enough members for a quorum are running; remove the flag, or stop them first to discard their data";
   }
   const other = contacts.find((each) => each.kind === "starting" && (each.forcing ?? instance) !== instance);
-  if (other !== undefined) return `the member at ${other.url} is starting with it too; give it to one member only`;
+  if (other !== undefined)
+    return `the member at ${shownUrl(other.url)} is starting with it too; give it to one member only`;
   const others = contacts.filter(({ url }) => !ownUrls.includes(url));
   const emptyCount = others.filter(({ kind }) => kind === "waiting").length;
   if (!isLeftOver || emptyCount > others.length - emptyCount) return undefined;

@@ -3,6 +3,7 @@
  * shows that every founder has recorded the same. docs/internals/automatic-membership.md has the safety argument.
  */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Contact, Founding, WaitingStatus } from "./messages.js";
 
 export type FoundingStep =
@@ -14,11 +15,11 @@ export function nextFoundingStep(self: WaitingStatus, founders: readonly Contact
   const wait = (reason: string): FoundingStep => ({ kind: "wait", reason });
   const empty: (WaitingStatus & Contact)[] = [];
   for (const founder of founders) {
-    if (founder.kind === "silent") return wait(`founder ${founder.url} does not respond: ${founder.error}`);
-    if (founder.kind === "unmanaged") return wait(`founder ${founder.url} runs without --join`);
-    if (founder.kind !== "waiting") return wait(`founder ${founder.url} belongs to a cluster`);
+    if (founder.kind === "silent") return wait(`founder ${shownUrl(founder.url)} does not respond: ${founder.error}`);
+    if (founder.kind === "unmanaged") return wait(`founder ${shownUrl(founder.url)} runs without --join`);
+    if (founder.kind !== "waiting") return wait(`founder ${shownUrl(founder.url)} belongs to a cluster`);
     const obstacle = obstacleOf(founder, self, empty);
-    if (obstacle !== undefined) return wait(`founder ${founder.url} ${obstacle}`);
+    if (obstacle !== undefined) return wait(`founder ${shownUrl(founder.url)} ${obstacle}`);
     empty.push(founder);
   }
   if (!empty.some(({ id }) => id === self.id)) return wait("the founders have not founded the cluster yet");
@@ -28,7 +29,7 @@ export function nextFoundingStep(self: WaitingStatus, founders: readonly Contact
   };
   if (!isSame(self.agreed, founding)) return { kind: "agree", founding };
   const late = empty.find(({ agreed }) => !isSame(agreed, founding));
-  return late === undefined ? { kind: "found", founding } : wait(`founder ${late.url} has not agreed yet`);
+  return late === undefined ? { kind: "found", founding } : wait(`founder ${shownUrl(late.url)} has not agreed yet`);
 }
 
 /**
@@ -51,13 +52,21 @@ export function completedFounding(self: WaitingStatus, contacts: readonly Contac
     .find((founding) => founding?.ids.includes(self.id));
 }
 
+function shownSettings({ settings }: WaitingStatus): string {
+  return settings
+    .split(/(?=\b(?:https?|unixs?):\/\/)/)
+    .map(shownUrl)
+    .join("");
+}
+
 function obstacleOf(
   founder: WaitingStatus & Contact,
   self: WaitingStatus,
   earlier: readonly WaitingStatus[],
 ): string | undefined {
   if (!founder.isEmpty) return "holds the files of a former member";
-  if (founder.settings !== self.settings) return `has other settings (${founder.settings}, here ${self.settings})`;
+  if (founder.settings !== self.settings)
+    return `has other settings (${shownSettings(founder)}, here ${shownSettings(self)})`;
   if (!founder.peerUrls.includes(founder.url)) return "does not have that URL in --initial-advertise-peer-urls";
   if (earlier.some(({ name }) => name === founder.name)) return `has the name of another founder (${founder.name})`;
   const sharesUrl = earlier.some(({ peerUrls }) => peerUrls.some((url) => founder.peerUrls.includes(url)));

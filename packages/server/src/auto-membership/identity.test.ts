@@ -197,3 +197,13 @@ test.each([
 ])("the stored URL %s among the voters %j is replaced: %s", (url, voters, isReplaced) => {
   expect(hasLeftLocalUrl(self({ voters, urls: { 1: url } }))).toBe(isReplaced);
 });
+
+test("a reason shows no password of a peer URL", () => {
+  const url = "http://u:secret@m1:1";
+  const own = self({ urls: { 1: url }, advertisedUrls: ["http://u:secret@new:1"] });
+  for (const contacts of [[], [peer({ id: 1, url, urls: { 1: url } })]]) {
+    const { reason } = judgeIdentity(own, contacts);
+    expect(reason).toContain("@m1:1");
+    expect(reason).not.toContain("secret");
+  }
+});

@@ -3,6 +3,7 @@
  * said in signed responses. Silence is no evidence. docs/internals/automatic-membership.md has the reasons.
  */
 
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { hexId } from "../peers/identity.js";
 import type { EntryId } from "../peers/message-gate.js";
@@ -104,7 +105,7 @@ function judgeSuccessor(own: OwnIdentity, others: readonly Witness[]): Supersede
   const { url, clusterId } = successor;
   const reason =
     `its files are of cluster ${hexId(own.clusterId)}, but its peer URL belongs to the larger cluster ${clusterId} ` +
-    `at ${url}; if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster ` +
+    `at ${shownUrl(url)}; if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster ` +
     "and start this member once with --unsafe-rejoin";
   return { kind: "superseded", reason, url, clusterId };
 }
@@ -134,7 +135,7 @@ function judgeQuorum(own: OwnIdentity, others: readonly Witness[], contacts: rea
   if (heir === undefined || isSoleVoter(own) || 2 * left.length > voters.length) return undefined;
   const reason =
     `its files are of cluster ${hexId(own.clusterId)}, which has no quorum left, and cluster ${heir.clusterId} runs in its place ` +
-    `at ${heir.url}; if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster`;
+    `at ${shownUrl(heir.url)}; if DNS is wrong, correct it; to join that one, move the data directory aside, and to keep these files, stop that cluster`;
   return { kind: "doubtful", reason };
 }
 
@@ -153,8 +154,8 @@ function judgeUrls(own: OwnIdentity, peers: readonly Witness[], taken: Place | u
   const ownUrls = taken === undefined ? [...own.advertisedUrls, ...own.reachedUrls] : own.reachedUrls;
   if (urls.length === 0 || sharesUrl(urls, ownUrls)) return { kind: "current" };
   const reason =
-    `its files are those of member ${hexId(own.id)} at ${urls.join()}, which does not lead to this process; if the member has moved, ` +
-    `run "etcdctl member update ${hexId(own.id)} --peer-urls=${own.advertisedUrls.join()}" or, without a quorum, start all members once ` +
+    `its files are those of member ${hexId(own.id)} at ${urls.map(shownUrl).join()}, which does not lead to this process; if the member has moved, ` +
+    `run "etcdctl member update ${hexId(own.id)} --peer-urls=${own.advertisedUrls.map(shownUrl).join()}" or, without a quorum, start all members once ` +
     "with --unsafe-rejoin and their current peer URLs in --join; if the files are a copy, move the data directory aside";
   return { kind: "elsewhere", reason };
 }
@@ -211,5 +212,5 @@ function showsLostEntries(own: OwnIdentity, peer: Witness): boolean {
 }
 
 function nameOf({ id, url }: Witness): string {
-  return `member ${id} at ${url}`;
+  return `member ${id} at ${shownUrl(url)}`;
 }
