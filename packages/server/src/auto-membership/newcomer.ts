@@ -1,6 +1,7 @@
 /** A process without a usable identity: it waits until it founds a cluster or is admitted to one, however long that takes. */
 
 import { waitingToJoin } from "@etcd-ts/api/internal";
+import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Random } from "../env.js";
 import { hexId } from "../peers/identity.js";
 import { parseMembers } from "../peers/member-list.js";
@@ -12,6 +13,7 @@ import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js
 import { type AdmittedRecord, type AgreedRecord, type FoundedRecord, writeRecord } from "./join-record.js";
 import { type Contact, type Founding, idOf, type MemberStatus, tableOf, type WaitingStatus } from "./messages.js";
 import { advertisedUrls, hasFewFounders, type JoinParts, longListenMs, sleep } from "./parts.js";
+import { checkUnreadable } from "./unreadable-log.js";
 
 const reminderMs = 30_000;
 const contactsMax = 32;
@@ -27,6 +29,8 @@ export interface NewcomerOptions {
   readonly agreed?: AgreedRecord | undefined;
   /** Peer URLs to try besides the founders'. */
   readonly contacts?: readonly string[];
+  /** The segment whose I/O error is the only reason for a new id. */
+  readonly unreadablePath?: string | undefined;
 }
 
 type Decision = FoundedRecord | AdmittedRecord;
@@ -34,6 +38,7 @@ type Decision = FoundedRecord | AdmittedRecord;
 export class Newcomer {
   readonly #parts: JoinParts;
   readonly #isEmpty: boolean;
+  readonly #unreadablePath: string | undefined;
   readonly #peerUrls: readonly string[];
   readonly #firstContacts: readonly string[];
   readonly #formerClusterId: bigint | undefined;
@@ -49,9 +54,11 @@ export class Newcomer {
   #listensUntil = 0;
   #logged = { reason: "", at: 0 };
 
-  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [], formerClusterId, forceId }: NewcomerOptions) {
+  constructor(parts: JoinParts, options: NewcomerOptions) {
+    const { isEmpty, agreed, contacts = [], formerClusterId, forceId } = options;
     this.#parts = parts;
     this.#isEmpty = isEmpty;
+    this.#unreadablePath = options.unreadablePath;
     this.#peerUrls = advertisedUrls(parts);
     this.#firstContacts = contacts;
     this.#formerClusterId = formerClusterId;
@@ -81,7 +88,7 @@ export class Newcomer {
     return this.#logged.reason === "" ? waitingToJoin : `${waitingToJoin} (${this.#logged.reason})`;
   }
 
-  /** The decision is durable when this resolves. Rejects with `DiskError`. */
+  /** The decision is durable when this resolves. Rejects with `DiskError` or `LogReadableAgain`. */
   async decide(): Promise<Decision> {
     const { env, config, size, intervalMs } = this.#parts;
     this.#listensUntil = env.clock.now() + longListenMs(this.#parts);
@@ -94,6 +101,7 @@ export class Newcomer {
       this.#logWaiting(outcome);
       await sleep(env.clock, intervalMs);
       await size.refresh();
+      if (this.#unreadablePath !== undefined) await checkUnreadable(env.disk, this.#unreadablePath);
     }
   }
 
@@ -189,7 +197,7 @@ export class Newcomer {
     );
     if (stranger !== undefined) {
       return (
-        `${stranger.url} has another cluster name, but it or a member in its list has a founder's URL; if it is of this cluster, ` +
+        `${shownUrl(stranger.url)} has another cluster name, but it or a member in its list has a founder's URL; if it is of this cluster, ` +
         'give both the same --initial-cluster-token and --join; otherwise correct --join, or run "etcdctl member remove" there'
       );
     }
@@ -207,7 +215,7 @@ export class Newcomer {
     );
     if (survivor !== undefined) {
       if (survivor.kind === "member") this.#relayedUrls = [survivor.url];
-      return `all founders are empty, but ${survivor.url} belongs to a cluster`;
+      return `all founders are empty, but ${shownUrl(survivor.url)} belongs to a cluster`;
     }
     await writeRecord(env.disk, config.dataDir, { kind: "agreed", id: this.#id, founding });
     this.#agreed = founding;
@@ -219,7 +227,7 @@ export class Newcomer {
     const { env, callers } = this.#parts;
     const [survivor] = this.#survivorUrls;
     if (survivor !== undefined) {
-      return `all founders are empty, but ${survivor} has had the files of a member; if those are gone for good, restart the founders`;
+      return `all founders are empty, but ${shownUrl(survivor)} has had the files of a member; if those are gone for good, restart the founders`;
     }
     const dialling = contacts.filter(
       (each) => each.kind !== "waiting" && callers.urls.includes(each.url) && !isStranger(this.#parts, each),
@@ -227,12 +235,12 @@ export class Newcomer {
     const listing = await Promise.all(dialling.map(async ({ url }) => ((await this.#isListedAt(url)) ? url : [])));
     const [member] = listing.flat();
     if (member !== undefined)
-      return `all founders are empty, but ${member} belongs to a cluster that counts this one in`;
+      return `all founders are empty, but ${shownUrl(member)} belongs to a cluster that counts this one in`;
     if (hasFewFounders(this.#parts) && env.clock.now() < this.#listensUntil) {
       return "all founders are empty; they are fewer than the cluster size, and listen for members of an existing cluster";
     }
     const late = this.#survivorsAmong(callers.sameNameUrls, contacts)[0];
-    return late === undefined ? undefined : `all founders are empty, but ${late} has just announced itself`;
+    return late === undefined ? undefined : `all founders are empty, but ${shownUrl(late)} has just announced itself`;
   }
 
   /**
