@@ -17,14 +17,14 @@ const hanging = {
 };
 
 test.each([
-  ["list /mnt", 30, (store) => store.list()],
-  ["read a in /mnt", 10, (store) => store.get("a").next()],
-  ["write a in /mnt", 10, (store) => store.put("a", [])],
-  ["remove a in /mnt", 10, (store) => store.remove("a")],
-])("a call that hangs fails: %s", async (action, seconds, call) => {
+  ["list /mnt", (store) => store.list()],
+  ["read a in /mnt", (store) => store.get("a").next()],
+  ["write a in /mnt", (store) => store.put("a", [])],
+  ["remove a in /mnt", (store) => store.remove("a")],
+])("a call that hangs fails: %s", async (action, call) => {
   const failure = call(new LimitedStore(hanging, 10_000)).catch(({ message }) => message);
-  await vi.advanceTimersByTimeAsync(seconds * 1000 + 1000);
-  expect(await failure).toBe(`cannot ${action}: no response within ${seconds} s`);
+  await vi.advanceTimersByTimeAsync(41_000);
+  expect(await failure).toBe(`cannot ${action}: no response within 40 s`);
 });
 
 test("a listing may take any time while it makes progress", async () => {
@@ -40,6 +40,8 @@ test("a listing may take any time while it makes progress", async () => {
 test("an upload may take any time while it makes progress or waits for its content", async () => {
   const put = async (_, content) => {
     for await (const _ of content) await pause(9000);
+    // Syncing and renaming are eight calls, on a mount that takes 2 s for each.
+    await pause(16_000);
     return 3;
   };
   async function* content() {

@@ -11,6 +11,8 @@ import { withTimeLimit } from "./time-limit.js";
 /** The sync at the end of an upload may have all of the file left to write. */
 const syncedBytesPerMsMin = 1000;
 const cleanUpMs = 1000;
+/** One step, such as finishing an upload, is up to eight system calls, each of which may take seconds on a slow mount. */
+const stepFactor = 4;
 
 export class LimitedStore implements ObjectStore {
   readonly location: string;
@@ -18,26 +20,23 @@ export class LimitedStore implements ObjectStore {
   readonly #store: DirectoryStore;
   readonly #limitMs: number;
 
-  /** A call fails when it makes no progress for `limitMs`. */
-  constructor(store: DirectoryStore, limitMs: number) {
+  /** A call fails when it makes no progress for four times `timeoutMs`, as a request to S3 does. */
+  constructor(store: DirectoryStore, timeoutMs: number) {
     this.location = store.location;
     this.directory = store.directory;
     this.#store = store;
-    this.#limitMs = limitMs;
+    this.#limitMs = stepFactor * timeoutMs;
   }
 
-  /** Reading the names of a large directory is one step, so a listing gets more time. */
   list(signal?: CancelSignal): Promise<readonly StoredObject[]> {
-    return this.#limited("list", 3 * this.#limitMs, signal, (limited, allow) =>
-      this.#store.list(limited, () => allow(3 * this.#limitMs)),
-    );
+    return this.#limited("list", signal, (limited, allow) => this.#store.list(limited, () => allow(this.#limitMs)));
   }
 
   async *get(name: string, signal?: CancelSignal): AsyncGenerator<Uint8Array> {
     const pieces = this.#store.get(name, signal)[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const piece = await this.#limited(`read ${name} in`, this.#limitMs, signal, () => pieces.next());
+        const piece = await this.#limited(`read ${name} in`, signal, () => pieces.next());
         if (piece.done === true) return;
         yield piece.value;
       }
@@ -65,13 +64,13 @@ export class LimitedStore implements ObjectStore {
       }
       limited.throwIfAborted();
     }
-    return this.#limited(`write ${name} in`, limitMs, signal, (limited, allow) =>
+    return this.#limited(`write ${name} in`, signal, (limited, allow) =>
       this.#store.put(name, watched(limited, allow), limited),
     );
   }
 
   remove(name: string, signal?: CancelSignal): Promise<void> {
-    return this.#limited(`remove ${name} in`, this.#limitMs, signal, () => this.#store.remove(name));
+    return this.#limited(`remove ${name} in`, signal, () => this.#store.remove(name));
   }
 
   close(): void {
@@ -80,10 +79,10 @@ export class LimitedStore implements ObjectStore {
 
   #limited<Result>(
     action: string,
-    limitMs: number,
     signal: CancelSignal | undefined,
     call: (signal: AbortSignal, allow: (ms: number) => void) => Promise<Result>,
   ): Promise<Result> {
+    const limitMs = this.#limitMs;
     const message = `cannot ${action} ${this.location}: no response within ${Math.round(limitMs / 1000)} s`;
     return withTimeLimit(
       { limitMs, message, signal },
