@@ -103,6 +103,18 @@ const hasSnapshot = () =>
     .flatMap((scratch) => readdirSync(join(root, scratch)).map((name) => join(root, scratch, name)))
     .some((path) => /snapshot-\w+$/.test(path) && statSync(path).size > 0);
 
+test("a single backup continues the history that a shipper has begun during its snapshot", async () => {
+  await put("a");
+  const shipper = await shipperOf(subject);
+  const { history } = await Repository.use(store, { recipients: key.recipients }, (backups) => {
+    // The scratch directory is asked for after the listing.
+    vi.spyOn(backups, "scratch").mockImplementationOnce(() => shipper.ship().then(() => backups.scratch()));
+    return takeBackup(subject.client, backups, { fullIntervalMs: 1e12, keptMs: 0 });
+  });
+  expect(history).toBe(shipper.seen.history);
+  expect(await historyIds()).toEqual([history]);
+});
+
 describe("a history is continued only when data proves it", () => {
   test("without the private key, a crash and a compaction continue it, and a wipe does not", async () => {
     await put("precious");

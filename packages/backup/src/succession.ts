@@ -8,6 +8,7 @@ import { writeFirstRecord } from "./current/decide.js";
 import { type Mark, type Origin, type OriginName, writeOrigin } from "./current/objects.js";
 import { isSpare, lineOf, markOf } from "./current/standing.js";
 import { isEncrypted } from "./encoding.js";
+import { BackupError } from "./error.js";
 import { canFollow } from "./lineage.js";
 import type { ObjectStore } from "./object-store.js";
 import { contradicts, type Finding } from "./proof-check.js";
@@ -58,6 +59,21 @@ export function closedHistories({ standing }: Survey, { isForced, isRepeated }: 
     else if (isRepeated && isSpare(standing, id)) closed.set(id, contradicts(`history ${id} was set aside`));
   }
   return closed;
+}
+
+/** Another writer has begun a history of the cluster during this backup. The next attempt can continue it. */
+export class SecondBeginningError extends BackupError {}
+
+/** To be called before a new history is stored. Two successors of one history would keep each other from becoming current. */
+export async function refuseSecondBeginning(
+  repository: Repository,
+  { histories, member }: Survey,
+  signal: CancelSignal | undefined,
+): Promise<void> {
+  const isNew = ({ id, clusterId }: History): boolean =>
+    clusterId === member.source.clusterId && !histories.some((each) => each.id === id);
+  const other = (await repository.histories(signal)).find(isNew);
+  if (other !== undefined) throw new SecondBeginningError(`another writer has begun history ${other.id} meanwhile`);
 }
 
 /** To be called before a run's file is stored. `found` is from before the run. */

@@ -23,7 +23,15 @@ import { claimHistory, writerOf } from "./records.js";
 import { type Backups, Repository } from "./repository.js";
 import { hasOverdueFiles } from "./retention.js";
 import { type BackupSource, SourceMember } from "./source-member.js";
-import { closedHistories, interruptedBy, type Provenance, policyFor, recordOrigin } from "./succession.js";
+import {
+  closedHistories,
+  interruptedBy,
+  type Provenance,
+  policyFor,
+  recordOrigin,
+  refuseSecondBeginning,
+  SecondBeginningError,
+} from "./succession.js";
 
 export interface BackupOptions extends Provenance, Pick<ReceiveOptions, "onProgress" | "signal"> {
   /** A full one in any case. */
@@ -88,8 +96,12 @@ const timeoutMsDefault = 60_000;
  * backups that were there stay as they were.
  */
 export function takeBackup(client: EtcdClient, backups: Backups, options: BackupOptions): Promise<TakenBackup> {
-  if (typeof backups !== "string") return take(client, backups, undefined, options);
-  return Repository.use(new DirectoryStore(backups), {}, (repository) => take(client, repository, backups, options));
+  if (typeof backups === "string")
+    return Repository.use(new DirectoryStore(backups), {}, (repository) => take(client, repository, backups, options));
+  return take(client, backups, undefined, options).catch((error: unknown) => {
+    if (!(error instanceof SecondBeginningError)) throw error;
+    return take(client, backups, undefined, options);
+  });
 }
 
 async function take(
@@ -119,7 +131,12 @@ async function take(
   const findings = closedHistories(found, writer);
   const run = { ...found, directory, location: store.location, isFull, fullIntervalMs, newHistory, hasRecipientsOf };
   const { proof: _, ...written } = await new BackupRun({ ...run, proofKeys, findings, pacer: new Pacer(signal) }).run();
-  const prepare = (): Promise<void> => recordOrigin(repository, written, found, writer, signal);
+  const prepare = async (): Promise<void> => {
+    // A plain directory has the files already.
+    if (plainDirectory === undefined && !histories.some(({ id }) => id === written.history))
+      await refuseSecondBeginning(repository, found, signal);
+    await recordOrigin(repository, written, found, writer, signal);
+  };
   if (plainDirectory !== undefined) await prepare();
   const result =
     plainDirectory === undefined ? await uploadResult(repository, written, histories, signal, prepare) : written;

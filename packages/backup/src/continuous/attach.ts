@@ -12,7 +12,7 @@ import type { Pacer } from "../pacer.js";
 import { contradicts, type Finding } from "../proof-check.js";
 import type { Repository } from "../repository.js";
 import { type MemberJournal, SourceMember } from "../source-member.js";
-import { closedHistories, policyFor, recordOrigin, type Writer } from "../succession.js";
+import { closedHistories, policyFor, recordOrigin, refuseSecondBeginning, type Writer } from "../succession.js";
 import { refuseClearText, uploadResult } from "../take-backup.js";
 import { type ChangeSource, journalSource, PolledSource } from "./change-source.js";
 import { bufferDefault, type ContinuousOptions, defaults } from "./options.js";
@@ -128,7 +128,7 @@ export class Attacher {
     const own = this.#standby.holding(position.revision) ? undefined : await this.startBuffer(position.revision);
     try {
       await this.#upload(result, histories, async () => {
-        if (before === undefined) await this.#refuseSecondBeginning(found);
+        if (before === undefined) await refuseSecondBeginning(this.#repository, found, signal);
         await recordOrigin(this.#repository, result, found, this.#writer, signal);
         if (before !== undefined) await writers.announce(this.#pacer);
       });
@@ -191,14 +191,6 @@ export class Attacher {
   async close(): Promise<void> {
     // What cannot be removed now goes with the scratch directory.
     await Promise.allSettled([this.#standby.close(), this.#snapshot.close()]);
-  }
-
-  /** The previous leader may have stored its first backup while this one took a snapshot. The next attempt continues it. */
-  async #refuseSecondBeginning({ histories, member }: Survey): Promise<void> {
-    const isNew = ({ id, clusterId }: History): boolean =>
-      clusterId === member.source.clusterId && !histories.some((each) => each.id === id);
-    const other = (await this.#repository.histories(this.#pacer.signal)).find(isNew);
-    if (other !== undefined) throw new BackupError(`another writer has begun history ${other.id} meanwhile`);
   }
 
   get #writer(): Writer {
