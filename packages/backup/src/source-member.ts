@@ -30,7 +30,7 @@ export interface MemberJournal extends Journal {
   /** Of the runs before orderly restarts. */
   readonly earlierIds?: readonly bigint[] | undefined;
   readonly memberId: bigint;
-  /** The applied index that the member found in its database when it started. */
+  /** The last index that the member found in its database or its log when it started. */
   readonly openedIndex: number;
   readonly end: Position;
   readonly timestamps: readonly Timestamp[];

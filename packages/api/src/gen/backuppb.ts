@@ -121,7 +121,7 @@ export interface JournalResponse {
   readonly changes: readonly StateChange[];
   /** Whether another page follows. It begins after the last entry that this one has a change or a timestamp of. */
   readonly more: boolean;
-  /** The applied index that the member found in its database when it started. */
+  /** The last index that the member found in its database or its log when it started. */
   readonly openedIndex: number;
   /** When the member had reached which of the page's entries, by its own clock: about one for each second with changes. */
   readonly timestamps: readonly Timestamp[];

@@ -53,6 +53,7 @@ export class MemberDatabase {
     this.journal = new StateJournal({
       random: parts.random,
       position: { ...parts.machine.applied, revision: parts.mvcc.currentRevision() },
+      loggedIndex: parts.log.lastIndex(),
       currentRevision: () => parts.mvcc.currentRevision(),
     });
     this.installer = this.#makeInstaller();

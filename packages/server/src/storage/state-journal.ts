@@ -27,6 +27,8 @@ export interface StateJournalOptions {
   readonly random: Pick<Random, "bytes">;
   /** Where the database stands now. */
   readonly position: Position;
+  /** Where the log ends. A member that has lost only its database still has the cluster's history up to there. */
+  readonly loggedIndex?: number | undefined;
   readonly currentRevision: () => number;
   readonly bytesMax?: number | undefined;
   readonly pageBytes?: number | undefined;
@@ -58,7 +60,7 @@ const earlierIdsMax = 16;
 const changesTag = 0x2a;
 
 export class StateJournal implements BackendObserver {
-  /** The applied index that the member found in its database when it started. */
+  /** The last index that the member found in its database or its log when it started. */
   readonly openedIndex: number;
   readonly #random: StateJournalOptions["random"];
   readonly #currentRevision: () => number;
@@ -76,9 +78,9 @@ export class StateJournal implements BackendObserver {
   /** Changes of the entry that is being applied. */
   #pending: Omit<StateChange, "index" | "revision">[] = [];
 
-  constructor({ random, position, currentRevision, bytesMax, pageBytes }: StateJournalOptions) {
+  constructor({ random, position, loggedIndex = 0, currentRevision, bytesMax, pageBytes }: StateJournalOptions) {
     this.#random = random;
-    this.openedIndex = position.index;
+    this.openedIndex = Math.max(position.index, loggedIndex);
     this.#currentRevision = currentRevision;
     this.#bytesMax = bytesMax ?? bytesMaxDefault;
     this.#pageBytes = pageBytes ?? pageBytesDefault;
