@@ -1,4 +1,4 @@
-import { createMessage, EntryType, MemoryStorage, MessageType, noLimit, RawNode } from "@etcd-ts/raft";
+import { ConfChangeType, createMessage, EntryType, MemoryStorage, MessageType, noLimit, RawNode } from "@etcd-ts/raft";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
 import { writeBytesMax } from "./append-work.js";
@@ -289,4 +289,46 @@ test("the appends of one write are acknowledged once", async () => {
     turn();
   }
   expect(steps).toEqual(["writes", "acknowledged 2", "writes", "acknowledged 6"]);
+});
+
+test("a leader takes the next configuration change while the entries behind the last one are still being applied", async () => {
+  const storage = logOfThree();
+  const [deferred, batches] = [[], []];
+  const loop = new RaftLoop({
+    raft: memberOf(storage),
+    log: storage,
+    writer: { note: () => false, canSaveNow: false, save: async () => true },
+    clock: { now: () => 0, defer: (callback) => deferred.push(callback), setTimer: () => ({ cancel: none }) },
+    logger: { log: none },
+    events: {
+      ...unheard,
+      committed: (entries, applied) => batches.push({ last: entries.at(-1).index, applied }),
+      wantsIteration: () => false,
+      otherWork: () => 0,
+      send: none,
+    },
+    ...limits,
+  });
+  const settle = async () => {
+    while (deferred.length > 0) await new Promise((resolve) => setImmediate(resolve, deferred.shift()()));
+  };
+  const receive = async (type, index = 0) => {
+    await settle();
+    loop.step(createMessage({ type, index, from: 2n, to: 1n, term: 1 }));
+    await settle();
+  };
+  const change = { id: 1n, type: ConfChangeType.updateNode, nodeId: 3n, context: undefined };
+  loop.campaign();
+  await receive(MessageType.preVoteResp);
+  await receive(MessageType.voteResp);
+  loop.proposeConfChange(change);
+  loop.propose(proposal(1));
+  await receive(MessageType.appResp, 4);
+  expect(batches.at(-1).last).toBe(4);
+
+  for (const { last, applied } of batches) if (last <= 3) applied();
+  loop.proposeConfChange(change);
+  await settle();
+  const { confChange, normal } = EntryType;
+  expect(storage.entries(3, 6, noLimit).map(({ type }) => type)).toEqual([confChange, normal, confChange]);
 });

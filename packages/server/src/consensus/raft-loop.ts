@@ -20,6 +20,7 @@ import {
   type ConfChange,
   type ConfState,
   type Entry,
+  EntryType,
   type HardState,
   isFatalRefusal,
   localAppendThread,
@@ -453,6 +454,17 @@ export class RaftLoop {
 
   #apply(message: Message): void {
     this.#invariants.committing(message.entries, this.#raft.committed);
+    // A leader drops a configuration change until Raft knows that the one before it is applied, and that one's client
+    // may send it as soon as it has its response. So Raft is told without waiting for the rest of the batch.
+    const { entries, responses } = message;
+    const cut = this.isLeader ? entries.findLastIndex(({ type }) => type !== EntryType.normal) + 1 : 0;
+    if (cut === 0 || cut === entries.length) return this.#passOn(message);
+    for (const part of [entries.slice(0, cut), entries.slice(cut)]) {
+      this.#passOn({ entries: part, responses: responses.map((response) => ({ ...response, entries: part })) });
+    }
+  }
+
+  #passOn(message: Pick<Message, "entries" | "responses">): void {
     this.#events.committed(message.entries, () => {
       // Flush the response before Raft's bookkeeping, so that a sequential client can send its next write sooner.
       if (this.hasPeers && message.entries.length === 1) this.#events.flushResponses();
