@@ -77,7 +77,7 @@ export const everythingBugs: readonly Bug[] = [
     file: "server/src/auto-membership/cluster-name.ts",
     find: "(contact.clusterName ?? own.clusterName) === own.clusterName",
     replace: "true",
-    replay: run(1, ["neighbour"], three),
+    replay: run(3, ["neighbour"], three),
   },
   {
     name: "quota-ignores-proposals",

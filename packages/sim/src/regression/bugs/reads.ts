@@ -41,7 +41,7 @@ export const readsBugs: readonly Bug[] = [
     find: "if (!raft.committedInOwnTerm()) raft.readsBeforeFirstCommit.push(message); else ",
     replace: "",
     replay: {
-      seed: 44,
+      seed: 48,
       overrides: {
         ...small,
         faults: ["kill", "disk-slow"],
