@@ -30,11 +30,15 @@ export async function follow(
   const sources = sourcesOf(connected);
   const first = await chooseSource(connected, sources);
   let { newHistory } = options;
+  // The command says that it follows only after the first shipment, when a failure no longer ends it.
+  let heldLines: string[] | undefined = [];
   const listener: ContinuousListener = {
     started: (history, revision, reason) => {
       // Another member continues the history that has been begun.
       if (newHistory === "unless-proven") newHistory = "allow";
-      io.out(`Following history ${history} from revision ${revision}\n`);
+      const line = `Following history ${history} from revision ${revision}\n`;
+      if (heldLines === undefined) io.out(line);
+      else heldLines.push(line);
       if (reason !== undefined)
         io.error(`Warning: history ${history} is new, and the earlier ones are kept: ${reason}\n`);
     },
@@ -54,6 +58,8 @@ export async function follow(
     try {
       if (signal.aborted) return;
       await Promise.race([backup.ship(), interrupted]);
+      io.out(heldLines?.join("") ?? "");
+      heldLines = undefined;
       while (!signal.aborted) {
         backup.start();
         const next = await replacementOf(source, sources, ending.signal);
