@@ -6,7 +6,10 @@
 import type { Database } from "./database.js";
 
 /** Its members are described at `Database`. */
-export interface RowStore extends Required<Omit<Database, "integrity" | "leaves">> {
+export interface RowStore extends Required<Omit<Database, "format" | "integrity" | "leaves" | "stage">> {
+  // In a user's project without `exactOptionalPropertyTypes`, `Required` would remove `undefined` from these two.
+  readonly format: Database["format"];
+  readonly stage: Database["stage"];
   damaged(finding: string): Error;
 }
 
