@@ -267,13 +267,14 @@ describe("histories", () => {
     const files = namesIn(directory);
     await startEmpty({ "backup-dir": directory, "backup-interval": "20ms", "backup-retention": "1ms" });
     await until("a second history", 20_000, async () => (await historiesIn(directory))[1]);
+    // The history's origin is recorded after its first file. Until then a restore refuses to choose.
+    await expect.poll(() => restored(undefined).catch(String)).toMatchObject({ revision: 2 });
     await subject.stop();
     await subject.start();
     for (let i = 0; i < 2; i++) await backUp({ isFull: true, keptMs: 1 });
     expect(namesIn(directory)).toEqual(expect.arrayContaining(files));
-    await expect(restored(undefined)).rejects.toThrow(
-      `has 2 histories; choose one with --history: ${good.history} (revision 2`,
-    );
+    expect(await historiesIn(directory)).toHaveLength(2);
+    expect((await restored(undefined)).keys).toEqual(["precious=1 2 2 1 0"]);
     const point = await findRestorePoint(directory, undefined, { history: good.history });
     expect((await restoredStateOf(point)).keys).toEqual(["precious=1 2 2 1 0"]);
   });
