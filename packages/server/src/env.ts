@@ -3,9 +3,8 @@
  * implements them over virtual time. Nothing outside `platform/` and `main.ts` may reach the world another way.
  */
 
-import type { JwtKey } from "./auth/jwt-tokens.js";
-import type { JwtOptions } from "./auth/token-options.js";
-import type { Database, DatabaseOptions } from "./storage/backend/database.js";
+import type { Database, DatabaseOptions } from "./database.js";
+import type { JwtKey, JwtOptions } from "./jwt-key.js";
 
 /** A timer that can be cancelled; cancelling a fired timer does nothing. */
 export interface Timer {

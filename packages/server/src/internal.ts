@@ -16,12 +16,27 @@ export {
   type OfflineEnv,
   withStoppedMember,
 } from "./bootstrap/stopped-member.js";
+export {
+  probeTimeoutMs,
+  redacted,
+  shared,
+} from "./cluster-report/report.js";
 export { BootstrapError } from "./config/bootstrap-error.js";
 export { readConfigFile } from "./config/config-file.js";
 export { flagNames, flagTable } from "./config/flags.js";
 export { configFromFlags, loadConfig } from "./config/load-config.js";
 export type { MemberConfig, TlsFiles, TlsVersion } from "./config/member-config.js";
 export { parseUrlList } from "./config/member-url.js";
+export {
+  type Batch,
+  checksumsTable,
+  type Database,
+  type DatabaseRowVisitor,
+  type DatabaseSize,
+  type PinnedDatabase,
+  storedTableNames,
+  tableNames,
+} from "./database.js";
 export { type AssembledMember, assembleMember, requestTimeoutMs } from "./embed/assembly.js";
 export { type EnteredMember, enterCluster } from "./embed/enter-cluster.js";
 export type {
@@ -51,13 +66,8 @@ export { hostRule } from "./http/hosts.js";
 export { type HttpResponse, plainError, respondToGet } from "./http/response.js";
 export { createRouter } from "./http/router.js";
 export type { Member } from "./member/member.js";
-export {
-  probeTimeoutMs,
-  redacted,
-  shared,
-} from "./observability/cluster-report/report.js";
-export { type Family, families } from "./observability/metrics/families.js";
-export { MemberMetrics } from "./observability/metrics/member-metrics.js";
+export { type Family, families } from "./metrics/families.js";
+export { MemberMetrics } from "./metrics/member-metrics.js";
 export { AppendStreamDecoder, MessageStreamDecoder, StreamFormatError } from "./peers/stream-codec.js";
 export { nodeClock } from "./platform/clock.js";
 export { readConsoleFile } from "./platform/console-files.js";
@@ -88,16 +98,6 @@ export type { SalvageFinding } from "./salvage/findings.js";
 export { salvage } from "./salvage/salvage.js";
 export { BatchWriter, forEachOperation } from "./storage/backend/batch.js";
 export { BufferedBackend, type BufferedBackendOptions } from "./storage/backend/buffered-backend.js";
-export {
-  type Batch,
-  checksumsTable,
-  type Database,
-  type DatabaseRowVisitor,
-  type DatabaseSize,
-  type PinnedDatabase,
-  storedTableNames,
-  tableNames,
-} from "./storage/backend/database.js";
 export { currentDatabase, nextDatabase, removeStrays, switchDatabase } from "./storage/backend/directory.js";
 export { LiveDatabase } from "./storage/backend/live-database.js";
 export { openBlocks } from "./storage/blocks/block-database.js";

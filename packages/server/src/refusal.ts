@@ -1,7 +1,7 @@
 /** Why the member did not do what a client asked for. */
 
 import { errorSpecs, type Reason } from "@etcd-ts/api";
-import type { ClientLimit } from "./observability/limit-log.js";
+import type { LimitName } from "@etcd-ts/grpc";
 
 /**
  * A gRPC code and text that are not in etcd's error table, because in a Go member they come from its libraries and not
@@ -18,6 +18,29 @@ export type Refusal = Reason | PlainStatus;
 export function plainStatusOf(refusal: Refusal): PlainStatus {
   return typeof refusal === "string" ? errorSpecs[refusal] : refusal;
 }
+
+export type ClientLimit =
+  | LimitName
+  | "connections"
+  | "connections-per-address"
+  | "http-queue"
+  | "idle-connections"
+  | "learners"
+  | "lease-ttl"
+  | "peer-connections"
+  | "peer-request-size"
+  | "peer-snapshot-space"
+  | "pipelined-requests"
+  | "repair-copies"
+  | "request-queue"
+  | "response-budget"
+  | "response-memory"
+  | "slow-snapshots"
+  | "snapshot-queue"
+  | "snapshot-space"
+  | "space"
+  | "txn-ops"
+  | "watchers";
 
 /** A status that is counted and logged under the label of the limit that caused it. */
 export interface LimitStatus extends PlainStatus {

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { SignJWT } from "jose";
 import { afterAll, describe, expect, test } from "vitest";
+import { type JwtMethod, jwtMethods } from "../jwt-key.js";
 import { openJwtKey } from "../platform/jwt.js";
 import { JwtTokens } from "./jwt-tokens.js";
-import { type JwtMethod, jwtMethods } from "./token-options.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-ts-jwt-"));
 afterAll(() => rmSync(directory, { recursive: true }));

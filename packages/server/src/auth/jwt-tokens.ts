@@ -6,23 +6,9 @@
 
 import type { Sender } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
+import type { JwtKey } from "../jwt-key.js";
 import { CachedTime } from "./cached-time.js";
 import type { Issued, Tokens, WaitForIndex } from "./tokens.js";
-
-/** What a token says. Times are seconds since the Unix epoch. */
-export interface JwtClaims {
-  readonly username: string;
-  readonly revision: number;
-  readonly exp: number;
-}
-
-/** Signs and checks with the key and the method of `--auth-token`. */
-export interface JwtKey {
-  /** Undefined when there is only a public key. */
-  readonly sign: ((claims: JwtClaims) => Promise<string>) | undefined;
-  /** The claims of a token whose signature is right and which is valid at `wallMs`; else undefined. */
-  verify(token: string, wallMs: number): Promise<Readonly<Record<string, unknown>> | undefined>;
-}
 
 /** A verified token is cached until it expires. Beyond this many, the oldest is dropped and must be verified again. */
 const knownMax = 5000;

@@ -5,34 +5,7 @@
  */
 
 import { parseDuration } from "@etcd-ts/cli/go-values";
-
-export const jwtMethods = [
-  "RS256",
-  "RS384",
-  "RS512",
-  "PS256",
-  "PS384",
-  "PS512",
-  "ES256",
-  "ES384",
-  "ES512",
-  "EdDSA",
-  "HS256",
-  "HS384",
-  "HS512",
-] as const;
-export type JwtMethod = (typeof jwtMethods)[number];
-
-export interface JwtOptions {
-  readonly kind: "jwt";
-  readonly method: JwtMethod;
-  /** Files; empty = not given. */
-  readonly publicKey: string;
-  readonly privateKey: string;
-  readonly ttlMs: number;
-  /** Options that mean nothing. */
-  readonly unknown: readonly string[];
-}
+import { type JwtOptions, jwtMethods } from "../jwt-key.js";
 
 export type TokenOptions =
   | { readonly kind: "simple" }

@@ -8,7 +8,7 @@ import type { Admission } from "../bootstrap/open-log.js";
 import { BootstrapError, LostRecordsError } from "../config/bootstrap-error.js";
 import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
 import { isUnreadableWal } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";

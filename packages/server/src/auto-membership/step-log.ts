@@ -2,7 +2,7 @@
 
 import type { MembershipStep, MembershipStepKind } from "@etcd-ts/api/internal";
 import type { Env, LogFields } from "../env.js";
-import type { LabelledNumbers } from "../observability/metrics/labelled.js";
+import type { LabelledNumbers } from "../metrics/labelled.js";
 import { hexId } from "../peers/identity.js";
 
 const keptMax = 32;

@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";
+import { tableNames } from "../database.js";
 import { createNodeEnv } from "../platform/env.js";
 import { probeLmdb } from "../platform/lmdb-probe.js";
 import { BatchWriter } from "../storage/backend/batch.js";
-import { tableNames } from "../storage/backend/database.js";
 import { CrashCounter } from "./crash-counter.js";
 
 test("a database is probed after three abrupt ends, and refused as long as it fails the probe", async () => {

@@ -3,7 +3,7 @@
 import { emptyBytes } from "@etcd-ts/api";
 import { type Backend, type Membership, readApplied } from "@etcd-ts/store";
 import { BootstrapError } from "../config/bootstrap-error.js";
-import { type Database, tableNames } from "../storage/backend/database.js";
+import { type Database, tableNames } from "../database.js";
 import { readOwner } from "../storage/backend/owner.js";
 import { withAdvice } from "../storage/recovery-advice.js";
 import type { DatabaseFacts } from "./matching-snapshot-record.js";

@@ -4,8 +4,8 @@
  */
 
 import { BootstrapError } from "../config/bootstrap-error.js";
+import type { Database } from "../database.js";
 import type { Disk, Env } from "../env.js";
-import type { Database } from "../storage/backend/database.js";
 import {
   beginFirstDatabase,
   currentDatabase,

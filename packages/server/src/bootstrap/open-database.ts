@@ -3,12 +3,12 @@
 import { limits } from "@etcd-ts/api";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
+import type { Database } from "../database.js";
 import type { DiskLock, Env } from "../env.js";
 import type { Live } from "../member/member-parts.js";
-import { measuredDatabase } from "../observability/metrics/measured.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { measuredDatabase } from "../metrics/measured.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";
-import type { Database } from "../storage/backend/database.js";
 import { LiveDatabase } from "../storage/backend/live-database.js";
 
 const ownerOnly = 0o700;

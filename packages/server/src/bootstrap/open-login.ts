@@ -10,7 +10,7 @@ import { noTokens, type Tokens } from "../auth/tokens.js";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
-import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { FairQueue } from "../scheduler/fair-queue.js";
 
 export interface OpenedLogin extends LoginMeans {

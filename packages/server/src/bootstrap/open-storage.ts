@@ -6,10 +6,10 @@
 import { compareBytes } from "@etcd-ts/api";
 import { BootstrapError } from "../config/bootstrap-error.js";
 import type { MemberConfig } from "../config/member-config.js";
+import type { Database } from "../database.js";
 import type { Env } from "../env.js";
-import { loadRecordedDatabase, type RecordedDatabase } from "../member/data-state-keeper.js";
 import type { Live, MemberState } from "../member/member-parts.js";
-import type { Database } from "../storage/backend/database.js";
+import { loadRecordedDatabase, type RecordedDatabase } from "../quarantine/data-state-keeper.js";
 import { readOwner, writeOwner } from "../storage/backend/owner.js";
 import type { CheckpointFacts } from "../storage/checkpoint/checkpointer.js";
 import { loadCheckpoint } from "../storage/checkpoint/load-checkpoint.js";

@@ -6,8 +6,8 @@
 
 import { bytesFromLatin1, compareBytes } from "@etcd-ts/api";
 import { readUint64 } from "@etcd-ts/store/internal/rows";
+import { tableNames } from "../database.js";
 import { type Disk, DiskError, type Env } from "../env.js";
-import { tableNames } from "../storage/backend/database.js";
 import {
   listDatabases,
   receivedDatabase,

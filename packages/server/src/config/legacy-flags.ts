@@ -3,9 +3,7 @@
  * installer which still passes them can start a member. Source: etcd 3.6 server/embed/config.go, server/features.
  */
 
-import type { Note } from "./environment.js";
 import type { FeatureGate } from "./feature-gates.js";
-import type { FlagValues } from "./flag-values.js";
 import { type FlagKind, type FlagName, flagTable } from "./flags.js";
 
 /** What a legacy flag stands for today. */
@@ -63,32 +61,4 @@ export const legacyFlags: ReadonlyMap<string, LegacyFlag> = new Map<string, Lega
 export function legacyKind(legacy: LegacyFlag): FlagKind {
   if ("flag" in legacy) return flagTable[legacy.flag].kind;
   return "gate" in legacy ? "bool" : legacy.kind;
-}
-
-/**
- * Gives the legacy flags that were set their effect, with a warning for each. Where today's flag or gate is set too, it
- * wins. Returns the error, if any.
- */
-export function applyLegacyFlags(values: FlagValues, notes: Note[]): string | undefined {
-  const gates: string[] = [];
-  for (const [name, legacy] of legacyFlags) {
-    const text = values.textOf(name);
-    if (text === undefined) continue;
-    let advice = "it has no effect";
-    if ("gate" in legacy) {
-      gates.push(`${legacy.gate}=${text}`);
-      advice = `use --feature-gates=${legacy.gate}=${text}`;
-    } else if ("flag" in legacy && values.isSet(legacy.flag)) {
-      advice = `it has no effect, since --${legacy.flag} is set`;
-    } else if ("flag" in legacy) {
-      advice = `use --${legacy.flag}`;
-      const error = values.setText(legacy.flag, text);
-      if (error !== undefined) return `--${name}: ${error}`;
-    } else if (legacy.only !== undefined && text !== legacy.only && text !== "") {
-      return `--${name}=${text} is not supported: it was removed from etcd`;
-    }
-    notes.push({ level: "warn", message: `--${name} was removed from etcd; ${advice}`, fields: { flag: name } });
-  }
-  if (gates.length === 0) return undefined;
-  return values.setText("feature-gates", [...gates, values.textOf("feature-gates") ?? ""].join(","));
 }

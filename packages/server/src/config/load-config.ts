@@ -1,13 +1,13 @@
 /** From a command line, variables and a file to a member's configuration, or to what is to be said instead. */
 
 import { withoutSecrets } from "@etcd-ts/cli/internal";
+import { applyLegacyFlags } from "./apply-legacy-flags.js";
 import { buildConfig } from "./build-config.js";
 import { parseCommandLine } from "./command-line.js";
 import { applyEnvironment, type Environment, type Note } from "./environment.js";
 import type { FlagValues } from "./flag-values.js";
 import { environmentName } from "./flags.js";
 import { helpText, usageText } from "./help.js";
-import { applyLegacyFlags } from "./legacy-flags.js";
 import type { HostFacts, MemberConfig } from "./member-config.js";
 import type { Parsed } from "./parsed.js";
 import { shownSettings } from "./shown-values.js";

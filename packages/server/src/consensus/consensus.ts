@@ -8,7 +8,7 @@
 import type { InternalField } from "@etcd-ts/api";
 import { type ConfChange, isLocalTarget, type Message, MessageType, none, type Status } from "@etcd-ts/raft";
 import type { Outcome, Sender } from "@etcd-ts/store";
-import { OperationTimes } from "../observability/metrics/operation-times.js";
+import { OperationTimes } from "../metrics/operation-times.js";
 import type { Refusal } from "../refusal.js";
 import { asProposal, boundProposalType, repeatType } from "../retries/peer-messages.js";
 import { Retries } from "../retries/retries.js";

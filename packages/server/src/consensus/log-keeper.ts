@@ -12,7 +12,7 @@
 import { assert } from "@etcd-ts/api";
 import { type ConfState, type MemoryStorage, noLimit, type SnapshotMetadata } from "@etcd-ts/raft";
 import type { Clock, Logger, Timer } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Retention } from "../storage/wal/purge.js";
 import { defaultSegmentSizeBytes } from "../storage/wal/wal.js";
 import { writeBytesMax } from "./append-work.js";

@@ -3,7 +3,7 @@
 import type { Entry, MemoryStorage, Message, RawNode, Snapshot } from "@etcd-ts/raft";
 import type { Lessor, Membership, MembershipEffect, Outcome, StateMachine } from "@etcd-ts/store";
 import type { Clock, Logger, Random } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { DiskSpace } from "../storage/disk-space.js";
 import type { Wal } from "../storage/wal/wal.js";
 import type { AppliedBackend } from "./applier.js";

@@ -12,7 +12,7 @@
 
 import type { Reason } from "@etcd-ts/api";
 import type { Clock } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 
 export type ReadDone = (refusal: Reason | undefined) => void;
 

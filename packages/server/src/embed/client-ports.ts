@@ -12,6 +12,7 @@ import {
   serverLimits,
   type TlsSource,
 } from "@etcd-ts/grpc";
+import { clusterSurvey } from "../cluster-report/survey.js";
 import type { MemberConfig, TracingConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { AccessOptions } from "../http/access.js";
@@ -30,8 +31,7 @@ import { withWebSockets } from "../http/websocket.js";
 import { memoryPlan } from "../maintenance/memory-plan.js";
 import type { Member } from "../member/member.js";
 import { memberProbe } from "../member/probe.js";
-import { clusterSurvey } from "../observability/cluster-report/survey.js";
-import { MetricsRegistry } from "../observability/metrics/registry.js";
+import { MetricsRegistry } from "../observability/registry.js";
 import { revisionTimes } from "../observability/revision-times.js";
 import { AuditLog } from "../observability/telemetry/audit-log.js";
 import type { CallListener } from "../observability/telemetry/call-listeners.js";

@@ -12,7 +12,7 @@ import { startFields } from "../config/start-fields.js";
 import type { Env } from "../env.js";
 import { migrateFormat } from "../maintenance/format-migration.js";
 import type { Member } from "../member/member.js";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { discoveryService } from "../platform/discovery-client.js";
 import { NodeDisk } from "../platform/disk.js";
 import { createNodeEnv } from "../platform/env.js";

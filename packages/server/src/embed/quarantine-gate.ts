@@ -10,7 +10,7 @@
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { AlarmStore } from "@etcd-ts/store";
 import type { Clock, Logger, Timer } from "../env.js";
-import type { Quarantine } from "../member/quarantine.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 
 export interface GatedMember {
   readonly clock: Pick<Clock, "setTimer">;

@@ -4,7 +4,7 @@
  */
 
 import type { Logger } from "../env.js";
-import type { LabelledNumbers } from "../observability/metrics/labelled.js";
+import type { LabelledNumbers } from "../metrics/labelled.js";
 import type { MemberHandler } from "./guarded-exchange.js";
 import { type HttpRequest, type HttpResponse, plainError, respondToGet } from "./response.js";
 

@@ -3,7 +3,7 @@
 import type { Lessor, Mvcc, StateMachine, WatchHub } from "@etcd-ts/store";
 import { Fetches } from "@etcd-ts/store/internal";
 import type { Clock, Logger } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { memberFlow } from "../scheduler/fair-queue.js";
 import { queueOf, runSlices } from "../scheduler/slices.js";
 import { isDamage } from "../storage/checksums/damage.js";

@@ -1,7 +1,7 @@
 /** When a member takes backups, and what it reports of them. */
 
 import { expect, test } from "vitest";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { BackupSchedule } from "./backup-schedule.js";
 
 const hour = 3_600_000;

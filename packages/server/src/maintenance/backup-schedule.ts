@@ -6,7 +6,7 @@
 import type { BackupView } from "@etcd-ts/api/internal";
 import type { BackupReport, TakenBackup } from "@etcd-ts/backup";
 import type { Clock, Logger, Timer } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 
 type ScheduledReport = BackupReport & Partial<TakenBackup>;
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { BackupShipper } from "./backup-shipper.js";
 
 test.each([-600_000, 600_000])("the lag ignores a step of the clock by %i ms", (stepMs) => {

@@ -2,11 +2,17 @@
 
 import type { BackupView } from "@etcd-ts/api/internal";
 import type { ContinuousBackup, ContinuousListener } from "@etcd-ts/backup";
-import type { Timer } from "../env.js";
-import type { Member } from "../member/member.js";
+import type { Clock, Logger, Timer } from "../env.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 
 export interface ShipperPorts {
-  readonly member: Pick<Member, "clock" | "logger" | "metrics" | "isLeader" | "onLeaderChange">;
+  readonly member: {
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly metrics: MemberMetrics;
+    readonly isLeader: boolean;
+    onLeaderChange(listener: () => void): () => void;
+  };
   /** Called for each period of leadership, after the backup of the last one has been closed. */
   create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "finish">;
   /** What all members have to agree on. */

@@ -1,6 +1,6 @@
 import type { KeyValueHash } from "@etcd-ts/store";
 import { beforeEach, describe, expect, test } from "vitest";
-import { DataStateKeeper } from "../member/data-state-keeper.js";
+import { DataStateKeeper } from "../quarantine/data-state-keeper.js";
 import { unconfirmedRecord } from "../storage/data-record.js";
 import { type CheckedMember, CorruptionMonitor, type PeerHash } from "./corruption-monitor.js";
 

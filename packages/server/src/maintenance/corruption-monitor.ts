@@ -18,9 +18,9 @@ import type { KeyValueHash, Mvcc } from "@etcd-ts/store";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { Clock, Logger, Timer } from "../env.js";
-import type { Standing } from "../member/data-state.js";
-import type { DataStateKeeper } from "../member/data-state-keeper.js";
-import type { Quarantine } from "../member/quarantine.js";
+import type { Standing } from "../quarantine/data-state.js";
+import type { DataStateKeeper } from "../quarantine/data-state-keeper.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import { type Ballot, judge, type VotingMember } from "./hash-vote.js";
 
 /** What another member says of its data. */

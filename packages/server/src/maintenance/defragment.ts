@@ -1,11 +1,12 @@
 /** The logging, metrics and error handling around a requested defragmentation. */
 
 import { StatusCode } from "@etcd-ts/grpc";
+import type { DataFormat } from "../database.js";
 import type { Clock, Logger } from "../env.js";
-import type { Live } from "../member/member-parts.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
-import type { DataFormat } from "../storage/backend/database.js";
+import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import type { LiveDatabase } from "../storage/backend/live-database.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { isLackOfSpace } from "../storage/disk-space.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
@@ -19,7 +20,7 @@ export interface DefragmentParts {
 
 /** See `Member.defragment`. */
 export async function defragment(
-  { backend, database }: Live,
+  { backend, database }: { readonly backend: BufferedBackend; readonly database: LiveDatabase },
   { clock, logger, metrics, defragmentation }: DefragmentParts,
   format: DataFormat | undefined,
 ): Promise<Refusal | undefined> {
@@ -50,6 +51,6 @@ export async function defragment(
   return undefined;
 }
 
-function sizesOf(backend: Live["backend"]): Readonly<Record<string, number>> {
+function sizesOf(backend: BufferedBackend): Readonly<Record<string, number>> {
   return { "current-db-size-bytes": backend.sizeBytes(), "current-db-size-in-use-bytes": backend.sizeInUseBytes() };
 }

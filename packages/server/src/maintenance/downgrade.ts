@@ -7,11 +7,19 @@
 
 import { InternalField, messageBytes } from "@etcd-ts/api";
 import { encodeDowngradeInfoSetRequest, sizeDowngradeInfoSetRequest } from "@etcd-ts/api/membershippb";
-import type { Member } from "../member/member.js";
+import type { Membership } from "@etcd-ts/store";
+import type { ProposalDone } from "../consensus/proposals.js";
+import type { ReadDone } from "../consensus/read-index.js";
+import type { Logger } from "../env.js";
 import type { Refusal } from "../refusal.js";
 
 /** What a downgrade needs of the member. */
-export type DowngradingMember = Pick<Member, "linearizableRead" | "logger" | "membership" | "propose">;
+export interface DowngradingMember {
+  readonly logger: Logger;
+  readonly membership: Membership;
+  linearizableRead(done: ReadDone): void;
+  propose(field: InternalField, request: Uint8Array, done: ProposalDone): void;
+}
 
 export type DowngradeDone = (refusal: Refusal | undefined) => void;
 

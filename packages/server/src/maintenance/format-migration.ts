@@ -3,14 +3,23 @@
  * database, read back, compared with it, and only then named in CURRENT. A member that cannot migrate serves from format 1.
  */
 
-import type { Member } from "../member/member.js";
-import { plainStatusOf } from "../refusal.js";
+import type { Logger } from "../env.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
+import { plainStatusOf, type Refusal } from "../refusal.js";
+import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
+import type { LiveDatabase } from "../storage/backend/live-database.js";
 import { migrationReserveBytes } from "../storage/snapshot/defragmentation.js";
 
 /** Values that do not compress take a little more space in blocks than in well-filled pages. */
 const growthMax = 1.15;
 
-type Migrating = Pick<Member, "backend" | "database" | "defragment" | "logger" | "quarantine">;
+interface Migrating {
+  readonly backend: BufferedBackend;
+  readonly database: Pick<LiveDatabase, "format" | "diskFreeBytes">;
+  readonly logger: Logger;
+  readonly quarantine: Quarantine;
+  defragment(): Promise<Refusal | undefined>;
+}
 
 /** Data that are not confirmed yet are migrated later, while the member serves. Never rejects. */
 export async function migrateFormat(member: Migrating): Promise<void> {

@@ -8,8 +8,7 @@
  * - Learners are judged but do not vote.
  */
 
-import type { Standing } from "../member/data-state.js";
-import { hexId } from "../peers/identity.js";
+import type { Standing } from "../quarantine/data-state.js";
 
 export interface Ballot {
   /** "ahead": it has revisions which the leader says were never committed. "damaged": it gives no hash. */
@@ -58,7 +57,7 @@ export function judge(ballots: ReadonlyMap<bigint, Ballot>, members: readonly Vo
 function independentVotes(ballots: readonly (readonly [bigint, Ballot])[]): number {
   let groups: (readonly string[])[] = [];
   for (const [id, { standing }] of ballots) {
-    const names = [hexId(id), ...(standing?.sharesVoteWith ?? [])];
+    const names = [id.toString(16), ...(standing?.sharesVoteWith ?? [])];
     const joined = groups.filter((group) => group.some((name) => names.includes(name)));
     groups = [...groups.filter((group) => !joined.includes(group)), [...names, ...joined.flat()]];
   }

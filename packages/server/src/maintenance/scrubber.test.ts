@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { type Database, tableNames } from "../database.js";
 import type { Clock } from "../env.js";
 import { BatchWriter } from "../storage/backend/batch.js";
-import { type Database, tableNames } from "../storage/backend/database.js";
 import { MemoryDatabase } from "../storage/memory/memory-database.js";
 import { Scrubber } from "./scrubber.js";
 

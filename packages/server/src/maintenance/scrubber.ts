@@ -6,8 +6,8 @@
  */
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
+import { type Database, type ScrubPosition, type ScrubStep, tableNames } from "../database.js";
 import type { Clock, Timer } from "../env.js";
-import { type Database, type ScrubPosition, type ScrubStep, tableNames } from "../storage/backend/database.js";
 import { isDamage } from "../storage/checksums/damage.js";
 
 export interface ScrubberPorts {

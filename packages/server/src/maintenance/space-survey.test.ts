@@ -3,7 +3,7 @@
 import { StoreFixture } from "@etcd-ts/store/testing";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { SpaceSurvey } from "./space-survey.js";
 
 test("it takes two percent of the time, rests after each reading, and begins again only after a change", () => {

@@ -6,8 +6,8 @@
 import { bytesFromLatin1 } from "@etcd-ts/api";
 import type { Mvcc, PrefixUsage, SlicedRead } from "@etcd-ts/store";
 import type { Clock, Timer } from "../env.js";
-import { LabelledNumbers } from "../observability/metrics/labelled.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { LabelledNumbers } from "../metrics/labelled.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { keyText } from "../observability/telemetry/shown-request.js";
 import { isDamage } from "../storage/checksums/damage.js";
 

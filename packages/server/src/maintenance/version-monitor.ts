@@ -7,16 +7,26 @@
 
 import { encodeUtf8, InternalField, messageBytes } from "@etcd-ts/api";
 import { encodeClusterVersionSetRequest, sizeClusterVersionSetRequest } from "@etcd-ts/api/membershippb";
-import type { Timer } from "../env.js";
-import type { Member } from "../member/member.js";
+import type { Clock, Timer } from "../env.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import { clusterVersionOf, isOlderLine, minClusterVersion, serverVersion } from "../version.js";
-import { cancelDowngrade, isOneMinorBelow } from "./downgrade.js";
+import { cancelDowngrade, type DowngradingMember, isOneMinorBelow } from "./downgrade.js";
+
+/** What the monitor needs of the member. */
+export interface VersionedMember extends DowngradingMember {
+  readonly clock: Clock;
+  readonly isLeader: boolean;
+  readonly storageVersion: string;
+  readonly quarantine: Pick<Quarantine, "finding">;
+  onTermBegan(listener: () => void): () => void;
+  putMeta(key: Uint8Array, value: Uint8Array): void;
+}
 
 const intervalMs = 4000;
 const storageVersionKey = encodeUtf8("storageVersion");
 
 export class VersionMonitor {
-  readonly #member: Member;
+  readonly #member: VersionedMember;
   /** Versions of all members, undefined for one that cannot be asked. */
   readonly #versions: () => Promise<readonly (string | undefined)[]>;
   readonly #unsubscribe: () => void;
@@ -25,7 +35,7 @@ export class VersionMonitor {
   #lastVersions: readonly (string | undefined)[] = [];
   #stopped = false;
 
-  constructor(member: Member, versions: () => Promise<readonly (string | undefined)[]>) {
+  constructor(member: VersionedMember, versions: () => Promise<readonly (string | undefined)[]>) {
     this.#member = member;
     this.#versions = versions;
     this.#unsubscribe = member.onTermBegan(() => this.#check());

@@ -1,7 +1,7 @@
 import type { Lessor } from "@etcd-ts/store";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { Leases, type RenewOutcome } from "./leases.js";
 
 test("a lease whose revocation is committed, but not applied here yet, is not renewed", () => {

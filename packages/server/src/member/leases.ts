@@ -7,7 +7,7 @@
 
 import { compareKeys, type Lessor, sortTask, type TimeToLiveResult } from "@etcd-ts/store";
 import type { Clock } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Refusal } from "../refusal.js";
 import type { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices, unitSlices } from "../scheduler/slices.js";

@@ -16,20 +16,20 @@ import type {
 import type { LoginMeans } from "../auth/authentication.js";
 import type { AutoCompaction } from "../config/auto-compaction.js";
 import type { ConsensusSettings } from "../consensus/ports.js";
+import type { Database } from "../database.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
 import type { MemoryLimits } from "../maintenance/memory-quota.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { DataStateKeeper } from "../quarantine/data-state-keeper.js";
 import type { Refusal } from "../refusal.js";
-import type { RepairFiles } from "../repair/repair-files.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
-import type { Database } from "../storage/backend/database.js";
 import type { LiveDatabase } from "../storage/backend/live-database.js";
 import type { CheckpointerOptions } from "../storage/checkpoint/checkpointer.js";
 import type { DiskSpace } from "../storage/disk-space.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import type { ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+import type { RepairFiles } from "../storage/snapshot/repair-files.js";
 import type { Wal } from "../storage/wal/wal.js";
-import type { DataStateKeeper } from "./data-state-keeper.js";
 import type { LeaseForwarding } from "./leases.js";
 
 export interface MemberSettings extends ConsensusSettings {

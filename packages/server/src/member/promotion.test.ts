@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { type PromotingMember, promoteHere } from "./promotion.js";
 
 test.each([

@@ -5,7 +5,7 @@
  */
 
 import { isLearnerReady, promoteMemberChange, refusePromote } from "@etcd-ts/store";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { plainStatusOf, type Refusal } from "../refusal.js";
 import type { Member } from "./member.js";
 import type { Promoted, Promotion } from "./member-parts.js";

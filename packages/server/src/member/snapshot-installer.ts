@@ -9,20 +9,27 @@ import { assert } from "@etcd-ts/api";
 import type { Snapshot } from "@etcd-ts/raft";
 import type { Mvcc, RestoringIndex, StateMachine } from "@etcd-ts/store";
 import type { Applier } from "../consensus/applier.js";
+import type { Database } from "../database.js";
 import type { Clock, Logger } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
-import type { CopyPosition } from "../repair/copy-fetcher.js";
-import type { RepairFiles } from "../repair/repair-files.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { DataStateKeeper } from "../quarantine/data-state-keeper.js";
 import { unitSlices, whenDone } from "../scheduler/slices.js";
-import type { Database } from "../storage/backend/database.js";
 import type { Defragmentation } from "../storage/snapshot/defragmentation.js";
 import {
   type ReceivedMessage,
   type ReceivedSnapshots,
   SnapshotRefusedError,
 } from "../storage/snapshot/received-snapshots.js";
-import type { DataStateKeeper } from "./data-state-keeper.js";
+import type { RepairFiles } from "../storage/snapshot/repair-files.js";
 import type { Live } from "./member-parts.js";
+
+/** Where a copy stands in the log. */
+export interface CopyPosition {
+  readonly index: number;
+  readonly term: number;
+  /** See `senderTermHeader`. */
+  readonly senderTerm: number;
+}
 
 export interface SnapshotInstallerPorts {
   readonly clock: Clock;

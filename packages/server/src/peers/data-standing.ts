@@ -1,10 +1,10 @@
 /**
- * A member's standing (member/data-state.ts) as an HTTP header, such as `unconfirmed shares=8e9e,91bc other-version`. It
+ * A member's standing (quarantine/data-state.ts) as an HTTP header, such as `unconfirmed shares=8e9e,91bc other-version`. It
  * goes with hashes, digests, snapshots and copies. In a request for a hash, it says that the sender counts shared votes.
  */
 
-import type { Standing } from "../member/data-state.js";
-import type { Quarantine } from "../member/quarantine.js";
+import type { Standing } from "../quarantine/data-state.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import { type DataState, sharersMax } from "../storage/data-record.js";
 import { hexId, parseHexId } from "./identity.js";
 

@@ -5,11 +5,11 @@
 
 import { decodeUtf8, emptyBytes } from "@etcd-ts/api";
 import { writeUint64 } from "@etcd-ts/store/internal/rows";
+import { type Database, tableNames } from "../database.js";
 import type { Network, ServedRequest } from "../env.js";
 import type { DigestComparison } from "../maintenance/corruption-monitor.js";
 import type { Ballot } from "../maintenance/hash-vote.js";
 import type { Member } from "../member/member.js";
-import { type Database, tableNames } from "../storage/backend/database.js";
 import { isDamage } from "../storage/checksums/damage.js";
 import { reasonToAbstain, standingHeaders, standingIn } from "./data-standing.js";
 import { hexId } from "./identity.js";

@@ -9,7 +9,7 @@ import type { Env, Listener, ServedRequest } from "../env.js";
 import type { LeaseForwarding } from "../member/leases.js";
 import type { Member } from "../member/member.js";
 import type { PeerTransport, Promoted, Promotion } from "../member/member-parts.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { hexId } from "./identity.js";
 import type { LeaderLookup } from "./leader-requests.js";

@@ -13,9 +13,9 @@ import {
   sizeLeaseInternalResponse,
 } from "@etcd-ts/api/leasepb";
 import { memberToJson, stringifyExact } from "@etcd-ts/store";
+import { memberViewPath, trackMemberView } from "../cluster-report/member-view.js";
 import type { ServedRequest } from "../env.js";
 import type { Member } from "../member/member.js";
-import { memberViewPath, trackMemberView } from "../observability/cluster-report/member-view.js";
 import type { Refusal } from "../refusal.js";
 import { readBody } from "./body.js";
 import { reasonToAbstain, standingHeaders } from "./data-standing.js";

@@ -6,7 +6,7 @@
  */
 
 import type { Clock, Logger } from "../env.js";
-import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
+import type { PeerMetrics } from "../metrics/member-metrics.js";
 import { hexId, retriesHeader } from "./identity.js";
 
 export class PeerStatus {

@@ -7,7 +7,7 @@
 
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Clock, Logger, Network, ServedBody } from "../env.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { hexId, type LocalIdentity } from "./identity.js";
 import { malformed, misdirected } from "./message-gate.js";
 import { PeerStatus } from "./peer-status.js";

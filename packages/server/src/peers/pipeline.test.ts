@@ -1,6 +1,6 @@
 import { createMessage, type Message, MessageType } from "@etcd-ts/raft";
 import { expect, test } from "vitest";
-import { createPeerMetrics } from "../observability/metrics/member-metrics.js";
+import { createPeerMetrics } from "../metrics/member-metrics.js";
 import type { LocalIdentity } from "./identity.js";
 import { PeerStatus } from "./peer-status.js";
 import { Pipeline } from "./pipeline.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createPeerMetrics } from "../observability/metrics/member-metrics.js";
+import { createPeerMetrics } from "../metrics/member-metrics.js";
 import { Prober, probeIntervalMs, probeResponse } from "./prober.js";
 import { FakeClock, settle } from "./testing/fake-clock.js";
 import { FakeLogger, FakeNetwork } from "./testing/fake-network.js";

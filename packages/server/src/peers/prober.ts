@@ -11,7 +11,7 @@
  */
 
 import type { Clock, Logger, Network, PostResponse, Timer } from "../env.js";
-import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
+import type { PeerMetrics } from "../metrics/member-metrics.js";
 import { hexId } from "./identity.js";
 import type { UrlPicker } from "./url-picker.js";
 

@@ -2,7 +2,7 @@ import { messageBytes } from "@etcd-ts/api";
 import { encodeMessage, sizeMessage } from "@etcd-ts/api/raftpb";
 import { createMessage, type Message, MessageType } from "@etcd-ts/raft";
 import { describe, expect, test } from "vitest";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { type LocalIdentity, requestHeaders } from "./identity.js";
 import { RaftTransport } from "./raft-transport.js";
 import { encodeMessageFrame, MessageStreamDecoder } from "./stream-codec.js";

@@ -9,7 +9,7 @@
 
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { ServedRequest } from "../env.js";
-import { createPeerMetrics, type PeerMetrics } from "../observability/metrics/member-metrics.js";
+import { createPeerMetrics, type PeerMetrics } from "../metrics/member-metrics.js";
 import { serverVersion } from "../version.js";
 import { readBody } from "./body.js";
 import { hexId, incompatibility, parseHexId, retriesHeader } from "./identity.js";

@@ -8,8 +8,8 @@
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Clock, Logger, ServedRequest, Timer } from "../env.js";
 import type { Member } from "../member/member.js";
-import { beginSnapshot } from "../observability/metrics/measured.js";
-import type { PeerMetrics } from "../observability/metrics/member-metrics.js";
+import { beginSnapshot } from "../metrics/measured.js";
+import type { PeerMetrics } from "../metrics/member-metrics.js";
 import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted, reportIfLimit } from "./body.js";
 import { checkedBody } from "./body-digest.js";

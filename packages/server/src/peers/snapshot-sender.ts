@@ -10,7 +10,7 @@ import { shownUrl } from "@etcd-ts/cli/internal";
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Compression, Logger, Network } from "../env.js";
 import type { Member } from "../member/member.js";
-import { beginSnapshot } from "../observability/metrics/measured.js";
+import { beginSnapshot } from "../metrics/measured.js";
 import type { SentImage } from "../storage/snapshot/image-maker.js";
 import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import { counted } from "./body.js";

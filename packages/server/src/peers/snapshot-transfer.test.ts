@@ -4,7 +4,7 @@ import { createMessage, MessageType } from "@etcd-ts/raft";
 import { Membership, RestoringIndex, stringifyMember } from "@etcd-ts/store";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Clock, Env, Network, PostResponse } from "../env.js";
-import { createPeerMetrics, MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { createPeerMetrics, MemberMetrics } from "../metrics/member-metrics.js";
 import { createNodeEnv } from "../platform/env.js";
 import { createNetwork } from "../platform/peer-http.js";
 import { BufferedBackend } from "../storage/backend/buffered-backend.js";

@@ -2,7 +2,7 @@
 
 import { createMessage, type Message, MessageType } from "@etcd-ts/raft";
 import { expect, test } from "vitest";
-import { createPeerMetrics } from "../observability/metrics/member-metrics.js";
+import { createPeerMetrics } from "../metrics/member-metrics.js";
 import { PeerStatus } from "./peer-status.js";
 import { encodeMessageFrame, MessageStreamDecoder, MessageStreamEncoder } from "./stream-codec.js";
 import { StreamReader } from "./stream-reader.js";

@@ -2,13 +2,8 @@
 
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { type Database, type DatabaseOptions, type ScrubPosition, storedTableNames } from "../database.js";
 import { BatchWriter } from "../storage/backend/batch.js";
-import {
-  type Database,
-  type DatabaseOptions,
-  type ScrubPosition,
-  storedTableNames,
-} from "../storage/backend/database.js";
 import { OverlayDatabase } from "../storage/backend/overlay-database.js";
 import type { RawFile } from "../storage/backend/raw-file.js";
 import { type BlockDatabase, openBlocks } from "../storage/blocks/block-database.js";

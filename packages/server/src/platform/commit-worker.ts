@@ -1,7 +1,7 @@
 /** Starts the thread of commit.worker.ts, and defines its messages. */
 
 import type { Worker } from "node:worker_threads";
-import type { Batch, ScrubPosition } from "../storage/backend/database.js";
+import type { Batch, ScrubPosition } from "../database.js";
 import type { Removal } from "../storage/blocks/retired-blocks.js";
 import type { Root } from "../storage/blocks/root.js";
 import type { ScrubReport } from "../storage/blocks/scrub.js";

@@ -1,7 +1,6 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
-import type { JwtKey } from "../auth/jwt-tokens.js";
-import type { JwtMethod, JwtOptions } from "../auth/token-options.js";
+import type { JwtKey, JwtMethod, JwtOptions } from "../jwt-key.js";
 
 /** What a key must be, by method; the curves by OpenSSL's names. */
 const keyKinds: Readonly<Record<Exclude<JwtMethod, `HS${string}`>, string>> = {

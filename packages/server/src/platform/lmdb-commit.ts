@@ -1,7 +1,7 @@
 /** One transaction of LMDB, as the event loop and the commit worker make it. Batches are described in backend/batch.ts. */
 
 import { statfsSync } from "node:fs";
-import type { Batch, Committed } from "../storage/backend/database.js";
+import type { Batch, Committed } from "../database.js";
 
 export type CommitTimes = NonNullable<Committed["took"]>;
 

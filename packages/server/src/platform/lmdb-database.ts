@@ -13,8 +13,6 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { assert } from "@etcd-ts/api";
 import { type Database as LmdbTable, open, type RootDatabase, type RootDatabaseOptions, type Transaction } from "lmdb";
-import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
-import { BufferPool } from "../storage/backend/buffer-pool.js";
 import {
   type Batch,
   type Committed,
@@ -25,7 +23,9 @@ import {
   type PinnedDatabase,
   type ScrubPosition,
   storedTableNames,
-} from "../storage/backend/database.js";
+} from "../database.js";
+import { deletionFlag, operationHeaderBytes } from "../storage/backend/batch.js";
+import { BufferPool } from "../storage/backend/buffer-pool.js";
 import type { Prefetcher } from "../storage/blocks/block-fetcher.js";
 import type { BlockCommitOptions, BlockMap } from "../storage/blocks/block-map.js";
 import { int32At, uint16At } from "../storage/blocks/fields.js";

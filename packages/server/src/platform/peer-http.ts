@@ -30,7 +30,7 @@ import {
 } from "@etcd-ts/grpc/internal";
 import { parseUrl } from "@etcd-ts/store";
 import type { Listener, Network, PeerStream, PostRequest, PostResponse, ServedBody, ServedRequest } from "../env.js";
-import type { ClientLimit } from "../observability/limit-log.js";
+import type { ClientLimit } from "../refusal.js";
 import { handshakeFault } from "../tls/handshake-faults.js";
 import { connectTo, openStream } from "./peer-stream.js";
 import { bindUrl, isOverTls } from "./ports.js";

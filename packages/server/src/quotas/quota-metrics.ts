@@ -1,8 +1,8 @@
 /** The quotas as metrics. They are made anew for each scrape, so the series of a deleted rule go away. */
 
 import type { QuotaStatus } from "@etcd-ts/api/loadpb";
-import { LabelledNumbers } from "../observability/metrics/labelled.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { LabelledNumbers } from "../metrics/labelled.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 
 export function quotaMetrics(statuses: readonly QuotaStatus[]): MemberMetrics["quotas"] {
   const metrics = { used: new LabelledNumbers(), limits: new LabelledNumbers(), violations: new LabelledNumbers() };

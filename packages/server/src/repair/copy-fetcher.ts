@@ -1,11 +1,12 @@
 /** The damaged side of a transfer: asks one peer for a copy of its database and takes it in (protocol.ts). */
 
 import type { ServedRequest } from "../env.js";
-import type { CopySource } from "../member/data-state.js";
+import type { CopyPosition } from "../member/snapshot-installer.js";
 import { reportIfLimit } from "../peers/body.js";
 import { checkedBody } from "../peers/body-digest.js";
 import { standingIn } from "../peers/data-standing.js";
 import { Patience, unlessSilent } from "../peers/silence.js";
+import type { CopySource } from "../quarantine/data-state.js";
 import { leafStreamType, rowStreamType } from "../storage/snapshot/row-stream.js";
 import {
   acceptHeader,
@@ -28,14 +29,6 @@ import {
   textOf,
   tokenHeader,
 } from "./protocol.js";
-
-/** Where a copy stands in the log. */
-export interface CopyPosition {
-  readonly index: number;
-  readonly term: number;
-  /** See `senderTermHeader`. */
-  readonly senderTerm: number;
-}
 
 export type Fetched =
   | ({ readonly kind: "copy" } & CopyPosition)

@@ -1,5 +1,5 @@
 /**
- * Replaces the database of a member that has found it to be wrong (member/quarantine.ts) with a healthy peer's copy.
+ * Replaces the database of a member that has found it to be wrong (quarantine/quarantine.ts) with a healthy peer's copy.
  *
  * Raft ignores a snapshot at or below the commit index, so the copy is fetched outside it, and the log, the term and
  * the vote stay as they are. Apply is paused from the request on, and the copy is at least as new as what was applied.
@@ -10,9 +10,10 @@
 import type { RepairState } from "@etcd-ts/api/internal";
 import type { Timer } from "../env.js";
 import type { Member } from "../member/member.js";
+import type { CopyPosition } from "../member/snapshot-installer.js";
 import { counted } from "../peers/body.js";
 import { hexId } from "../peers/identity.js";
-import type { CopyFetcher, CopyPosition, Fetched, WantedCopy } from "./copy-fetcher.js";
+import type { CopyFetcher, Fetched, WantedCopy } from "./copy-fetcher.js";
 import { type RepairPeer, textOf } from "./protocol.js";
 
 export interface RepairerPorts {

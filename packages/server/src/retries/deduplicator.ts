@@ -8,7 +8,7 @@
 import type { WriteId } from "@etcd-ts/api/internal";
 import type { Entry, RawNode } from "@etcd-ts/raft";
 import { Budget, type Outcome } from "@etcd-ts/store";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { Repeat } from "./peer-messages.js";
 import { forgotten, otherRequest, refusedEarlier, responseNotKept, resultOf, type WriteResult } from "./results.js";
 import { writeIdOf } from "./write-id.js";

@@ -1,16 +1,36 @@
 /** Connects the deduplicator with this member's proposals, its applier and its peers. */
 
 import type { WriteId } from "@etcd-ts/api/internal";
-import type { Entry, Message } from "@etcd-ts/raft";
-import type { Budget, Outcome } from "@etcd-ts/store";
-import type { ConsensusParts, ConsensusPorts } from "../consensus/ports.js";
-import type { Proposals } from "../consensus/proposals.js";
-import { Deduplicator } from "./deduplicator.js";
+import type { Entry, Message, RawNode } from "@etcd-ts/raft";
+import type { Budget, Outcome, StateMachine } from "@etcd-ts/store";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { type AppliedWrite, Deduplicator } from "./deduplicator.js";
 import { type Repeat, repeatIn, repeatMessage } from "./peer-messages.js";
 import { screenProposals } from "./proposal-screen.js";
+import type { WriteResult } from "./results.js";
 
-export interface RetriesPorts extends Pick<ConsensusPorts, "send" | "supportsRetries" | "revision"> {
-  readonly proposals: Pick<Proposals, "awaitsName" | "repeat" | "settleByName">;
+export interface RetriesParts {
+  readonly memberId: bigint;
+  readonly raft: RawNode;
+  readonly machine: Pick<StateMachine, "applied">;
+  readonly metrics: MemberMetrics;
+  readonly settings: { readonly writeRecordBytesMax?: number | undefined };
+}
+
+/** This member's proposals that wait for a result. `Proposals` implements it. */
+export interface WaitingProposals {
+  awaitsName(name: string): boolean;
+  repeat(requestId: bigint, term: number, result: WriteResult): void;
+  settleByName(requestId: bigint, write: AppliedWrite): void;
+}
+
+export interface RetriesPorts {
+  readonly proposals: WaitingProposals;
+  send(messages: readonly Message[]): void;
+  /** Returns false if any peer does not take part in safe retries. */
+  supportsRetries(): boolean | undefined;
+  /** Returns the current revision of the store. */
+  revision(): number;
   appliedIndex(): number;
   /** Calls `done` when this member has applied `index`, unless a request would time out before. */
   whenApplied(index: number, done: () => void): void;
@@ -19,11 +39,11 @@ export interface RetriesPorts extends Pick<ConsensusPorts, "send" | "supportsRet
 const recordBytesMaxDefault = 32 * 1024 * 1024;
 
 export class Retries {
-  readonly #parts: ConsensusParts;
+  readonly #parts: RetriesParts;
   readonly #ports: RetriesPorts;
   readonly #deduplicator: Deduplicator;
 
-  constructor(parts: ConsensusParts, ports: RetriesPorts) {
+  constructor(parts: RetriesParts, ports: RetriesPorts) {
     this.#parts = parts;
     this.#ports = ports;
     const index = ports.appliedIndex();

@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import { nobody } from "../auth/authentication.js";
 import type { Clock, Timer } from "../env.js";
 import type { Caller } from "../member/request-context.js";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { Scheduler } from "../scheduler/scheduler.js";
 import { Admission, type AdmittingMember } from "./admission.js";
 import type { Context } from "./context.js";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Clock } from "../env.js";
-import { limitMessages } from "../observability/limit-log.js";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { limitMessages } from "../metrics/limit-log.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { ClientPressure } from "./client-pressure.js";
 import { Context, type ContextMember } from "./context.js";
 import { FakeCall, LogLines } from "./testing/fake-call.js";

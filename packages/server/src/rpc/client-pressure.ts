@@ -12,9 +12,10 @@ import {
 } from "@etcd-ts/grpc";
 import { UploadBudget } from "@etcd-ts/grpc/internal";
 import type { Env } from "../env.js";
-import { type ClientLimit, LimitLog, limitMessages } from "../observability/limit-log.js";
-import { LabelledNumbers } from "../observability/metrics/labelled.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { LabelledNumbers } from "../metrics/labelled.js";
+import { LimitLog, limitMessages } from "../metrics/limit-log.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { ClientLimit } from "../refusal.js";
 import { schedulerOf } from "../scheduler/scheduler.js";
 import { partialMessageBytesMax } from "./client-capacity.js";
 import type { ResponseBudget } from "./context.js";

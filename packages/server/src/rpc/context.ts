@@ -5,7 +5,7 @@ import { type Authentication, type Credentials, clientName } from "../auth/authe
 import type { Attempt } from "../consensus/proposals.js";
 import type { Logger } from "../env.js";
 import type { Caller, RequestContext } from "../member/request-context.js";
-import type { ClientLimit } from "../observability/limit-log.js";
+import type { ClientLimit } from "../refusal.js";
 import { limitOf, type Refusal } from "../refusal.js";
 import type { Flow } from "../scheduler/fair-queue.js";
 import { isDamage } from "../storage/checksums/damage.js";

@@ -9,7 +9,8 @@ import { Requests } from "../member/requests.js";
 import { noAuth } from "../member/testing/no-auth.js";
 import { unseen } from "../member/testing/unseen.js";
 import { Scheduler } from "../scheduler/scheduler.js";
-import { type KvMember, kvServices } from "./kv.js";
+import { kvServices } from "./kv.js";
+import type { KvMember } from "./kv-member.js";
 import { contextOf, FakeCall } from "./testing/fake-call.js";
 
 let proposed: { readonly field: InternalField; readonly request: Uint8Array; readonly done: ProposalDone }[];

@@ -10,7 +10,7 @@ import {
   type Reason,
 } from "@etcd-ts/api";
 import { PutRequestSpans, scanPutRequest, type TxnRequest } from "@etcd-ts/api/etcdserverpb";
-import { type ServerCall, tooLargeToSend } from "@etcd-ts/grpc";
+import { tooLargeToSend } from "@etcd-ts/grpc";
 import {
   answerBytesMax,
   type Budget,
@@ -26,7 +26,6 @@ import {
   encodeTxnResponse,
   isReadOnlyTxn,
   isSerializableTxn,
-  type Mvcc,
   sizeDeleteRangeResponse,
   sizeHeaderResponse,
   sizePutResponse,
@@ -37,13 +36,11 @@ import {
   type Task,
   type TxnResult,
 } from "@etcd-ts/store";
-import type { Clock } from "../env.js";
-import type { MemberHeaders } from "../member/member-headers.js";
-import type { LongRead, Requests } from "../member/requests.js";
+import type { LongRead } from "../member/requests.js";
 import { shownSummary, shownText } from "../observability/telemetry/shown-request.js";
 import type { LimitStatus, Refusal } from "../refusal.js";
-import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { Context } from "./context.js";
+import type { KvMember } from "./kv-member.js";
 import { type Handlers, unary } from "./method.js";
 import { range } from "./range.js";
 import { rangeStream } from "./range-stream.js";
@@ -56,16 +53,6 @@ export interface KvServiceOptions {
   readonly maxRequestBytes: number;
   /** Sees a large transaction once it is decoded, in the slices of its check, and may refuse it. */
   readonly inspectLargeTxn?: (context: Context, request: TxnRequest, budget: Budget) => Task<Refusal | undefined>;
-}
-
-/** What the services of keys need of the member. */
-export interface KvMember {
-  readonly clock: Clock;
-  readonly mvcc: Pick<Mvcc, "counts" | "currentRevision" | "fetch" | "get" | "range" | "startRange" | "startRead">;
-  readonly headers: Pick<MemberHeaders, "parts">;
-  readonly requests: Pick<Requests, "write" | "read" | "readLong" | "confirm" | "checkInSlices">;
-  readonly backend: Pick<BufferedBackend, "flush">;
-  readonly onTxnRan?: ((call: ServerCall, succeeded: boolean) => void) | undefined;
 }
 
 export function kvServices(member: KvMember, options: KvServiceOptions): Handlers {

@@ -1,7 +1,7 @@
-/** What a member whose data is corrupt still responds to (member/quarantine.ts). A new RPC is refused until it is listed. */
+/** What a member whose data is corrupt still responds to (quarantine/quarantine.ts). A new RPC is refused until it is listed. */
 
 import { auth, cluster, health, kv, lease, maintenance } from "@etcd-ts/api";
-import type { Quarantine } from "../member/quarantine.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 
 export type QuarantineState = Pick<Quarantine, "isActive" | "refusesReads">;
 

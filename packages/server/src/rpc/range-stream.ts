@@ -19,7 +19,7 @@ import {
 } from "@etcd-ts/store";
 import type { LongRead } from "../member/requests.js";
 import type { Context } from "./context.js";
-import type { KvMember } from "./kv.js";
+import type { KvMember } from "./kv-member.js";
 import { decodeRequest, type Handler } from "./method.js";
 
 const firstChunkLimit = 10;

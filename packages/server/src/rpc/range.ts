@@ -20,7 +20,7 @@ import type { Caller } from "../member/request-context.js";
 import type { LongRead, ShortRead } from "../member/requests.js";
 import { keyText, shownMessage, shownText } from "../observability/telemetry/shown-request.js";
 import type { Context } from "./context.js";
-import type { KvMember } from "./kv.js";
+import type { KvMember } from "./kv-member.js";
 import { respondResult } from "./respond-result.js";
 import { malformed } from "./status.js";
 

@@ -1,7 +1,7 @@
 /** Streams that ended because of what came, or could not be sent; clients that went away are none of them. */
 
 import { type Status, StatusCode, slowClient } from "@etcd-ts/grpc";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
 
 /** What arrived on the stream is not a message. */
 export const malformedStream: Status = { code: StatusCode.internal, message: "" };

@@ -1,7 +1,7 @@
 import { messageBytes, watch } from "@etcd-ts/api";
 import { WatchHub } from "@etcd-ts/store";
 import { expect, test } from "vitest";
-import { MemberMetrics } from "../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { contextOf, FakeCall } from "./testing/fake-call.js";
 import { type WatchedMember, watchServices } from "./watch.js";
 

@@ -9,11 +9,11 @@ import { type AuthTable, type Mvcc, type WatchHub, WatchSession } from "@etcd-ts
 import type { Clock, Random } from "../env.js";
 import type { FlushQueue } from "../member/flush-queue.js";
 import type { MemberHeaders } from "../member/member-headers.js";
-import type { Quarantine } from "../member/quarantine.js";
 import type { Requests } from "../member/requests.js";
-import type { MemberMetrics } from "../observability/metrics/member-metrics.js";
-import type { WatchSendTimes } from "../observability/metrics/watch-send-times.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { WatchSendTimes } from "../metrics/watch-send-times.js";
 import type { AuditLog } from "../observability/telemetry/audit-log.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import type { Quotas } from "../quotas/quotas.js";
 import { keptBytesMax } from "../scheduler/kept-bytes.js";
 import { runSlices } from "../scheduler/slices.js";

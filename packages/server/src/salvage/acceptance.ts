@@ -7,7 +7,7 @@ import { compareBytes, latin1FromBytes, messageBytes } from "@etcd-ts/api";
 import { decodeKeyValue, encodeKeyValue, sizeKeyValue } from "@etcd-ts/api/mvccpb";
 import { leaseRowKey } from "@etcd-ts/store";
 import { isTombstoneKey } from "@etcd-ts/store/internal/rows";
-import { tableNames } from "../storage/backend/database.js";
+import { tableNames } from "../database.js";
 import { describeRow } from "../storage/checksums/damage.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import { KeySurvey } from "./key-survey.js";

@@ -7,7 +7,7 @@ import { compareBytes, emptyBytes } from "@etcd-ts/api";
 import type { Entry } from "@etcd-ts/raft";
 import { bucketNames } from "@etcd-ts/store";
 import { readMain } from "@etcd-ts/store/internal/rows";
-import { tableNames } from "../storage/backend/database.js";
+import { tableNames } from "../database.js";
 import { keyTable } from "../storage/checksums/verify-tables.js";
 import type { NamedRows } from "./mended-rows.js";
 import { rebuild, survey } from "./rebuild.js";

@@ -5,7 +5,7 @@
  */
 
 import { latin1FromBytes } from "@etcd-ts/api";
-import { tableNames } from "../storage/backend/database.js";
+import { tableNames } from "../database.js";
 import type { Codec } from "../storage/blocks/block.js";
 import { describeRow } from "../storage/checksums/damage.js";
 import { TableDigest } from "../storage/checksums/table-digest.js";

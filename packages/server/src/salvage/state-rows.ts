@@ -8,7 +8,7 @@ import { decodeRole, decodeUser } from "@etcd-ts/api/authpb";
 import { AlarmType, decodeAlarmMember, decodeMetadata } from "@etcd-ts/api/etcdserverpb";
 import { type BucketName, decodeLeaseRow, leaseRowKey } from "@etcd-ts/store";
 import { readMain, readUint64 } from "@etcd-ts/store/internal/rows";
-import { tableNames } from "../storage/backend/database.js";
+import { tableNames } from "../database.js";
 import { decodeLongRow } from "../storage/backend/long-rows.js";
 import { nameCaveat, type Report } from "./findings.js";
 import type { Compaction } from "./key-survey.js";

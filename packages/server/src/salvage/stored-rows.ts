@@ -1,7 +1,7 @@
 /** What a database file still has of the rows that were written to it, in either data format. */
 
 import { emptyBytes } from "@etcd-ts/api";
-import type { RowDigest } from "../storage/backend/database.js";
+import type { RowDigest } from "../database.js";
 import type { Codec } from "../storage/blocks/block.js";
 
 export interface StoredRow {

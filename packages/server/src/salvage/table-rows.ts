@@ -4,7 +4,7 @@
  */
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
-import { tableNames } from "../storage/backend/database.js";
+import { tableNames } from "../database.js";
 import type { RawFile } from "../storage/backend/raw-file.js";
 import type { Codec } from "../storage/blocks/block.js";
 import { decodeDigests, digestsKey, type StoredDigests, TableDigest } from "../storage/checksums/table-digest.js";

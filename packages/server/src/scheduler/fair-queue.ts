@@ -6,9 +6,9 @@
  */
 
 import type { Clock } from "../env.js";
-import type { Histogram } from "../observability/metrics/histogram.js";
-import type { Cell } from "../observability/metrics/labelled.js";
-import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import type { Histogram } from "../metrics/histogram.js";
+import type { Cell } from "../metrics/labelled.js";
+import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { fullQueue, type QueueLimits, type QueueName, quantumMs, queueLimits } from "./limits.js";
 
 /** Whose request it is: a user, else the name in a client certificate, else a connection. */

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Clock } from "../env.js";
-import { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import { QueueMetrics } from "../metrics/queue-metrics.js";
 import { FairQueue } from "./fair-queue.js";
 import type { WorkQueueName } from "./limits.js";
 import { Scheduler, type SchedulerClock } from "./scheduler.js";

@@ -6,7 +6,7 @@
  */
 
 import type { Clock } from "../env.js";
-import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { FairQueue, type Flow, memberFlow } from "./fair-queue.js";
 import {
   busyShare,

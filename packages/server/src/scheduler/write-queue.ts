@@ -6,7 +6,7 @@
  */
 
 import type { Clock } from "../env.js";
-import type { QueueMetrics } from "../observability/metrics/queue-metrics.js";
+import type { QueueMetrics } from "../metrics/queue-metrics.js";
 import { deadlineExceeded, type Refusal } from "../refusal.js";
 import { FairQueue, type Flow } from "./fair-queue.js";
 import { writes } from "./limits.js";

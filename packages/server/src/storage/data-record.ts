@@ -1,7 +1,7 @@
 /**
  * What is known about the data in a database, in the file `STATE` beside it. The file is in the database's directory, so
  * the rename of CURRENT replaces the data and what is known about them together. Earlier releases ignore it, and a
- * database without one is unconfirmed. member/data-state.ts says what follows from each state.
+ * database without one is unconfirmed. quarantine/data-state.ts says what follows from each state.
  */
 
 import { latin1FromBytes } from "@etcd-ts/api";

@@ -1,6 +1,6 @@
 import type { Clock } from "../../env.js";
-import { MemberMetrics } from "../../observability/metrics/member-metrics.js";
-import { ReadTimes } from "../../observability/metrics/read-times.js";
+import { MemberMetrics } from "../../metrics/member-metrics.js";
+import { ReadTimes } from "../../metrics/read-times.js";
 import { WriteQueue } from "../../scheduler/write-queue.js";
 import type { RequestPorts } from "../requests.js";
 

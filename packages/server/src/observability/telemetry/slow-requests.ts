@@ -15,8 +15,8 @@ import type { Outcome } from "@etcd-ts/store";
 import { decodeTxnStart } from "@etcd-ts/store/internal";
 import type { Stages } from "../../consensus/timeline.js";
 import type { Clock, Logger } from "../../env.js";
+import type { MemberMetrics } from "../../metrics/member-metrics.js";
 import { TokenBucket } from "../../quotas/token-bucket.js";
-import type { MemberMetrics } from "../metrics/member-metrics.js";
 import type { CallListener, CallRecord } from "./call-listeners.js";
 import { shownSummary, shownText } from "./shown-request.js";
 

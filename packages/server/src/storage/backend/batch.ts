@@ -10,8 +10,8 @@
  */
 
 import { assert } from "@etcd-ts/api";
+import type { Batch, Leaf } from "../../database.js";
 import { BufferPool } from "./buffer-pool.js";
-import type { Batch, Leaf } from "./database.js";
 
 export const operationHeaderBytes = 7;
 export const deletionFlag = 0x80;

@@ -2,10 +2,10 @@ import type { BucketName } from "@etcd-ts/store";
 import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { tableNames } from "../../database.js";
 import type { Clock, Timer } from "../../env.js";
 import { nodeDigest } from "../../platform/digest.js";
 import { BufferedBackend } from "./buffered-backend.js";
-import { tableNames } from "./database.js";
 import { FakeDatabase } from "./testing/fake-database.js";
 
 /** Timers fire when told. */

@@ -22,9 +22,9 @@ import { assert, bytesFromLatin1, compareBytes, latin1FromBytes } from "@etcd-ts
 import type { Backend, BucketName, RecordVisitor, RowVisitor } from "@etcd-ts/store";
 import type { Fetches } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Digest, Timer } from "../../env.js";
 import { readUint64, writeUint64 } from "../../uint64.js";
-import { type Database, type DatabaseSize, type PinnedDatabase, tableNames } from "./database.js";
 import { DeletionLimit } from "./deletion-limit.js";
 import { Generation, makePools } from "./generation.js";
 import { LongRows } from "./long-rows.js";

@@ -5,9 +5,9 @@
  */
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
+import { type Batch, type Database, keyAfter, type ScrubPosition, tableNames } from "../../database.js";
 import { BatchWriter, batchSize, viewOperations } from "./batch.js";
 import { BufferPool } from "./buffer-pool.js";
-import { type Batch, type Database, keyAfter, type ScrubPosition, tableNames } from "./database.js";
 
 /** Says when long work has to let other work of the event loop come in between. */
 export interface Pace {

@@ -5,9 +5,9 @@
  */
 
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
+import type { DataFormat } from "../../database.js";
 import { type Disk, DiskError } from "../../env.js";
 import { pointCurrent, withAdvice } from "../recovery-advice.js";
-import type { DataFormat } from "./database.js";
 
 const currentName = "CURRENT";
 const receivedName = "RECEIVED";

@@ -9,9 +9,9 @@
 
 import { latin1FromBytes } from "@etcd-ts/api";
 import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import type { Batch } from "../../database.js";
 import { type BatchPlace, BatchWriter, batchStart } from "./batch.js";
 import { BufferPool } from "./buffer-pool.js";
-import type { Batch } from "./database.js";
 import { deleted, type Page, RecordLane } from "./record-lane.js";
 
 /** A row by key bytes; `value` undefined = deleted. Both arrays are owned by the generation. */

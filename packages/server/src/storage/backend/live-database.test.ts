@@ -2,9 +2,9 @@
 
 import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { expect, test, vi } from "vitest";
+import { type Batch, type Database, type DatabaseSize, tableNames } from "../../database.js";
 import { MemoryDatabase } from "../memory/memory-database.js";
 import { BatchWriter } from "./batch.js";
-import { type Batch, type Database, type DatabaseSize, tableNames } from "./database.js";
 import { LiveDatabase, type MoveOptions } from "./live-database.js";
 
 const keyTable = tableNames.indexOf("key");

@@ -1,13 +1,11 @@
 /** The live database, which can be moved to a copy (database-copy.ts) while it serves. */
 
 import { assert } from "@etcd-ts/api";
-import type { DatabaseDamagedError } from "../checksums/damage.js";
-import { batchSize } from "./batch.js";
-import { CommitRefusedError } from "./commit-refused-error.js";
 import type {
   Batch,
   Committed,
   Database,
+  DatabaseDamage,
   DatabaseRowVisitor,
   DatabaseSize,
   DataFormat,
@@ -16,7 +14,9 @@ import type {
   ScrubPosition,
   ScrubStep,
   WantedRows,
-} from "./database.js";
+} from "../../database.js";
+import { batchSize } from "./batch.js";
+import { CommitRefusedError } from "./commit-refused-error.js";
 import { DatabaseCopy, type Pace } from "./database-copy.js";
 import { type RowStore, rowStoreOf } from "./row-store.js";
 
@@ -84,7 +84,7 @@ class Place {
 export class LiveDatabase implements RowStore {
   readonly keySizeMax: number;
   /** Called whenever a read of the database that is live finds damage, before the read throws. */
-  onDamage: (error: DatabaseDamagedError) => void = () => {};
+  onDamage: (error: DatabaseDamage) => void = () => {};
   /** Called right before each commit, with the size of its batch. */
   beforeCommit: (batchBytes: number) => void = () => {};
   /** Called when a commit does not fit on the disk. The commit is tried once more when this has resolved. */

@@ -5,8 +5,8 @@
  */
 
 import { emptyBytes, latin1FromBytes } from "@etcd-ts/api";
+import { type Database, tableNames } from "../../database.js";
 import type { Digest } from "../../env.js";
-import { type Database, tableNames } from "./database.js";
 import type { Generation } from "./generation.js";
 
 export const overflowTable: number = tableNames.indexOf("overflow");

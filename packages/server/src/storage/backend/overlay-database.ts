@@ -2,8 +2,8 @@
 
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
 import { SortedRows } from "@etcd-ts/store";
+import type { Batch, Database, DatabaseRowVisitor, DatabaseSize, DataFormat, PinnedDatabase } from "../../database.js";
 import { forEachOperation } from "./batch.js";
-import type { Batch, Database, DatabaseRowVisitor, DatabaseSize, DataFormat, PinnedDatabase } from "./database.js";
 import type { RawFile } from "./raw-file.js";
 
 /** Stands for the value of a deleted row. */

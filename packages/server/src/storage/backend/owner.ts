@@ -6,9 +6,9 @@
  */
 
 import { bytesFromLatin1 } from "@etcd-ts/api";
+import { type Database, tableNames } from "../../database.js";
 import type { Env } from "../../env.js";
 import { BatchWriter } from "./batch.js";
-import { type Database, tableNames } from "./database.js";
 
 const ownerTable = tableNames.indexOf("owner");
 const metadataKey = bytesFromLatin1("wal_metadata");

@@ -3,7 +3,7 @@
  * `Database`, in which most abilities are optional; `rowStoreOf` is the one place that says what their absence means.
  */
 
-import type { Database } from "./database.js";
+import type { Database } from "../../database.js";
 
 /** Its members are described at `Database`. */
 export interface RowStore extends Required<Omit<Database, "format" | "integrity" | "leaves" | "stage">> {

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/api";
 import { expect, test } from "vitest";
+import { type PinnedDatabase, tableNames } from "../../database.js";
 import { nodeClock } from "../../platform/clock.js";
 import { nodeDigest } from "../../platform/digest.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
-import { type PinnedDatabase, tableNames } from "../backend/database.js";
 import { LiveDatabase } from "../backend/live-database.js";
 import { TableDigest } from "../checksums/table-digest.js";
 import { openBlocks } from "./block-database.js";

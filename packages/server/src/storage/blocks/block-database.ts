@@ -13,8 +13,6 @@
  */
 
 import { assert, emptyBytes } from "@etcd-ts/api";
-import { batchSize } from "../backend/batch.js";
-import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import {
   type Batch,
   type Committed,
@@ -29,7 +27,9 @@ import {
   type ScrubStep,
   tableNames,
   type WantedRows,
-} from "../backend/database.js";
+} from "../../database.js";
+import { batchSize } from "../backend/batch.js";
+import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import type { RowStore } from "../backend/row-store.js";
 import { DatabaseDamagedError, isDamage, isStructureError } from "../checksums/damage.js";
 import { describeCopyDifference, TableDigest } from "../checksums/table-digest.js";

@@ -3,7 +3,7 @@
  * and knows nothing of rows, checksums or staging. LMDB implements it in platform/.
  */
 
-import type { Batch, Committed, DatabaseRowVisitor, DatabaseSize, ScrubPosition } from "../backend/database.js";
+import type { Batch, Committed, DatabaseRowVisitor, DatabaseSize, ScrubPosition } from "../../database.js";
 import type { Prefetcher } from "./block-fetcher.js";
 import type { BlockReads } from "./block-source.js";
 import type { Root } from "./root.js";

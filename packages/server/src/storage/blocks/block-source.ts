@@ -1,6 +1,6 @@
 /** Reads the blocks of the raw database, and hands out only the one that a reference names. */
 
-import { tableNames } from "../backend/database.js";
+import { tableNames } from "../../database.js";
 import { assertDescribes, Block, BlockDamage, type Codec } from "./block.js";
 import type { Reference } from "./reference.js";
 import { blockKey, blocksTable } from "./root.js";

@@ -4,8 +4,8 @@
  */
 
 import { assert } from "@etcd-ts/api";
+import type { Batch } from "../../database.js";
 import { deletionFlag, leafFlag, operationHeaderBytes } from "../backend/batch.js";
-import type { Batch } from "../backend/database.js";
 import { compareKey, int32At, uint16At } from "./fields.js";
 
 /** A place is the number of the batch's block times this, plus the offset in that block. */

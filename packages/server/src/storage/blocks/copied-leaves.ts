@@ -1,6 +1,6 @@
 /** Leaves on their way from one database to another. Both ends check every row against its checksum. */
 
-import type { Leaf } from "../backend/database.js";
+import type { Leaf } from "../../database.js";
 import { Block, blockKind, type Codec, type Entry, encodeBlock } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";
 

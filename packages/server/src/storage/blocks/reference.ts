@@ -5,7 +5,7 @@
  */
 
 import { assert, emptyBytes } from "@etcd-ts/api";
-import type { RowDigest } from "../backend/database.js";
+import type { RowDigest } from "../../database.js";
 import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
 
 /** The digest and `bytes` cover all rows below the block, without the deleted ones. */

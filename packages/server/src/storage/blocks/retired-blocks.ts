@@ -10,8 +10,8 @@
 
 import { crc32c } from "@etcd-ts/api";
 import { readUint64 } from "@etcd-ts/store/internal/rows";
+import type { DatabaseRowVisitor } from "../../database.js";
 import type { BatchWriter } from "../backend/batch.js";
-import type { DatabaseRowVisitor } from "../backend/database.js";
 import { BlockDamage } from "./block.js";
 import { int32At, setInt32, setUint48, uint48At } from "./fields.js";
 import { blockKey, blocksTable, type ReplacedBlock, type Root, rootKey, rootTable } from "./root.js";

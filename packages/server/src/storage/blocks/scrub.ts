@@ -1,7 +1,7 @@
 /** Checks the stored blocks of one root, a bounded step at a time, past all caches. It runs on any thread. */
 
 import { compareBytes, emptyBytes } from "@etcd-ts/api";
-import type { ScrubPosition } from "../backend/database.js";
+import type { ScrubPosition } from "../../database.js";
 import { describeRow } from "../checksums/damage.js";
 import { BlockDamage } from "./block.js";
 import { BlockBuffer } from "./block-buffer.js";

@@ -4,8 +4,8 @@
  */
 
 import { assert, compareBytes } from "@etcd-ts/api";
+import type { DatabaseRowVisitor, LeafVisitor, RowDigest } from "../../database.js";
 import { BufferPool } from "../backend/buffer-pool.js";
-import type { DatabaseRowVisitor, LeafVisitor, RowDigest } from "../backend/database.js";
 import { describeRow } from "../checksums/damage.js";
 import { TableDigest } from "../checksums/table-digest.js";
 import { type Block, BlockDamage, type Entry } from "./block.js";

@@ -4,8 +4,8 @@
  */
 
 import { assert, emptyBytes } from "@etcd-ts/api";
+import type { Batch } from "../../database.js";
 import { BatchWriter } from "../backend/batch.js";
-import type { Batch } from "../backend/database.js";
 import { TableDigest } from "../checksums/table-digest.js";
 import { Block } from "./block.js";
 import { type BlockSource, readBlock } from "./block-source.js";

@@ -2,8 +2,8 @@ import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/a
 import type { RowTable } from "@etcd-ts/store/internal/rows";
 import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { describe, expect, test } from "vitest";
+import { type Batch, checksumsTable, type Database, tableNames } from "../../database.js";
 import { BatchWriter } from "../backend/batch.js";
-import { type Batch, checksumsTable, type Database, tableNames } from "../backend/database.js";
 import { LiveDatabase } from "../backend/live-database.js";
 import { MemoryTables } from "../memory/memory-tables.js";
 import { PinnedRows } from "../snapshot/pinned-rows.js";

@@ -11,8 +11,6 @@
  */
 
 import { assert, compareBytes } from "@etcd-ts/api";
-import { BatchWriter, deletionFlag, operationHeaderBytes } from "../backend/batch.js";
-import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import {
   type Batch,
   type Committed,
@@ -25,7 +23,9 @@ import {
   type RowDigest,
   type TableCheck,
   tableNames,
-} from "../backend/database.js";
+} from "../../database.js";
+import { BatchWriter, deletionFlag, operationHeaderBytes } from "../backend/batch.js";
+import { CommitRefusedError } from "../backend/commit-refused-error.js";
 import { DatabaseDamagedError, describeRow, isDamage, isStructureError } from "./damage.js";
 import type { Expected, RowChecksums } from "./row-checksums.js";
 import { describeCopyDifference, describeDifference, digestsKey, encodeDigests, TableDigest } from "./table-digest.js";

@@ -1,14 +1,14 @@
 /** The error for a database whose rows are not those that were written to it. */
 
 import { readMain, readSub } from "@etcd-ts/store/internal/rows";
-import { tableNames } from "../backend/database.js";
+import { type DatabaseDamage, tableNames } from "../../database.js";
 import { withAdvice } from "../recovery-advice.js";
 
 const recovery =
   'if the other members have a quorum, replace this member ("etcdctl member replace"); otherwise restore a backup ' +
   '("etcdutl snapshot restore"), or save what is intact ("etcdutl salvage"); see docs/operations/corruption.md';
 
-export class DatabaseDamagedError extends Error {
+export class DatabaseDamagedError extends Error implements DatabaseDamage {
   override readonly name = "DatabaseDamagedError";
   /** The damaged file. */
   readonly path: string;

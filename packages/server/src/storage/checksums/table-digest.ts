@@ -18,7 +18,7 @@
 
 import { assert, crc32c } from "@etcd-ts/api";
 import { readUint64, writeUint64 } from "@etcd-ts/store/internal/rows";
-import { type Database, type DatabaseIntegrity, type RowDigest, tableNames } from "../backend/database.js";
+import { type Database, type DatabaseIntegrity, type RowDigest, tableNames } from "../../database.js";
 
 export class TableDigest {
   rows = 0;

@@ -8,8 +8,8 @@
  */
 
 import { emptyBytes } from "@etcd-ts/api";
+import { checksumsTable, type Database, type DatabaseRowVisitor, tableNames } from "../../database.js";
 import type { Digest } from "../../env.js";
-import { checksumsTable, type Database, type DatabaseRowVisitor, tableNames } from "../backend/database.js";
 import { describeRow, isStructureError } from "./damage.js";
 import { RecordChecksums } from "./record-checksums.js";
 import { HashedChecksums, type RowChecksums } from "./row-checksums.js";

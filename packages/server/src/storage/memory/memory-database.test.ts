@@ -3,11 +3,11 @@
 import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { backendContract } from "@etcd-ts/store/testing";
 import { expect, test } from "vitest";
+import { type Batch, tableNames } from "../../database.js";
 import type { Clock } from "../../env.js";
 import { nodeDigest } from "../../platform/digest.js";
 import { BatchWriter } from "../backend/batch.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";
-import { type Batch, tableNames } from "../backend/database.js";
 import { MemoryDatabase } from "./memory-database.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

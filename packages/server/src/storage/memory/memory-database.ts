@@ -5,7 +5,6 @@
 
 import { assert } from "@etcd-ts/api";
 import { PlainTable, RecordTable } from "@etcd-ts/store/internal/rows";
-import { deletionFlag, operationHeaderBytes } from "../backend/batch.js";
 import {
   type Batch,
   type Database,
@@ -13,7 +12,8 @@ import {
   type DatabaseSize,
   type PinnedDatabase,
   tableNames,
-} from "../backend/database.js";
+} from "../../database.js";
+import { deletionFlag, operationHeaderBytes } from "../backend/batch.js";
 import { MemoryTables } from "./memory-tables.js";
 
 /** What a batch's header can say. */

@@ -2,8 +2,8 @@
 
 import { assert } from "@etcd-ts/api";
 import { PlainTable, type RowTable } from "@etcd-ts/store/internal/rows";
+import { type Batch, type DatabaseRowVisitor, type PinnedDatabase, storedTableNames } from "../../database.js";
 import { forEachOperation } from "../backend/batch.js";
-import { type Batch, type DatabaseRowVisitor, type PinnedDatabase, storedTableNames } from "../backend/database.js";
 
 export class MemoryTables {
   readonly #tables: readonly RowTable[];

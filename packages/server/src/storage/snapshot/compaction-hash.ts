@@ -3,10 +3,10 @@
 import type { Budget, Task } from "@etcd-ts/store";
 import type { DetachedHash, HeldState } from "@etcd-ts/store/internal";
 import { isTombstoneKey, readMain, readSub, revisionKeySize, writeRevisionKey } from "@etcd-ts/store/internal/rows";
+import { type PinnedDatabase, tableNames } from "../../database.js";
 import type { Clock, Logger } from "../../env.js";
 import { deferred, unitSlices, whenDone } from "../../scheduler/slices.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
-import { type PinnedDatabase, tableNames } from "../backend/database.js";
 import { Pin } from "./pin.js";
 import type { Readers } from "./readers.js";
 

@@ -2,9 +2,9 @@
 
 import type { Mvcc } from "@etcd-ts/store";
 import { isTombstoneKey, readMain, readSub } from "@etcd-ts/store/internal/rows";
+import { type PinnedDatabase, type TableCheck, tableNames } from "../../database.js";
 import type { Clock } from "../../env.js";
 import { unitSlices, whenDone } from "../../scheduler/slices.js";
-import { type PinnedDatabase, type TableCheck, tableNames } from "../backend/database.js";
 
 const keyTable = tableNames.indexOf("key");
 

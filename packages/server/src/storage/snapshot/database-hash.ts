@@ -4,9 +4,9 @@
  */
 
 import { bytesFromLatin1, latin1FromBytes } from "@etcd-ts/api";
+import type { PinnedDatabase } from "../../database.js";
 import type { Clock, Digest } from "../../env.js";
 import { timeSlices, whenDone } from "../../scheduler/slices.js";
-import type { PinnedDatabase } from "../backend/database.js";
 import { Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
 

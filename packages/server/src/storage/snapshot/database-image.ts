@@ -13,9 +13,9 @@ import { assert, bytesFromLatin1, decodeUtf8, emptyBytes } from "@etcd-ts/api";
 import { type ImageLayout, layOutImage, writeImage } from "@etcd-ts/bbolt";
 import { type ConfState, confStateOf, type Member, memberFromJson, parseExact } from "@etcd-ts/store";
 import { readUint64 } from "@etcd-ts/store/internal/rows";
+import type { PinnedDatabase } from "../../database.js";
 import type { Clock } from "../../env.js";
 import { queueOf, Slices, timeSlices, whenDone } from "../../scheduler/slices.js";
-import type { PinnedDatabase } from "../backend/database.js";
 import { bytesPerSecondMin, graceMs, type ImageAbortedError, Pin } from "./pin.js";
 import { PinnedRows } from "./pinned-rows.js";
 

@@ -5,9 +5,9 @@
  * Source: etcd server/storage/backend/backend.go defrag (which stops the world instead).
  */
 
+import type { DataFormat } from "../../database.js";
 import type { Env } from "../../env.js";
 import { Slices } from "../../scheduler/slices.js";
-import type { DataFormat } from "../backend/database.js";
 import { currentDatabase, nextDatabase, switchDatabase } from "../backend/directory.js";
 import type { FormerDatabase, LiveDatabase } from "../backend/live-database.js";
 import { readDataRecord, writeDataRecord } from "../data-record.js";

@@ -1,11 +1,11 @@
 /** Reads the whole database, to make an image of it or a hash. readers.ts decides when, and for how long. */
 
 import type { Mvcc } from "@etcd-ts/store";
+import type { PinnedDatabase } from "../../database.js";
 import type { Compression, Digest } from "../../env.js";
-import type { MemberMetrics } from "../../observability/metrics/member-metrics.js";
+import type { MemberMetrics } from "../../metrics/member-metrics.js";
 import { Slices } from "../../scheduler/slices.js";
 import type { BufferedBackend } from "../backend/buffered-backend.js";
-import type { PinnedDatabase } from "../backend/database.js";
 import { pinCompared } from "./compared-rows.js";
 import { hashDatabase } from "./database-hash.js";
 import { DatabaseImage, type ImageFacts, readFacts } from "./database-image.js";

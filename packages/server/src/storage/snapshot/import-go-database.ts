@@ -10,8 +10,8 @@
 
 import { ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import { BootstrapError } from "../../config/bootstrap-error.js";
+import type { Database } from "../../database.js";
 import type { Disk, Env } from "../../env.js";
-import type { Database } from "../backend/database.js";
 import { withAdvice } from "../recovery-advice.js";
 import { findLatestMark, listSegments } from "../wal/log-reader.js";
 import { Wal } from "../wal/wal.js";

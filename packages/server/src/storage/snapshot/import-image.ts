@@ -15,11 +15,11 @@ import {
   tombstoneKeySize,
   writeRevisionKey,
 } from "@etcd-ts/store/internal/rows";
+import { type Database, tableNames } from "../../database.js";
 import type { Clock, Digest } from "../../env.js";
 import { Slices, unitSlices, whenDone } from "../../scheduler/slices.js";
 import { BatchWriter } from "../backend/batch.js";
 import { BufferPool } from "../backend/buffer-pool.js";
-import { type Database, tableNames } from "../backend/database.js";
 import { encodeLongRow, overflowTable } from "../backend/long-rows.js";
 import { checkLeaf } from "../blocks/copied-leaves.js";
 import { portableLz4 } from "../blocks/lz4.js";

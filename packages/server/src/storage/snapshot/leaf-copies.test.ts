@@ -4,10 +4,10 @@ import { bytesFromLatin1, crc32c, emptyBytes, latin1FromBytes } from "@etcd-ts/a
 import { RestoringIndex } from "@etcd-ts/store";
 import { writeRevisionKey } from "@etcd-ts/store/internal/rows";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { tableNames } from "../../database.js";
 import { nodeClock as clock } from "../../platform/clock.js";
 import { nodeDigest as digest } from "../../platform/digest.js";
 import { Slices } from "../../scheduler/slices.js";
-import { tableNames } from "../backend/database.js";
 import { LiveDatabase } from "../backend/live-database.js";
 import { Block, blockKind, encodeBlock } from "../blocks/block.js";
 import { setInt32 } from "../blocks/fields.js";

@@ -1,7 +1,7 @@
 /** The pinned state of whoever reads a whole database, released when it ends, however it ends. */
 
+import type { PinnedDatabase } from "../../database.js";
 import type { Clock, Timer } from "../../env.js";
-import type { PinnedDatabase } from "../backend/database.js";
 
 /** The image takes too long, or the database is going away. */
 export class ImageAbortedError extends Error {

@@ -10,7 +10,7 @@
 import { assert, compareBytes, emptyBytes } from "@etcd-ts/api";
 import type { Row, RowVisitor } from "@etcd-ts/bbolt";
 import { type BucketName, bucketNames } from "@etcd-ts/store";
-import { keyAfter, type Leaf, type PinnedDatabase, tableNames } from "../backend/database.js";
+import { keyAfter, type Leaf, type PinnedDatabase, tableNames } from "../../database.js";
 import { decodeLongRow, overflowTable } from "../backend/long-rows.js";
 
 const chunkRowsMax = 256;

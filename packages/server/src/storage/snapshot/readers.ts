@@ -8,7 +8,7 @@
  */
 
 import type { Clock, Timer } from "../../env.js";
-import type { LimitLog } from "../../observability/limit-log.js";
+import type { LimitLog } from "../../metrics/limit-log.js";
 import { bytesPerSecondMin, ImageAbortedError } from "./pin.js";
 
 export type ImageConsumer = "client" | "member";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { confStateOf, RestoringIndex, stringifyMember } from "@etcd-ts/store";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { Env } from "../../env.js";
-import { MemberMetrics } from "../../observability/metrics/member-metrics.js";
+import { MemberMetrics } from "../../metrics/member-metrics.js";
 import { createNodeEnv } from "../../platform/env.js";
 import { createNetwork } from "../../platform/peer-http.js";
 import { BufferedBackend } from "../backend/buffered-backend.js";

@@ -13,8 +13,8 @@
 import { assert } from "@etcd-ts/api";
 import { blockBytes, ImageFile, ImageFormatError } from "@etcd-ts/bbolt";
 import type { RestoringIndex } from "@etcd-ts/store";
+import type { Database } from "../../database.js";
 import type { Compression, DiskFile, Env } from "../../env.js";
-import type { Database } from "../backend/database.js";
 import {
   currentDatabase,
   forgetReceived,

@@ -23,9 +23,9 @@ import {
 import { readMain, writeUint64 } from "@etcd-ts/store/internal/rows";
 import { BootstrapError } from "../../config/bootstrap-error.js";
 import { checkedInitialCluster, type NewCluster, newCluster } from "../../config/initial-cluster.js";
+import { type Database, tableNames } from "../../database.js";
 import type { DiskFile, Env } from "../../env.js";
 import { BatchWriter } from "../backend/batch.js";
-import { type Database, tableNames } from "../backend/database.js";
 import { nextDatabase, switchDatabase } from "../backend/directory.js";
 import { writeOwner } from "../backend/owner.js";
 import { restoredSource, unconfirmedRecord, writeDataRecord } from "../data-record.js";

@@ -18,7 +18,7 @@ export const everythingBugs: readonly Bug[] = [
   {
     name: "outvoted-forgotten",
     history: "our own: an outvoted member that restarts while a peer is down serves its wrong value again",
-    file: "server/src/member/data-state-keeper.ts",
+    file: "server/src/quarantine/data-state-keeper.ts",
     find: 'record: typeof record === "object" ? record : unconfirmedRecord',
     replace: "record: unconfirmedRecord",
     replay: run(1, ["upgrade"], three),
@@ -27,8 +27,8 @@ export const everythingBugs: readonly Bug[] = [
     name: "copy-outvotes-good-data",
     history: "our own: a member with wrong data and a copy of it outvote the only member with the right data",
     file: "server/src/maintenance/hash-vote.ts",
-    find: "[hexId(id), ...(standing?.sharesVoteWith ?? [])]",
-    replace: "[hexId(id)]",
+    find: "[id.toString(16), ...(standing?.sharesVoteWith ?? [])]",
+    replace: "[id.toString(16)]",
     replay: run(6, ["upgrade"], three),
   },
   {
@@ -213,10 +213,10 @@ export const everythingBugs: readonly Bug[] = [
   {
     name: "snapshot-hides-right-version",
     history: "our own: a snapshot of wrong data replaces the only right version after a compaction, and all is healthy",
-    file: "server/src/member/data-state-keeper.ts",
+    file: "server/src/quarantine/data-state-keeper.ts",
     find: "|| differs === true;",
     replace: ";",
-    unitTest: "server/src/member/data-state-keeper.test.ts",
+    unitTest: "server/src/quarantine/data-state-keeper.test.ts",
     replay: undefined,
   },
   {

@@ -2,7 +2,6 @@
  * The database port in memory. Commits wait until the test lets them through; views are scribbled over when they end.
  */
 
-import { MemoryTables } from "../../memory/memory-tables.js";
 import {
   type Batch,
   type Database,
@@ -10,7 +9,8 @@ import {
   type DatabaseSize,
   type PinnedDatabase,
   tableNames,
-} from "../database.js";
+} from "../../../database.js";
+import { MemoryTables } from "../../memory/memory-tables.js";
 
 export class FakeDatabase implements Database {
   readonly keySizeMax: number = 20;

@@ -1,8 +1,8 @@
 /** A map of blocks in memory, and helpers that read and write the rows above it as text. */
 
 import { assert, bytesFromLatin1, crc32c, latin1FromBytes } from "@etcd-ts/api";
+import type { Batch, Database, DatabaseSize, PinnedDatabase, ScrubPosition } from "../../../database.js";
 import { BatchWriter, forEachOperation } from "../../backend/batch.js";
-import type { Batch, Database, DatabaseSize, PinnedDatabase, ScrubPosition } from "../../backend/database.js";
 import { type BlockDatabase, openBlocks } from "../block-database.js";
 import type { BlockMap, ReadTransaction } from "../block-map.js";
 import type { BlockLimits } from "../tree-builder.js";

@@ -5,7 +5,6 @@
 
 import { assert } from "@etcd-ts/api";
 import { DiskError, type Env, type Timer } from "../env.js";
-import { hexId } from "../peers/identity.js";
 import { currentDatabase, keptPath, setAside } from "../storage/backend/directory.js";
 import {
   type DamageFinding,
@@ -149,7 +148,7 @@ export class DataStateKeeper {
    */
   async copyingTo(id: bigint): Promise<Standing> {
     const { state, sharesVoteWith } = this.#record;
-    if (state === "unconfirmed" && !sharesVoteWith.includes(hexId(id))) {
+    if (state === "unconfirmed" && !sharesVoteWith.includes(id.toString(16))) {
       this.#change({ ...this.#record, sharesVoteWith: withSharer(sharesVoteWith, id) });
     }
     const { standing } = this;
@@ -280,5 +279,5 @@ export class DataStateKeeper {
 }
 
 function withSharer(ids: readonly string[], id: bigint): readonly string[] {
-  return [...new Set([...ids, hexId(id)])].slice(-sharersMax);
+  return [...new Set([...ids, id.toString(16)])].slice(-sharersMax);
 }

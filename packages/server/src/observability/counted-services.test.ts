@@ -1,8 +1,8 @@
 import type { CallObserver, MethodHandler, ServerCall } from "@etcd-ts/grpc";
 import { StatusCode } from "@etcd-ts/grpc";
 import { beforeEach, expect, test } from "vitest";
+import { MemberMetrics } from "../metrics/member-metrics.js";
 import { countCalls } from "./counted-services.js";
-import { MemberMetrics } from "./member-metrics.js";
 
 const put = "/etcdserverpb.KV/Put";
 const watch = "/etcdserverpb.Watch/Watch";

@@ -1,11 +1,11 @@
 import { Registry } from "prom-client";
 import { expect, test } from "vitest";
-import { registerProcessMetrics } from "../../platform/process-metrics.js";
+import { registerProcessMetrics } from "../platform/process-metrics.js";
 import { families } from "./families.js";
 import { metricsPage } from "./testing/reference.js";
 
 test("docs/reference/metrics.md is current: run `npx vitest run --project unit metrics/reference -u`", async () => {
-  await expect(metricsPage()).toMatchFileSnapshot("../../../../../docs/reference/metrics.md");
+  await expect(metricsPage()).toMatchFileSnapshot("../../../../docs/reference/metrics.md");
 });
 
 test("the page covers every metric, those of the process included", async () => {

@@ -2,8 +2,8 @@
 
 import { type ClusterReport, type MemberView, type Probe, waitingToJoin } from "@etcd-ts/api/internal";
 import type { Member as ClusterMember } from "@etcd-ts/store";
-import type { Network } from "../../env.js";
-import type { Member } from "../../member/member.js";
+import type { Network } from "../env.js";
+import type { Member } from "../member/member.js";
 import { memberViewPath, trackMemberView } from "./member-view.js";
 import { probeTimeoutMs, redacted, shared } from "./report.js";
 

@@ -1,9 +1,9 @@
 /** Brings the metrics up to date that mirror a member's state; to be called before a scrape. */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
-import type { Member } from "../../member/member.js";
-import { serverVersion } from "../../version.js";
-import type { MemberMetrics } from "./member-metrics.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { serverVersion } from "../version.js";
+import type { Member } from "./member.js";
 
 export function mirrorState(member: Member, metrics: MemberMetrics): void {
   const { mvcc, watchHub, backend, settings } = member;

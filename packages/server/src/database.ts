@@ -1,12 +1,11 @@
 /**
  * The committed part of the live database, as the backend needs it: ordered tables of byte rows, one durable
  * transaction at a time, and reads of one snapshot. `Database` is the released port. Inside, the store of rows is
- * `RowStore` (row-store.ts), and the map of blocks below it is `BlockMap` (blocks/block-map.ts).
+ * `RowStore` (storage/backend/row-store.ts), and the map of blocks below it is `BlockMap` (storage/blocks/block-map.ts).
  */
 
 import type { BucketName } from "@etcd-ts/store";
 import type { RowReader } from "@etcd-ts/store/internal";
-import type { DatabaseDamagedError } from "../checksums/damage.js";
 
 /**
  * The tables, by number: etcd's buckets, in byte order of their names, and one for rows whose key is too long for the
@@ -111,9 +110,16 @@ export interface TableCheck {
   finish(): void;
 }
 
+/** The error with which a database reports damage. `DatabaseDamagedError` implements it. */
+export interface DatabaseDamage extends Error {
+  readonly name: "DatabaseDamagedError";
+  readonly path: string;
+  readonly finding: string;
+}
+
 export interface DatabaseIntegrity {
   /** Called whenever damage is found, before the error is thrown. */
-  onDamage: (error: DatabaseDamagedError) => void;
+  onDamage: (error: DatabaseDamage) => void;
   /** Throws `DatabaseDamagedError` unless `copy` was given exactly the rows that this database was given. */
   verifyCopy(copy: Database): void;
   /** By table number, as of the last commit. */

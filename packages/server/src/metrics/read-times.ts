@@ -6,7 +6,7 @@
  * Source: etcd server/etcdserver/v3_server.go Range, Txn, server/etcdserver/txn/range.go Range.
  */
 
-import type { Clock } from "../../env.js";
+import type { Clock } from "../env.js";
 import type { Histogram } from "./histogram.js";
 import type { MemberMetrics } from "./member-metrics.js";
 

@@ -3,34 +3,11 @@
  * lists them.
  */
 
-import type { LimitName } from "@etcd-ts/grpc";
 import type { Env, LogFields } from "../env.js";
-import type { MemberMetrics } from "./metrics/member-metrics.js";
+import type { ClientLimit } from "../refusal.js";
+import type { MemberMetrics } from "./member-metrics.js";
 
 const quietMs = 60_000;
-
-export type ClientLimit =
-  | LimitName
-  | "connections"
-  | "connections-per-address"
-  | "http-queue"
-  | "idle-connections"
-  | "learners"
-  | "lease-ttl"
-  | "peer-connections"
-  | "peer-request-size"
-  | "peer-snapshot-space"
-  | "pipelined-requests"
-  | "repair-copies"
-  | "request-queue"
-  | "response-budget"
-  | "response-memory"
-  | "slow-snapshots"
-  | "snapshot-queue"
-  | "snapshot-space"
-  | "space"
-  | "txn-ops"
-  | "watchers";
 
 /** What is logged, by the label of the metric. */
 export const limitMessages: Readonly<Record<ClientLimit, string>> = {

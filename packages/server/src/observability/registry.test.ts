@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Scheduler } from "../../scheduler/scheduler.js";
-import { families } from "./families.js";
-import { exponentialBounds, formatBound, Histogram } from "./histogram.js";
-import { MemberMetrics } from "./member-metrics.js";
+import { families } from "../metrics/families.js";
+import { exponentialBounds, formatBound, Histogram } from "../metrics/histogram.js";
+import { MemberMetrics } from "../metrics/member-metrics.js";
+import { Scheduler } from "../scheduler/scheduler.js";
 import { MetricsRegistry } from "./registry.js";
 
 const queue = new Scheduler({ now: () => 0, defer: setImmediate }).queues.scrapes;

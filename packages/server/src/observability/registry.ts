@@ -4,12 +4,12 @@
  */
 
 import type { Registry } from "prom-client";
-import { memberFlow } from "../../scheduler/fair-queue.js";
-import type { WorkQueue } from "../../scheduler/scheduler.js";
-import { deferred } from "../../scheduler/slices.js";
-import { type Family, families, type Series } from "./families.js";
-import { formatBound, type Histogram } from "./histogram.js";
-import type { MemberMetrics } from "./member-metrics.js";
+import { type Family, families, type Series } from "../metrics/families.js";
+import { formatBound, type Histogram } from "../metrics/histogram.js";
+import type { MemberMetrics } from "../metrics/member-metrics.js";
+import { memberFlow } from "../scheduler/fair-queue.js";
+import type { WorkQueue } from "../scheduler/scheduler.js";
+import { deferred } from "../scheduler/slices.js";
 
 export interface MetricsRegistryOptions {
   readonly queue: WorkQueue;

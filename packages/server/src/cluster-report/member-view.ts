@@ -3,8 +3,8 @@
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { BackupView, MemberView } from "@etcd-ts/api/internal";
 import { build } from "@etcd-ts/api/internal/build";
-import type { Member } from "../../member/member.js";
-import { serverVersion } from "../../version.js";
+import type { Member } from "../member/member.js";
+import { serverVersion } from "../version.js";
 
 export const memberViewPath = "/members/view";
 

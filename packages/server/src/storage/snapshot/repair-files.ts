@@ -6,17 +6,17 @@
 
 import { assert } from "@etcd-ts/api";
 import type { RestoringIndex } from "@etcd-ts/store";
-import type { Env } from "../env.js";
-import type { Database } from "../storage/backend/database.js";
+import type { Database } from "../../database.js";
+import type { Env } from "../../env.js";
 import {
   currentDatabase,
   listDatabases,
   nextDatabase,
   receivedDatabase,
   switchDatabase,
-} from "../storage/backend/directory.js";
-import type { DiskSpace } from "../storage/disk-space.js";
-import { type ReceivedMessage, ReceivedSnapshots } from "../storage/snapshot/received-snapshots.js";
+} from "../backend/directory.js";
+import type { DiskSpace } from "../disk-space.js";
+import { type ReceivedMessage, ReceivedSnapshots } from "./received-snapshots.js";
 
 /** A transfer leaves half of the free space, within these bounds: what the log writes ahead, and its next segment. */
 const reserveBytesMin = 16 << 20;

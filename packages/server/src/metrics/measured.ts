@@ -1,7 +1,7 @@
 /** What the log, the database and its way between members take, in etcd's histograms. */
 
-import type { Clock, OnSynced } from "../../env.js";
-import type { Batch, Committed, Database } from "../../storage/backend/database.js";
+import type { Batch, Committed, Database } from "../database.js";
+import type { Clock, OnSynced } from "../env.js";
 import type { MemberMetrics, SnapshotMetrics } from "./member-metrics.js";
 
 /** To be told of each synced write of the log. */

@@ -3,9 +3,9 @@
 import { methodsByPath } from "@etcd-ts/api";
 import { retries } from "@etcd-ts/api/internal/services";
 import type { CallObserver, MethodHandler, ServerCall, ServiceTable, StatusCode } from "@etcd-ts/grpc";
-import { type CallListener, CallListeners } from "../telemetry/call-listeners.js";
-import type { Cell } from "./labelled.js";
-import type { GrpcMethodMetrics, MemberMetrics } from "./member-metrics.js";
+import type { Cell } from "../metrics/labelled.js";
+import type { GrpcMethodMetrics, MemberMetrics } from "../metrics/member-metrics.js";
+import { type CallListener, CallListeners } from "./telemetry/call-listeners.js";
 
 /** Milliseconds, monotonic. */
 export type Now = () => number;

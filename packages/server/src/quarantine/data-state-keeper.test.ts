@@ -2,12 +2,12 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { retireOtherDatabases } from "../bootstrap/other-databases.js";
+import { VersionComparison } from "../member/version-comparison.js";
 import { reasonToAbstain, standingHeaders, standingIn } from "../peers/data-standing.js";
 import { createNodeEnv } from "../platform/env.js";
 import { currentDatabase, switchDatabase } from "../storage/backend/directory.js";
 import { type DataAction, permits, type Standing } from "./data-state.js";
 import { DataStateKeeper, loadRecordedDatabase } from "./data-state-keeper.js";
-import { VersionComparison } from "./version-comparison.js";
 
 const env = { ...createNodeEnv({ logLevel: "error" }), logger: { log: () => {} } };
 const outvoted = { kind: "outvoted", text: "it differs" } as const;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { createNodeEnv } from "../platform/env.js";
-import { memoryEnv } from "../storage/memory/memory-env.js";
+import { createNodeEnv } from "../../platform/env.js";
+import { memoryEnv } from "../memory/memory-env.js";
 import { RepairFiles } from "./repair-files.js";
 
 const mebibyte = 1 << 20;
