@@ -23,11 +23,13 @@ const contracts = [
 ];
 /** The same tests for the npm package `etcd3` and for our client in its place. */
 const etcd3Contracts = ["tests/contract/etcd3-*.test.ts"];
-/** Unit tests that replace a module, and so need a process of their own. */
+/** Unit tests that replace a module or count work, and so need a process of their own. */
 const mocking = [
   "packages/backup/src/free-space.test.ts",
   "packages/client/src/socket-transport.test.ts",
+  "packages/grpc/src/core/hostile.test.ts",
   "packages/grpc/src/sockets/long-timer.test.ts",
+  "packages/store/src/txn/large-txn.test.ts",
 ];
 const ourEtcd3 = { etcd3: "@etcd-ts/client/compat/etcd3" };
 

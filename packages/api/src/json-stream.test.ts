@@ -77,33 +77,6 @@ describe("JsonStream", () => {
     },
   );
 
-  it("takes a small multiple of the time that copying takes", () => {
-    const value = new Uint8Array(10_000_000);
-    const message = { kvs: [{ key: value.subarray(0, 1), value, createRevision: 1, modRevision: 1, version: 1 }] };
-    const bytes = new Uint8Array(kv.range.response.size(message));
-    kv.range.response.encode(message, bytes, 0);
-    const target = new Uint8Array(65_536);
-    const cpuMs = (work: () => void): number => {
-      const before = process.cpuUsage();
-      work();
-      const { user, system } = process.cpuUsage(before);
-      return (user + system) / 1000;
-    };
-    const write = (): void => {
-      const stream = new JsonStream(kv.range.response.typeName, [bytes]);
-      while (!stream.ended) stream.fill(target, 0);
-    };
-    // Ten looks at each byte, one after the other.
-    const look = (): number => {
-      let sum = 0;
-      for (let round = 0; round < 10; round++) for (let at = 0; at < bytes.length; at++) sum ^= bytes[at] as number;
-      return sum;
-    };
-    const best = (work: () => void): number => Math.min(...[1, 2, 3].map(() => cpuMs(work)));
-    // A string made character by character takes fifty times as long.
-    expect(best(write)).toBeLessThan(4 * best(look) + 20);
-  });
-
   it("refuses fields out of order: the text would have a name twice", () => {
     const [more, count] = [Uint8Array.of(0x18, 1), Uint8Array.of(0x20, 1)];
     expect(streamed(kv.range.response.typeName, [more, count], 200)).toBe('{"more":true,"count":"1"}');

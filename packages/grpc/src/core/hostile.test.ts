@@ -2,8 +2,8 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
+import { workOf } from "../../../../harness/work-counter.js";
 import type { MethodHandler, ServerCall, ServiceTable, StreamReceiver } from "../call.js";
-import { costUs } from "../testing/cost.js";
 import {
   block,
   concat,
@@ -99,31 +99,28 @@ describe("the cost of a frame does not grow with the number of open streams", ()
   ];
 
   it.each(floods)("%s", (_name, streamWindow, flood) => {
-    const cost = (count: number): number =>
-      costUs(() => {
-        const server = waiting(count, { streamWindow, idOf: (i) => 2 * (many - count + i) + 1 });
-        const bytes = Array.from({ length: frames }, (_, i) => flood(server, i));
-        return () => {
-          for (const one of bytes) {
-            if (server.over !== undefined) return;
-            server.receive(one);
-            server.flush();
-          }
-        };
+    const cost = (count: number): number => {
+      const server = waiting(count, { streamWindow, idOf: (i) => 2 * (many - count + i) + 1 });
+      const bytes = Array.from({ length: frames }, (_, i) => flood(server, i));
+      return workOf(() => {
+        for (const one of bytes) {
+          if (server.over !== undefined) return;
+          server.receive(one);
+          server.flush();
+        }
       });
-    cost(10);
-    expect(cost(many) / Math.max(cost(10), 1000)).toBeLessThan(30);
+    };
+    // A flood that ends the connection visits each stream once. No frame before that may visit them all.
+    expect((cost(many) - cost(10)) / many).toBeLessThan(frames / 2);
   });
 
   it("nor with how their numbers are chosen", () => {
-    const cost = (step: number): number =>
-      costUs(() => {
-        const server = MemoryServer.started({ services, limits: anyStreams });
-        const hang = requestPairs("/test.Echo/Hang");
-        const opening = concat(...Array.from({ length: many }, (_, i) => headers(step * i + 1, hang)));
-        return () => server.receive(opening);
-      });
-    cost(2);
+    const cost = (step: number): number => {
+      const server = MemoryServer.started({ services, limits: anyStreams });
+      const hang = requestPairs("/test.Echo/Hang");
+      const opening = concat(...Array.from({ length: many }, (_, i) => headers(step * i + 1, hang)));
+      return workOf(() => server.receive(opening));
+    };
     expect(cost(2 ** 18) / cost(2)).toBeLessThan(5);
   });
 });

@@ -1,16 +1,17 @@
 /**
  * A request of a megabyte holds a hundred thousand operations. Were each compared with each, a member would answer
- * nobody for half a minute: so ten times as many may take ten times as long, and not a hundred.
+ * nobody for half a minute: so ten times as many may take ten times the work, and not a hundred.
  */
 
 import type { RequestOpInit } from "@etcd-ts/api/etcdserverpb";
 import { createTxnRequest } from "@etcd-ts/api/etcdserverpb";
 import { expect, test } from "vitest";
+import { workOf } from "../../../../harness/work-counter.js";
 import { bytes, StoreFixture } from "../testing/store-fixture.js";
 import { checkTxn } from "./check-request.js";
 
-const [few, many] = [1500, 15_000];
-const growthMax = 40;
+const [few, many] = [300, 3000];
+const growthMax = 20;
 
 function numbers(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i);
@@ -32,23 +33,11 @@ function within(success: readonly RequestOpInit[]): RequestOpInit {
   return { request: { kind: "requestTxn", value: { success: [...success] } } };
 }
 
-/** Microseconds of CPU time, the least of three runs. */
-function costUs(run: () => void): number {
-  const costs = numbers(3).map(() => {
-    const before = process.cpuUsage();
-    run();
-    const { user, system } = process.cpuUsage(before);
-    return user + system;
-  });
-  return Math.min(...costs);
-}
-
 test("what is put is not compared with all that is deleted", () => {
   const cost = (count: number): number => {
     const request = createTxnRequest({ success: [within([...deletes(count), ...puts(count)]), ...puts(1, true)] });
-    return costUs(() => expect(checkTxn(request, Number.POSITIVE_INFINITY)).toBe("duplicateKey"));
+    return workOf(() => expect(checkTxn(request, Number.POSITIVE_INFINITY)).toBe("duplicateKey"));
   };
-  cost(few);
   expect(cost(many) / cost(few)).toBeLessThan(growthMax);
 });
 
@@ -57,9 +46,8 @@ test("nor are keys whose values are kept", () => {
     const store = new StoreFixture();
     store.apply({ txn: { success: puts(count) } });
     const txn = { success: [...deletes(count), ...puts(count, true)] };
-    return costUs(() => expect(store.apply({ txn }).kind).toBe("txn"));
+    return workOf(() => expect(store.apply({ txn }).kind).toBe("txn"));
   };
-  cost(few);
   expect(cost(many) / cost(few)).toBeLessThan(growthMax);
 });
 
