@@ -41,27 +41,56 @@ async function help(program: string, words: string[]): Promise<string> {
   return Buffer.concat(pieces).toString().trim();
 }
 
-/** The help of a command and of all commands below it. Global flags are shown once, at the top of the page. */
-async function sections(program: string, words: string[]): Promise<string[]> {
+/** What the page says once for all commands, or shows by its structure. */
+const repeated = [
+  /\n\nGlobal Flags:(\n .*)+/,
+  /\n+Use ".*/g,
+  /\n {2}-h, --help .*/,
+  / \[(options|flags)\]/g,
+  /\n {2}.* \[command\]$/m,
+];
+const commandLists = /^\S.*[Cc]ommands:?(?:\n {2}\S.*)+/gm;
+
+/** One block for a command and for each command below it. `summary` is its line in its parent's list. */
+async function blocks(program: string, words: string[], summary: string): Promise<string[]> {
   const text = await help(program, [...words, "--help"]);
-  const lists = text.match(/^\S.*[Cc]ommands:?\n(?: {2}\S.*\n)+/gm)?.join("") ?? "";
-  const names = [...lists.matchAll(/^ {2}(\S+)/gm)].map(([, name]) => name!);
-  const own = text.replace(/\n\nGlobal Flags:(\n .*)+/, "").replace(/\n+Use ".*/g, "");
-  const below = names.filter((name) => name !== "help").map((name) => sections(program, [...words, name]));
-  return [
-    `${words.length > 1 ? "###" : "##"} ${[program, ...words].join(" ")}\n\n\`\`\`text\n${own}\n\`\`\`\n`,
-    ...(await Promise.all(below)).flat(),
-  ];
+  const own = [commandLists, ...repeated].reduce((rest, pattern) => rest.replace(pattern, ""), text);
+  const [, about = "", usage = "", rest = ""] = /^(.*?)Usage:((?:\n [^\n]+)*)(.*)$/s.exec(own)!;
+  const [examples = "", flags = ""] = rest.split(/^Flags:\n?/m);
+  const below = await Promise.all(commandsIn(text).map(([name, line]) => blocks(program, [...words, name], line)));
+  if (usage === "" && flags.trim() === "") return below.flat();
+  // A long description usually begins with the summary.
+  const description = about.startsWith(summary) ? about : `${summary}\n\n${about}`;
+  const parts = usage === "" ? [flags] : [description.trim().replace(/^(?=.)/gm, "  "), flags, examples];
+  const body = parts.map((part) => part.replace(/^\n+|\n+$/g, "")).filter((part) => part !== "");
+  const synopsis = usage.trim() || [program, ...words, "[command]"].join(" ");
+  return [`${synopsis}\n${body.join("\n\n")}`, ...below.flat()];
+}
+
+function commandsIn(text: string): [name: string, summary: string][] {
+  const lines =
+    text
+      .match(commandLists)
+      ?.join("\n")
+      .matchAll(/^ {2}(?!help )(\S+) +(.*)/gm) ?? [];
+  return Array.from(lines, ([, name, summary]) => [name!, summary!]);
+}
+
+function section(title: string, texts: string[]): string {
+  return `## ${title}\n\n\`\`\`text\n${texts.join("\n\n")}\n\`\`\`\n`;
 }
 
 test.each(["etcdctl", "etcdutl"])("docs/reference/%s.md is the program's help", async (program) => {
-  const options =
-    program === "etcdctl" ? [`## Global flags\n\n\`\`\`text\n${await help(program, ["options"])}\n\`\`\`\n`] : [];
+  const text = await help(program, ["--help"]);
+  const options = program === "etcdctl" ? await help(program, ["options"]) : text;
+  const sections = commandsIn(text).map(async ([name, summary]) =>
+    section(name, await blocks(program, [name], summary)),
+  );
   const page = [
     `# ${program} reference\n`,
-    "This page is generated from `--help`: `npx vitest run tests/e2e/manual.test.ts -u` rewrites it.\n",
-    ...options,
-    ...(await sections(program, [])),
+    `\`${program} help COMMAND\` and \`--help\` print these texts. \`npx vitest run tests/e2e/manual.test.ts -u\` rewrites this page.\n`,
+    section("Global flags", [options.match(/^ +-.*/gm)!.join("\n")]),
+    ...(await Promise.all(sections)),
   ];
   await expect(page.join("\n")).toMatchFileSnapshot(join(repository, `docs/reference/${program}.md`));
 });

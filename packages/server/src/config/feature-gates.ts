@@ -28,14 +28,14 @@ export interface FeatureGateSpec {
  */
 export const featureGateTable: Readonly<Record<FeatureGate, FeatureGateSpec>> = {
   CompactHashCheck: { stage: "ALPHA", default: true, help: "the leader compares the members' hashes at compactions" },
-  FastLeaseKeepAlive: { stage: "BETA", default: true, help: "a renewal does not wait for the applied index" },
+  FastLeaseKeepAlive: { stage: "BETA", default: true, help: "no effect: renewals rarely wait for apply" },
   InitialCorruptCheck: { stage: "ALPHA", default: true, help: "compare data with the other members before serving" },
   LeaseCheckpoint: { stage: "ALPHA", default: false, help: "the leader replicates the remaining time of leases" },
   LeaseCheckpointPersist: { stage: "ALPHA", default: false, help: "remaining times are stored; needs LeaseCheckpoint" },
-  PriorityRequest: { stage: "ALPHA", default: false, help: "lease revokes go ahead of others under overload" },
-  SetMemberLocalAddr: { stage: "ALPHA", default: false, help: "connect to members from the advertised address" },
+  PriorityRequest: { stage: "ALPHA", default: false, help: "no effect" },
+  SetMemberLocalAddr: { stage: "ALPHA", default: false, help: "no effect: the system chooses the source address" },
   StopGRPCServiceOnDefrag: { stage: "ALPHA", default: false, help: "no effect: a member serves while it defragments" },
-  TxnModeWriteWithSharedBuffer: { stage: "BETA", default: true, help: "write transactions read the shared buffer" },
+  TxnModeWriteWithSharedBuffer: { stage: "BETA", default: true, help: "no effect" },
 };
 
 const stageGates = { AllAlpha: "ALPHA", AllBeta: "BETA" } as const;
