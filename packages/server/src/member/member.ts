@@ -1,12 +1,11 @@
 /**
- * A running member, as its services and its peers use it. It owns consensus, the background work and the live
- * database (`member-database.ts`). `wiring.ts` builds the modules that need none of its changing state.
+ * A running member, as its services and its peers use it. This class only presents the modules that
+ * `member-runtime.ts` builds and connects. Its shape was released, so it keeps every method that it has had.
  *
  * Source: etcd server/etcdserver/server.go, v3_server.go.
  */
 
 import { type InternalField, limits, type Reason } from "@etcd-ts/api";
-import { AlarmType } from "@etcd-ts/api/etcdserverpb";
 import type { AutoMembershipView } from "@etcd-ts/api/internal";
 import type { ServerCall } from "@etcd-ts/grpc";
 import type { ConfChange, Message, Status } from "@etcd-ts/raft";
@@ -19,55 +18,41 @@ import {
   type Lessor,
   type Membership,
   type Mvcc,
-  type Outcome,
   type SlicedRead,
-  WatchHub,
+  type WatchHub,
 } from "@etcd-ts/store";
 import type { Authentication } from "../auth/authentication.js";
 import type { ConfChangeOutcome } from "../consensus/applier.js";
-import { Consensus } from "../consensus/consensus.js";
-import type { ConsensusPorts } from "../consensus/ports.js";
+import type { Consensus } from "../consensus/consensus.js";
 import type { ProposalDone } from "../consensus/proposals.js";
 import type { ReadDone } from "../consensus/read-index.js";
 import type { RequestIds } from "../consensus/request-ids.js";
 import type { Clock, Digest, Logger, Random } from "../env.js";
-import type { AutoCompactor } from "../maintenance/auto-compactor.js";
-import { BackgroundWork } from "../maintenance/background-work.js";
-import type { LeaseLoop } from "../maintenance/lease-loop.js";
-import { memoryPlan } from "../maintenance/memory-plan.js";
-import { MemoryQuota } from "../maintenance/memory-quota.js";
-import { LastHour } from "../metrics/last-hour.js";
+import type { LastHour } from "../metrics/last-hour.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
-import { ReadTimes } from "../metrics/read-times.js";
-import { WatchSendTimes } from "../metrics/watch-send-times.js";
+import type { WatchSendTimes } from "../metrics/watch-send-times.js";
 import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
 import type { Standing } from "../quarantine/data-state.js";
-import { Quarantine } from "../quarantine/quarantine.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import type { Refusal } from "../refusal.js";
 import type { Retries } from "../retries/retries.js";
 import { TurnShare } from "../scheduler/iteration-budget.js";
-import { sliceUnits, writes } from "../scheduler/limits.js";
-import { Scheduler } from "../scheduler/scheduler.js";
+import { sliceUnits } from "../scheduler/limits.js";
+import type { Scheduler } from "../scheduler/scheduler.js";
 import { runSlices } from "../scheduler/slices.js";
-import { WriteQueue } from "../scheduler/write-queue.js";
 import type { BufferedBackend } from "../storage/backend/buffered-backend.js";
 import type { DatabaseDamagedError } from "../storage/checksums/damage.js";
 import type { ImageMaker } from "../storage/snapshot/image-maker.js";
 import type { StateJournal } from "../storage/state-journal.js";
-import { CatchUpExcess } from "./catch-up-excess.js";
-import { ExpiryClock } from "./expiry-clock.js";
-import { FlushQueue } from "./flush-queue.js";
+import type { FlushQueue } from "./flush-queue.js";
 import type { Leases } from "./leases.js";
-import { MemberDatabase } from "./member-database.js";
+import type { MemberDatabase } from "./member-database.js";
 import { MemberHeaders } from "./member-headers.js";
 import type { Live, MemberParts, MemberSettings, Promoted, Promotion } from "./member-parts.js";
-import { logMembership } from "./membership-log.js";
+import { MemberRuntime } from "./member-runtime.js";
 import { mirrorState } from "./mirror-state.js";
-import { OwnRequests } from "./own-requests.js";
-import { ProgressTimer } from "./progress-timer.js";
-import { Requests } from "./requests.js";
+import type { Requests } from "./requests.js";
 import type { SnapshotInstaller } from "./snapshot-installer.js";
-import { makeAuthentication, makeAutoCompactor, makeLeaseLoop, makeLeases, makeSlowRequests } from "./wiring.js";
 
 /** Source: etcd server.go HealthInterval. */
 const healthIntervalMs = 5000;
@@ -112,91 +97,51 @@ export class Member {
   readonly scheduler: Scheduler;
   /** @deprecated Use `scheduler`. */
   readonly share: TurnShare;
-  readonly #progress: ProgressTimer;
-  readonly #writes: WriteQueue;
-  /** How long the entry applied last took. */
-  #applyMs = 0;
-  #appliedBytes = 0;
+  readonly slow: SlowRequests;
   readonly #parts: MemberParts;
+  readonly #runtime: MemberRuntime;
   readonly #database: MemberDatabase;
   readonly #consensus: Consensus;
-  readonly slow: SlowRequests;
-  readonly #ownRequests: OwnRequests;
-  readonly #background: BackgroundWork;
-  readonly #leaseLoop: LeaseLoop;
-  readonly #excess: CatchUpExcess;
-  readonly #expiryClock: ExpiryClock;
-  readonly #autoCompactor: AutoCompactor | undefined;
-  readonly #memoryQuota: MemoryQuota | undefined;
-  #stopped = false;
 
   constructor(parts: MemberParts) {
+    const runtime = new MemberRuntime(parts, {
+      refreshMetrics: () => this.refreshMetrics(),
+      leaseExpired: (id, revision) => this.onLeaseExpired?.(id, revision),
+      membershipChanged: () => this.onMembershipChanged?.(),
+    });
     this.#parts = parts;
+    this.#runtime = runtime;
+    this.#database = runtime.database;
+    this.#consensus = runtime.consensus;
     this.clusterId = parts.clusterId;
     this.memberId = parts.memberId;
     this.clock = parts.clock;
-    const { queueBytes } = memoryPlan(parts.memoryLimits?.totalBytes);
-    this.scheduler = new Scheduler(parts.clock, parts.metrics.queues, queueBytes);
-    this.share = new TurnShare(this.scheduler);
-    const isApplyBehind = (): boolean => this.committedIndex - this.appliedIndex > writes.applyLagMax;
-    this.#writes = new WriteQueue(parts.clock, isApplyBehind, parts.metrics.queues, queueBytes);
     this.random = parts.random;
     this.logger = parts.logger;
     this.digest = parts.digest;
     this.settings = parts.settings;
     this.metrics = parts.metrics;
-    this.lastHour = new LastHour({
-      metrics: parts.metrics,
-      refresh: () => this.refreshMetrics(),
-      tickMs: parts.settings.heartbeatMs,
-    });
     this.mvcc = parts.mvcc;
     this.lessor = parts.lessor;
     this.alarms = parts.alarms;
     this.auth = parts.auth;
     this.membership = parts.membership;
-    this.quarantine = this.#makeQuarantine();
-    this.watchHub = new WatchHub(parts.mvcc, { ...parts.watch, onWork: () => this.syncWatchersSoon() });
-    this.watchHub.follow(parts.mvcc);
-    this.#progress = this.#makeProgressTimer();
-    this.watchSends = new WatchSendTimes(parts.metrics);
-    this.flushQueue = new FlushQueue(parts.clock, (ms) => this.watchSends.took(ms));
+    this.scheduler = runtime.scheduler;
+    this.lastHour = runtime.lastHour;
+    this.quarantine = runtime.quarantine;
+    this.watchHub = runtime.watchHub;
+    this.watchSends = runtime.watchSends;
+    this.flushQueue = runtime.flushQueue;
+    this.slow = runtime.slow;
+    this.authentication = runtime.authentication;
+    this.requests = runtime.requests;
+    this.leases = runtime.leases;
+    this.share = new TurnShare(this.scheduler);
     this.headers = new MemberHeaders(parts, () => this.appliedTerm);
-    this.#background = new BackgroundWork({
-      ...parts,
-      ...parts.settings,
-      watchHub: this.watchHub,
-      quarantine: this.quarantine,
-      throttleDeletions: () => this.backend.throttleDeletions(),
-    });
-    this.slow = makeSlowRequests(parts, (index) => this.#consensus.stagesOf(index));
-    this.#consensus = new Consensus(parts, this.#consensusPorts());
     this.ids = this.#consensus.ids;
     this.retries = this.#consensus.retries;
-    this.#database = new MemberDatabase(parts, {
-      consensus: this.#consensus,
-      quarantine: this.quarantine,
-      replaced: () => this.#stateReplaced(),
-    });
     this.images = this.#database.images;
     this.journal = this.#database.journal;
-    const propose: Member["propose"] = (field, request, done) => this.propose(field, request, done);
-    this.#ownRequests = new OwnRequests(parts.memberId, propose);
-    this.#excess = new CatchUpExcess({ clock: parts.clock, durableIndex: () => this.backend.durableIndex });
-    this.#expiryClock = new ExpiryClock(parts.clock, parts.settings.heartbeatMs);
-    const wiring = {
-      parts,
-      scheduler: this.scheduler,
-      consensus: this.#consensus,
-      ownRequests: this.#ownRequests,
-      expiryClock: this.#expiryClock,
-    };
-    this.authentication = makeAuthentication(wiring, propose);
-    this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
-    this.requests = this.#makeRequests();
-    this.leases = makeLeases(wiring);
-    this.#leaseLoop = makeLeaseLoop(wiring, (id, revision) => this.onLeaseExpired?.(id, revision));
-    this.#autoCompactor = makeAutoCompactor(wiring);
   }
 
   // What earlier releases offered.
@@ -230,18 +175,14 @@ export class Member {
 
   /** @deprecated The member raises the alarm itself when its quota is exceeded. */
   raiseNoSpace(done: () => void): void {
-    this.#ownRequests.raiseNoSpace(done);
+    this.#runtime.ownRequests.raiseNoSpace(done);
   }
 
   // Lifecycle.
 
   /** Votes, applies and serves from now on. */
   start(): void {
-    this.#memoryQuota?.update();
-    this.#consensus.start();
-    this.quarantine.update();
-    this.#leaseLoop.start();
-    this.#autoCompactor?.start();
+    this.#runtime.start();
   }
 
   /** Hands leadership to another member, if this one leads. It goes on serving as a follower. */
@@ -250,22 +191,8 @@ export class Member {
   }
 
   /** Ends everything that runs, flushes and closes what it owns. Callers that wait get "server stopped". */
-  async stop(): Promise<void> {
-    if (this.#stopped) return;
-    await this.resign();
-    this.#stopped = true;
-    this.quarantine.stop();
-    this.#leaseLoop.stop();
-    this.#autoCompactor?.stop();
-    this.#consensus.stop();
-    this.#writes.stop();
-    this.#progress.cancel();
-    this.#background.stop();
-    this.#parts.transport?.stop();
-    this.mvcc.close();
-    await this.#database.stop();
-    await this.#parts.wal.close();
-    await this.backend.close();
+  stop(): Promise<void> {
+    return this.#runtime.stop();
   }
 
   /** Before `start`: the database is a placeholder, to which nothing is applied. */
@@ -385,7 +312,7 @@ export class Member {
 
   /** Proposes a request of the member's own; see `Consensus.propose`. */
   propose(field: InternalField, request: Uint8Array, done: ProposalDone): void {
-    this.#consensus.propose(field, request, this.authentication.member, done);
+    this.#runtime.propose(field, request, done);
   }
 
   /** Proposes a configuration change and waits until it is in force, or for good: returns a function that gives up. */
@@ -464,12 +391,12 @@ export class Member {
 
   /** Raises the CORRUPT alarm for a member; 0n = nobody can tell for which. */
   raiseCorrupt(memberId: bigint, done: ProposalDone): void {
-    this.#ownRequests.raiseCorrupt(memberId, done);
+    this.#runtime.ownRequests.raiseCorrupt(memberId, done);
   }
 
   /** Watchers are behind: catches them up in steps between other work. */
   syncWatchersSoon(): void {
-    this.#background.syncWatchers();
+    this.#runtime.background.syncWatchers();
   }
 
   /** Writes a row of `meta` that is this member's own and no entry's. */
@@ -526,145 +453,5 @@ export class Member {
   /** Whether a snapshot has reached this member. */
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void {
     this.#consensus.reportSnapshot(id, outcome);
-  }
-
-  // Wiring.
-
-  #consensusPorts(): ConsensusPorts {
-    const { transport, failed } = this.#parts;
-    return {
-      backend: () => this.backend,
-      commitBackend: () => this.#database.commitDespiteDamage(),
-      send: (messages) => transport?.send(messages),
-      activeSince: (id) => transport?.activeSince(id),
-      connectedSince: (id) => transport?.connectedSince?.(id),
-      probe: (id, done) => transport?.probe?.(id, done),
-      supportsRetries: (id) => transport?.supportsRetries?.(id),
-      maySendSnapshot: () => this.quarantine.may("sendCopy"),
-      revision: () => this.mvcc.currentRevision(),
-      membershipChanged: (effect) => {
-        logMembership(this, effect);
-        transport?.membershipChanged(effect);
-        this.onMembershipChanged?.();
-      },
-      entryApplied: (entry, outcome, ms) => {
-        this.#applyMs = ms;
-        this.#appliedBytes = entry.data?.length ?? 0;
-        this.slow.applied(entry, outcome, ms);
-      },
-      applied: (id, outcome) => this.#applied(id, outcome),
-      termBegan: () => this.#termBegan(),
-      install: (snapshot, installed) => this.installer.install(snapshot, installed),
-      afterIteration: () => this.flushQueue.runNow(),
-      flushResponses: () => this.#parts.flushResponses(),
-      ticked: (now) => {
-        this.#expiryClock.ticked(now);
-        this.#writes.tick(now, this.requestTimeoutMs, this.#consensus.leaderlessAtMs);
-        this.#progress.tick(now);
-        this.lastHour.ticked(now);
-        this.#database.updateCheckpoint();
-        this.#memoryQuota?.update();
-        this.journal.noteTime(this.clock.wallTime());
-      },
-      eventsTotal: () => this.watchHub.eventsTotal,
-      watcherCount: () => this.watchHub.watcherCount,
-      isDiskBusy: () => this.#database.isWritingLargeFile,
-      failed,
-    };
-  }
-
-  #makeRequests(): Requests {
-    const { auth, quota, clock, lessor, metrics } = this.#parts;
-    return new Requests({
-      times: new ReadTimes(clock, metrics),
-      slow: this.slow,
-      scheduler: this.scheduler,
-      metrics: metrics.queues,
-      writes: this.#writes,
-      queueBytesMax: memoryPlan(this.#parts.memoryLimits?.totalBytes).queueBytes,
-      readMemory: this.#memoryQuota,
-      applyMs: () => this.#applyMs,
-      appliedAtMs: () => this.#consensus.applier.appliedAtMs,
-      auth,
-      quota,
-      clock,
-      lessor,
-      backend: () => this.backend,
-      propose: (field, request, sender, done, arrivedMs, writer) => {
-        this.#consensus.propose(field, request, sender, done, arrivedMs, writer);
-      },
-      linearizableRead: (done) => this.#consensus.linearizableRead(done),
-      raiseNoSpace: (done) => this.#ownRequests.raiseNoSpace(done),
-      quarantine: this.quarantine,
-    });
-  }
-
-  #makeQuarantine(): Quarantine {
-    const { memberId, clock, logger, data, alarms, membership } = this.#parts;
-    return new Quarantine({
-      ...{ memberId, clock, logger, data, alarms, membership },
-      isLeader: () => this.isLeader,
-      progress: () => this.raftStatus().progress,
-      isConnected: (id) => this.connections.isActive(id),
-      moveLeader: (to, done) => this.moveLeader(to, done),
-      raiseCorrupt: (done) => this.raiseCorrupt(memberId, done),
-      avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),
-    });
-  }
-
-  // Inside.
-
-  #applied(id: bigint, outcome: Outcome): void {
-    const proposer = this.ids.otherMemberOf(id);
-    if (proposer !== undefined) {
-      this.#writes.sawOtherMember(this.#consensus.applier.appliedAtMs, proposer, this.#appliedBytes);
-    }
-    if (outcome.kind === "alarm") this.quarantine.update();
-    if (outcome.kind === "compaction") this.#database.updateCheckpoint();
-    if (this.mvcc.compactionPending) {
-      this.#excess.compacting(this.#parts.machine.applied.index);
-      this.#background.compact();
-    }
-    const isOverQuota = outcome.kind === "refused" && outcome.reason === "noSpace";
-    if (isOverQuota && this.#needsAlarm(id)) this.#settleAfterAlarm(id, outcome);
-    else this.#consensus.settle(id, outcome);
-  }
-
-  #needsAlarm(id: bigint): boolean {
-    // A damaged database is not compacted any more; that it fills up must not stop the writes of the others.
-    if (this.quarantine.hasFailedChecksum || this.alarms.has(AlarmType.NOSPACE)) return false;
-    return this.ids.suffixOf(id) !== undefined || this.#parts.quota.isOutOfMemory || !this.#excess.mayPass();
-  }
-
-  /** Apart from `#applied`, which would make the closure's context with each result. */
-  #settleAfterAlarm(id: bigint, outcome: Outcome): void {
-    // The write may be another member's, and then no refusal is logged here.
-    if (!this.#ownRequests.isRaisingNoSpace) {
-      this.#parts.logger.log("warn", "message exceeded backend quota; raising alarm");
-    }
-    this.#ownRequests.raiseNoSpace(() => this.#consensus.settle(id, outcome));
-  }
-
-  #makeProgressTimer(): ProgressTimer {
-    return new ProgressTimer({
-      clock: this.clock,
-      hub: this.watchHub,
-      heartbeatMs: this.#parts.settings.heartbeatMs,
-      took: (ms) => this.metrics.watchProgressSeconds.observe(ms / 1000),
-    });
-  }
-
-  #termBegan(): void {
-    if (!this.isLeader) return;
-    this.lessor.promote(this.clock.now(), this.#consensus.leadership.leaseExtensionMs);
-    this.#background.refreshLeases();
-  }
-
-  #stateReplaced(): void {
-    this.watchHub.restored();
-    this.syncWatchersSoon();
-    this.#parts.transport?.membershipReplaced(this.membership.members());
-    this.onMembershipChanged?.();
-    if (this.mvcc.compactionPending) this.#background.compact();
   }
 }

@@ -1,11 +1,28 @@
 /** Brings the metrics up to date that mirror a member's state; to be called before a scrape. */
 
 import { AlarmType } from "@etcd-ts/api/etcdserverpb";
+import type { WatchHub } from "@etcd-ts/store";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
+import type { Quarantine } from "../quarantine/quarantine.js";
 import { serverVersion } from "../version.js";
-import type { Member } from "./member.js";
+import type { Live, MemberParts } from "./member-parts.js";
 
-export function mirrorState(member: Member, metrics: MemberMetrics): void {
+export interface MirroredMember
+  extends Pick<MemberParts, "alarms" | "auth" | "memberId" | "membership" | "mvcc" | "settings"> {
+  readonly watchHub: WatchHub;
+  readonly backend: Live["backend"];
+  readonly quarantine: Quarantine;
+  readonly leader: bigint;
+  readonly isLeader: boolean;
+  readonly isLearner: boolean;
+  readonly committedIndex: number;
+  readonly appliedIndex: number;
+  readonly proposalsPending: number;
+  readonly openReads: number;
+  readonly quotaBytes: number;
+}
+
+export function mirrorState(member: MirroredMember, metrics: MemberMetrics): void {
   const { mvcc, watchHub, backend, settings } = member;
   metrics.memberId = member.memberId.toString(16);
   metrics.serverVersion = serverVersion;
@@ -47,7 +64,7 @@ export function mirrorState(member: Member, metrics: MemberMetrics): void {
 const alarmNames: ReadonlyMap<number, string> = new Map(Object.entries(AlarmType).map(([name, type]) => [type, name]));
 
 /** An alarm that was ever on keeps its series, at 0. */
-function mirrorAlarms({ alarms }: Member, metrics: MemberMetrics): void {
+function mirrorAlarms({ alarms }: MirroredMember, metrics: MemberMetrics): void {
   for (const cell of metrics.alarms.cells()) cell.value = 0;
   for (const { memberId, alarm } of alarms.get(0)) {
     metrics.alarms.with(alarmNames.get(alarm) ?? String(alarm), memberId.toString(16)).value = 1;

@@ -1,0 +1,266 @@
+/**
+ * Builds the modules of a member, connects them with each other, and starts and stops them in order. `wiring.ts` builds
+ * those that need only consensus. The rest of the server reaches the modules through `Member`.
+ */
+
+import type { InternalField } from "@etcd-ts/api";
+import { WatchHub } from "@etcd-ts/store";
+import type { Authentication } from "../auth/authentication.js";
+import { Consensus } from "../consensus/consensus.js";
+import type { ConsensusPorts } from "../consensus/ports.js";
+import type { ProposalDone } from "../consensus/proposals.js";
+import type { AutoCompactor } from "../maintenance/auto-compactor.js";
+import { BackgroundWork } from "../maintenance/background-work.js";
+import type { LeaseLoop } from "../maintenance/lease-loop.js";
+import { memoryPlan } from "../maintenance/memory-plan.js";
+import { MemoryQuota } from "../maintenance/memory-quota.js";
+import { LastHour } from "../metrics/last-hour.js";
+import { ReadTimes } from "../metrics/read-times.js";
+import { WatchSendTimes } from "../metrics/watch-send-times.js";
+import type { SlowRequests } from "../observability/telemetry/slow-requests.js";
+import { Quarantine } from "../quarantine/quarantine.js";
+import { writes } from "../scheduler/limits.js";
+import { Scheduler } from "../scheduler/scheduler.js";
+import { WriteQueue } from "../scheduler/write-queue.js";
+import { AppliedEntries } from "./applied-entries.js";
+import { ExpiryClock } from "./expiry-clock.js";
+import { FlushQueue } from "./flush-queue.js";
+import type { Leases } from "./leases.js";
+import { MemberDatabase } from "./member-database.js";
+import type { MemberParts } from "./member-parts.js";
+import { logMembership } from "./membership-log.js";
+import { OwnRequests, type Propose } from "./own-requests.js";
+import { ProgressTimer } from "./progress-timer.js";
+import { Requests } from "./requests.js";
+import { makeAuthentication, makeAutoCompactor, makeLeaseLoop, makeLeases, makeSlowRequests } from "./wiring.js";
+
+export interface RuntimeListener {
+  refreshMetrics(): void;
+  leaseExpired(id: bigint, revision: number): void;
+  membershipChanged(): void;
+}
+
+export class MemberRuntime {
+  readonly consensus: Consensus;
+  readonly database: MemberDatabase;
+  readonly ownRequests: OwnRequests;
+  readonly background: BackgroundWork;
+  readonly scheduler: Scheduler;
+  readonly lastHour: LastHour;
+  readonly quarantine: Quarantine;
+  readonly watchHub: WatchHub;
+  readonly watchSends: WatchSendTimes;
+  readonly flushQueue: FlushQueue;
+  readonly slow: SlowRequests;
+  readonly authentication: Authentication;
+  readonly requests: Requests;
+  readonly leases: Leases;
+  readonly #parts: MemberParts;
+  readonly #listener: RuntimeListener;
+  readonly #entries: AppliedEntries;
+  readonly #progress: ProgressTimer;
+  readonly #writes: WriteQueue;
+  readonly #leaseLoop: LeaseLoop;
+  readonly #expiryClock: ExpiryClock;
+  readonly #autoCompactor: AutoCompactor | undefined;
+  readonly #memoryQuota: MemoryQuota | undefined;
+  /** The time that it took to apply the last entry. */
+  #applyMs = 0;
+  #appliedBytes = 0;
+  #stopped = false;
+
+  constructor(parts: MemberParts, listener: RuntimeListener) {
+    this.#parts = parts;
+    this.#listener = listener;
+    const { queueBytes } = memoryPlan(parts.memoryLimits?.totalBytes);
+    this.scheduler = new Scheduler(parts.clock, parts.metrics.queues, queueBytes);
+    const isApplyBehind = (): boolean =>
+      this.consensus.committedIndex - this.consensus.applier.index > writes.applyLagMax;
+    this.#writes = new WriteQueue(parts.clock, isApplyBehind, parts.metrics.queues, queueBytes);
+    this.lastHour = new LastHour({
+      metrics: parts.metrics,
+      refresh: () => this.#listener.refreshMetrics(),
+      tickMs: parts.settings.heartbeatMs,
+    });
+    this.quarantine = this.#makeQuarantine();
+    this.watchHub = new WatchHub(parts.mvcc, { ...parts.watch, onWork: () => this.background.syncWatchers() });
+    this.watchHub.follow(parts.mvcc);
+    this.#progress = this.#makeProgressTimer();
+    this.watchSends = new WatchSendTimes(parts.metrics);
+    this.flushQueue = new FlushQueue(parts.clock, (ms) => this.watchSends.took(ms));
+    this.background = new BackgroundWork({
+      ...parts,
+      ...parts.settings,
+      watchHub: this.watchHub,
+      quarantine: this.quarantine,
+      throttleDeletions: () => this.database.backend.throttleDeletions(),
+    });
+    this.slow = makeSlowRequests(parts, (index) => this.consensus.stagesOf(index));
+    this.consensus = new Consensus(parts, this.#consensusPorts());
+    this.database = new MemberDatabase(parts, {
+      consensus: this.consensus,
+      quarantine: this.quarantine,
+      replaced: () => this.#stateReplaced(),
+    });
+    const propose: Propose = (field, request, done) => this.propose(field, request, done);
+    this.ownRequests = new OwnRequests(parts.memberId, propose);
+    this.#entries = new AppliedEntries(parts, {
+      consensus: this.consensus,
+      database: this.database,
+      quarantine: this.quarantine,
+      background: this.background,
+      writes: this.#writes,
+      ownRequests: this.ownRequests,
+    });
+    this.#expiryClock = new ExpiryClock(parts.clock, parts.settings.heartbeatMs);
+    const wiring = {
+      parts,
+      scheduler: this.scheduler,
+      consensus: this.consensus,
+      ownRequests: this.ownRequests,
+      expiryClock: this.#expiryClock,
+    };
+    this.authentication = makeAuthentication(wiring, propose);
+    this.#memoryQuota = parts.memoryLimits && new MemoryQuota(parts, parts.memoryLimits);
+    this.requests = this.#makeRequests();
+    this.leases = makeLeases(wiring);
+    this.#leaseLoop = makeLeaseLoop(wiring, (id, revision) => this.#listener.leaseExpired(id, revision));
+    this.#autoCompactor = makeAutoCompactor(wiring);
+  }
+
+  start(): void {
+    this.#memoryQuota?.update();
+    this.consensus.start();
+    this.quarantine.update();
+    this.#leaseLoop.start();
+    this.#autoCompactor?.start();
+  }
+
+  async stop(): Promise<void> {
+    if (this.#stopped) return;
+    await this.consensus.leadership.resign();
+    this.#stopped = true;
+    this.quarantine.stop();
+    this.#leaseLoop.stop();
+    this.#autoCompactor?.stop();
+    this.consensus.stop();
+    this.#writes.stop();
+    this.#progress.cancel();
+    this.background.stop();
+    this.#parts.transport?.stop();
+    this.#parts.mvcc.close();
+    await this.database.stop();
+    await this.#parts.wal.close();
+    await this.database.backend.close();
+  }
+
+  /** Proposes a request in the member's own name. */
+  propose(field: InternalField, request: Uint8Array, done: ProposalDone): void {
+    this.consensus.propose(field, request, this.authentication.member, done);
+  }
+
+  #consensusPorts(): ConsensusPorts {
+    const { transport, failed } = this.#parts;
+    return {
+      backend: () => this.database.backend,
+      commitBackend: () => this.database.commitDespiteDamage(),
+      send: (messages) => transport?.send(messages),
+      activeSince: (id) => transport?.activeSince(id),
+      connectedSince: (id) => transport?.connectedSince?.(id),
+      probe: (id, done) => transport?.probe?.(id, done),
+      supportsRetries: (id) => transport?.supportsRetries?.(id),
+      maySendSnapshot: () => this.quarantine.may("sendCopy"),
+      revision: () => this.#parts.mvcc.currentRevision(),
+      membershipChanged: (effect) => {
+        logMembership(this.#parts, effect);
+        transport?.membershipChanged(effect);
+        this.#listener.membershipChanged();
+      },
+      entryApplied: (entry, outcome, ms) => {
+        this.#applyMs = ms;
+        this.#appliedBytes = entry.data?.length ?? 0;
+        this.slow.applied(entry, outcome, ms);
+      },
+      applied: (id, outcome) => this.#entries.applied(id, outcome, this.#appliedBytes),
+      termBegan: () => this.#termBegan(),
+      install: (snapshot, installed) => this.database.installer.install(snapshot, installed),
+      afterIteration: () => this.flushQueue.runNow(),
+      flushResponses: () => this.#parts.flushResponses(),
+      ticked: (now) => {
+        this.#expiryClock.ticked(now);
+        this.#writes.tick(now, this.consensus.requestTimeoutMs, this.consensus.leaderlessAtMs);
+        this.#progress.tick(now);
+        this.lastHour.ticked(now);
+        this.database.updateCheckpoint();
+        this.#memoryQuota?.update();
+        this.database.journal.noteTime(this.#parts.clock.wallTime());
+      },
+      eventsTotal: () => this.watchHub.eventsTotal,
+      watcherCount: () => this.watchHub.watcherCount,
+      isDiskBusy: () => this.database.isWritingLargeFile,
+      failed,
+    };
+  }
+
+  #makeRequests(): Requests {
+    const { auth, quota, clock, lessor, metrics } = this.#parts;
+    return new Requests({
+      times: new ReadTimes(clock, metrics),
+      slow: this.slow,
+      scheduler: this.scheduler,
+      metrics: metrics.queues,
+      writes: this.#writes,
+      queueBytesMax: memoryPlan(this.#parts.memoryLimits?.totalBytes).queueBytes,
+      readMemory: this.#memoryQuota,
+      applyMs: () => this.#applyMs,
+      appliedAtMs: () => this.consensus.applier.appliedAtMs,
+      auth,
+      quota,
+      clock,
+      lessor,
+      backend: () => this.database.backend,
+      propose: (field, request, sender, done, arrivedMs, writer) => {
+        this.consensus.propose(field, request, sender, done, arrivedMs, writer);
+      },
+      linearizableRead: (done) => this.consensus.linearizableRead(done),
+      raiseNoSpace: (done) => this.ownRequests.raiseNoSpace(done),
+      quarantine: this.quarantine,
+    });
+  }
+
+  #makeQuarantine(): Quarantine {
+    const { memberId, clock, logger, data, alarms, membership } = this.#parts;
+    return new Quarantine({
+      ...{ memberId, clock, logger, data, alarms, membership },
+      isLeader: () => this.consensus.leadership.isLeader,
+      progress: () => this.consensus.status().progress,
+      isConnected: (id) => this.#parts.transport?.activeSince(id) !== undefined,
+      moveLeader: (to, done) => this.consensus.leadership.moveLeader(to, done),
+      raiseCorrupt: (done) => this.ownRequests.raiseCorrupt(memberId, done),
+      avoidLeadership: (avoids) => this.#parts.raft.avoidLeadership(avoids),
+    });
+  }
+
+  #makeProgressTimer(): ProgressTimer {
+    return new ProgressTimer({
+      clock: this.#parts.clock,
+      hub: this.watchHub,
+      heartbeatMs: this.#parts.settings.heartbeatMs,
+      took: (ms) => this.#parts.metrics.watchProgressSeconds.observe(ms / 1000),
+    });
+  }
+
+  #termBegan(): void {
+    if (!this.consensus.leadership.isLeader) return;
+    this.#parts.lessor.promote(this.#parts.clock.now(), this.consensus.leadership.leaseExtensionMs);
+    this.background.refreshLeases();
+  }
+
+  #stateReplaced(): void {
+    this.watchHub.restored();
+    this.background.syncWatchers();
+    this.#parts.transport?.membershipReplaced(this.#parts.membership.members());
+    this.#listener.membershipChanged();
+    if (this.#parts.mvcc.compactionPending) this.background.compact();
+  }
+}
