@@ -11,6 +11,8 @@ export interface Use {
 export interface Import extends Use {
   /** Nothing of it is left when the file is compiled. */
   readonly typeOnly: boolean;
+  /** The file is only named in a URL, to be run in another thread or process. */
+  readonly isUrl: boolean;
 }
 
 export interface ModuleFacts {
@@ -54,7 +56,9 @@ export function readModule(path: string, text: string): ModuleFacts {
 
   function collectImports(node: Node): void {
     const specifier = moduleSpecifier(node, text);
-    if (specifier !== undefined) facts.imports.push({ ...use(node, specifier), typeOnly: isTypeOnly(node) });
+    if (specifier !== undefined) {
+      facts.imports.push({ ...use(node, specifier), typeOnly: isTypeOnly(node), isUrl: node.type === "NewExpression" });
+    }
     if (node.type === "ExportAllDeclaration" && node.exported === null) {
       facts.wholesaleExports.push(use(node, specifier ?? ""));
     }

@@ -3,18 +3,20 @@
  */
 
 import { builtinModules } from "node:module";
+import { type Edge, findCycles } from "./cycles.js";
 import { functionLinesMax } from "./long-functions.js";
 import { type ModuleFacts, readModule } from "./module-facts.js";
+import { orderFault } from "./server-order.js";
 import {
   bannedGlobals,
   bannedMembers,
   bannedMethods,
   entryPoints,
   fileArrows,
+  mutualTypeDirectories,
   nativeModules,
   packageArrows,
   serverFences,
-  serverWalls,
   storeLayers,
   zoneOf,
 } from "./zones.js";
@@ -24,12 +26,14 @@ export interface Violation {
   readonly line: number;
   readonly rule:
     | "arrow"
+    | "cycle"
     | "deep-import"
     | "dependency"
     | "export-all"
     | "fence"
     | "long-function"
     | "machine-path"
+    | "order"
     | "orphan"
     | "zone";
   readonly message: string;
@@ -61,7 +65,7 @@ export function checkRepository(files: Files): readonly Violation[] {
       violations.push({ path, line, rule: "export-all", message: "name what is exported instead of `export *`" });
     }
   }
-  violations.push(...checkOrphans(files, modules, manifests), ...checkMachinePaths(files));
+  violations.push(...checkCycles(modules), ...checkOrphans(files, modules, manifests), ...checkMachinePaths(files));
   return violations.sort((a, b) => (a.path === b.path ? a.line - b.line : a.path < b.path ? -1 : 1));
 }
 
@@ -108,19 +112,21 @@ function checkRelative(path: string, name: string, { typeOnly }: { readonly type
     return { rule: "fence", message: `harness/ imports packages only (${name})` };
   }
   if (to !== from || isTest(path)) return undefined;
+  const fault = from === "server" ? orderFault(path, target) : undefined;
+  if (fault !== undefined) return { rule: "order", message: `${fault} (${name})` };
   const own = directoryOf(path);
   const entered = directoryOf(target);
   if (own === undefined || entered === undefined || own === entered) return undefined;
   const isFenced =
-    (from === "server" && (typeOnly ? serverWalls : serverFences)[own]?.includes(entered) === true) ||
+    (from === "server" && !typeOnly && serverFences[own]?.includes(entered) === true) ||
     (from === "store" && storeLayers[own]?.includes(entered) === false);
   if (!isFenced) return undefined;
   return { rule: "fence", message: `${from}'s ${own}/ must not import ${entered}/ (${name})` };
 }
 
-/** The directory in a package's `src` that a file lies in, at whatever depth; `storage` and `observability` only group. */
+/** The directory in a package's `src` that a file lies in, at whatever depth; `storage` only groups others. */
 function directoryOf(path: string): string | undefined {
-  return /^packages\/[^/]+\/src\/(?:storage\/|observability\/)?([^/]+)\//.exec(path)?.[1];
+  return /^packages\/[^/]+\/src\/(?:storage\/)?([^/]+)\//.exec(path)?.[1];
 }
 
 function checkSibling(path: string, name: string, manifests: ReadonlyMap<string, Manifest>): Found {
@@ -191,6 +197,22 @@ function checkLengths(path: string, { longFunctions }: ModuleFacts): Violation[]
     rule: "long-function",
     message: `${name || "a function"} has ${lines} lines; cut it below ${functionLinesMax + 1}`,
   }));
+}
+
+function checkCycles(modules: ReadonlyMap<string, ModuleFacts>): Violation[] {
+  const graph = new Map<string, readonly Edge[]>();
+  for (const [path, { imports }] of modules) {
+    if (packageOf(path) === undefined || isTest(path)) continue;
+    const ignoresTypes = mutualTypeDirectories.some((directory) => path.startsWith(directory));
+    const edges = imports
+      .filter(({ name, typeOnly, isUrl }) => name.startsWith(".") && !isUrl && !(typeOnly && ignoresTypes))
+      .map(({ line, name }) => {
+        const target = resolve(path, name);
+        return { line, target: modules.has(target) ? target : `${target}x` };
+      });
+    graph.set(path, edges);
+  }
+  return findCycles(graph).map(({ path, line, files }) => ({ path, line, rule: "cycle", message: files.join(" → ") }));
 }
 
 /** A file of ours that nothing reaches is dead code. Production files must be reached by more than tests. */

@@ -32,35 +32,79 @@ export const fileArrows: readonly { readonly file: RegExp; readonly package: str
   { file: /^packages\/server\/src\/.*(lock|election|own-client|embed|discovery-client)[^/]*\.ts$/, package: "client" },
 ];
 
-/** The directories of a running member. */
-const members = ["consensus", "member", "bootstrap", "maintenance"] as const;
+/**
+ * The directories and entry points of `packages/server/src`. Each may import only those before it, types included. The
+ * other files directly in `src`, such as the ports, come before all of them.
+ */
+export const serverOrder: readonly string[] = [
+  "metrics",
+  "tls",
+  "config",
+  "scheduler",
+  "http",
+  "storage",
+  "quarantine",
+  "quotas",
+  "retries",
+  "consensus",
+  "auth",
+  "observability",
+  "maintenance",
+  "member",
+  "cluster-report",
+  "peers",
+  "repair",
+  "rpc",
+  "bootstrap",
+  "auto-membership",
+  "salvage",
+  "platform",
+  "embed",
+  "main.ts",
+  "index.ts",
+  "internal.ts",
+];
+
+/** The same for the directories in the server's `storage`. They share the files that lie directly in `storage`. */
+export const storageOrder: readonly string[] = [
+  "wal",
+  "backend",
+  "checksums",
+  "blocks",
+  "checkpoint",
+  "snapshot",
+  "memory",
+];
+
+/** Earlier directories of which a server directory may import only types, because it is handed their objects as ports. */
+export const serverFences: Readonly<Record<string, readonly string[]>> = {
+  auth: ["backend", "consensus", "http", "metrics", "snapshot", "wal"],
+  backend: ["config", "http", "metrics", "wal"],
+  bootstrap: ["http", "rpc"],
+  config: ["metrics"],
+  consensus: ["backend", "http", "snapshot"],
+  maintenance: ["http"],
+  member: ["http"],
+  peers: ["consensus", "http", "maintenance", "member", "quarantine", "wal"],
+  platform: ["bootstrap", "consensus", "maintenance", "member", "quarantine", "rpc"],
+  rpc: ["wal"],
+  snapshot: ["http"],
+  tls: ["metrics"],
+  wal: ["http"],
+};
 
 /**
- * Directories of `packages/server/src` and what of it they must not import: rpc → member → consensus → {wal, snapshot, peers} → env.
- * Importing a type is allowed everywhere: an interface is declared where it is used and implemented elsewhere.
+ * No files may import each other in a cycle. In these directories imports of types do not count, because their objects
+ * refer to each other by design: Raft and its steps, a watcher and its stream, a stream and its queue, the classes of
+ * `etcd3`, and a simulated site and its actors.
  */
-export const serverFences: Readonly<Record<string, readonly string[]>> = {
-  auth: ["backend", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  backend: ["config", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  config: ["backend", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  consensus: ["backend", "http", "member", "peers", "platform", "rpc", "snapshot", "bootstrap", "maintenance"],
-  http: ["backend", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  member: ["http", "platform", "rpc", "bootstrap"],
-  metrics: ["backend", "config", "http", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  peers: ["http", ...members, "platform", "rpc", "wal"],
-  platform: [...members, "rpc"],
-  rpc: ["platform", "bootstrap", "wal"],
-  snapshot: ["http", ...members, "peers", "platform", "rpc"],
-  bootstrap: ["http", "platform", "rpc"],
-  tls: ["backend", "http", "metrics", ...members, "peers", "platform", "rpc", "snapshot", "wal"],
-  maintenance: ["http", "platform", "rpc", "bootstrap"],
-  wal: ["backend", "http", ...members, "peers", "platform", "rpc", "snapshot"],
-};
-
-/** Not even a type of these may be imported: the directory must be understood, and tested, without them. */
-export const serverWalls: Readonly<Record<string, readonly string[]>> = {
-  consensus: ["member", "bootstrap", "maintenance"],
-};
+export const mutualTypeDirectories: readonly string[] = [
+  "packages/raft/src/",
+  "packages/store/src/watch/",
+  "packages/grpc/src/core/",
+  "packages/client/src/compat/etcd3/",
+  "packages/sim/src/",
+];
 
 /**
  * Directories of `packages/store/src` and all that each may import of the others, types included, so that none of them is in a

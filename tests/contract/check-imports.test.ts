@@ -1,5 +1,8 @@
+import { readFileSync } from "node:fs";
+import { posix } from "node:path";
 import { describe, expect, test } from "vitest";
 import { checkRepository } from "../../scripts/check-imports/rules.js";
+import { serverOrder, storageOrder } from "../../scripts/check-imports/zones.js";
 
 /** A small repository that breaks no rule; each test adds one file or changes one. */
 const sound: Readonly<Record<string, string>> = {
@@ -20,8 +23,9 @@ const sound: Readonly<Record<string, string>> = {
   "packages/server/package.json": manifest({ ".": "./src/index.ts" }, { lmdb: "3", yaml: "2" }),
   "packages/server/src/index.ts":
     'export { node } from "./member/member.js";\nexport { host } from "./platform/host.js";',
-  "packages/server/src/member/member.ts": 'import { wal } from "../wal/wal.js";\nexport const node = async () => wal;',
-  "packages/server/src/wal/wal.ts": "export const wal = Promise.resolve(1);",
+  "packages/server/src/member/member.ts":
+    'import { wal } from "../storage/wal/wal.js";\nexport const node = async () => wal;',
+  "packages/server/src/storage/wal/wal.ts": "export const wal = Promise.resolve(1);",
   "packages/server/src/platform/host.ts":
     'import { open } from "lmdb";\nexport const host = [open, new URL("commit.js", import.meta.url), Date.now()];',
   "packages/server/src/platform/commit.ts": "setTimeout(() => {}, 1);",
@@ -47,7 +51,7 @@ function check(changes: Readonly<Record<string, string | null>>): readonly strin
 
 const raft = "packages/raft/src/index.ts";
 const server = "packages/server/src/member/member.ts";
-const wal = 'import { wal } from "../wal/wal.js";\nexport const node = wal;\n';
+const wal = 'import { wal } from "../storage/wal/wal.js";\nexport const node = wal;\n';
 
 test("the sound repository breaks no rule", () => {
   expect(check({})).toEqual([]);
@@ -86,23 +90,85 @@ describe("arrows between packages", () => {
   });
 });
 
-describe("fences inside the server", () => {
+/** Returns the rules that are broken when each file imports the next. Paths begin at the package's `src`. */
+function checkChain(name: string, keyword: "import" | "import type", chain: readonly string[]): readonly string[] {
+  const files = chain.slice(0, -1).map((path, index): [string, string] => {
+    const target = posix.relative(posix.dirname(path), chain[index + 1] ?? "").replace(/tsx?$/, "js");
+    return [`packages/${name}/src/${path}`, `${keyword} { x } from "./${target}";`];
+  });
+  return checkRepository(new Map(files))
+    .map(({ rule }) => rule)
+    .filter((rule) => rule !== "orphan");
+}
+
+describe("the order of the server's directories", () => {
   test.each([
-    ["packages/server/src/wal/wal.ts", 'import { node } from "../member/member.js";\nexport const wal = node;'],
-    ["packages/server/src/member/member.ts", `import "../platform/host.js";\n${wal}`],
-  ])("%s", (path, text) => {
-    expect(check({ [path]: text })).toEqual([`${path}:1 fence`]);
+    ["consensus/a.ts", "member/a.ts"],
+    ["member/a.ts", "platform/log/a.ts"],
+    ["storage/a.ts", "consensus/a.ts"],
+    ["storage/backend/a.ts", "storage/blocks/a.ts"],
+    ["env.ts", "metrics/a.ts"],
+    ["embed/a.ts", "internal.ts"],
+  ])("%s comes before %s", (first, second) => {
+    expect(checkChain("server", "import", [first, second])).toEqual(["order"]);
+    expect(checkChain("server", "import type", [first, second])).toEqual(["order"]);
+    expect(checkChain("server", "import type", [second, first])).toEqual([]);
+  });
+
+  test.each(["new/a.ts", "storage/new/a.ts"])("the directory of %s needs a place", (path) => {
+    expect(checkChain("server", "import", ["storage/snapshot/a.ts", path])).toEqual(["order"]);
+  });
+
+  test("tests may import any directory", () => {
+    expect(checkChain("server", "import", ["metrics/a.test.ts", "platform/a.ts"])).toEqual([]);
+  });
+
+  test("a fence lets only types through", () => {
+    expect(checkChain("server", "import type", ["peers/a.ts", "member/a.ts"])).toEqual([]);
+    const path = "packages/server/src/platform/commit.ts";
+    expect(check({ [path]: 'import { node, type T } from "../member/member.js";' })).toEqual([`${path}:1 fence`]);
+  });
+
+  test("ARCHITECTURE.md lists the directories in that order", () => {
+    const page = readFileSync(new URL("../../ARCHITECTURE.md", import.meta.url), "utf8");
+    const section = page.split("\n## ").find((text) => text.startsWith("The member")) ?? "";
+    const listed = [...section.matchAll(/^\| `([\w/-]+)\/`/gm)].map(([, name]) => name);
+    const directories = serverOrder.filter((name) => !name.endsWith(".ts"));
+    const storage = storageOrder.map((name) => `storage/${name}`);
+    expect(listed).toEqual(directories.flatMap((name) => (name === "storage" ? storage : name)));
   });
 });
 
-test("consensus does not know the member, not even by its types", () => {
-  const path = "packages/server/src/consensus/loop.ts";
-  expect(
-    check({ [path]: 'import type { node } from "../member/member.js";\nexport type Loop = typeof node;' }),
-  ).toEqual([`${path}:1 fence`, `${path}:1 orphan`]);
+describe("cycles", () => {
+  test.each([
+    ["server", "import type", ["a.ts", "b.ts", "a.ts"]],
+    ["backup", "import", ["a.ts", "b.ts", "c/c.ts", "d.ts", "b.ts"]],
+    ["console", "import", ["a.tsx", "b.ts", "a.tsx"]],
+    ["raft", "import", ["a.ts", "b.ts", "a.ts"]],
+  ] as const)("%s: a cycle of %s is reported once", (name, keyword, chain) => {
+    expect(checkChain(name, keyword, chain)).toEqual(["cycle"]);
+  });
+
+  test("the types of Raft may refer to each other", () => {
+    expect(checkChain("raft", "import type", ["a.ts", "b.ts", "a.ts"])).toEqual([]);
+  });
+
+  test("a worker may import the file that starts it", () => {
+    expect(check({ "packages/server/src/platform/commit.ts": 'import "./host.js";' })).toEqual([]);
+  });
+
+  test("two paths to one file are no cycle", () => {
+    expect(
+      check({
+        [raft]: 'import "./a.js";\nimport "./b.js";',
+        "packages/raft/src/a.ts": 'import "./b.js";',
+        "packages/raft/src/b.ts": "",
+      }),
+    ).toEqual([]);
+  });
 });
 
-describe("rooms of the store", () => {
+describe("directories of the store", () => {
   const store = (path: string) => `packages/store/src/${path}.ts`;
   const index = (...rooms: string[]) => ({
     [store("index")]: rooms.map((room) => `export { ${room} } from "./${room}/${room}.js";`).join("\n"),
@@ -142,13 +208,6 @@ test("the harness imports packages only", () => {
     "bench/rows.ts": "export const rows = 1;",
   };
   expect(check(changes)).toEqual(["harness/load.ts:1 fence"]);
-});
-
-test("a fence lets types through", () => {
-  const text = 'import type { node } from "../member/member.js";\nexport const wal: typeof node | 1 = 1;';
-  expect(check({ "packages/server/src/wal/wal.ts": text })).toEqual([]);
-  const mixed = 'import { node, type wal as w } from "../member/member.js";\nexport const wal: typeof w = node;';
-  expect(check({ "packages/server/src/wal/wal.ts": mixed })).toEqual(["packages/server/src/wal/wal.ts:1 fence"]);
 });
 
 describe("zones", () => {

@@ -5,11 +5,16 @@ import { useContext } from "preact/hooks";
 import { type Cell, useCell } from "./basics/cell.js";
 import type { Api } from "./gateway/api.js";
 import type { Drafts } from "./keys/draft.js";
-import type { ActionOutcome } from "./parts/use-action.js";
 import type { Whereabouts } from "./place.js";
 import type { Preferences } from "./preferences.js";
 import type { Session } from "./session.js";
 import { type Words, wordsIn } from "./words.js";
+
+export interface ActionOutcome {
+  readonly title: string;
+  readonly isComplete: boolean;
+  readonly error: unknown;
+}
 
 export interface Console {
   /** The cluster's, when the page was opened; 0 until it is known. */

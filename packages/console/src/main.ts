@@ -2,11 +2,11 @@
 
 import { h, render } from "preact";
 import { Cell } from "./basics/cell.js";
+import type { ActionOutcome } from "./context.js";
 import { type Console, ConsoleContext } from "./context.js";
 import { Api } from "./gateway/api.js";
 import { Gateway } from "./gateway/gateway.js";
 import { StreamSlots } from "./gateway/stream-slots.js";
-import type { ActionOutcome } from "./parts/use-action.js";
 import { Whereabouts } from "./place.js";
 import { Preferences } from "./preferences.js";
 import { Session } from "./session.js";

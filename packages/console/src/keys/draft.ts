@@ -1,8 +1,6 @@
 /** An edit in progress. It is kept while the user looks at other keys, and the page asks before it is lost. */
 
-import { useRef, useState } from "preact/hooks";
 import type { ByteText } from "../basics/bytes.js";
-import { useConsole } from "../context.js";
 import type { Syntax } from "../editing/syntax.js";
 import type { KeyValue } from "../gateway/api.js";
 
@@ -32,26 +30,3 @@ export interface Draft {
 
 /** By the address at which they are written. */
 export type Drafts = Map<string, Draft>;
-
-export interface DraftState {
-  readonly draft: Draft;
-  readonly change: (part: Partial<Draft>) => void;
-  readonly forget: () => void;
-}
-
-/** `first` is what to begin with when nothing is kept for the address. */
-export function useDraft(address: string, first: () => Draft): DraftState {
-  const { drafts } = useConsole();
-  const [draft, setDraft] = useState(() => drafts.get(address) ?? first());
-  // A file or a response may arrive after the user has typed more.
-  const latest = useRef(draft);
-  return {
-    draft,
-    change: (part) => {
-      latest.current = { ...latest.current, ...part };
-      drafts.set(address, latest.current);
-      setDraft(latest.current);
-    },
-    forget: () => drafts.delete(address),
-  };
-}

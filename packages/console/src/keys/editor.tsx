@@ -18,9 +18,10 @@ import { isOutcomeUnknown } from "../gateway/write-error.js";
 import { Failure, Notice } from "../parts/notice.js";
 import { DiffView } from "../values/diff-view.js";
 import { editableText } from "../values/text-edit.js";
-import { type Draft, useDraft } from "./draft.js";
+import type { Draft } from "./draft.js";
 import { afterConflict, afterRename, lifetimeOf, offeredLease } from "./draft-changes.js";
 import { LifetimeChoice } from "./lifetime.js";
+import { useDraft } from "./use-draft.js";
 import { useWrite } from "./use-write.js";
 
 export interface EditorProps {

@@ -4,7 +4,7 @@
  */
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { useConsole } from "../context.js";
+import { type ActionOutcome, useConsole } from "../context.js";
 import { isOutcomeUnknown } from "../gateway/write-error.js";
 
 /** Resolves to false if it did not do all that it was meant to, for example because a comparison failed. */
@@ -18,12 +18,6 @@ export interface Action {
   readonly run: (task: Task, onDone?: () => void) => void;
   /** Stops waiting. A write that is in flight then has an unknown outcome. */
   readonly stop: () => void;
-}
-
-export interface ActionOutcome {
-  readonly title: string;
-  readonly isComplete: boolean;
-  readonly error: unknown;
 }
 
 const outcomesMax = 5;
