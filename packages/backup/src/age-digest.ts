@@ -50,7 +50,7 @@ export async function* withDigest(encrypted: Bytes, fileKey: Uint8Array, partPat
   }
 }
 
-/** Of a file that `withDigest` or an earlier release has written. */
+/** Checks the digest of a file that `withDigest` or an earlier release has written. */
 export function checkDigest(stored: Bytes): Promise<DigestCheck> {
   return withHeader(stored, async (header, payload) => {
     const match = digestPattern.exec(header);

@@ -24,15 +24,15 @@ export interface BackupFile {
   readonly path: string;
   readonly takenAt: Date;
   /**
-   * Its first revision; 0 of a full backup, which has all back to the last compaction. `last + 1` when the file has
-   * changes but no new revision.
+   * The file's first revision. It is 0 for a full backup, which has every revision since the last compaction. It is
+   * `last + 1` when the file has changes but no new revision.
    */
   readonly first: number;
   readonly last: number;
   readonly sizeBytes: number;
-  /** Undefined in format 1. */
+  /** It is undefined in format 1. */
   readonly origin?: FileOrigin | undefined;
-  /** Undefined when `path` is a plain local file. */
+  /** It is undefined when `path` is a plain local file. */
   readonly content?: FileContent | undefined;
 }
 
@@ -70,7 +70,7 @@ const origin = String.raw`(?<cluster>[0-9a-f]{1,16})-(?<history>[0-9a-f]{8})-(?:
 const content = String.raw`(?<kind>full|state|changes)-(?:(?<first>\d+)-)?(?<last>\d+)\.(?<extension>db|pb)`;
 const namePattern = new RegExp(String.raw`^${stamp}-(?:${origin}-)?${content}(?<encodings>(?:\.(?:gz|zst|age))*)$`);
 
-/** Undefined when it is not the name of a backup file. */
+/** Returns undefined when it is not the name of a backup file. */
 export function parseFileName(name: string): FileDescription | undefined {
   const groups = namePattern.exec(name)?.groups;
   if (groups === undefined) return undefined;

@@ -13,7 +13,7 @@ import type { SourceMember } from "./source-member.js";
 export interface Candidate extends EndFacts {
   readonly history: History;
   readonly header: FileHeader | undefined;
-  /** Of the last full backup, whose sample is a fresh one. */
+  /** The header of the last full backup. Its sample is a fresh one. */
   readonly fullHeader: FileHeader | undefined;
 }
 

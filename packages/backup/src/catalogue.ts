@@ -19,11 +19,11 @@ export interface Chain {
 
 export interface History {
   readonly id: string;
-  /** Undefined when all its files are in format 1. */
+  /** It is undefined when all its files are in format 1. */
   readonly clusterId: bigint | undefined;
-  /** Oldest first. */
+  /** The chains are sorted oldest first. */
   readonly chains: readonly Chain[];
-  /** Oldest first, with those that are in no chain. */
+  /** The files are sorted oldest first, and include those that are in no chain. */
   readonly files: readonly NamedFile[];
   /** The file with the latest state. */
   readonly newest: NamedFile;
@@ -51,12 +51,12 @@ export function lastFileOf({ full, changes }: Chain): BackupFile {
   return changes.at(-1) ?? full;
 }
 
-/** In the order in which they should be copied: a file is of use without those after it. */
+/** Returns the files in the order in which they should be copied: a file is usable without those after it. */
 export function filesOf({ full, state, changes }: Chain): readonly BackupFile[] {
   return [full, ...(state === undefined ? [] : [state]), ...changes];
 }
 
-/** Of all histories, oldest first; none where there is no directory. */
+/** Lists the chains of all histories, oldest first. A missing directory has none. */
 export async function chainsIn(directory: string): Promise<readonly Chain[]> {
   return (await historiesIn(directory)).flatMap(({ chains }) => chains);
 }

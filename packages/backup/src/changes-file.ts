@@ -41,10 +41,10 @@ export type RecordVisitor = (record: KeyRecord) => Promise<unknown> | undefined;
 
 /** All of a file but its keys. */
 export interface FileState {
-  /** Undefined in format 1. */
+  /** It is undefined in format 1. */
   readonly header: FileHeader | undefined;
   readonly changes: readonly StateChange[];
-  /** Only in format 1. */
+  /** Only files in format 1 list leases here. */
   readonly leases: readonly Lease[];
 }
 
@@ -82,7 +82,7 @@ export async function writeChangesFile(
   }
 }
 
-/** Undefined in format 1. This and the other readers reject with `UnreadableFileError`. */
+/** Resolves with undefined in format 1. This and the other readers reject with `UnreadableFileError`. */
 export async function readHeader(file: BackupFile, content: CheckedFile): Promise<FileHeader | undefined> {
   return (await begin(file, content)).header;
 }

@@ -1,4 +1,4 @@
-/** Which states a time may mean when the clock that noted the times was set back. Everything here is pure. */
+/** Decides which states a time may mean when the clock that noted the times was set back. Everything here is pure. */
 
 /** The cluster had reached a position by a time. */
 export interface Stamp {

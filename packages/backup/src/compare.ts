@@ -30,7 +30,7 @@ import { partOf, type RowDifference, type UnversionedState } from "./unversioned
 export interface Capture extends Moment {
   readonly snapshot: OpenChain;
   readonly source: BackupSource;
-  /** Up to the snapshot's position. */
+  /** The member's journal, which ends at the snapshot's position. */
   readonly journal: MemberJournal | undefined;
 }
 
@@ -47,7 +47,7 @@ export async function lineageOf(
   known: Finding,
 ): Promise<Lineage> {
   const { history, header, fullHeader, position } = candidate;
-  // Of a damaged last file, the file before it tells whether this process has been writing the history.
+  // If the last file is damaged, the file before it tells whether this process has been writing the history.
   const byPosition = checkPositions(capture, { position, header: header ?? end?.header });
   if (byPosition.kind !== "silent") {
     const isEarlier = capture.position.revision < position.revision || capture.position.index < position.index;

@@ -21,7 +21,7 @@ import { withTimeLimit } from "./time-limit.js";
 
 export interface CopyOptions {
   readonly command: string;
-  /** For each file. Undefined: `timeoutMs` and more by the file's size. */
+  /** Limits the copy of each file. The default is `timeoutMs` plus an allowance for the file's size. */
   readonly copyTimeoutMs: number | undefined;
   readonly timeoutMs: number;
   readonly signal: CancelSignal | undefined;

@@ -9,7 +9,7 @@ const unfinished = ".part";
 /** Nobody writes a file for longer. */
 const strayMs = 24 * 3_600_000;
 
-/** In the order of their names; none where there is no directory. */
+/** Lists the files in the order of their names. A missing directory has none. */
 export async function filesIn(directory: string): Promise<readonly NamedFile[]> {
   const files: NamedFile[] = [];
   for (const name of (await unlessMissing(readdir(directory)))?.sort() ?? []) {
@@ -22,7 +22,7 @@ export async function filesIn(directory: string): Promise<readonly NamedFile[]> 
   return files;
 }
 
-/** Undefined when the file or directory does not exist. */
+/** Resolves with undefined when the file or directory does not exist. */
 export async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
   try {
     return await operation;
@@ -34,7 +34,7 @@ export async function unlessMissing<Result>(operation: Promise<Result>): Promise
 
 /** Creates the directory if need be, and removes the unfinished files of backups that were killed. */
 export async function prepareDirectory(directory: string): Promise<void> {
-  // Not with those above it: Node.js never ends with that below /proc.
+  // Parent directories are not created, because Node's recursive mkdir never returns below /proc.
   await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT")
       error.message = `cannot create ${directory}: ${error.code}: its parent directory is missing`;

@@ -16,7 +16,10 @@ import { bumpAbove, bumpStep } from "./revision-bump.js";
 
 export interface FoundingBackup {
   readonly point: FoundRestorePoint;
-  /** Of the history, the Raft index, the revision and the keys. Founders with the same one have the same state. */
+  /**
+   * Identifies the history, the Raft index, the revision and the keys. Founders with the same fingerprint have the same
+   * state.
+   */
   readonly fingerprint: string;
   /** What the new cluster adds to the revision, to be above every revision in the store. */
   readonly bumpRevision: number;

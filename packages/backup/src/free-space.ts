@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { BackupError } from "./error.js";
 import { copyFile, stat, statfs } from "./files.js";
 
-/** More than a commit of the member needs. */
+/** The reserve is more than a commit of the member needs. */
 const reserveBytes = 16 << 20;
 const checkIntervalBytes = 1 << 20;
 

@@ -29,7 +29,7 @@ export class Image {
     }
   }
 
-  /** In the order of their keys. */
+  /** Visits the rows in the order of their keys. */
   async eachRow(bucket: string, visit: RowVisitor): Promise<void> {
     for (const row of this.#reader.rows(bucket)) {
       const wait = row === undefined ? this.#bytes.load() : visit(...row);

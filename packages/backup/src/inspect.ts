@@ -22,14 +22,14 @@ import { stateParts } from "./unversioned-state.js";
 
 export interface HistoryReport {
   readonly id: string;
-  /** Undefined when all its files are in format 1. */
+  /** It is undefined when all its files are in format 1. */
   readonly clusterId: bigint | undefined;
   readonly sizeBytes: number;
   /** One for each chain, oldest first. */
   readonly ranges: readonly RestorableRange[];
   /** A restore takes the current history, unless another is undecided. The other histories have no status. */
   readonly status?: "current" | "undecided" | undefined;
-  /** Who has last written the history or shown that it is alive. */
+  /** Names the process that last wrote the history or showed that it is alive. */
   readonly writer?: string | undefined;
   /** When the cluster was last seen alive, by the writer's clock. */
   readonly aliveAt?: Date | undefined;
@@ -52,7 +52,7 @@ export interface RestorableRange {
   readonly format: 1 | 2;
   readonly firstRevision: number;
   readonly lastRevision: number;
-  /** Of its full backup and of its last file. */
+  /** The times at which the range's full backup and its last file were taken. */
   readonly firstTime: Date;
   readonly lastTime: Date;
   readonly fileCount: number;
@@ -62,19 +62,22 @@ export interface RestorableRange {
 }
 
 export interface InspectOptions {
-  /** Only this one. */
+  /** Restricts the report to this history. */
   readonly history?: string | undefined;
   readonly signal?: CancelSignal | undefined;
 }
 
-/** From names and headers alone: it finds missing files, but not all damage. Empty when there are no backups. */
+/**
+ * Lists the histories from names and headers alone, so it finds missing files but not all damage. The list is empty
+ * when there are no backups.
+ */
 export function listBackups(backups: Backups, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
   return withStableListing(backups, (repository) => inspect(repository, options, () => Promise.resolve()));
 }
 
 /**
- * As `listBackups`, after reading everything: each file must have its checksum, and the keys of each chain the hash that
- * was recorded when its last file was written. Ranges end before the first file that is damaged.
+ * Works like `listBackups`, but reads everything: each file must have its checksum, and the keys of each chain the hash
+ * that was recorded when its last file was written. Ranges end before the first file that is damaged.
  */
 export function verifyBackups(backups: Backups, options: InspectOptions = {}): Promise<readonly HistoryReport[]> {
   const check = async (file: BackupFile): Promise<void> => (await openChecked(file, options.signal)).close();
@@ -283,7 +286,7 @@ class Inspection {
   }
 }
 
-/** From a revision on; neighbors with the same parts become one. */
+/** Keeps the uncertainties from a revision on, and merges neighbors that have the same parts. */
 function merged(uncertainties: readonly Uncertainty[], from: number): readonly Uncertainty[] {
   const result: Uncertainty[] = [];
   for (const { firstRevision, endRevision, parts } of uncertainties) {

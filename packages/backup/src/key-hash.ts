@@ -7,7 +7,10 @@ import type { OpenChain } from "./open-chain.js";
 
 export interface HashBounds {
   readonly revision: number;
-  /** As of a store that was compacted at this revision, which is not before the backup's own compaction; 0 = never. */
+  /**
+   * The hash is that of a store that was compacted at this revision, or never if it is 0. The revision is not before
+   * the backup's own compaction.
+   */
   readonly compactRevision: number;
 }
 

@@ -25,7 +25,7 @@ export type Lineage =
 export interface MemberFacts {
   /** An index of 0 is not known. */
   readonly position: Position;
-  /** Undefined for Go etcd. */
+  /** It is undefined for Go etcd. */
   readonly journal: Pick<MemberJournal, "id" | "earlierIds" | "memberId" | "openedIndex"> | undefined;
 }
 
@@ -33,7 +33,7 @@ export interface MemberFacts {
 export interface EndFacts {
   /** A term or an index of 0 is not known. */
   readonly position: Position;
-  /** Undefined when it cannot be read. */
+  /** It is undefined when it cannot be read. */
   readonly header: Pick<FileHeader, "memberId" | "journalId"> | undefined;
 }
 

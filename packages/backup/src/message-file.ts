@@ -118,7 +118,7 @@ export class MessageReader {
     }
   }
 
-  /** Undefined at the end. */
+  /** Resolves with undefined at the end. */
   async #next(): Promise<Uint8Array | undefined> {
     for (;;) {
       const length = this.#length();

@@ -1,4 +1,4 @@
-/** Which state a history had at a time, from the timestamps in the headers of its files. */
+/** Decides which state a history had at a time, from the timestamps in the headers of its files. */
 
 import type { FileHeader } from "@etcd-ts/api/backuppb";
 import { type BackupFile, isLater, type NamedFile, nameOf } from "./backup-file.js";
@@ -15,9 +15,9 @@ import { eachConcurrently } from "./repository.js";
 export interface KnownMoment {
   readonly time: Date;
   readonly revision: number;
-  /** Undefined in format 1. */
+  /** It is undefined in format 1. */
   readonly index: number | undefined;
-  /** Set when the cluster may have had a later revision at the wanted time. */
+  /** It is set when the cluster may have had a later revision at the wanted time. */
   readonly candidates?: Candidates | undefined;
 }
 
@@ -193,7 +193,7 @@ function lossBetween(
   return isLost ? `${missingBetween(last.last, previous.revision)} is missing before ${nameOf(next)}` : undefined;
 }
 
-/** Undefined for a full backup and in format 1. */
+/** Resolves with undefined for a full backup and in format 1. */
 async function headerOf(file: NamedFile): Promise<FileHeader | undefined> {
   if (file.kind === "full" || file.origin === undefined) return undefined;
   const content = await openChecked(file);

@@ -15,9 +15,9 @@ export interface StoredObject {
 export interface ObjectStore {
   /** The path or URL for messages, without options. */
   readonly location: string;
-  /** Set when the objects are files that can be read in place. */
+  /** It is set when the objects are files that can be read in place. */
   readonly directory?: string | undefined;
-  /** In the order of the names. */
+  /** Lists the objects in the order of their names. */
   list(signal?: CancelSignal): Promise<readonly StoredObject[]>;
   /** Throws `MissingObjectError` when there is no such object. */
   get(name: string, signal?: CancelSignal): AsyncIterable<Uint8Array>;
@@ -33,11 +33,11 @@ export class MissingObjectError extends BackupError {}
 export interface S3Address {
   readonly kind: "s3";
   readonly bucket: string;
-  /** Empty, or it ends with a slash. */
+  /** The prefix is empty or ends with a slash. */
   readonly prefix: string;
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
-  /** Undefined: true if there is a custom endpoint. */
+  /** The default is true if there is a custom endpoint. */
   readonly isPathStyle: boolean | undefined;
 }
 
@@ -45,7 +45,7 @@ export type StoreAddress = S3Address | { readonly kind: "directory"; readonly pa
 
 const s3Options: readonly string[] = ["endpoint", "region", "path-style"];
 
-/** Of a path, `file:///path` or `s3://bucket/prefix?options`. Errors do not repeat the URL, which may hold a secret. */
+/** Parses a path, `file:///path` or `s3://bucket/prefix?options`. Errors do not repeat the URL, which may hold a secret. */
 export function parseStoreUrl(text: string): StoreAddress {
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase();
   if (text === "") throw new BackupError("the location of the backups is empty");

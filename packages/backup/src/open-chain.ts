@@ -90,7 +90,7 @@ export class OpenChain {
     }
   }
 
-  /** Of a changes file or a state file. */
+  /** Reads the state in a changes file or a state file. */
   async stateIn(file: BackupFile): Promise<FileState> {
     const content = await this.#open(file);
     return readState(file, content).finally(() => content.close());
@@ -156,7 +156,7 @@ export class OpenChain {
     return content;
   }
 
-  /** 0 when there is no such row. */
+  /** Resolves with 0 when there is no such row. */
   async #metaNumber(name: string): Promise<number> {
     let found = 0;
     await this.#image.eachRow("meta", (key, value) => {

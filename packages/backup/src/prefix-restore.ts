@@ -23,13 +23,13 @@ export type KeyAction = "create" | "overwrite" | "delete" | "keep" | "skip";
 export interface PlannedKey {
   readonly key: Uint8Array;
   readonly action: KeyAction;
-  /** The key's revision in the cluster when the plan was made; 0 = it did not exist. */
+  /** The key's revision in the cluster when the plan was made; 0 means that it did not exist. */
   readonly modRevision: number;
 }
 
 export interface PrefixPlan {
   readonly point: RestorePoint;
-  /** Of the cluster that the plan is for. */
+  /** Identifies the cluster that the plan is for. */
   readonly clusterId: bigint;
   /** In the order of the keys, without those that are as in the backup. */
   readonly keys: readonly PlannedKey[];
@@ -41,7 +41,7 @@ export interface PrefixOptions extends Pick<CallOptions, "signal" | "timeoutMs">
   readonly deletesOthers?: boolean | undefined;
 }
 
-/** Below etcd's default limits of 128 operations and 1.5 MiB. A larger value has a transaction to itself. */
+/** A batch stays below etcd's default limits of 128 operations and 1.5 MiB. A larger value has a transaction to itself. */
 const batchOpsMax = 64;
 const batchBytesMax = 512 << 10;
 

@@ -13,14 +13,17 @@ import type { Moment } from "./timeline.js";
 export interface ReadableChain extends Moment {
   /** Up to its first file that cannot be read. The caller closes it. */
   readonly backup: OpenChain;
-  /** Of its last file. Undefined in format 1, and for a full backup that has lost its state file. */
+  /**
+   * The header of the chain's last file. It is undefined in format 1, and for a full backup that has lost its state
+   * file.
+   */
   readonly header: FileHeader | undefined;
   /** The revision at which the full backup was compacted. */
   readonly fullCompactRevision: number;
 }
 
 export interface ReadableEnd {
-  /** Undefined when no full backup can be read. */
+  /** It is undefined when no full backup can be read. */
   readonly readable: ReadableChain | undefined;
   /** Why it ends before the last chain does. */
   readonly unreadable: UnreadableFileError | undefined;

@@ -9,7 +9,7 @@ import { checksumBytes } from "./checksum.js";
 const pageBytesMin = 512;
 
 export interface ReceiveOptions extends CallOptions {
-  /** Bytes that have come, and all that will. */
+  /** It is called with the bytes received so far, and with the total. */
   readonly onProgress?: ((sizeBytes: number, totalBytes: number) => void) | undefined;
 }
 

@@ -14,7 +14,7 @@ type Signal = CancelSignal | undefined;
 
 const textBytesMax = 4096;
 
-/** Empty when there is none, or when it is damaged. */
+/** Resolves with an empty record if it is missing or damaged. */
 export async function readRetention(store: ObjectStore, history: string, signal: Signal): Promise<RetentionRecord> {
   return parseRetention((await readText(store, `.${history}-retention`, signal)) ?? "");
 }
@@ -28,7 +28,7 @@ export async function writeRetention(
   await store.put(`.${history}-retention`, [Buffer.from(`${JSON.stringify(record)}\n`)], signal);
 }
 
-/** Undefined when the history has never been backed up continuously. */
+/** Resolves with undefined when the history has never been backed up continuously. */
 export function writerOf(store: ObjectStore, history: string, signal: Signal): Promise<string | undefined> {
   return readText(store, `.${history}-writer`, signal);
 }

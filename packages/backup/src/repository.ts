@@ -32,7 +32,7 @@ import { createFile, makeScratch, removeScratch } from "./scratch.js";
 export interface RepositoryOptions extends EncodingOptions {
   /** Where the scratch directory is made. Default: the system's directory for temporary files. */
   readonly scratchParent?: string | undefined;
-  /** Milliseconds that a connection to the store may be silent. Default: 10 seconds. */
+  /** The number of milliseconds that a connection to the store may be silent. Default: 10 seconds. */
   readonly timeoutMs?: number | undefined;
   /** Stored bytes that have been downloaded, and all that are known to be needed. */
   readonly onDownload?: ((sizeBytes: number, totalBytes: number) => void) | undefined;
@@ -60,7 +60,7 @@ export class Repository {
   readonly proofKeys: ProofKeys;
   readonly #encoding: Encoding;
   readonly #options: RepositoryOptions;
-  /** By name. */
+  /** Holds the downloads by object name. */
   readonly #downloads = new Map<string, Promise<string>>();
   readonly #expected = new Set<string>();
   /** The stored bytes of the files that were uploaded last, by path. Undefined until the upload has succeeded. */
@@ -168,7 +168,7 @@ export class Repository {
     return this.#digests.has(path);
   }
 
-  /** @internal Undefined unless the file was stored through this repository. */
+  /** @internal Returns undefined unless the file was stored through this repository. */
   uploadedSizeOf({ path }: BackupFile): number | undefined {
     return this.#digests.get(path)?.sizeBytes;
   }
@@ -189,7 +189,7 @@ export class Repository {
     }
   }
 
-  /** @internal As `damageOf`. An encrypted full backup is checked against the digest beside its state file. */
+  /** @internal Works like `damageOf`. An encrypted full backup is checked against the digest beside its state file. */
   async damageOfFull({ full, state }: Chain, signal?: CancelSignal): Promise<UnreadableFileError | undefined> {
     const isUnknown = state !== undefined && isEncrypted(state) && this.#digests.get(full.path) === undefined;
     const header = isUnknown ? await this.headerOf({ ...state, kind: "state" }, signal) : undefined;
@@ -249,7 +249,7 @@ export class Repository {
     return recipientIds.join() === (this.#encoding.recipientId ?? "");
   }
 
-  /** To be called after a full backup was uploaded. `earlier` are the history's `recipientIds` before it. */
+  /** Call this after a full backup was uploaded. `earlier` are the history's `recipientIds` before it. */
   async recordRecipients(history: string, earlier: readonly string[], signal?: CancelSignal): Promise<void> {
     const own = this.#encoding.recipientId;
     if (own !== undefined && !earlier.includes(own)) await this.store.put(`${history}-recipients-${own}`, [], signal);
@@ -390,7 +390,7 @@ export class Repository {
   }
 }
 
-/** Of the object that records that a history takes the place of another. */
+/** Returns the name of the object that records that a history takes the place of another. */
 export function successionNameOf(history: string, predecessor: string): string {
   return `${history}-succeeds-${predecessor}`;
 }

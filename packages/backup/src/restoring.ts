@@ -1,4 +1,4 @@
-/** Which backup has a revision, how exactly, and its rows. */
+/** Decides which backup has a revision, how exactly, and its rows. */
 
 import { latin1FromBytes } from "@etcd-ts/api";
 import { decodeKeyValue } from "@etcd-ts/api/mvccpb";
@@ -30,7 +30,7 @@ export interface RestorePoint {
 
 export interface FoundRestorePoint extends RestorePoint {
   readonly history: History;
-  /** When the first backup with the revision was taken. */
+  /** The time at which the first backup with the revision was taken. */
   readonly takenAt: Date;
   /** When the cluster had this state, if it was chosen by time. */
   readonly stateTime: Date | undefined;
@@ -38,8 +38,8 @@ export interface FoundRestorePoint extends RestorePoint {
   /** The parts of the state that may have been different at the revision. Keys and all other parts are exact. */
   readonly approximate: readonly StatePart[];
   /**
-   * Set when the backups do not show which revision the cluster had at the chosen time. It had one from `first`, which is
-   * restored, to `last`. Without `last`, the backups end before the time.
+   * It is set when the backups do not show which revision the cluster had at the chosen time. It had one from `first`,
+   * which is restored, to `last`. Without `last`, the backups end before the time.
    */
   readonly candidateRevisions?: { readonly first: number; readonly last: number | undefined } | undefined;
   /** How far the history had come. The restored cluster's backup needs it as `predecessorMark`. */
@@ -51,11 +51,14 @@ export interface FoundRestorePoint extends RestorePoint {
 export interface RestoreChoice {
   /** The id of a history. Default: the current one. */
   readonly history?: string | undefined;
-  /** In place of a revision: the last state that the cluster is known to have had at this time or before. */
+  /**
+   * Chooses by time instead of by revision: it restores the last state that the cluster is known to have had at this
+   * time or before.
+   */
   readonly time?: Date | undefined;
 }
 
-/** Seconds of a lease that no backup has seen. */
+/** A lease that no backup has seen gets this TTL, in seconds. */
 const unknownTtl = 60;
 
 const approximationTexts: Readonly<Record<StatePart, string>> = {
@@ -66,8 +69,9 @@ const approximationTexts: Readonly<Record<StatePart, string>> = {
 };
 
 /**
- * The backup that has a revision most exactly; undefined = the last one. All files that it needs have the right checksums.
- * Rejects with a `BackupError` that names the cause and the last revision that can be restored instead.
+ * Finds the backup that has a revision most exactly, or the last backup if `wanted` is undefined. All files that it
+ * needs have the right checksums. Rejects with a `BackupError` that names the cause and the last revision that can be
+ * restored instead.
  */
 export function findRestorePoint(
   backups: Backups,

@@ -1,13 +1,13 @@
-/** Which retention applies to a history, and which of its files it no longer needs. Everything here is pure. */
+/** Decides which retention applies to a history, and which of its files it no longer needs. Everything here is pure. */
 
 import { isLater, type NamedFile } from "./backup-file.js";
 import { type Chain, filesOf, type History } from "./catalogue.js";
 
 /** What a store records of a history's retention. */
 export interface RetentionRecord {
-  /** 0 = nothing is removed. */
+  /** With 0, nothing is removed. */
   readonly keptMs?: number | undefined;
-  /** In place of `keptMs`: since when a command without a retention has been the history's only writer. */
+  /** Takes the place of `keptMs`. It records since when a command without a retention has been the history's only writer. */
   readonly soleWriter?: SoleWriter | undefined;
   /** Ids of histories that a timer wrote before this one and could not continue. It goes on expiring them. */
   readonly follows?: readonly string[] | undefined;
@@ -88,7 +88,7 @@ export function hasOverdueFiles(history: History, keptMs: number): boolean {
 /** Files that may be removed, provided that the full backup of `successor` is intact. */
 export interface Expiry {
   readonly successor: Chain;
-  /** Newest first, so that an interruption leaves chains without gaps. */
+  /** The files are sorted newest first, so that an interruption leaves chains without gaps. */
   readonly files: readonly NamedFile[];
   readonly fullCount: number;
 }

@@ -27,7 +27,7 @@ export interface BackupSource {
 
 export interface MemberJournal extends Journal {
   readonly id: bigint;
-  /** Of the runs before orderly restarts. */
+  /** The ids that the journal had before the member's orderly restarts. */
   readonly earlierIds?: readonly bigint[] | undefined;
   readonly memberId: bigint;
   /** The last index that the member found in its database or its log when it started. */

@@ -13,7 +13,7 @@ import type { OpenChain } from "./open-chain.js";
 import { partsUnknownBefore } from "./timeline.js";
 import { stateParts, type UnversionedState } from "./unversioned-state.js";
 
-/** Which state is wanted. */
+/** Says which state is wanted. */
 export interface StateTarget {
   readonly revision: number;
   /** An earlier state of the revision than its last: that after this Raft entry, which a backup has a timestamp of. */
@@ -26,7 +26,7 @@ export interface StateAtRevision {
   readonly state: UnversionedState;
   /** The parts that may have been different; all others are exact. */
   readonly approximate: readonly StatePart[];
-  /** Seconds of leases that existed at other revisions. */
+  /** The TTLs, in seconds, of leases that existed at other revisions. */
   readonly leaseTtls: ReadonlyMap<bigint, number>;
   /** The last file that the state depends on. */
   readonly lastFile: BackupFile;
@@ -40,7 +40,7 @@ export interface StateAtRevision {
 interface Replay {
   readonly backup: OpenChain;
   readonly revision: number;
-  /** Infinity = the revision's last entry. */
+  /** Infinity stands for the revision's last entry. */
   readonly index: number;
   readonly state: UnversionedState;
   readonly approximate: Set<string>;
@@ -50,8 +50,8 @@ interface Replay {
 }
 
 /**
- * Undefined when the revision was compacted before the full backup. Rejects with `UnreadableFileError` when keys of the
- * revision cannot be read.
+ * Resolves with undefined when the revision was compacted before the full backup. Rejects with `UnreadableFileError`
+ * when keys of the revision cannot be read.
  */
 export async function stateAtRevision(
   backup: OpenChain,
@@ -136,7 +136,7 @@ async function applyFile(replay: Replay, file: BackupFile, { header, changes, le
   replay.lastFile = file;
 }
 
-/** Of a file that the keys do not depend on; undefined when there is none, or it cannot be read. */
+/** Reads a file that the keys do not depend on. The result is undefined if the file is missing or unreadable. */
 async function readOptional(replay: Replay, file: BackupFile | undefined): Promise<FileState | undefined> {
   try {
     return file === undefined ? undefined : await replay.backup.stateIn(file);

@@ -4,7 +4,7 @@ import { BackupError } from "./error.js";
 
 export interface TimeLimit {
   readonly limitMs: number;
-  /** Of the `BackupError` when the time is up. */
+  /** The `BackupError` has this message when the time is up. */
   readonly message: string;
   readonly signal: CancelSignal | undefined;
 }

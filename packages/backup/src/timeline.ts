@@ -25,7 +25,7 @@ export interface Timeline {
   readonly uncertainties: readonly Uncertainty[];
 }
 
-/** For a changes file: from `previous` to `current`. */
+/** Builds the timeline of a changes file, from `previous` to `current`. */
 export async function timelineSince(
   previous: Moment,
   current: Moment,
@@ -40,7 +40,10 @@ export async function timelineSince(
   return { changes: [...changes, ...journal.changes], uncertainties };
 }
 
-/** For a full backup: back to its oldest revision, and to the previous backup if there is one. */
+/**
+ * Builds the timeline of a full backup. It reaches back to its oldest revision, and to the previous backup if there is
+ * one.
+ */
 export async function timelineBefore(
   previous: Moment | undefined,
   current: Moment,

@@ -15,7 +15,7 @@ export class UnversionedState {
   /** `bucket/key` → value, as latin1 strings. */
   readonly #rows = new Map<string, string>();
 
-  /** Revisions before it are gone; 0 = none are. */
+  /** Revisions before this one are compacted. It is 0 if none are. */
   get compactRevision(): number {
     const stored = this.#rows.get(compactionRow);
     return stored === undefined ? 0 : decodeRevisionKey(bytesFromLatin1(stored)).main;
@@ -75,7 +75,7 @@ export class UnversionedState {
     return differences;
   }
 
-  /** In no particular order. */
+  /** Yields the rows in no particular order. */
   *rows(
     isWanted: (bucket: string) => boolean = () => true,
   ): Generator<{ readonly bucket: BucketName; readonly key: Uint8Array; readonly value: Uint8Array }> {

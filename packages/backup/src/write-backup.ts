@@ -31,7 +31,7 @@ export interface Written {
   readonly uncertainties: readonly Uncertainty[];
 }
 
-/** Undefined when the chain with these changes does not have the right hash; nothing is written then. */
+/** Resolves with undefined when the chain with these changes does not have the right hash; nothing is written then. */
 export function writeChanges(
   directory: string,
   end: ReadableChain,

@@ -7,7 +7,7 @@ import type { CancelSignal, ClientClock } from "./transport.js";
 export interface Wait {
   /** Aborts the wait, which ends with the signal's `reason`. */
   readonly signal?: CancelSignal | undefined;
-  /** Milliseconds for all of it; undefined = for as long as it takes. */
+  /** Limits the whole wait. Without it there is no limit. */
   readonly timeoutMs?: number | undefined;
 }
 

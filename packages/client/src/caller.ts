@@ -20,7 +20,7 @@ import { judgeAttempt, type Sending, WriteAttempts } from "./write-attempts.js";
 export interface CallOptions {
   /** Gives the call up: it rejects with the signal's `reason`. Whether a write has happened is then not known. */
   readonly signal?: CancelSignal | undefined;
-  /** Milliseconds for the call with all its retries; default: the client's `timeoutMs`. */
+  /** Limits the call with all its retries. The default is the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
   /** Further metadata, e.g. of a caller on whose behalf the call is made. */
   readonly metadata?: MetadataEntries | undefined;
@@ -50,7 +50,7 @@ export interface CallRules {
   readonly onSend?: (nowMs: number) => void;
 }
 
-/** Who the client is. A token is fetched with name and password, and again when the server no longer takes it. */
+/** Identifies the client. A token is fetched with name and password, and again when the server no longer takes it. */
 export type Credentials =
   | { readonly username: string; readonly password: string }
   /** A token made elsewhere, e.g. a JWT; it is sent as it is. */
@@ -115,7 +115,7 @@ export class Caller {
     });
   }
 
-  /** Milliseconds for a call that says nothing else; undefined = for ever. */
+  /** Returns the default timeout of a call, or undefined if there is no limit. */
   get timeoutMs(): number | undefined {
     return this.#options.timeoutMs;
   }
@@ -358,7 +358,7 @@ export class Caller {
     this.#tokens.forget();
   }
 
-  /** True when a new token may cure the error. */
+  /** Returns true when a new token may cure the error. */
   curedByToken(error: EtcdError): boolean {
     return this.#tokens.cures(error);
   }
@@ -454,7 +454,7 @@ interface RetryState {
   readonly outlastsOutage: boolean;
   readonly rules: CallRules;
   readonly signal: CancelSignal | undefined;
-  /** Set only for a write that may get a key. */
+  /** It is set only for a write that may get a key. */
   readonly attempts: WriteAttempts | undefined;
 }
 

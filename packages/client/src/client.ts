@@ -32,14 +32,17 @@ import type { Watcher } from "./watcher.js";
 export interface EtcdClientOptions {
   /** `host:port`, or an http, https, unix or unixs URL. Calls go to those that are ready, round-robin. */
   readonly endpoints: readonly string[];
-  /** Over TLS also to endpoints that do not say https. */
+  /** If it is set, the client uses TLS even for endpoints without `https`. */
   readonly tls?: TlsOptions | undefined;
   readonly credentials?: Credentials | undefined;
   /** All keys begin with it on the server, and are named without it here, those of locks and elections too; "" = none. */
   readonly namespace?: Bytes | undefined;
-  /** Milliseconds a call may take with all its retries, unless it says otherwise; 0 = for ever. Default 10 000. */
+  /**
+   * Limits a call with all its retries, unless the call has its own timeout. The default is 10 000, and 0 means no
+   * limit.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Milliseconds for one attempt to connect, which has at least 20 000 with `waitForReady`. Default 5 000. */
+  /** Limits one attempt to connect. The default is 5 000. With `waitForReady` an attempt has at least 20 000. */
   readonly dialTimeoutMs?: number | undefined;
   /**
    * If true, calls wait until their timeout for a server that has never been reached, e.g. because it is starting
@@ -53,7 +56,7 @@ export interface EtcdClientOptions {
    * Default true.
    */
   readonly retryWrites?: boolean | undefined;
-  /** A PING goes out after so many milliseconds of silence while calls are open; 0 = never. Default 10 000. */
+  /** A PING goes out after so many milliseconds of silence while calls are open; 0 means never. Default 10 000. */
   readonly keepaliveTimeMs?: number | undefined;
   /**
    * The connection is closed if the server does not acknowledge the PING within this many milliseconds. Default 5 000.

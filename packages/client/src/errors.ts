@@ -29,7 +29,7 @@ export class CompactedError extends EtcdError {
   }
 }
 
-/** True for a `CompactedError` of any copy of this package. */
+/** Returns true for a `CompactedError` of any copy of this package. */
 export function isCompactedError(error: unknown): error is CompactedError {
   return error instanceof Error && "compactRevision" in error;
 }

@@ -22,7 +22,7 @@ export type Verdict = "fail" | "wait" | "resend";
 export interface HedgedRequest<T> {
   readonly health: MemberHealth;
   readonly clock: ClientClock;
-  /** Milliseconds left for the call; undefined = no deadline. */
+  /** The number of milliseconds left for the call; undefined means no deadline. */
   readonly timeoutMs: number | undefined;
   /** Whether it may be sent once more right now. Default: always. */
   maySend?(): boolean;

@@ -10,7 +10,7 @@ import type { Caller, CallOptions } from "./caller.js";
 
 /** gRPC's FAILED_PRECONDITION. */
 const failedPrecondition = 9;
-/** Bytes at each end of a value that its checksum covers. */
+/** A value's checksum covers this many bytes at each of its ends. */
 const sampleBytes = 64;
 const checkTimeoutMs = 5_000;
 
@@ -33,7 +33,7 @@ export class HistoryChangedError extends EtcdError {
 interface Fingerprint {
   readonly key: Uint8Array;
   readonly modRevision: number;
-  /** Undefined for a deletion. */
+  /** It is undefined for a deletion. */
   readonly checksum: number | undefined;
 }
 

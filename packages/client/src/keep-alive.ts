@@ -49,7 +49,7 @@ const grantedMax = 1_000;
  */
 export class KeepAlive implements AsyncIterableIterator<LeaseKeepAliveResponse> {
   readonly leaseId: bigint;
-  /** For the stream. */
+  /** The keepalive stream reports to this observer. */
   readonly observer: KeepAliveObserver;
   readonly #lost: AbortController = new AbortController();
   readonly #responses: AsyncQueue<LeaseKeepAliveResponse>;
@@ -131,9 +131,9 @@ interface Renewal {
   /** When the next request is due, and when the lease must be thought lost; in the clock's milliseconds. */
   due: number;
   deadline: number;
-  /** False while the deadline is only the time allowed for the first response. */
+  /** It is false while the deadline is only the time allowed for the first response. */
   isDeadlineKnown: boolean;
-  /** Milliseconds after which a request without a response is sent to another member. */
+  /** The number of milliseconds after which a request without a response is sent to another member. */
   overdueMs: number;
   /** Whether a response has arrived, so that the deadline is based on the server's TTL. */
   renewed: boolean;

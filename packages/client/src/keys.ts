@@ -19,12 +19,12 @@ export function toBytes(given: Bytes): Uint8Array {
   return Buffer.isBuffer(bytes) ? new Uint8Array(buffer, byteOffset, length) : bytes;
 }
 
-/** Bytes as UTF-8 text; invalid bytes become U+FFFD. */
+/** Decodes bytes as UTF-8 text; invalid bytes become U+FFFD. */
 export function toText(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** Which keys are meant besides the one key. At most one of the fields. */
+/** Extends a key to a range of keys. At most one field may be set. */
 export interface RangeOptions {
   /** All keys that start with the key; with the empty key, all keys. */
   readonly prefix?: boolean | undefined;

@@ -36,10 +36,10 @@ const once = { repeatable: false };
 /** As `once`, except where the cluster deduplicates it. */
 const write = { repeatable: false, takesKey: true };
 
-/** Which pairs are read, how, and how old they may be. */
+/** Says which pairs are read, how, and how old they may be. */
 export interface ReadOptions extends GetOptions {
   /**
-   * With `serializable`: the response is at this revision or a later one. If the contacted member is behind, the read
+   * With `serializable`, the response is at this revision or a later one. If the contacted member is behind, the read
    * is repeated as a linearizable one. Pass the revision of the last response, and reads never go back in time,
    * whichever member serves them.
    */
@@ -203,7 +203,7 @@ export class KvClient {
   }
 }
 
-/** Undefined for the error of a member that does not have the revision yet. */
+/** Returns undefined for the error of a member that does not have the revision yet. */
 function unlessFuture(error: unknown): undefined {
   if (!isEtcdError(error) || error.reason !== "futureRev") throw error;
 }

@@ -37,7 +37,7 @@ export class LeaseClient {
     this.#keepAlives = new KeepAliveStream(caller, dialTimeoutMs);
   }
 
-  /** Grants a lease of `ttl` seconds; the server may grant more. `id` 0 = the server chooses. */
+  /** Grants a lease of `ttl` seconds; the server may grant more. `id` 0 means that the server chooses. */
   async grant(
     ttl: number,
     options: CallOptions & { readonly id?: bigint } = {},
@@ -104,7 +104,7 @@ export class LeaseClient {
     return this.#caller.unary(lease.leaseRevoke, { id: checkId(id) }, write, options);
   }
 
-  /** Seconds left; `ttl` −1 = there is no such lease. */
+  /** Reports the seconds that a lease has left. `ttl` is −1 if there is no such lease. */
   async timeToLive(
     id: bigint,
     options: CallOptions & { readonly keys?: boolean } = {},
@@ -112,7 +112,7 @@ export class LeaseClient {
     return this.#caller.unary(lease.leaseTimeToLive, { id: checkId(id), keys: options.keys }, repeatable, options);
   }
 
-  /** All leases. */
+  /** Lists all leases. */
   list(options: CallOptions = {}): Promise<WithHeader<LeaseLeasesResponse>> {
     return this.#caller.unary(lease.leaseLeases, {}, repeatable, options);
   }

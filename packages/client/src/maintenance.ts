@@ -65,7 +65,7 @@ export class MaintenanceClient {
     return this.#caller.unary(maintenance.hash, {}, { ...repeatable, endpoint: options.endpoint }, options);
   }
 
-  /** Hash of keys and values up to `revision`, 0 = now; alike on all members. */
+  /** Hashes the keys and values up to `revision`; 0 means the current one. All members return the same hash. */
   hashKv(options: EndpointOptions & { readonly revision?: number } = {}): Promise<WithHeader<HashKVResponse>> {
     const { endpoint, revision } = options;
     return this.#caller.unary(maintenance.hashKv, { revision }, { ...repeatable, endpoint }, options);
@@ -73,7 +73,7 @@ export class MaintenanceClient {
 
   /**
    * The prefixes that take the space of a member's database, the largest first. `depth`: how many parts between "/"
-   * make one, 2 by default; `limit`: how many are returned, 0 = all. Members of Go etcd do not know the call:
+   * make one, 2 by default; `limit`: how many are returned, 0 means all. Members of Go etcd do not know the call:
    * `unimplemented`.
    */
   spaceUsage(

@@ -16,15 +16,18 @@ export const silenceMsMax = 1_000;
 export type Probe = (connection: Connection) => Promise<boolean>;
 
 interface State {
-  /** When the first request since the last response was sent. */
+  /** The time at which the first request since the last response was sent. */
   silentSince: number | undefined;
-  /** When the first probe since the last response was sent. */
+  /** The time at which the first probe since the last response was sent. */
   probedSince: number | undefined;
   /** Infinity while a probe is in flight. */
   nextProbeAt: number;
 }
 
-/** True for status codes that do not show that the member works. Any other error is a response from a working one. */
+/**
+ * Returns true for status codes that do not show that the member works. Any other error is a response from a working
+ * one.
+ */
 export function isUnserved(code: number): boolean {
   return (
     code === Code.unavailable || code === Code.deadlineExceeded || code === Code.canceled || code === Code.dataLoss
@@ -48,7 +51,7 @@ export class MemberHealth {
     return this.#transport.endpoints.length > 1;
   }
 
-  /** As `Transport.connect`. When all members are silent, they are used in rotation. */
+  /** Works like `Transport.connect`. When all members are silent, they are used in rotation. */
   pick(timeoutMs: number | undefined, signal: CancelSignal | undefined): Connection | Promise<Connection> {
     const picked = this.#transport.connect(timeoutMs, signal);
     if (picked instanceof Promise || !this.#isAvoided(picked)) return picked;

@@ -11,17 +11,17 @@ import { isTransient } from "./retry.js";
 const backoffMs = 50;
 const backoffMsMax = 1_000;
 
-/** True for errors that end by themselves, or when space or quota is freed. */
+/** Returns true for errors that end by themselves, or when space or quota is freed. */
 export function isTemporary(error: unknown): boolean {
   return isTransient(error) || isOverLimit(error);
 }
 
-/** True for the refusal of a quota, a rate limit or a full database. */
+/** Returns true for the refusal of a quota, a rate limit or a full database. */
 export function isOverLimit(error: unknown): error is EtcdError {
   return isEtcdError(error) && (error.quota !== undefined || error.reason === "noSpace");
 }
 
-/** True for the refusal of a rate limit, whose text says when to retry. */
+/** Returns true for the refusal of a rate limit, whose text says when to retry. */
 export function isRateLimited(error: unknown): boolean {
   return isEtcdError(error) && error.quota !== undefined && /; retry in \d+ ms$/.test(error.message);
 }

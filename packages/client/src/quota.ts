@@ -39,12 +39,12 @@ export class QuotaClient {
     await this.list({ ...options, ...call });
   }
 
-  /** False if there was no such rule. */
+  /** Resolves with false if there was no such rule. */
   async delete(name: string, options: CallOptions = {}): Promise<boolean> {
     return (await this.#kv.delete(this.#keyOf(name), options)).deleted > 0;
   }
 
-  /** For root only. Leases, watchers and violations are those of the member that responds. */
+  /** Only root may list quotas. Leases, watchers and violations are those of the member that responds. */
   async list(options: EndpointOptions = {}): Promise<Quota[]> {
     const { endpoint } = options;
     const { quotas } = await this.#caller.unary(load.quotas, {}, { repeatable: true, endpoint }, options);

@@ -34,7 +34,7 @@ interface Stream {
 export class RenewalStreams {
   readonly #caller: Caller;
   readonly #listener: RenewalListener;
-  /** Oldest first. Requests go to the last. */
+  /** The streams are sorted oldest first. Requests go to the last. */
   #streams: Stream[] = [];
   #reopenAt = 0;
   #failures = 0;

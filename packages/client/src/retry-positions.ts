@@ -23,7 +23,7 @@ export interface RetryGrant {
 }
 
 interface Path {
-  /** Undefined where writes cannot be retried. */
+  /** It is undefined where writes cannot be retried. */
   grant: RetryGrant | undefined;
   /** After this time a write renews the grant in the background. After `usableUntilMs` it waits for the renewal. */
   freshUntilMs: number;

@@ -52,7 +52,7 @@ export interface RetryRules {
   readonly attempt?: number;
 }
 
-/** True when the call may be made again. The caller looks after its own deadline and signal. */
+/** Returns true when the call may be made again. The caller looks after its own deadline and signal. */
 export function mayRetry(
   { error, unprocessed }: Failure,
   { repeatable, endpointCount, attempt = 0 }: RetryRules,
@@ -66,7 +66,7 @@ export function mayRetry(
   return error.reason === undefined || errorSpecs[error.reason].retryable;
 }
 
-/** Milliseconds to wait before attempt `attempt`, the first being 0; `random` is in [0, 1). */
+/** Returns the milliseconds to wait before attempt `attempt`, the first being 0; `random` is in [0, 1). */
 export function retryDelayMs(attempt: number, endpointCount: number, random: number): number {
   const quorum = Math.floor(endpointCount / 2) + 1;
   if (attempt % quorum !== 0) return 0;
@@ -74,8 +74,8 @@ export function retryDelayMs(attempt: number, endpointCount: number, random: num
 }
 
 /**
- * True when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this one
- * moves on from a learner, because every replacement member is one for a while. Source: etcd isHaltErr.
+ * Returns true when a stream that carries watches or keepalives should not be opened again. Unlike etcd's client, this
+ * one moves on from a learner, because every replacement member is one for a while. Source: etcd isHaltErr.
  */
 export function isHalt({ code, reason }: EtcdError, endpointCount: number): boolean {
   if (reason !== undefined && refusedHere.has(reason)) return endpointCount < 2;
@@ -83,8 +83,8 @@ export function isHalt({ code, reason }: EtcdError, endpointCount: number): bool
 }
 
 /**
- * True for errors that an outage, an election or an overloaded or quarantined member or a learner causes, and that end
- * with that condition. Some Go servers report their own deadline with the code UNKNOWN.
+ * Returns true for errors that an outage, an election or an overloaded or quarantined member or a learner causes, and
+ * that end with that condition. Some Go servers report their own deadline with the code UNKNOWN.
  */
 export function isTransient(error: unknown): error is EtcdError {
   if (!(error instanceof EtcdError) || error instanceof UnreachableError) return false;

@@ -36,13 +36,13 @@ export interface SocketTransportOptions {
   readonly endpoints: readonly string[];
   readonly tls?: TlsOptions | undefined;
   readonly clock: ClientClock;
-  /** Milliseconds for one attempt to connect. */
+  /** One attempt to connect may take this many milliseconds. */
   readonly dialTimeoutMs: number;
   /** Calls wait although no server has ever been reached. */
   readonly waitForReady: boolean;
-  /** Without `waitForReady`: how long calls wait for a server that does not listen yet. Default 0. */
+  /** Without `waitForReady`, calls wait this long for a server that does not listen yet. The default is 0. */
   readonly startWaitMs?: number;
-  /** A PING goes out after so many milliseconds without traffic while calls are open; 0 = never. */
+  /** A PING goes out after so many milliseconds without traffic while calls are open; 0 means never. */
   readonly keepaliveTimeMs: number;
   /** The connection is given up when nothing comes within so many milliseconds after the PING. */
   readonly keepaliveTimeoutMs: number;
@@ -73,7 +73,7 @@ interface Waiter {
 
 export class SocketTransport implements Transport {
   readonly #options: SocketTransportOptions;
-  /** By endpoint; those of `connectTo` that are no endpoints of the client are in `#others`. */
+  /** Holds one server for each endpoint. Other servers that `connectTo` has reached are in `#others`. */
   #servers: Server[];
   readonly #others: Map<string, Server> = new Map();
   readonly #waiters: Set<Waiter> = new Set();
@@ -81,7 +81,7 @@ export class SocketTransport implements Transport {
   #serverIndex = 0;
   /** Whether a server has ever been reached. Calls then wait for one, because servers get restarted. */
   #wasReady = false;
-  /** When the current series of failed attempts began. No call has been told of these failures yet. */
+  /** The time at which the current series of failed attempts began. No call has been told of these failures yet. */
   #downSinceMs: number | undefined;
   #closed = false;
 

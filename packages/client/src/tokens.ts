@@ -30,13 +30,13 @@ export class Tokens {
     return this.#metadata;
   }
 
-  /** False while a token must be fetched, or is being fetched: `renew`. */
+  /** It is false while a token must be fetched with `renew`, or is being fetched. */
   get isReady(): boolean {
     return this.#isReady;
   }
 
   /**
-   * True when a new token may cure the error: it was refused before anything was done. Source: etcd
+   * Returns true when a new token may cure the error: it was refused before anything was done. Source: etcd
    * client/v3/retry_interceptor.go shouldRefreshToken.
    */
   cures({ reason }: EtcdError): boolean {

@@ -12,9 +12,9 @@ export interface CancelSignal {
   readonly aborted: boolean;
   /** What an aborted call rejects with; CANCELLED when there is none. */
   readonly reason?: unknown;
-  /** As `AbortSignal`'s. */
+  /** Works like the method of `AbortSignal`. */
   addEventListener(type: "abort", listener: () => void): void;
-  /** As `AbortSignal`'s. */
+  /** Works like the method of `AbortSignal`. */
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
@@ -39,7 +39,7 @@ export interface CallReceiver {
 /** One open call. */
 export interface ConnectionCall {
   readonly ended: boolean;
-  /** Bytes sent that still wait in this process. */
+  /** The number of bytes sent that still wait in this process. */
   readonly unsentBytes: number;
   /** Copies what is written; false: wait for `onDrain`. */
   send(sizeBytes: number, write: MessageWriter): boolean;
@@ -92,7 +92,7 @@ export interface Timer {
 
 /** A client's clock and randomness, and its hold on the process. */
 export interface ClientClock {
-  /** Monotonic milliseconds. */
+  /** Returns monotonic milliseconds. */
   now(): number;
   /** Calls back once after `delayMs` milliseconds. */
   setTimer(delayMs: number, callback: () => void): Timer;

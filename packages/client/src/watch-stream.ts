@@ -61,7 +61,7 @@ export class WatchStream implements Pick<WatcherHost, "remove" | "park" | "resum
   #wasServed = false;
   #progressTimer: Timer | undefined;
   #healthTimer: Timer | undefined;
-  /** When the first request since the last response was sent. */
+  /** The time at which the first request since the last response was sent. */
   #silentSince: number | undefined;
   /** Whether the user has requested progress. */
   #progressWanted = false;

@@ -12,7 +12,7 @@ import { WatchStream } from "./watch-stream.js";
 import { Watcher } from "./watcher.js";
 
 export interface WatchOptions extends RangeOptions {
-  /** The first revision whose events are wanted; 0 = from now on. */
+  /** The first revision whose events are wanted; 0 means from now on. */
   readonly startRevision?: number | undefined;
   /** Events carry the pair as it was before. */
   readonly prevKv?: boolean | undefined;

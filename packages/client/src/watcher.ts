@@ -22,9 +22,9 @@ export interface WatchResponse {
 }
 
 /**
- * Bytes of events that may wait for a slow consumer. Above it the watch is cancelled on the server, and resumed where
- * it stopped when the consumer has caught up: memory stays bounded and nothing is lost, unless it is compacted
- * meanwhile.
+ * The number of bytes of events that may wait for a slow consumer. Above it the watch is cancelled on the server, and
+ * resumed where it stopped when the consumer has caught up: memory stays bounded and nothing is lost, unless it is
+ * compacted meanwhile.
  */
 export const waitingBytesMax: number = 16 * 1024 * 1024;
 /** What an event costs in memory besides its bytes. */
@@ -57,7 +57,7 @@ export interface WatcherHost {
 export class Watcher implements AsyncIterableIterator<WatchResponse> {
   /** Resolves when the server has registered the watch for the first time: what happens from then on is seen. */
   readonly created: Promise<ResponseHeader>;
-  /** For the stream: what must still be true of the cluster when the watch resumes. */
+  /** Tells the stream what must still be true of the cluster when the watch resumes. */
   readonly history: SeenHistory = new SeenHistory();
   readonly #request: WatchCreateRequestInit;
   readonly #host: WatcherHost;
@@ -68,13 +68,13 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
   #header: ResponseHeader = createResponseHeader();
   #fragments: Event[] = [];
   #waitingBytes = 0;
-  /** The last revision up to which the server said that all was sent, if nothing came since; 0 = none. */
+  /** The last revision up to which the server said that all was sent, if nothing came since; 0 means none. */
   #quietSince = 0;
   #isCreated = false;
   #parked = false;
   #ended = false;
 
-  /** `request.startRevision` 0 = from now on. */
+  /** If `request.startRevision` is 0, the watch starts now. */
   constructor(request: WatchCreateRequestInit, host: WatcherHost) {
     this.#request = request;
     this.#host = host;
@@ -93,7 +93,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     host.setBusy?.(true);
   }
 
-  /** The first revision that has not been delivered yet; 0 = the watch has not been registered. */
+  /** The first revision that has not been delivered yet; 0 means that the watch has not been registered. */
   get nextRevision(): number {
     return this.#nextRevision;
   }
@@ -103,7 +103,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return this.#header;
   }
 
-  /** For the stream: the first key of the watched range. */
+  /** Gives the stream the first key of the watched range. */
   get key(): Uint8Array {
     return this.#request.key?.length ? this.#request.key : zeroByte;
   }
@@ -146,7 +146,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return this.#queue.size;
   }
 
-  /** For the stream: the request that starts the watch, or resumes it. */
+  /** Gives the stream the request that starts the watch, or resumes it. */
   createRequest(watchId: bigint): WatchCreateRequestInit {
     this.#fragments = [];
     const request = { ...this.#request, startRevision: this.#nextRevision, watchId, fragment: true };

@@ -97,7 +97,7 @@ export class WriteAttempts {
     this.#isOver = true;
   }
 
-  /** False when no attempt may be sent with this grant. */
+  /** Returns false when no attempt may be sent with this grant. */
   #chooseId(grant: RetryGrant | undefined): boolean {
     if (this.#isOver) return false;
     if (this.#inDoubt > 0) return this.#id === undefined ? this.#rules.repeatable : grant !== undefined;

@@ -35,10 +35,13 @@ export const checksumsTable: number = tableNames.length;
 export type DatabaseRowVisitor = (key: Uint8Array, value: Uint8Array) => boolean;
 
 export interface DatabaseSize {
-  /** Bytes allocated, free pages included. */
+  /** The number of bytes allocated, free pages included. */
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
-  /** What rows take of these, besides the pages that an almost empty database has; absent = all. */
+  /**
+   * Rows take this many of the bytes in use, beyond the pages of an almost empty database. If it is absent, they take
+   * all.
+   */
   readonly dataBytes?: number;
   /** The size of the file, where the other sizes are those before compression. */
   readonly fileBytes?: number;
@@ -62,7 +65,7 @@ export interface ScrubPosition {
 }
 
 export interface ScrubStep {
-  /** Undefined when the pass has ended. */
+  /** It is undefined when the pass has ended. */
   readonly next: ScrubPosition | undefined;
   /** Uncompressed bytes that were checked. */
   readonly bytes: number;
@@ -70,7 +73,7 @@ export interface ScrubStep {
 
 /** What a commit came to. */
 export interface Committed extends DatabaseSize {
-  /** Milliseconds it took the database, without what waited for it; absent where there is no disk. */
+  /** The time that the database took, without any wait before it. It is absent where there is no disk. */
   readonly took?: {
     /** Changing the tables in memory. */
     readonly changeMs: number;
@@ -90,17 +93,17 @@ export type Batch = readonly Uint8Array[];
  * used again, so it must be released soon, and before the database is closed.
  */
 export interface PinnedDatabase {
-  /** As `Database.get`. */
+  /** Works like `Database.get`. */
   get(table: number, key: Uint8Array): Uint8Array | undefined;
-  /** As `Database.scan`. */
+  /** Works like `Database.scan`. */
   scan(table: number, lo: Uint8Array, hi: Uint8Array | undefined, visit: DatabaseRowVisitor): void;
-  /** As `Database.digest`. */
+  /** Works like `Database.digest`. */
   digest?(table: number, lo: Uint8Array, hi: Uint8Array | undefined): RowDigest | undefined;
-  /** @internal As `Leaves.scan`. */
+  /** @internal Works like `Leaves.scan`. */
   readonly scanLeaves?: Leaves["scan"] | undefined;
   /** Pinned reads of format 1 are not checked row by row: whoever reads a whole table passes its rows to this. */
   startCheck?(table: number): TableCheck | undefined;
-  /** Once; nothing may be read afterwards. */
+  /** Call this once. Nothing may be read afterwards. */
   release(): void;
 }
 
@@ -122,7 +125,7 @@ export interface DatabaseIntegrity {
   onDamage: (error: DatabaseDamage) => void;
   /** Throws `DatabaseDamagedError` unless `copy` was given exactly the rows that this database was given. */
   verifyCopy(copy: Database): void;
-  /** By table number, as of the last commit. */
+  /** Returns the digests by table number, as of the last commit. */
   tableDigests(): readonly RowDigest[];
   /**
    * Checks about `bytesMax` of what is stored, from a position that an earlier step returned or from the beginning. A
@@ -162,11 +165,11 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 }
 
 export interface Database {
-  /** @internal Present if batches may hold whole leaves. Such a database can be read at any time during a commit. */
+  /** @internal It is present if batches may hold whole leaves. Such a database can be read at any time during a commit. */
   readonly leaves?: Leaves;
-  /** Absent where nothing is stored. */
+  /** It is absent where nothing is stored. */
   readonly format?: DataFormat | undefined;
-  /** Present when rows have checksums: `get` and `scan` then throw `DatabaseDamagedError` for a bad or missing row. */
+  /** It is present when rows have checksums: `get` and `scan` then throw `DatabaseDamagedError` for a bad or missing row. */
   readonly integrity?: DatabaseIntegrity;
   /** Longest key a row may have, in bytes. */
   readonly keySizeMax: number;
@@ -193,7 +196,7 @@ export interface Database {
   refresh(): void;
   /** Pins what reads see now. */
   pin(): PinnedDatabase;
-  /** As of opening. */
+  /** Returns the size that the database had when it was opened. */
   size(): DatabaseSize;
   /** See `Backend.blockReads`. */
   blockReads?(): number;
@@ -208,7 +211,7 @@ export interface Database {
   damaged?(finding: string): Error | undefined;
   /** Free bytes on the database's disk; undefined where that is unknown. */
   diskFreeBytes?(): number | undefined;
-  /** False when the open file was deleted, moved or replaced. */
+  /** Returns false when the open file was deleted, moved or replaced. */
   isInPlace?(): boolean;
   close(): Promise<void>;
 }
@@ -224,7 +227,7 @@ export interface DatabaseOptions {
   readonly mapSizeBytes?: number;
   /** What a commit must leave free on the disk at least; a commit that may not is refused. */
   readonly freeBytesMin?: number;
-  /** Bytes of decoded blocks that are kept in memory at most. */
+  /** The number of bytes of decoded blocks that are kept in memory at most. */
   readonly cacheBytes?: number;
   /** @internal Whether the file is read into the page cache in the background. */
   readonly warms?: boolean;

@@ -12,7 +12,7 @@ export interface Timer {
 }
 
 export interface Clock {
-  /** Monotonic milliseconds, fractional. Orders events and measures durations. */
+  /** Returns monotonic milliseconds, with a fraction. Use it to order events and to measure durations. */
   now(): number;
   /** Wall time in milliseconds since the Unix epoch; for display and id seeds only. */
   wallTime(): number;
@@ -51,7 +51,7 @@ export interface DiskFile {
   writeAndSyncNow(offset: number, bytes: readonly Uint8Array[]): void;
   /** `write` and `syncData` in one step off the loop. */
   writeAndSync(offset: number, bytes: readonly Uint8Array[]): Promise<void>;
-  /** fdatasync. */
+  /** Makes the written data durable, as fdatasync does. */
   syncData(): Promise<void>;
   truncate(length: number): Promise<void>;
   /** Writes zeros over [offset, offset + length), off the loop, so that later writes need no allocation. */
@@ -147,7 +147,7 @@ export class DiskError extends Error {
 /** A SHA-256 of bytes that come in pieces. */
 export interface Sha256 {
   update(bytes: Uint8Array): void;
-  /** Once. */
+  /** Returns the hash. It may be called only once. */
   finish(): Uint8Array;
 }
 
@@ -205,9 +205,12 @@ export interface PostRequest {
   readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
   /** Fields that follow a body which comes in chunks; called after the last chunk. Lower-case names. */
   readonly trailers?: () => Readonly<Record<string, string>>;
-  /** Milliseconds until the attempt is given up, however far it has come; 0 = only `signal` ends it. */
+  /**
+   * The number of milliseconds until the attempt is given up, however far it has come; 0 means that only `signal` ends
+   * it.
+   */
   readonly timeoutMs: number;
-  /** Milliseconds until it is given up if the host is still being looked up or connected to. */
+  /** The number of milliseconds until it is given up if the host is still being looked up or connected to. */
   readonly connectTimeoutMs?: number;
   /** Gives the attempt up, with the signal's reason. */
   readonly signal?: AbortSignal;
@@ -219,7 +222,7 @@ export interface PostRequest {
 
 export interface PostResponse {
   readonly status: number;
-  /** Lower-case names. */
+  /** The header names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
 }
@@ -253,8 +256,8 @@ export interface ServedRequest {
   /** Responds with a whole body and ends. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | string): void;
   /**
-   * Responds with a body that stays open. `write` false = the kernel's buffer is full until `onDrain`. Once the peer
-   * lets bytes wait and takes none for `silenceMsMax`, the connection is dead, and closed. Default: no limit.
+   * Responds with a body that stays open. If `write` returns false, the kernel's buffer is full until `onDrain`. Once
+   * the peer lets bytes wait and takes none for `silenceMsMax`, the connection is dead, and closed. Default: no limit.
    */
   openBody(status: number, headers: Readonly<Record<string, string>>, silenceMsMax?: number): ServedBody;
 }

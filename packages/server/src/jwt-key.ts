@@ -21,7 +21,7 @@ export type JwtMethod = (typeof jwtMethods)[number];
 export interface JwtOptions {
   readonly kind: "jwt";
   readonly method: JwtMethod;
-  /** Files; empty = not given. */
+  /** The keys are paths of files. A path that was not given is empty. */
   readonly publicKey: string;
   readonly privateKey: string;
   readonly ttlMs: number;
@@ -38,7 +38,7 @@ export interface JwtClaims {
 
 /** Signs and checks with the key and the method of `--auth-token`. */
 export interface JwtKey {
-  /** Undefined when there is only a public key. */
+  /** It is undefined when there is only a public key. */
   readonly sign: ((claims: JwtClaims) => Promise<string>) | undefined;
   /** The claims of a token whose signature is right and which is valid at `wallMs`; else undefined. */
   verify(token: string, wallMs: number): Promise<Readonly<Record<string, unknown>> | undefined>;

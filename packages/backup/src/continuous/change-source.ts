@@ -14,9 +14,9 @@ export interface Advance extends Pick<FileHeader, "uncertainties" | "timestamps"
 }
 
 export interface ChangeSource {
-  /** 0 = the member has no journal. */
+  /** It is 0 if the member has no journal. */
   readonly journalId: bigint;
-  /** Undefined when nothing has changed. Rejects with `FullBackupNeeded` when the changes are not known. */
+  /** Resolves with undefined when nothing has changed. Rejects with `FullBackupNeeded` when the changes are not known. */
   after(position: Position): Promise<Advance | undefined>;
 }
 
@@ -43,8 +43,9 @@ export function journalSource(member: SourceMember, journalId: bigint, first: Ti
 const knownLeasesMax = 100_000;
 
 /**
- * Of Go etcd, which reports only keys. The lease of a new key is looked up, and a change to users or roles causes a full
- * backup. The Raft index of a revision is not known, so files carry a lower bound: each revision takes an entry.
+ * Polls the changes of Go etcd, which reports only keys. The lease of a new key is looked up, and a change to users or
+ * roles causes a full backup. The Raft index of a revision is not known, so files carry a lower bound: each revision
+ * takes an entry.
  */
 export class PolledSource implements ChangeSource {
   readonly journalId = 0n;
@@ -60,7 +61,7 @@ export class PolledSource implements ChangeSource {
     this.#call = call;
   }
 
-  /** To be called before each snapshot. */
+  /** Call this before each snapshot. */
   async noteAuth(): Promise<void> {
     this.#auth = await this.#currentAuth();
   }

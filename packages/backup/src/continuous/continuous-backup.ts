@@ -357,7 +357,7 @@ export class ContinuousBackup {
     return settleRetention(this.#repository.store, history, histories, writer, this.#closing.signal);
   }
 
-  /** Of a history that can be restored. */
+  /** Returns why a history that can be restored needs a new full backup, if it does. */
   #reasonForFull(history: History): string | undefined {
     const { full, changes = [] } = history.chains.at(-1) ?? {};
     // Otherwise a restore would need the private key of the earlier recipients too, which may be lost.
@@ -400,7 +400,7 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Undefined when a chain leads to all that has been shipped. */
+/** Returns undefined when a chain leads to all that has been shipped. */
 function missingOf(history: History | undefined, shipped: Position): string | undefined {
   if (history !== undefined && isRestorable(history) && reaches(history, shipped)) return undefined;
   return history?.gaps.at(-1)?.message ?? "files of the last backup are missing";

@@ -24,7 +24,7 @@ export interface ShippedFile {
 const levelCount = 2;
 /** A run is merged early at this size, and a file of this size is not merged again. */
 const runBytesMax = 32 << 20;
-/** Of the free space, for the local copies. Merging them takes up to three times as much. */
+/** The local copies may take this share of the free space. Merging them takes up to three times as much. */
 const roomShareMax = 1 / 8;
 
 export class Merger {

@@ -29,9 +29,9 @@ export interface ContinuousListener {
 }
 
 export interface ContinuousOptions extends Provenance {
-  /** Milliseconds after which a full backup is followed by another, if anything has changed. */
+  /** The number of milliseconds after which a full backup is followed by another, if anything has changed. */
   readonly fullIntervalMs: number;
-  /** Any revision of the last so many milliseconds can be restored; 0 = nothing is removed. */
+  /** Any revision of the last so many milliseconds can be restored; 0 means that nothing is removed. */
   readonly keptMs: number;
   /** Nobody has chosen `keptMs`. The store's recorded retention applies then, and `keptMs` only if this is its only writer. */
   readonly isKeptMsDefault?: boolean | undefined;
@@ -39,15 +39,18 @@ export interface ContinuousOptions extends Provenance {
   readonly newHistory?: NewHistoryPolicy | undefined;
   /** The backup counts as caught up only while a restore with these settings would take it. */
   readonly restoreSettings?: RestoreSettings | undefined;
-  /** Milliseconds between two shipments. Default: one second. */
+  /** The number of milliseconds between two shipments. Default: one second. */
   readonly intervalMs?: number | undefined;
-  /** Milliseconds between two listings, which find damaged files, a due full backup and expired files. Default: a minute. */
+  /**
+   * The number of milliseconds between two listings, which find damaged files, a due full backup and expired files.
+   * Default: a minute.
+   */
   readonly listIntervalMs?: number | undefined;
-  /** Milliseconds that the member may take to respond. Default: one minute. */
+  /** The number of milliseconds that the member may take to respond. Default: one minute. */
   readonly timeoutMs?: number | undefined;
   /** How many files are merged into one. Default: 60. */
   readonly mergedFiles?: number | undefined;
-  /** Bytes of changes that wait in memory (8 MiB) and on disk (512 MiB) while the store is slow. */
+  /** The number of bytes of changes that wait in memory (8 MiB) and on disk (512 MiB) while the store is slow. */
   readonly buffer?: { readonly memoryBytes: number; readonly diskBytes: number } | undefined;
   readonly listener?: ContinuousListener | undefined;
 }

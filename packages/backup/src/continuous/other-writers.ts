@@ -56,7 +56,7 @@ export class OtherWriters {
     return this.#isUnchecked(newest) && (index > shipped.index || revision > shipped.revision);
   }
 
-  /** To be called before each upload. Rejects with `ForeignFileError`. */
+  /** Call this before each upload. Rejects with `ForeignFileError`. */
   async announce(pacer: Pacer): Promise<void> {
     const { store } = this.#repository;
     if (this.#token !== undefined && this.#token === (await writerOf(store, this.#history, pacer.signal))) return;

@@ -17,7 +17,7 @@ const fileBytesMin = 64 << 10;
 export class ReadBack {
   readonly #repository: Repository;
   #budgetBytes = 0;
-  /** Of the last chain's files in the last listing, by path. */
+  /** Maps the path of each file in the last chain to its size in the last listing. */
   #sizes: ReadonlyMap<string, number> = new Map();
   /** Paths of the last chain's files that a reading has been begun of. */
   #read = new Set<string>();

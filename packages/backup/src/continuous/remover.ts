@@ -17,7 +17,7 @@ export class Remover {
   readonly #repository: Pick<Repository, "remove">;
   readonly #warn: (message: string) => void;
   readonly #replaced = new Set<NamedFile>();
-  /** 0 while removals succeed. */
+  /** It is 0 while removals succeed. */
   #pauseMs = 0;
   #pausedUntil = 0;
 
@@ -45,7 +45,7 @@ export class Remover {
     if (!this.isPaused) await eachConcurrently([...this.#replaced], removeOne);
   }
 
-  /** False when the file is still there. Rejects only with the signal's reason. */
+  /** Resolves with false when the file is still there. Rejects only with the signal's reason. */
   async remove(file: NamedFile, signal: CancelSignal | undefined): Promise<boolean> {
     if (this.isPaused) return false;
     try {

@@ -66,12 +66,12 @@ export class Shipment {
     this.#proof = options.proof;
   }
 
-  /** Of the last stored file. */
+  /** Returns the position of the last stored file. */
   get position(): Position {
     return this.#position;
   }
 
-  /** Of the last stored file. */
+  /** Returns the proof of the last stored file. */
   get proof(): Proof {
     return this.#proof;
   }

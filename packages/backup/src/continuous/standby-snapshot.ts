@@ -47,7 +47,7 @@ export class StandbySnapshot {
     if (this.#saved === undefined) this.#saving = undefined;
   }
 
-  /** Undefined unless the process with this journal gave it: another one may have other data. */
+  /** Resolves with undefined unless the process with this journal gave it: another one may have other data. */
   async of(journalId: bigint | undefined): Promise<Saved | undefined> {
     const saved = await this.#saving;
     return saved?.journalId === journalId ? saved : undefined;

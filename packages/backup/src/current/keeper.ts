@@ -19,7 +19,7 @@ export type Verdict = "current" | "waiting" | "undecided" | "not-current";
 export interface KeeperOptions {
   readonly history: string;
   readonly writer: string;
-  /** False for a single backup. */
+  /** It is false for a single backup. */
   readonly isRepeated: boolean;
   /** Whether the writer has begun the history in an empty store. */
   readonly isFirst?: boolean | undefined;
@@ -45,7 +45,7 @@ export class HistoryKeeper {
   /** The predecessors as they were last seen, the current one first. */
   #marks: CurrentRecord["replaced"] = [];
   #silentMs = 0;
-  /** Undefined unless the last review has watched the predecessors, and nothing has failed since. */
+  /** It is undefined unless the last review has watched the predecessors, and nothing has failed since. */
   #watchedAt: number | undefined;
   /** When the last sign of life was stored, unless one has failed since. */
   #shownAt = Number.NEGATIVE_INFINITY;
@@ -98,7 +98,10 @@ export class HistoryKeeper {
     }
   }
 
-  /** For a single backup: shows life, and reviews until the history no longer waits or no life can be shown. */
+  /**
+   * Finishes a single backup. It writes a sign of life and reviews the store, until the history no longer waits or the
+   * write fails.
+   */
   async settle(): Promise<Verdict> {
     for (;;) {
       // The backup is stored, and must not fail because the store lets nobody overwrite an object.

@@ -34,7 +34,7 @@ export interface CurrentRecord {
 export interface RecordName {
   readonly name: string;
   readonly number: number;
-  /** Undefined when the record says that no history is current. */
+  /** It is undefined when the record says that no history is current. */
   readonly history: string | undefined;
 }
 
@@ -95,7 +95,7 @@ export function notesIn(names: readonly string[]): Notes {
   return { records: records.sort((left, right) => right.number - left.number), origins, aside };
 }
 
-/** Undefined when the record is damaged or gone. */
+/** Resolves with undefined when the record is damaged or gone. */
 export async function readRecord(
   store: ObjectStore,
   { name }: RecordName,
@@ -135,7 +135,7 @@ export async function setAside(store: ObjectStore, history: string, signal: Sign
   await store.put(`.${history}-aside`, [], signal);
 }
 
-/** Undefined when the history has none, or it is damaged. */
+/** Resolves with undefined when the history has none, or it is damaged. */
 export async function readSignOfLife(
   store: ObjectStore,
   history: string,

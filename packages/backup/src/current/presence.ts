@@ -101,7 +101,7 @@ export class Presence {
   }
 }
 
-/** For a member that backs itself up into a directory now and then. It has not been started. */
+/** Creates the presence of a member that backs itself up into a directory on a schedule. The caller starts it. */
 export async function presenceAfter(
   client: EtcdClient,
   directory: string,

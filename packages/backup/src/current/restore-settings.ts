@@ -32,7 +32,7 @@ export class SettingsCheck {
     this.#settings = settings;
   }
 
-  /** To be called while the history is the current one. Returns undefined when nothing is wrong. */
+  /** Call this while the history is the current one. Returns undefined when nothing is wrong. */
   async fault(signal: CancelSignal): Promise<SettingsFault | undefined> {
     const { otherLocation, identityFile, isEarlierState, history = this.#history } = this.#settings;
     if (isEarlierState || history !== this.#history) return "restore-choice";

@@ -1,4 +1,4 @@
-/** Which history of a store is current, and which others keep a restore from taking it. */
+/** Decides which history of a store is current, and which others keep a restore from taking it. */
 
 import type { CancelSignal } from "@etcd-ts/client";
 import type { History } from "../catalogue.js";
@@ -11,7 +11,7 @@ import { type CurrentRecord, type Mark, readOrigin, readRecord, readSignOfLife }
 type Signal = CancelSignal | undefined;
 
 export interface Standing extends Listing {
-  /** Undefined when the store has no record, or it cannot be read. */
+  /** It is undefined when the store has no record, or it cannot be read. */
   readonly record: CurrentRecord | undefined;
   /** The history that the record names. In a store without a record, it is the one that release 1.0.0 restores. */
   readonly current: History | undefined;

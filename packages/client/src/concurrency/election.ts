@@ -58,7 +58,10 @@ export class Election {
     return this.#ownership?.place;
   }
 
-  /** For the current term: aborted when the session is lost or the key is deleted; not by `resign`. Aborted when there is none. */
+  /**
+   * The signal of the current term is aborted when the session is lost or the key is deleted, but not by `resign`.
+   * Outside a term it is already aborted.
+   */
   get signal(): AbortSignal {
     return this.#ownership?.signal ?? AbortSignal.abort(new ConcurrencyError("electionNotLeader"));
   }

@@ -50,7 +50,7 @@ export function foreignKeyError(prefix: Uint8Array, key: Uint8Array): Concurrenc
   return new ConcurrencyError("foreignKey", `${what} lies under ${where}; ${advice}`);
 }
 
-/** True for errors of any copy of this package. */
+/** Returns true for errors of any copy of this package. */
 export function isConcurrencyError(error: unknown): error is ConcurrencyError {
   return error instanceof Error && error.name === "ConcurrencyError";
 }

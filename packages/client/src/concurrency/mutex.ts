@@ -33,7 +33,10 @@ export class Mutex {
     return this.#revision;
   }
 
-  /** For the current hold: aborted when the session is lost or the key is deleted; not by `unlock`. Aborted when there is none. */
+  /**
+   * The signal of the current hold is aborted when the session is lost or the key is deleted, but not by `unlock`.
+   * While the lock is not held it is already aborted.
+   */
   get signal(): AbortSignal {
     return this.#ownership?.signal ?? AbortSignal.abort(new ConcurrencyError("lockReleased"));
   }

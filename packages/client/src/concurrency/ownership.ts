@@ -42,7 +42,7 @@ export class Ownership {
     return this.#lost.signal;
   }
 
-  /** Also compares the clock with the lease's deadline. */
+  /** It also compares the clock with the lease's deadline. */
   isHeld(): boolean {
     this.#start();
     return (this.#queue.session.isAlive?.() ?? true) && !this.#over.signal.aborted;

@@ -47,7 +47,10 @@ export interface JoinedPlace extends Place {
 
 export interface AcquireOptions extends Pick<CallOptions, "metadata"> {
   readonly value: Bytes;
-  /** False: rejects with the reason `locked` instead of waiting, and waits through an outage only if it has a timeout. */
+  /**
+   * If it is false, the call rejects with the reason `locked` instead of waiting, and waits through an outage only if
+   * it has a timeout.
+   */
   readonly mayWait: boolean;
   /** Called with the place before the wait begins. */
   readonly onJoined?: (place: JoinedPlace, signal: AbortSignal) => Promise<void> | void;
@@ -114,7 +117,7 @@ export class Queue {
     });
   }
 
-  /** With one read: whether the place still exists, and the key just ahead of it. */
+  /** Finds out with one read whether the place still exists, and which key is just ahead of it. */
   async position(
     { key, revision }: Place,
     options: CallOptions,

@@ -23,7 +23,7 @@ export interface LeaseHolder {
   readonly leavingMetadata?: MetadataEntries;
 }
 
-/** Seconds. Source: defaultSessionTTL. */
+/** The TTL is in seconds. Source: defaultSessionTTL. */
 export const defaultSessionTtl = 60;
 
 export class Session implements LeaseHolder {

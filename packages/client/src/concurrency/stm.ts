@@ -40,7 +40,7 @@ export interface Transaction {
   put(key: Bytes, value: Bytes, options?: Pick<PutOptions, "lease">): void;
   /** Deletes a key when the transaction commits; `get` finds it gone at once. */
   delete(key: Bytes): void;
-  /** Revision at which the key was last written, as read; 0 = it does not exist. */
+  /** Revision at which the key was last written, as read; 0 means that it does not exist. */
   modRevision(key: Bytes): Promise<number>;
 }
 
@@ -89,13 +89,13 @@ interface Read {
  */
 interface Prefetched {
   readonly revision: number;
-  /** By the key as latin1. */
+  /** The reads are indexed by their key as a latin1 string. */
   readonly reads: ReadonlyMap<string, Read>;
 }
 
 interface Write {
   readonly key: Uint8Array;
-  /** undefined: deleted. */
+  /** It is undefined for a deletion. */
   readonly value: Uint8Array | undefined;
   readonly op: Op;
 }
@@ -104,11 +104,11 @@ class Run implements Transaction {
   readonly #client: EtcdClient;
   readonly #options: CallOptions;
   readonly #isolation: Isolation;
-  /** Both by the key as latin1. */
+  /** Reads and writes are indexed by their key as a latin1 string. */
   readonly #reads: Map<string, Read>;
   readonly #writes: Map<string, Write> = new Map();
   readonly #prefetched: Prefetched;
-  /** Revision of all reads; 0 = nothing read yet. */
+  /** All reads are at this revision. It is 0 until the first read. */
   #revision = 0;
 
   constructor(client: EtcdClient, options: StmOptions, prefetched: Prefetched) {

@@ -9,9 +9,9 @@ import { type Codec, InvalidValueError } from "./codec.js";
 export interface Entry<T> {
   readonly key: string;
   readonly value: T;
-  /** At which the key was last written: `ifRevision` of a change that must not overwrite another. */
+  /** The key was last written at this revision. Pass it as `ifRevision` to a change that must not overwrite another. */
   readonly revision: number;
-  /** The key is deleted with this lease; 0 = never. */
+  /** The key is deleted with this lease; 0 means that it has no lease. */
   readonly lease: bigint;
 }
 

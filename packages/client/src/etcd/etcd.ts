@@ -145,7 +145,7 @@ export class Etcd implements AsyncDisposable {
     return (await this.commitWithRevision(txn, wait)).succeeded;
   }
 
-  /** As `commit`. `revision` is that of its writes, or the current one if it changed nothing. */
+  /** Works like `commit`. `revision` is that of its writes, or the current one if it changed nothing. */
   async commitWithRevision(
     txn: Commit,
     wait: CallOptions = {},
@@ -183,7 +183,7 @@ export class Etcd implements AsyncDisposable {
     this.client.close();
   }
 
-  /** As `close`. */
+  /** Calls `close`. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

@@ -38,7 +38,7 @@ export interface HeldLeadership extends Held {
 }
 
 export interface HoldOptions extends CallOptions {
-  /** Seconds after which others can take over when this process is gone. Default 10. */
+  /** The number of seconds after which others can take over when this process is gone. Default 10. */
   readonly ttl?: number | undefined;
 }
 
@@ -66,7 +66,7 @@ export async function holdLock(client: EtcdClient, name: string, given: LockOpti
   return (await hold(client, { name, value: options.holder ?? "", mayWait: true }, options)).held;
 }
 
-/** Undefined if another client holds the lock. */
+/** Resolves with undefined if another client holds the lock. */
 export async function tryHoldLock(client: EtcdClient, name: string, given: LockOptions): Promise<Held | undefined> {
   const options = checkOptions("tryLock", given, lockRules);
   try {
@@ -194,7 +194,7 @@ export interface LeaseOptions extends Pick<CallOptions, "metadata"> {
   readonly ttl: number;
 }
 
-/** Never rejects: when the server cannot be reached, the lease runs out by itself. */
+/** It never rejects: when the server cannot be reached, the lease runs out by itself. */
 export function endSession(session: Session, { ttl, metadata }: LeaseOptions): Promise<void> {
   return session.close({ timeoutMs: Math.max(1, ttl) * 1000, metadata }).catch(() => {});
 }

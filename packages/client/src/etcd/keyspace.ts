@@ -34,9 +34,9 @@ export interface PrefixOptions extends CallOptions {
 }
 
 export interface ListOptions extends PrefixOptions {
-  /** Reads the keys as they were at this revision; 0 = now. */
+  /** Reads the keys as they were at this revision; 0 means now. */
   readonly revision?: number | undefined;
-  /** At most so many entries; 0 = all. */
+  /** At most this many entries are returned; 0 means no limit. */
   readonly limit?: number | undefined;
   /** Lists by descending key. */
   readonly reverse?: boolean | undefined;
@@ -65,7 +65,7 @@ export interface KeyspaceOps<T> {
 
 /** Conditions on a keyspace, for `Etcd.commit`. */
 export interface KeyspaceCompares {
-  /** The key was last written at this revision; 0 = it does not exist. */
+  /** The key was last written at this revision; 0 means that it does not exist. */
   revision(key: string, revision: number): Compare;
   /** The key exists. */
   exists(key: string): Compare;
@@ -152,8 +152,8 @@ export class Keyspace<T> {
   }
 
   /**
-   * Writes a value. With `ifRevision` only if the key was last written at that revision, 0 = only if there is no such key;
-   * resolves with undefined when somebody else was faster.
+   * Writes a value. With `ifRevision` it does so only if the key was last written at that revision, or, with 0, does
+   * not exist. Otherwise it resolves with undefined.
    */
   put(key: string, value: T, options: ExpiryOptions & { readonly ifRevision: number }): Promise<Entry<T> | undefined>;
   put(key: string, value: T, options?: ExpiryOptions): Promise<Entry<T>>;
@@ -216,7 +216,10 @@ export class Keyspace<T> {
     });
   }
 
-  /** True when a key was deleted. With `ifRevision` only the value that was written at that revision is. */
+  /**
+   * Resolves with true if a key was deleted. With `ifRevision`, it deletes only the value that was written at that
+   * revision.
+   */
   async delete(key: string, options: CallOptions & { readonly ifRevision?: number } = {}): Promise<boolean> {
     const { ifRevision, ...call } = checkOptions("delete", options, rulesOf.delete);
     if (ifRevision === undefined) return (await this.#client.kv.delete(this.#entries.fullKey(key), call)).deleted > 0;
@@ -250,7 +253,7 @@ export class Keyspace<T> {
     return this.#watch(this.#entries.fullKey(checked.prefix ?? ""), { prefix: true }, checked);
   }
 
-  /** As `watch`, for one key. */
+  /** Works like `watch`, for one key. */
   watchKey(key: string, options: WatchStart = {}): Loop<Change<T>> {
     return this.#watch(
       this.#entries.fullKey(key),

@@ -16,7 +16,7 @@ const tokenSizeMax = 8 * 1024;
 
 interface Known {
   readonly sender: Sender;
-  /** Milliseconds since the Unix epoch. */
+  /** The time is in milliseconds since the Unix epoch. */
   readonly expiresAt: number;
 }
 

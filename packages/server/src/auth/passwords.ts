@@ -30,7 +30,7 @@ export class Passwords {
   /** A dummy hash for users that have none, so that the time taken does not reveal that. */
   #nobodysHash: Uint8Array | undefined;
 
-  /** `cost` as `--bcrypt-cost`. */
+  /** `cost` is the value of `--bcrypt-cost`. */
   constructor(bcrypt: Bcrypt, cost: number, waiting: FairQueue<() => void> = new FairQueue("passwords")) {
     this.#waiting = waiting;
     this.#bcrypt = bcrypt;

@@ -30,7 +30,7 @@ export class SimpleTokens implements Tokens, AssignedTokens {
   #sweepAt = sweepStep;
   #waiting = 0;
 
-  /** `ttlSeconds` as `--auth-token-ttl`: 0 = the default. */
+  /** `ttlSeconds` is the value of `--auth-token-ttl`; 0 selects the default. */
   constructor({ clock, random }: { readonly clock: Clock; readonly random: Random }, ttlSeconds: number) {
     this.#clock = clock;
     this.#time = new CachedTime(clock, () => clock.now());

@@ -1,4 +1,4 @@
-/** Which peer URLs `--join` stands for, and how URLs are looked up in a member table. */
+/** Decides which peer URLs `--join` stands for, and how URLs are looked up in a member table. */
 
 import type { Member as ClusterMember } from "@etcd-ts/store";
 import { clusterSizeMax } from "../config/join-settings.js";
@@ -21,7 +21,7 @@ export function higherOrdinalUrls(target: JoinTarget, clusterSize: number): read
   return target.kind === "urls" ? [] : founderUrls(target, clusterSizeMax).slice(clusterSize);
 }
 
-/** Undefined with a list of URLs, and for a member that is named otherwise. One that never started has no name. */
+/** Returns undefined with a list of URLs, and for a member that is named otherwise. One that never started has no name. */
 export function ordinalOf(target: JoinTarget, name: string, peerUrls: readonly string[]): number | undefined {
   if (target.kind === "urls") return undefined;
   const [, prefix, digits] = /^(.+)-(\d+)$/.exec(name) ?? [];

@@ -1,4 +1,4 @@
-/** Which of the clusters that respond is that of a process without an id. */
+/** Decides which of the clusters that respond is that of a process without an id. */
 
 import { listsAt, listsUrl } from "./addresses.js";
 import { isFromToken, isStranger } from "./cluster-name.js";

@@ -30,7 +30,7 @@ export class ClusterSize {
     return this.#value;
   }
 
-  /** Never rejects: while the file is missing or invalid, the last valid size stays. */
+  /** It never rejects: while the file is missing or invalid, the last valid size stays. */
   async refresh(): Promise<void> {
     const { disk, logger } = this.#env;
     try {

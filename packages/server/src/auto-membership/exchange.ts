@@ -41,7 +41,7 @@ export class StatusExchange {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Never rejects. */
+  /** It never rejects. */
   async request(url: string, request: StatusRequest = {}): Promise<Contact> {
     const contact = await this.#post(url, request);
     this.redials.note(contact);
@@ -100,7 +100,7 @@ export class StatusExchange {
   }
 }
 
-/** Empty when there is no file to read. Rejects with `BootstrapError` or `DiskError`. */
+/** Resolves with an empty string when there is no file to read. Rejects with `BootstrapError` or `DiskError`. */
 export async function readToken(disk: Disk, path: string): Promise<string> {
   if (path === "") return "";
   const bytes = await disk.readFile(path);
@@ -119,7 +119,7 @@ export function hmacSha256(digest: Pick<Digest, "sha256">, key: Uint8Array, mess
   return pass(0x5c, pass(0x36, message));
 }
 
-/** Empty for what is not UTF-8. */
+/** Returns an empty string for bytes that are not UTF-8. */
 export function textOf(bytes: Uint8Array): string {
   return decodeUtf8(bytes, 0, bytes.length) ?? "";
 }

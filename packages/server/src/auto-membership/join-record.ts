@@ -20,7 +20,7 @@ export interface AgreedRecord {
   readonly founding: Founding;
 }
 
-/** Set before the member sends its first Raft message. From then on the record holds only together with its log. */
+/** It is set before the member sends its first Raft message. From then on the record holds only together with its log. */
 interface Started {
   readonly hasStarted: boolean;
 }
@@ -48,7 +48,7 @@ export interface RemovedRecord {
   readonly id: string;
   /** Peer URLs of the members that it knew. */
   readonly contacts: readonly string[];
-  /** Set when a signed response has shown that the id is obsolete, so that nothing is left to verify. */
+  /** It is set when a signed response has shown that the id is obsolete, so that nothing is left to verify. */
   readonly finding?: string | undefined;
   /** The force id in that response, if it is not the member's own. The process may then join that forced cluster. */
   readonly forceId?: string | undefined;

@@ -18,9 +18,9 @@ export interface StatusRequest {
   readonly clusterName?: string | undefined;
   /** The response says whether this id has been removed. */
   readonly subjectId?: string | undefined;
-  /** From a leader: where a waiting process finds the cluster, even if no founder is a member any more. */
+  /** A leader sends this URL so that a waiting process finds the cluster, even if no founder is a member any more. */
   readonly leaderUrl?: string | undefined;
-  /** From a process that holds a member's files: where it responds. */
+  /** A process that holds a member's files sends the URL at which it responds. */
   readonly senderUrl?: string | undefined;
   /** Where the request was sent, so that a process learns which URLs lead to it. */
   readonly recipientUrl?: string | undefined;
@@ -28,7 +28,7 @@ export interface StatusRequest {
 
 /** What all founders agree on. The ids are random, so no two foundings give the same cluster id or member ids. */
 export interface Founding {
-  /** In the form of `--initial-cluster`. */
+  /** Lists the founders in the form of `--initial-cluster`. */
   readonly initialCluster: string;
   /** The `id` of each founder's `WaitingStatus`. */
   readonly ids: readonly string[];
@@ -42,7 +42,7 @@ export interface WaitingStatus {
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clusterSize: number;
-  /** False when it holds the files of a former member. */
+  /** It is false when it holds the files of a former member. */
   readonly isEmpty: boolean;
   /** The settings that all founders must share, as text. */
   readonly settings: string;
@@ -123,7 +123,7 @@ export function parseRequest(text: string): StatusRequest {
   };
 }
 
-/** Undefined for what is not a status. */
+/** Returns undefined for what is not a status. */
 export function parseStatus(text: string): (Status & Pick<Contact, "clusterName">) | undefined {
   const fields = parseFields(text);
   const status = statusIn(fields);

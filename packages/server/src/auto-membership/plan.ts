@@ -5,10 +5,10 @@
 
 export interface Candidate {
   readonly id: bigint;
-  /** Empty when it is not known. */
+  /** It is empty when it is not known. */
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** Its number under a `--join` domain. */
+  /** The candidate's number under a `--join` domain. */
   readonly ordinal: number | undefined;
   /** New members look for the cluster at the founders' URLs, so these are added first and removed last. */
   readonly isFounder: boolean;
@@ -50,7 +50,7 @@ export type Plan =
   /** The reason names no member, since the cluster report shows it to everyone. */
   | { readonly kind: "wait"; readonly reason: string };
 
-/** Undefined when there is nothing to do. */
+/** Returns undefined when there is nothing to do. */
 export function planStep(situation: Situation): Plan | undefined {
   const voters = votersOf(situation);
   if (2 * voters.filter(({ healthyMs }) => healthyMs !== undefined).length <= voters.length) {

@@ -85,7 +85,7 @@ export class Reconciler {
     else await this.#change(plan.kind, plan.subject);
   }
 
-  /** Undefined unless this member leads and is fit to change the cluster. */
+  /** Returns undefined unless this member leads and is fit to change the cluster. */
   #leadingTerm(): number | undefined {
     const member = this.#member;
     if (this.#isStopped || !member.isLeader || member.quarantine.isActive) return undefined;
@@ -93,7 +93,7 @@ export class Reconciler {
     return leadTransferee === 0n ? hardState.term : undefined;
   }
 
-  /** True when a quorum has confirmed this leader, and every earlier change in its log has been applied. */
+  /** Resolves with true when a quorum has confirmed this leader, and every earlier change in its log has been applied. */
   async #confirmTable(): Promise<boolean> {
     const member = this.#member;
     if (this.#leadingTerm() === undefined) return false;

@@ -1,6 +1,6 @@
 /**
- * Which peer URLs must be looked up again. A connection that is used every second is never closed as idle, so one wrong
- * DNS answer would otherwise last for as long as the two processes run.
+ * Decides which peer URLs must be looked up again. A connection that is used every second is never closed as idle, so
+ * one wrong DNS answer would otherwise last for as long as the two processes run.
  */
 
 import { parseUrl } from "@etcd-ts/store";

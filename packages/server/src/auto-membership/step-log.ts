@@ -31,7 +31,7 @@ export class StepLog {
     for (const step of Object.keys(messages)) counts.with(step);
   }
 
-  /** Oldest first. */
+  /** Returns the recent steps, oldest first. */
   get recent(): readonly MembershipStep[] {
     return this.#recent;
   }

@@ -1,6 +1,6 @@
 /**
- * From a configuration and what is on disk to a member that can be started: the data directory is locked, the database
- * and the log are opened (or made), the state is restored, and raft is given both.
+ * Turns a configuration and what is on disk into a member that can be started: the data directory is locked, the
+ * database and the log are opened (or made), the state is restored, and raft is given both.
  *
  * Source: etcd server/etcdserver/bootstrap.go.
  */
@@ -47,9 +47,9 @@ export interface OpenedMember {
   readonly peers: ReadonlyMap<bigint, readonly string[]>;
   /** The durable part of Raft's log, for observers. */
   readonly log: Pick<MemoryStorage, "firstIndex" | "lastIndex" | "entries" | "term">;
-  /** Set when the database could not be opened, and has to be repaired. */
+  /** It is set when the database could not be opened, and has to be repaired. */
   readonly placeholder?: Placeholder | undefined;
-  /** To be released last. */
+  /** The lock must be released last. */
   readonly lock: DiskLock;
 }
 
@@ -59,9 +59,9 @@ export interface MemberLimits {
   readonly segmentSizeBytes?: number;
   /** In place of `--max-wal-bytes`, which has a minimum. */
   readonly walBytesMax?: number;
-  /** Bytes of entries that a follower gets from the WAL, whatever the database's size; 0 = none. */
+  /** The number of bytes of entries that a follower gets from the WAL, whatever the database's size; 0 means none. */
   readonly walCatchUpBytesMax?: number;
-  /** Encoded bytes of entries in one message; 0 = one entry. Source: etcd maxSizePerMsg. */
+  /** Encoded bytes of entries in one message; 0 means one entry. Source: etcd maxSizePerMsg. */
   readonly messageBytesMax?: number;
   /** Messages raft keeps in flight to one follower. Source: etcd maxInflightMsgs. */
   readonly inflightMessagesMax?: number;
@@ -85,7 +85,7 @@ export interface MemberLimits {
 export interface BootstrapOptions {
   readonly makeTransport?: (identity: Identity) => PeerTransport;
   readonly metrics: MemberMetrics;
-  /** etcd's unless given. */
+  /** The defaults are etcd's limits. */
   readonly limits?: MemberLimits;
   /** Reaches the discovery service; a configuration without discovery needs none. */
   readonly connectDiscovery?: ConnectDiscovery;

@@ -23,7 +23,7 @@ export function crashCountPath(memberDirectory: string): string {
 export class CrashCounter {
   readonly #env: CounterEnv;
   readonly #probe: (databaseDirectory: string) => Promise<void>;
-  /** Undefined while there is no count of this start to be removed. */
+  /** It is undefined while there is no count of this start to be removed. */
   #path: string | undefined;
   /** The probe has failed, so the count stays until the member has served with another database. */
   #isConfirmed = false;
@@ -35,7 +35,7 @@ export class CrashCounter {
     this.#probe = probe;
   }
 
-  /** Before the database is opened. Rejects as the probe does. */
+  /** Call this before the database is opened. It rejects if the probe does. */
   async starting(memberDirectory: string): Promise<void> {
     const { disk, logger } = this.#env;
     const path = crashCountPath(memberDirectory);

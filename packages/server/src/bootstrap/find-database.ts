@@ -29,7 +29,7 @@ export interface MemberDirectories {
 export interface FoundDatabase {
   readonly database: Database;
   readonly directory: string;
-  /** For messages: the file that its rows come from. */
+  /** Names the file that the rows come from, for use in messages. */
   readonly description: string;
   /** The database matches the log: one that was built just now becomes the live one. */
   accept(): Promise<void>;
@@ -69,7 +69,7 @@ export async function liveDirectory(disk: Disk, member: string): Promise<string 
   throw new BootstrapError(withAdvice(finding, pointCurrent(member, names)));
 }
 
-/** Empty, or imported from Go etcd's. Whether an empty one may take the place of a lost one, the log decides. */
+/** Builds an empty database, or imports Go etcd's. The log decides whether an empty one may replace a lost one. */
 async function buildFirstDatabase(env: DatabaseEnv, directories: MemberDirectories): Promise<FoundDatabase> {
   const { disk } = env;
   const { memberDirectory, walDirectory } = directories;

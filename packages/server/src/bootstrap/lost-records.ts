@@ -70,7 +70,7 @@ export function recordLoss(env: Pick<Env, "disk" | "logger">, memberDirectory: s
   return record(env, memberDirectory, lostName, `${finding}\n`);
 }
 
-/** Never rejects: the member is stopping, and a full disk must not hide why. */
+/** It never rejects: the member is stopping, and a full disk must not hide why. */
 async function record(env: Pick<Env, "disk" | "logger">, directory: string, name: string, text: string): Promise<void> {
   try {
     await replaceFile(env.disk, directory, name, text);

@@ -27,7 +27,7 @@ type LogEnv = { readonly disk: Disk; readonly digest: Digest };
 
 /** What a database says about itself. */
 export interface DatabaseFacts {
-  /** For messages: "database file PATH". */
+  /** Names the database in messages, as "database file PATH". */
   readonly description: string;
   /** The last entry applied; 0 when there is none, and a term of 0 when it is not stored. */
   readonly applied: { readonly index: number; readonly term: number };
@@ -44,7 +44,7 @@ export interface MatchingRecord {
   readonly mark: SnapshotMark;
   /** The segments that were read to find it. */
   readonly read: SegmentsRead;
-  /** To be called with the log as read from `mark`, before anything is changed. Throws `BootstrapError`. */
+  /** Call this with the log as read from `mark`, before anything is changed. Throws `BootstrapError`. */
   check(log: LogContents): void;
 }
 

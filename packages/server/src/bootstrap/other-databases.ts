@@ -23,11 +23,11 @@ const emptyDatabaseBytes = 3 * 4096;
 
 export interface LiveState {
   readonly memberDirectory: string;
-  /** Of the live database. */
+  /** The directory that holds the live database. */
   readonly directory: string;
   /** Whether the live database had an owner before this start: then so has every copy that was made of it. */
   readonly hadOwner: boolean;
-  /** Of the log. */
+  /** The metadata record of the WAL. */
   readonly metadata: Uint8Array;
   readonly lastIndex: number;
 }
@@ -100,7 +100,7 @@ async function inspect(
   }
 }
 
-/** False for what a crash leaves of a file that was being created or removed. */
+/** Resolves with false for what a crash leaves of a file that was being created or removed. */
 async function mayHoldRows(disk: Disk, path: string): Promise<boolean> {
   if (!(await disk.exists(path))) return false;
   const file = await disk.open(path, "read");

@@ -8,8 +8,8 @@ import { listSegments } from "../storage/wal/log-reader.js";
 type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
 
 /**
- * Undefined while a member, or a tool that writes, has the directory. A restored or copied directory may have no LOCK
- * file, but a member also locks the last segment of its log.
+ * Resolves with undefined while a member, or a tool that writes, has the directory. A restored or copied directory may
+ * have no LOCK file, but a member also locks the last segment of its log.
  */
 export async function tryLockForReading(disk: Disk, { dataDir, walDir }: Directories): Promise<DiskLock | undefined> {
   const path = `${dataDir}/member/LOCK`;

@@ -98,7 +98,7 @@ export function followClusterVersion(backend: Backend, { machine, membership }: 
   backend.sealEntry(machine.applied.index, machine.applied.term);
 }
 
-/** Of the version that the data can be read by; undefined before 3.6. */
+/** Returns the etcd version that can read the data, or undefined for data from before 3.6. */
 function storageVersionOf(backend: Backend): string | undefined {
   const row = backend.get("meta", storageVersionKey);
   return row === undefined ? undefined : decodeUtf8(row, 0, row.length);

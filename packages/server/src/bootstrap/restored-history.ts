@@ -38,7 +38,7 @@ export async function forgetForcedStart(disk: Disk, memberDirectory: string): Pr
   await disk.syncDirectory(memberDirectory);
 }
 
-/** To be called when the store has a backup of the member. */
+/** Call this when the store has a backup of the member. */
 export async function noteBackup(disk: Disk, memberDirectory: string, history: string): Promise<void> {
   const { isForced, lastHistory } = await readProvenance(disk, memberDirectory);
   if (isForced === true) await forgetForcedStart(disk, memberDirectory);

@@ -101,7 +101,7 @@ async function withState<Result>(
 
 interface Directories {
   readonly memberDirectory: string;
-  /** Undefined when the log is ignored. */
+  /** It is undefined when the log is ignored. */
   readonly walDirectory: string | undefined;
 }
 

@@ -23,7 +23,7 @@ const walBytesMin = 8_000_000;
 /** What commits and readers of the whole database leave free. */
 const reserveBytes = 16 << 20;
 
-/** Empty where the flags decide. Logs a warning when the disk can be full before the quota is reached. */
+/** The result is empty where the flags decide. Logs a warning when the disk can be full before the quota is reached. */
 export function fitWalToDisk({ disk, logger }: Pick<Env, "disk" | "logger">, config: Settings, path: string): WalSize {
   const diskBytes = diskBytesAt(disk, path);
   if (diskBytes === undefined) return {};

@@ -1,9 +1,9 @@
-/** Which settings of backups go together. */
+/** Decides which settings of backups go together. */
 
 import { absoluteTime } from "@etcd-ts/cli/internal";
 import type { FlagValues } from "./flag-values.js";
 
-/** Undefined when they are valid. */
+/** Returns what is wrong with the settings, or undefined if they are valid. */
 export function backupSettingsFault(values: FlagValues): string | undefined {
   const [hasDirectory, hasUrl] = [values.get("backup-dir") !== "", values.get("backup-url") !== ""];
   if (hasDirectory && values.get("backup-interval") <= 0) return "--backup-interval must be >0";

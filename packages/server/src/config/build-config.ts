@@ -34,7 +34,7 @@ const electionMsMax = 50_000;
 
 export interface BuildOptions {
   readonly host: HostFacts;
-  /** True when the values come from a file: the default advertised client URLs then stay. */
+  /** It is true when the values come from a file: the default advertised client URLs then stay. */
   readonly fromFile: boolean;
 }
 

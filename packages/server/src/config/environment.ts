@@ -55,7 +55,7 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
     const text = environment[variable] ?? "";
     if (text === "") continue;
     if (flag === "version") {
-      // Set by packagers to what it says; never a request to print the version.
+      // Packagers set this variable to the version. It is never a request to print the version.
       const fields = { key: variable, value: text };
       notes.push({ level: "warn", message: "cannot set special environment variable", fields });
       continue;
@@ -84,7 +84,7 @@ export function applyEnvironment(values: FlagValues, environment: Environment, n
   }
   for (const variable of Object.keys(environment)) {
     if (!variable.startsWith("ETCD_") || known.has(variable)) continue;
-    // Without its value, unlike etcd: it may be a misspelt password's.
+    // Unlike etcd, this hides the value, because a misspelt variable may hold a password.
     const fields = { "environment-variable": `${variable}=${hidden}` };
     notes.push({ level: "warn", message: "unrecognized environment variable", fields });
   }

@@ -1,4 +1,4 @@
-/** From a value in the configuration file to the text that its flag would have on the command line. */
+/** Converts a value in the configuration file to the text that its flag would have on the command line. */
 
 import { parseBool, parseDuration } from "@etcd-ts/cli/go-values";
 import type { FlagKind } from "./flags.js";

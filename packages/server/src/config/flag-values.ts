@@ -13,7 +13,7 @@ import { accepted, type Parsed, refused } from "./parsed.js";
 interface ValueOfKind {
   readonly bool: boolean;
   readonly choice: string;
-  /** Milliseconds. */
+  /** Durations are in milliseconds. */
   readonly duration: number;
   readonly gates: FeatureGates;
   readonly ignored: string;
@@ -102,7 +102,7 @@ export class FlagValues {
     return (this.#values.get(name) ?? defaultValues.get(name)) as FlagValue<Name>;
   }
 
-  /** True when the flag was set, be it to its default. */
+  /** Returns true when the flag was set, be it to its default. */
   isSet(name: FlagName): boolean {
     return this.#set.has(name);
   }
@@ -128,12 +128,12 @@ export class FlagValues {
     return undefined;
   }
 
-  /** For a flag of kind `duration`. */
+  /** Sets a flag of kind `duration`. */
   setDuration(name: FlagName, ms: number): void {
     this.#keep(name, ms);
   }
 
-  /** For a flag of kind `list` or `set`. */
+  /** Sets a flag of kind `list` or `set`. */
   setList(name: FlagName, items: readonly string[]): void {
     this.#keep(name, flagTable[name].kind === "set" ? [...new Set(items)].sort() : [...items]);
   }

@@ -59,7 +59,7 @@ export function localCluster(flags: Pick<InitialClusterFlags, "initialCluster" |
 
 export interface NewCluster {
   readonly clusterId: bigint;
-  /** Ascending by id. */
+  /** The members are sorted by ascending id. */
   readonly members: readonly ClusterMember[];
   readonly self: ClusterMember;
 }

@@ -41,7 +41,7 @@ export function applyJoinDefaults(values: FlagValues, host: HostFacts): void {
   if (client !== undefined) setDefault("advertise-client-urls", advertised(client));
 }
 
-/** Undefined without `--join`. Throws `InvalidConfig`. */
+/** Returns undefined without `--join`. Throws `InvalidConfig`. */
 export function buildJoin(values: FlagValues, peerUrls: readonly MemberUrl[]): JoinConfig | undefined {
   if (values.get("join") === "") {
     const stray = dependentFlags.find((flag) => isChanged(values, flag));

@@ -1,4 +1,4 @@
-/** From a command line, variables and a file to a member's configuration, or to what is to be said instead. */
+/** Turns a command line, variables and a file into a member's configuration, or into the text to print instead. */
 
 import { withoutSecrets } from "@etcd-ts/cli/internal";
 import { applyLegacyFlags } from "./apply-legacy-flags.js";
@@ -13,7 +13,7 @@ import type { Parsed } from "./parsed.js";
 import { shownSettings } from "./shown-values.js";
 
 export interface LoadInput {
-  /** After the program's name. */
+  /** The arguments that follow the program's name. */
   readonly argv: readonly string[];
   readonly environment: Environment;
   readonly host: HostFacts;

@@ -13,24 +13,24 @@ export interface MemberConfig {
   readonly name: string;
   /** Directory of the data. Not used when `memory` is set. */
   readonly dataDir: string;
-  /** Separate directory of the WAL; undefined = within `dataDir`. */
+  /** The WAL is kept in this directory, or within `dataDir` if it is undefined. */
   readonly walDir: string | undefined;
   /** Keep everything in memory. */
   readonly memory: boolean;
-  /** Absent or not positive: the limit of the container, or the memory of the machine. */
+  /** If it is absent or not positive, the container's limit or the machine's memory applies. */
   readonly memoryLimitBytes?: number;
 
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
-  /** 0 = keep all. */
+  /** With 0, all segments are kept. */
   readonly maxWals: number;
-  /** 0 or absent = 1 GB, or more if `maxWals` keeps more. */
+  /** If it is 0 or absent, the limit is 1 GB, or more if `maxWals` keeps more. */
   readonly maxWalBytes?: number;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly initialElectionTickAdvance: boolean;
   readonly preVote: boolean;
-  /** True when absent. */
+  /** The default is true. */
   readonly followerPacing?: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
@@ -52,31 +52,31 @@ export interface MemberConfig {
   /** Domain whose SRV records name the first members; "" = none. */
   readonly discoverySrv: string;
   readonly discoverySrvName: string;
-  /** Undefined = none. */
+  /** It is undefined if discovery is not used. */
   readonly discovery: DiscoveryConfig | undefined;
-  /** Absent = members are managed by hand. */
+  /** Without it, members are managed by hand. */
   readonly join?: JoinConfig | undefined;
   readonly forceNewCluster: boolean;
   /** Whether a voter without data may join the cluster that knows it. */
   readonly unsafeRejoin: boolean;
 
-  /** Bytes; negative = no quota. */
+  /** A negative value turns the quota off. */
   readonly quotaBackendBytes: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
   readonly unsafeNoFsync: boolean;
-  /** Bytes that defragmentation at start has to free; 0 = it is not done. */
+  /** The database is defragmented at start if that frees this many bytes; 0 turns that off. */
   readonly bootstrapDefragThresholdBytes: number;
 
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
-  /** 0 or absent = as many as the memory allows. */
+  /** If it is 0 or absent, the memory decides the limit. */
   readonly maxClientConnections?: number;
-  /** 0 = no limit. */
+  /** 0 means no limit. */
   readonly maxConnectionsPerAddress: number;
   readonly grpcKeepaliveMinTimeMs: number;
-  /** 0 = never ping. */
+  /** With 0, the server never pings. */
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
   readonly raftReadTimeoutMs: number;
@@ -86,17 +86,17 @@ export interface MemberConfig {
   readonly autoCompaction: AutoCompaction;
   /** Compacts near a quota, defragments, and disarms NOSPACE. */
   readonly autoMaintenance?: boolean;
-  /** Empty or absent = authentication is left as it is. */
+  /** If it is empty or absent, authentication is left as it is. */
   readonly initialRootPasswordFile?: string;
-  /** 0 = never. */
+  /** With 0, the check never runs. */
   readonly corruptCheckMs: number;
-  /** Milliseconds between two background checks of all rows; 0 or absent = never. */
+  /** The number of milliseconds between two background checks of all rows; 0 or absent means never. */
   readonly scrubIntervalMs?: number;
   readonly compactHashCheckMs: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
   readonly watchProgressNotifyIntervalMs: number;
-  /** 0 = never. */
+  /** With 0, the check never runs. */
   readonly downgradeCheckMs: number;
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;
@@ -105,11 +105,14 @@ export interface MemberConfig {
   readonly enableConsole: boolean;
   /** Holding `*` = all. */
   readonly cors: readonly string[];
-  /** Holding `*` = all; empty = local names, if clients are served on loopback addresses only, otherwise all. */
+  /**
+   * `*` allows all hosts. An empty list allows local names if clients are served only on loopback addresses, and
+   * otherwise all hosts.
+   */
   readonly hostWhitelist: readonly string[];
   /** True adds histograms of gRPC handling times. */
   readonly extensiveMetrics: boolean;
-  /** How many of the largest prefixes the metrics tell of; 0 = they are not measured. */
+  /** The metrics show this many of the largest prefixes. With 0, they are not measured. */
   readonly metricsLargestPrefixes: number;
 
   readonly authToken: string;
@@ -119,7 +122,7 @@ export interface MemberConfig {
   readonly clientTls: TlsFiles;
   readonly peerTls: TlsFiles;
   readonly selfSignedCertValidityYears: number;
-  /** Go's names; empty = the library's choice. */
+  /** The suites have Go's names. If the list is empty, the TLS library chooses. */
   readonly cipherSuites: readonly string[];
   readonly tlsMinVersion: TlsVersion;
   readonly tlsMaxVersion: TlsVersion | undefined;
@@ -129,31 +132,31 @@ export interface MemberConfig {
   readonly auditLog: string;
   /** "" = the member takes no backups. */
   readonly backupDir: string;
-  /** "" = none. */
+  /** If it is empty, no command copies the backups. */
   readonly backupCopyCommand: string;
-  /** 0 or absent: a limit by the size of the file. */
+  /** If it is 0 or absent, the limit depends on the size of the file. */
   readonly backupCopyTimeoutMs?: number;
   readonly backupIntervalMs: number;
-  /** 0 = all are kept. */
+  /** With 0, all backups are kept. */
   readonly backupRetentionMs: number;
   /** Where the leader ships changes continuously; "" = nowhere. */
   readonly backupUrl?: string;
-  /** Public keys of age; none = the files in `backupUrl` are not encrypted. */
+  /** The files in `backupUrl` are encrypted for these age public keys. Without any, they are not encrypted. */
   readonly backupRecipients?: readonly string[];
   /** The backups that a founder without data starts from; "" = it starts empty. */
   readonly restoreFrom?: string;
   /** "" = the only current history. */
   readonly restoreHistory?: string;
   readonly restoreIdentityFile?: string;
-  /** 0 = the latest. */
+  /** With 0, the latest revision is restored. */
   readonly restoreRevision?: number;
-  /** In place of a revision: a time with its zone; "" = none. */
+  /** Chooses the state to restore by a time with its zone, instead of by revision. It is empty if no time was given. */
   readonly restoreTime?: string;
-  /** Undefined = no traces. */
+  /** It is undefined if tracing is off. */
   readonly tracing: TracingConfig | undefined;
 }
 
-/** Automatic membership. */
+/** The settings of automatic membership. */
 export interface JoinConfig {
   readonly target: JoinTarget;
   /** The number of voters to keep. */
@@ -179,7 +182,7 @@ export interface TracingConfig {
   /** `host:port` of the collector. */
   readonly address: string;
   readonly serviceName: string;
-  /** "" = none. */
+  /** It is empty if no id was given. */
   readonly instanceId: string;
   /** How many of the calls that come without a trace context are traced. */
   readonly samplesPerMillion: number;
@@ -228,7 +231,7 @@ export interface LogConfig {
   readonly level: LogLevelName;
   readonly format: "json" | "console";
   readonly outputs: readonly LogOutput[];
-  /** For the one file among the outputs; undefined = it grows. */
+  /** Applies to the one file among the outputs. Without it the file grows without limit. */
   readonly rotation: LogRotation | undefined;
   /** @internal The credentials in the configured URLs, which the log hides. */
   readonly secrets?: readonly string[];

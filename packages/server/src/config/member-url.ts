@@ -15,7 +15,7 @@ export function parseUrlList(text: string): Parsed<readonly MemberUrl[]> {
   return accepted(urls);
 }
 
-/** True for an IPv4 or IPv6 address in text, as Go's net.ParseIP accepts it. */
+/** Returns true for an IPv4 or IPv6 address in text, as Go's net.ParseIP accepts it. */
 export function isIpAddress(host: string): boolean {
   if (host.includes(":")) return /^[0-9a-fA-F:.]+$/.test(host) && URL.canParse(`http://[${host}]`);
   const parts = host.split(".");

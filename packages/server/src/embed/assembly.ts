@@ -31,7 +31,7 @@ export interface AssembledMember extends Omit<OpenedMember, "peers"> {
   readonly hasPeers: boolean;
   readonly versions: VersionMonitor;
   readonly corruption: CorruptionMonitor;
-  /** To be started after the member, and stopped before it. */
+  /** Start it after the member, and stop it before the member. */
   readonly repairer: Repairer;
   /** Connects to the other members and serves them at `listenUrls`. The member itself is started after that. */
   connect(listenUrls: readonly string[]): Promise<void>;
@@ -96,7 +96,7 @@ function makeNetwork(env: Env, config: MemberConfig, identity: Identity, options
   });
 }
 
-/** Milliseconds a request may take. Source: etcd config.go ReqTimeout. */
+/** Returns how many milliseconds a request may take. Source: etcd config.go ReqTimeout. */
 export function requestTimeoutMs({ electionMs }: Pick<MemberConfig, "electionMs">): number {
   return 5000 + 2 * electionMs;
 }

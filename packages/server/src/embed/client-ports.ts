@@ -239,13 +239,13 @@ export class ClientPorts {
 interface ClientServerParts {
   readonly services: ServiceTable;
   readonly parts: HandlerParts & Pick<AccessOptions, "refusesCommonName">;
-  /** For the console, as JSON. */
+  /** Returns the figures of the last hour as JSON, for the console. */
   readonly lastHour: () => string;
   readonly times: (revisions: readonly number[]) => string;
   readonly cluster: () => Promise<ClusterReport>;
   readonly consoleQueue: WorkQueue;
   readonly refusal: () => string | undefined;
-  /** False while the ports are open only because the member has started in quarantine. */
+  /** Returns false while the ports are open only because the member has started in quarantine. */
   readonly isServing: () => boolean;
 }
 

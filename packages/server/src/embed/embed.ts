@@ -201,7 +201,7 @@ function readPeerTls(config: MemberConfig, env: Pick<Env, "dns" | "logger">): Pe
   return tls;
 }
 
-/** Undefined when no port needs it. Throws when a certificate cannot be read. */
+/** Returns undefined when no port needs it. Throws when a certificate cannot be read. */
 function readClientTls(config: MemberConfig, { clients, metrics }: MemberPorts): TlsSource | undefined {
   if (![...clients, ...metrics].some(({ isSecure }) => isSecure)) return undefined;
   const tls = serverTls(config.clientTls, config);

@@ -29,7 +29,7 @@ export interface EmbedOptions {
 
 /** A member that runs in this process, with a client of its own. */
 export interface EmbeddedEtcd extends Etcd, AsyncDisposable {
-  /** For clients of one's own; the same as `clientUrls`. */
+  /** Other clients can connect to these URLs. They are the same as `clientUrls`. */
   readonly endpoints: readonly string[];
   /** Connected to the member; closed with it. */
   readonly client: EtcdConnection;
@@ -41,7 +41,7 @@ export interface EmbeddedEtcd extends Etcd, AsyncDisposable {
 }
 
 const anyPort = "http://127.0.0.1:0";
-/** Whoever sets one of these has thought of where the others find the member. */
+/** A program that sets one of these flags has chosen where other members find this one. */
 const peerFlags = ["listen-peer-urls", "initial-advertise-peer-urls", "initial-cluster", "discovery", "discovery-srv"];
 const clientFlags = ["listen-client-urls", "advertise-client-urls"];
 

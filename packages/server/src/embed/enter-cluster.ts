@@ -16,7 +16,7 @@ export interface EntryOptions extends AssemblyOptions {
 }
 
 export interface EnteredMember extends AssembledMember {
-  /** To be started after the member, and stopped before it. */
+  /** Start it after the member, and stop it before the member. */
   readonly autoMembership?: Pick<AutoMembership, "close" | "start" | "stop">;
 }
 

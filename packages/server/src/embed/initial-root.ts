@@ -11,7 +11,7 @@ import { trustedOwnClient } from "../rpc/trusted-own-client.js";
 const passwordBytesMax = 72;
 const retryMs = 500;
 
-/** Undefined without the flag. One line break at the end of the file is not part of the password. */
+/** Resolves with undefined without the flag. One line break at the end of the file is not part of the password. */
 export async function readRootPassword({ disk }: Pick<Env, "disk">, config: MemberConfig): Promise<string | undefined> {
   const path = config.initialRootPasswordFile;
   if (!path) return undefined;

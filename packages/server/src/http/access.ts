@@ -15,7 +15,7 @@ export interface AccessOptions {
   /** Origins whose pages may call besides our own; holding `*` = all. */
   readonly cors: readonly string[];
   readonly hosts: HostRule;
-  /** True while client certificates are required, the gateway is served and auth is on. */
+  /** Returns true while client certificates are required, the gateway is served and auth is on. */
   readonly refusesCommonName: () => boolean;
 }
 

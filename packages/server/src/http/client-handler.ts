@@ -45,13 +45,13 @@ export interface ProcessFacts {
   readonly runtimeVersion: string;
   readonly commandLine: readonly string[];
   readonly fileDescriptorLimit: number;
-  /** Bytes by name, as the runtime names them. */
+  /** Returns the memory usage in bytes, under the runtime's own names. */
   memory(): Readonly<Record<string, number>>;
 }
 
 export interface MetricsSource {
   readonly contentType: string;
-  /** Undefined if too many scrapes are waiting. */
+  /** Resolves with undefined if too many scrapes are waiting. */
   exposition(): Promise<string | undefined>;
 }
 
@@ -67,13 +67,13 @@ export interface HandlerParts {
 export interface ClientHandlerParts extends HandlerParts {
   readonly access: AccessOptions;
   readonly process: ProcessFacts;
-  /** Undefined with `--enable-grpc-gateway=false`. */
+  /** It is undefined with `--enable-grpc-gateway=false`. */
   readonly gateway: MemberHandler | undefined;
-  /** Undefined with `--enable-console=false`. */
+  /** It is undefined with `--enable-console=false`. */
   readonly console: MemberHandler | undefined;
 }
 
-/** For `--listen-client-urls` or `--listen-client-http-urls`. */
+/** Creates the handler for `--listen-client-urls` or `--listen-client-http-urls`. */
 export function createClientHandler(parts: ClientHandlerParts): HttpHandler {
   const { probe, access, process, gateway, console } = parts;
   const routes = new Map<string, MemberHandler>([
@@ -86,7 +86,7 @@ export function createClientHandler(parts: ClientHandlerParts): HttpHandler {
   return guarding(withAccess(createRouter(routes), access), parts.logger);
 }
 
-/** For `--listen-metrics-urls`: no CORS, no version. */
+/** Creates the handler for `--listen-metrics-urls`, which has neither CORS nor `/version`. */
 export function createMetricsHandler(parts: HandlerParts): HttpHandler {
   return guarding(createRouter(new Map(metricsRoutes(parts))), parts.logger);
 }
@@ -111,7 +111,7 @@ function metricsRoutes({
   ];
 }
 
-/** Also the response to `GET /version` on the peer port. */
+/** This is also the response to `GET /version` on the peer port. */
 export function versionBody(probe: Pick<MemberProbe, "clusterVersion" | "storageVersion">): string {
   return JSON.stringify({
     etcdserver: serverVersion,

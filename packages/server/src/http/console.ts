@@ -20,7 +20,7 @@ export interface ConsoleFile {
   readonly tag: string;
 }
 
-/** Undefined when there is none, as in a repository that was compiled but not bundled. */
+/** Resolves with undefined if the file is missing, as in a repository that was compiled but not bundled. */
 export type ReadConsoleFile = (name: string) => Promise<ConsoleFile | undefined>;
 
 /** All that there is, so that no request can name another file. */
@@ -75,12 +75,12 @@ export interface ConsoleParts {
   readonly revisionTimes?: MemberHandler;
 }
 
-/** `report` gives JSON. */
+/** Serves the JSON that `report` returns. */
 export function reportHandler(report: () => string | Promise<string>): MemberHandler {
   return respondWith(async () => ({ status: 200, headers: figuresHeaders, body: await report() }));
 }
 
-/** For requests with `?revisions=1,2,3`. `report` gives JSON. */
+/** Serves the JSON that `report` returns for a query such as `?revisions=1,2,3`. */
 export function revisionsHandler(report: (revisions: readonly number[]) => string): MemberHandler {
   return (exchange) => {
     const list = queryOf(exchange).get("revisions") ?? "";

@@ -13,7 +13,7 @@ export interface RequestReaderOptions {
   readonly typeName: string;
   readonly exchange: MemberExchange;
   readonly queue: WorkQueue;
-  /** Largest request message. */
+  /** A request message may have at most this size. */
   readonly requestBytesMax: number;
   readonly onTooLarge?: ((address: string) => void) | undefined;
 }
@@ -60,7 +60,7 @@ export class RequestReader {
   }
 }
 
-/** True when all has been read; or what is wrong. */
+/** Returns true when everything has been read, or a status that says what is wrong. */
 function stepOf(reader: JsonReader): boolean | Status {
   try {
     return reader.step();

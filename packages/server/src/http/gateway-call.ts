@@ -63,7 +63,7 @@ export interface GatewayCallOptions {
   /** Counts the responses that wait for the client. */
   readonly backlog: ConnectionBacklog | undefined;
   readonly budget?: GatewayBudget | undefined;
-  /** Monotonic milliseconds. */
+  /** The monotonic time at which the request arrived. */
   readonly arrivedMs: number;
   /** Observes the call once its handler gets it. */
   readonly observer: CallObserver | undefined;

@@ -83,7 +83,7 @@ async function unhealthyReason(probe: HealthProbe, { excluded, serializable }: H
 
 interface Check {
   readonly name: string;
-  /** Undefined when all is well, else what is not. */
+  /** Resolves with what is wrong, or with undefined if the check passes. */
   readonly run: () => Promise<string | undefined>;
 }
 
@@ -134,7 +134,8 @@ async function runChecks(
   request: HttpRequest,
   { counts, logger }: HealthParts,
 ): Promise<HttpResponse> {
-  // In order: a member that has just joined knows that it is a learner only once its linearizable read has caught it up.
+  // The checks run in order, because a member that has just joined knows that it is a learner only once its
+  // linearizable read has caught it up.
   const errors: (string | undefined)[] = [];
   for (const check of checks) errors.push(await check.run());
   let lines = "";

@@ -29,7 +29,7 @@ export interface ResponseShape {
   readonly typeName: string;
   /** The headers of a successful response. */
   readonly headers: HttpHeaders;
-  /** True: any number of messages, each a line `{"result":…}`. False: one message and nothing else. */
+  /** A streaming response has any number of messages, each as a line `{"result":…}`. Any other has exactly one message. */
   readonly streaming: boolean;
 }
 
@@ -63,11 +63,11 @@ export class JsonResponse {
   #owesDrain = false;
   /** What follows the last message; undefined while there may be more. */
   #lastText: string | undefined;
-  /** Bytes of the last write, while the exchange has not passed them on. */
+  /** The number of bytes of the last write, while the exchange has not passed them on. */
   #chokedBytes = 0;
-  /** Bytes passed on since the listener was last told. */
+  /** The number of bytes passed on since the listener was last told. */
   #takenBytes = 0;
-  /** Bytes of the messages that have not been written to their end. */
+  /** The number of bytes of the messages that have not been written to their end. */
   unsentBytes = 0;
 
   constructor(exchange: MemberExchange, shape: ResponseShape, tools: ResponseTools, listener: ResponseListener) {

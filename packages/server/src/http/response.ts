@@ -7,7 +7,7 @@ import { pathOf, queryOf } from "./target.js";
 /** What a handler of whole responses may know of a request. */
 export interface HttpRequest {
   readonly method: string;
-  /** Without the query, as sent. */
+  /** The path as it was sent, without the query. */
   readonly path: string;
   readonly query: URLSearchParams;
   readonly headers: HttpHeaders;
@@ -15,7 +15,7 @@ export interface HttpRequest {
 
 export interface HttpResponse {
   readonly status: number;
-  /** Lower-case names. */
+  /** The header names are in lower case. */
   readonly headers: HttpHeaders;
   readonly body: Uint8Array | string;
 }
@@ -41,7 +41,7 @@ export function respondToGet(handle: (request: HttpRequest) => HttpResponse | Pr
   });
 }
 
-/** As Go's http.Error: plain text that browsers must not take for anything else, and a line's end. */
+/** Responds like Go's http.Error, with a line of plain text that browsers must not take for anything else. */
 export function plainError(status: number, text: string, headers: HttpHeaders = {}): HttpResponse {
   return {
     status,

@@ -39,7 +39,7 @@ function cleanPath(path: string): string {
   return `/${segments.join("/")}${trailing}`;
 }
 
-/** To another path, with the query that was sent. Source: Go net/http Redirect. */
+/** Redirects to another path, with the query that was sent. Source: Go net/http Redirect. */
 function redirecting(path: string): MemberHandler {
   return respondWith(({ method, query }): HttpResponse => {
     const location = query.size > 0 ? `${path}?${query}` : path;

@@ -4,7 +4,7 @@ import type { HttpExchange } from "@etcd-ts/grpc";
 
 type Target = Pick<HttpExchange, "target">;
 
-/** Without the query. */
+/** Returns the path without the query. */
 export function pathOf({ target }: Target): string {
   const end = target.search(/[?#]/);
   return end < 0 ? target : target.slice(0, end);

@@ -21,10 +21,10 @@ export interface AutoCompactorPorts {
 const hourMs = 3_600_000;
 /** Attempts in one interval. Source: periodic.go retryDivisor. */
 const attemptsPerInterval = 10;
-/** Milliseconds. Source: revision.go revInterval. */
+/** Source: revision.go revInterval. */
 const revisionCheckMs = 300_000;
 
-/** Undefined when automatic compaction is off. */
+/** Returns undefined when automatic compaction is off. */
 export function createAutoCompactor(ports: AutoCompactorPorts, mode: AutoCompaction): AutoCompactor | undefined {
   switch (mode.kind) {
     case "off":
@@ -97,7 +97,7 @@ class PeriodicRule implements Rule {
   readonly #compactionMs: number;
   readonly #samplesMax: number;
   readonly #samples: number[] = [];
-  /** Milliseconds since `#lastAt` before the next compaction. */
+  /** The number of milliseconds since `#lastAt` before the next compaction. */
   #waitMs: number;
   #lastAt: number;
   #compacted = 0;

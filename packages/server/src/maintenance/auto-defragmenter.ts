@@ -7,7 +7,7 @@
 
 import type { Clock, Logger, Timer } from "../env.js";
 
-/** "defrag" in ASCII. */
+/** The id spells "defrag" in ASCII. */
 export const defragmentationLeaseId = 0x646566726167n;
 
 export interface DefragmenterPorts {
@@ -22,7 +22,7 @@ export interface DefragmenterPorts {
   };
   /** This member is intact and connected to all others. */
   isHealthy(): boolean;
-  /** False when the lease exists. */
+  /** Resolves with false when the lease exists. */
   grant(id: bigint, ttlSeconds: number): Promise<boolean>;
   renew(id: bigint): Promise<void>;
   revoke(id: bigint): Promise<void>;
@@ -90,7 +90,7 @@ export class AutoDefragmenter {
     }
   }
 
-  /** False once it is stopped. */
+  /** Returns false once it is stopped. */
   #enter(state: "idle" | "waiting" | "holding"): boolean {
     if (this.#state === "stopped") return false;
     this.#state = state;

@@ -76,7 +76,7 @@ export class BackgroundWork {
     });
   }
 
-  /** False when there is nothing left to be done. */
+  /** Returns false when there is nothing left to be done. */
   #compactionStep(): boolean {
     const { clock, machine, mvcc, metrics, compactionBatchLimit } = this.#parts;
     const { nextCompactionStep, counts } = mvcc;
@@ -122,7 +122,7 @@ export class BackgroundWork {
   }
 }
 
-/** Undefined when the step met a damaged row. The member is then quarantined, which ends its watches. */
+/** Returns undefined when the step met a damaged row. The member is then quarantined, which ends its watches. */
 function untilDamage(step: () => boolean): boolean | undefined {
   try {
     return step();

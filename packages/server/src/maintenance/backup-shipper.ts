@@ -19,7 +19,7 @@ export interface ShipperPorts {
   readonly settings?: BackupView["settings"];
   /** Called when the store has a history of this cluster. */
   started?(history: string): void;
-  /** Called last. */
+  /** It is called last. */
   close(): Promise<void>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Which compactions compute etcd's hash for the members to compare. The hash reads all rows, so a large database has it
- * only for the first compaction of each hour. Hours are those of the wall clock, so that members choose the same one.
+ * Decides which compactions compute etcd's hash for the members to compare. The hash reads all rows, so a large
+ * database has it only for the first compaction of each hour. Hours are those of the wall clock, so that members choose
+ * the same one.
  */
 
 import type { Backend, MvccOptions } from "@etcd-ts/store";

@@ -51,7 +51,7 @@ export interface DigestComparison {
 export interface CheckedMember {
   readonly memberId: bigint;
   readonly isLeader: boolean;
-  /** 0n while none is known. */
+  /** It is 0n while no leader is known. */
   readonly leader: bigint;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -72,9 +72,9 @@ export interface CorruptionMonitorOptions {
   readonly compareDigests?: (revision: number, ids: readonly bigint[]) => Promise<DigestComparison>;
   /** Tells a member that the majority has other data at a revision; false when it cannot repair itself. */
   readonly reportOutvoted?: (id: bigint, revision: number) => Promise<boolean>;
-  /** Milliseconds between two comparisons of all data; 0 = never. */
+  /** The number of milliseconds between two comparisons of all data; 0 means never. */
   readonly allEveryMs: number;
-  /** Milliseconds between two comparisons of the hashes of compactions; 0 = never. */
+  /** The number of milliseconds between two comparisons of the hashes of compactions; 0 means never. */
   readonly compactionsEveryMs: number;
 }
 
@@ -99,7 +99,10 @@ export class CorruptionMonitor {
   readonly #timers = new Set<Timer>();
   /** All members' hashes agreed up to here. */
   #checkedRevision = 0;
-  /** False without `checkInitially` (the feature gate is off): checks of this member then confirm, but never accuse. */
+  /**
+   * It is false without `checkInitially` (the feature gate is off): checks of this member then confirm, but never
+   * accuse.
+   */
   #accuses = false;
   #isConfirming = false;
   /** The alarm is raised once for a dispute, so that the operator can disarm it. */
@@ -127,8 +130,9 @@ export class CorruptionMonitor {
   }
 
   /**
-   * To be called before the member serves clients and applies entries: why its data is wrong, or undefined. The files
-   * may have changed while it was stopped, so an earlier confirmation lasts only if this check passes.
+   * Call this before the member serves clients and applies entries. It resolves with the reason why the data is wrong,
+   * if it is. The files may have changed while the member was stopped, so an earlier confirmation lasts only if this
+   * check passes.
    */
   async checkInitially(): Promise<string | undefined> {
     const { logger, memberId, mvcc, quarantine } = this.#member;
@@ -374,7 +378,7 @@ export class CorruptionMonitor {
     return this.#member.membership.members().flatMap(({ id, isLearner }) => (isLearner ? [] : [id]));
   }
 
-  /** Undefined when the store cannot be hashed now. */
+  /** Resolves with undefined when the store cannot be hashed now. */
   #hash(revision: number): Promise<KeyValueHash | undefined> {
     if (!this.#member.mvcc.hasStableHash(revision)) return Promise.resolve(undefined);
     return new Promise((resolve) => {

@@ -25,7 +25,7 @@ export interface HistoryLimiterPorts {
   revisions(): { readonly current: number; readonly compacted: number };
   /** This member leads, has old revisions, and is not removing any. */
   mayCompact(): boolean;
-  /** Which members have a NOSPACE alarm: this one, only others, or none. */
+  /** Says which members have a NOSPACE alarm: this one, only others, or none. */
   alarm(): "own" | "other" | "none";
   compact(revision: number): Promise<void>;
   disarm(): Promise<void>;
@@ -45,7 +45,7 @@ const samplesPerQuota = 256;
 
 export class HistoryLimiter {
   readonly #ports: HistoryLimiterPorts;
-  /** By quota, oldest first. */
+  /** Holds the samples of each quota, oldest first. */
   readonly #samples = new Map<string, Sample[]>();
   #timer: Timer | undefined;
   #isBusy = false;

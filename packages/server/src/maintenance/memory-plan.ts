@@ -4,7 +4,7 @@ const mebibyte = 1 << 20;
 
 /** Upper limits in bytes; each part grows only with use. */
 export interface MemoryPlan {
-  /** Recently written records. */
+  /** The size of the cache of recently written records. */
   readonly recordCacheBytes: number;
   /** Decoded blocks of the database. */
   readonly blockCacheBytes: number;

@@ -9,9 +9,9 @@ import type { Lessor, Mvcc, Quota } from "@etcd-ts/store";
 import type { Logger, ProcessPort } from "../env.js";
 
 export interface MemoryLimits {
-  /** Of the container or, without one, the machine. */
+  /** The container's memory limit, or the machine's memory if there is no container. */
   readonly totalBytes: number;
-  /** Of V8's heap. */
+  /** The size limit of V8's heap. */
   readonly heapBytes: number;
 }
 
@@ -32,14 +32,17 @@ export interface MemoryQuotaParts {
 const reservedBytes = 256 << 20;
 /** What must be left beside a single large response: the program, and earlier responses that V8 has not collected yet. */
 const programBytes = 184 << 20;
-/** Of the rest. What remains is for garbage, for the history of deletions, and for large responses. */
+/**
+ * The state may take this share of the unreserved memory. The remainder is for garbage, the history of deletions, and
+ * large responses.
+ */
 const stateShare = 0.6;
-/** Of what the index and the leases leave of the rest. */
+/** Reads may take this share of the unreserved memory that the index and the leases leave. */
 const readShare = 0.75;
 /** Leases and their keys live on the heap. */
 const heapShare = 0.4;
 
-/** `configuredBytes`: `--memory-limit-bytes`. */
+/** `configuredBytes` is the value of `--memory-limit-bytes`. */
 export function memoryLimitsOf(process: LimitedProcess, configuredBytes = 0): MemoryLimits | undefined {
   const found = process.memoryLimits?.();
   return found !== undefined && configuredBytes > 0 ? { ...found, totalBytes: configuredBytes } : found;
@@ -78,7 +81,7 @@ export class MemoryQuota {
     return Math.floor(Math.max(totalBytes / 8, freeBytes * readShare));
   }
 
-  /** To be called at the start and at every tick. */
+  /** Call this at the start and at every tick. */
   update(): void {
     const { logger, mvcc, lessor, quota, metrics } = this.#parts;
     const { totalBytes, heapBytes } = this.#limits;

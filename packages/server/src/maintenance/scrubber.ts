@@ -12,9 +12,9 @@ import { isDamage } from "../storage/checksums/damage.js";
 
 export interface ScrubberPorts {
   readonly clock: Clock;
-  /** Bytes that were read, and the Unix time in seconds when a pass last ended without a finding. */
+  /** The number of bytes that were read, and the Unix time in seconds when a pass last ended without a finding. */
   readonly counts: { bytes: number; lastCompletedSeconds: number };
-  /** From the end of one pass to the beginning of the next. */
+  /** The pause from the end of one pass to the beginning of the next. */
   readonly intervalMs: number;
   /** The live database, which may be another one at each step. */
   database(): Pick<Database, "scan"> & {

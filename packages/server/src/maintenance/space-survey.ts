@@ -19,7 +19,7 @@ export interface SurveyedMember {
 
 /** Parts of a key that make a prefix: enough for Kubernetes' `/registry/pods/`. */
 const depth = 2;
-/** Of one step: 250 rows, less than a millisecond. */
+/** One step covers 250 rows, which takes less than a millisecond. */
 const stepUnits = 4000;
 /**
  * The pause after a step is this many times the step's duration, so the survey takes at most 2 % of the loop's time.

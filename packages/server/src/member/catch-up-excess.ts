@@ -24,7 +24,7 @@ export class CatchUpExcess {
     this.#ports = ports;
   }
 
-  /** To be called for each entry that is applied while a compaction is pending. */
+  /** Call this for each entry that is applied while a compaction is pending. */
   compacting(index: number): void {
     this.#compactingIndex = index;
   }

@@ -31,9 +31,9 @@ export function responseTooLarge(bytesMax: number): LimitStatus {
   return { code: StatusCode.resourceExhausted, message, limit: "response-memory" };
 }
 
-/** Bytes that reads may gather for their responses. */
+/** The number of bytes that reads may gather for their responses. */
 export interface ReadMemory {
-  /** All reads together. */
+  /** Limits all reads together. */
   readonly sharedBytesMax: number;
   /** One read while the others wait; at least as much. */
   readonly aloneBytesMax: number;

@@ -77,7 +77,7 @@ export class MemberDatabase {
     return this.#live.database;
   }
 
-  /** True during a defragmentation, and while the whole key index is written. */
+  /** It is true during a defragmentation, and while the whole key index is written. */
   get isWritingLargeFile(): boolean {
     return this.#parts.defragmentation.isRunning || this.#checkpointer?.isWritingBase === true;
   }

@@ -14,7 +14,7 @@ export interface MemberIds {
 export class MemberHeaders {
   readonly #ids: MemberIds;
   readonly #appliedTerm: () => number;
-  /** For watch responses. */
+  /** Encodes the headers of watch responses. */
   readonly watch: ResponseHeaders;
   #partsTerm = -1;
   #parts: HeaderParts = { beforeRevision: new Uint8Array(0), afterRevision: new Uint8Array(0) };

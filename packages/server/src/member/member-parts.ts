@@ -33,7 +33,7 @@ import type { Wal } from "../storage/wal/wal.js";
 import type { LeaseForwarding } from "./leases.js";
 
 export interface MemberSettings extends ConsensusSettings {
-  /** Bytes; negative = no quota. */
+  /** A negative value turns the quota off. */
   readonly quotaBackendBytes: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
@@ -61,9 +61,12 @@ export interface PeerTransport {
   membershipChanged(effect: MembershipEffect): void;
   /** A received snapshot replaced the member table. */
   membershipReplaced(members: readonly ClusterMember[]): void;
-  /** Monotonic milliseconds since when a peer is reachable; undefined while it is not. */
+  /** Returns the monotonic time since which a peer has been reachable, or undefined while it is not. */
   activeSince(id: bigint): number | undefined;
-  /** Monotonic milliseconds since when a stream with a peer has been open without a break; undefined while none is. */
+  /**
+   * Returns the monotonic time since which a stream with a peer has been open without a break, or undefined while none
+   * is.
+   */
   connectedSince?(id: bigint): number | undefined;
   /** Reports whether every URL of a peer refuses a new connection. */
   probe?(id: bigint, done: (isRefused: boolean) => void): void;

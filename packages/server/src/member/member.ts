@@ -92,7 +92,7 @@ export class Member {
   onTxnRan: ((call: ServerCall, succeeded: boolean) => void) | undefined;
   /** @internal Called after an entry or a snapshot has changed the members. */
   onMembershipChanged: (() => void) | undefined;
-  /** Set when the member runs with `--join`. */
+  /** It is set when the member runs with `--join`. */
   autoMembership?: () => AutoMembershipView;
   readonly scheduler: Scheduler;
   /** @deprecated Use `scheduler`. */
@@ -195,7 +195,7 @@ export class Member {
     return this.#runtime.stop();
   }
 
-  /** Before `start`: the database is a placeholder, to which nothing is applied. */
+  /** Call this before `start` if the database is a placeholder, to which nothing is applied. */
   startWithoutDatabase(cause: Error): void {
     this.#consensus.applier.halt();
     this.quarantine.startedWithoutDatabase(cause);
@@ -223,7 +223,7 @@ export class Member {
     return this.#database.database;
   }
 
-  /** 0n while none is known. */
+  /** It is 0n while no leader is known. */
   get leader(): bigint {
     return this.#consensus.leadership.leader;
   }
@@ -253,7 +253,7 @@ export class Member {
     return this.#consensus.applier.term;
   }
 
-  /** Milliseconds a request may take. */
+  /** Returns how many milliseconds a request may take. */
   get requestTimeoutMs(): number {
     return this.#consensus.requestTimeoutMs;
   }
@@ -262,13 +262,16 @@ export class Member {
     return this.#consensus.electionTimeoutMs;
   }
 
-  /** As status reports it. */
+  /** Returns the quota as the Status call reports it. */
   get quotaBytes(): number {
     const configured = this.settings.quotaBackendBytes;
     return configured > 0 ? configured : limits.defaultQuotaBytes;
   }
 
-  /** As stored in the database; empty until the cluster version is known, and when the row is damaged. */
+  /**
+   * Returns the version that is stored in the database. It is empty until the cluster version is known, and when the
+   * row is damaged.
+   */
   get storageVersion(): string {
     return this.#database.storageVersion;
   }
@@ -378,8 +381,8 @@ export class Member {
   }
 
   /**
-   * Hashes the keys at a revision, 0 = the current one, in slices between other work; or says why it cannot. Returns a
-   * function that gives it up.
+   * Hashes the keys at a revision, in slices between other work; 0 means the current revision. `done` gets the hash or
+   * the reason for a refusal. The returned function cancels the work.
    */
   hashKv(revision: number, done: (result: KeyValueHash | Reason) => void): () => void {
     const startedAt = this.clock.now();
@@ -389,7 +392,7 @@ export class Member {
     });
   }
 
-  /** Raises the CORRUPT alarm for a member; 0n = nobody can tell for which. */
+  /** Raises the CORRUPT alarm for a member; 0n means that the member is unknown. */
   raiseCorrupt(memberId: bigint, done: ProposalDone): void {
     this.#runtime.ownRequests.raiseCorrupt(memberId, done);
   }

@@ -23,7 +23,7 @@ export interface Write<Kind extends Outcome["kind"]> {
   readonly result: Kind;
   /** The request as Go's encoder would write it, since Go members must be able to read it; copied before it is proposed. */
   readonly bytes: Uint8Array;
-  /** Bytes by which it may let the database grow; with 0, the quota is not checked. */
+  /** The number of bytes by which it may let the database grow; with 0, the quota is not checked. */
   readonly costBytes: number;
   /** Why it is invalid. The quota is checked first, as in etcd. */
   readonly refusal: Reason | undefined;
@@ -45,7 +45,7 @@ export interface WritePorts {
     arrivedMs: number,
     writer: Writer,
   ): void;
-  /** When the last entry was applied. */
+  /** Returns when the last entry was applied. */
   appliedAtMs(): number;
   /** How long applying the last entry took. */
   applyMs(): number;
@@ -54,7 +54,7 @@ export interface WritePorts {
 }
 
 export class PendingWrite<Kind extends Outcome["kind"]> implements WaitingWrite {
-  /** Its cost in the write queue. */
+  /** The write counts with this size in the write queue. */
   readonly bytes: number;
   /** The encoded request. One that has to wait needs a copy here. */
   request: Uint8Array;

@@ -57,7 +57,7 @@ export function memberProbe(member: Member, isServingClients: () => boolean = ()
   };
 }
 
-/** Undefined when none is stored, or its row is damaged. Peers request it, and an exception would end the member. */
+/** Returns undefined when none is stored, or its row is damaged. Peers request it, and an exception would end the member. */
 function readableStorageVersion(member: Member): string | undefined {
   try {
     return member.storageVersion || undefined;

@@ -11,17 +11,17 @@ export type Caller = Sender;
 export interface RequestContext {
   /** Where it comes from, for the log; absent for what is no call. */
   readonly call?: { readonly path: string; readonly peer: { readonly address: string } };
-  /** When its request was here: monotonic milliseconds. */
+  /** The monotonic time at which the request arrived. */
   readonly arrivedMs: number;
   /** The current caller: a token's user may change while a call waits. Undefined if its token is not valid. */
   readonly caller: Caller | undefined;
   /** The flow that is charged for it; the member's own if absent. */
   readonly flow?: Flow;
-  /** True once the client no longer waits for the response. */
+  /** It is true once the client no longer waits for the response. */
   readonly ended: boolean;
-  /** Set while its write is proposed and has no result. It may then be applied although the call has ended. */
+  /** It is set while its write is proposed and has no result. It may then be applied although the call has ended. */
   isProposed?: boolean;
-  /** @internal Set for a write with an id. */
+  /** @internal It is set for a write with an id. */
   readonly attempt?: Attempt | undefined;
   /** @internal See `Writer`. */
   readonly awaitsElection?: boolean;

@@ -162,7 +162,7 @@ export class Requests {
     else this.#ports.linearizableRead((refusal) => this.#readConfirmed(requester, read, refusal));
   }
 
-  /** As `read`, in slices; given up when the requester is gone. */
+  /** Works like `read`, but in slices. The read is cancelled when the requester is gone. */
   readLong<Result>(requester: RequestContext, read: LongRead<Result>, done: (result: Result) => void): void {
     const begin = (): void =>
       this.withinShare(requester, read.keptBytes, () => this.#readInSlices(requester, read, done));

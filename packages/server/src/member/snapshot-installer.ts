@@ -50,7 +50,7 @@ export interface SnapshotInstallerPorts {
   isDamaged(): boolean;
   /** Whether the durable log has the copy's last entry, and no leader can replace it. */
   logHolds(copy: CopyPosition): boolean;
-  /** As `installed`, for a copy. */
+  /** Works like `installed`, for a copy that repairs the database. */
   repaired(live: Live): Live;
 }
 

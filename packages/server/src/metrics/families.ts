@@ -18,7 +18,7 @@ export interface Family {
   readonly name: string;
   readonly type: "counter" | "gauge" | "histogram";
   readonly help: string;
-  /** In the order of every series' label values. */
+  /** The label names are in the order of every series' label values. */
   readonly labels: readonly string[];
   readonly read: (metrics: MemberMetrics) => Iterable<Series>;
   /** Always 0 here, and nearly everywhere in Go etcd: nothing feeds it. */
@@ -61,14 +61,17 @@ function fact(name: string, label: string, help: string, read: (metrics: MemberM
   return { name, type: "gauge", help, labels: [label], read: (metrics) => series(read(metrics)) };
 }
 
-/** Present in etcd, and always empty there too: its v2 store and its proxy, which this member has not. */
+/**
+ * Makes a family that is always empty, as it is in etcd. It belongs to the v2 store or the proxy, which this member
+ * lacks.
+ */
 function unused(type: "counter" | "gauge", name: string): Family {
   return { ...counter(name, "Always 0; kept because etcd exposes it.", () => 0), type, isUnused: true };
 }
 
 type PeerSeries = (peer: PeerMetrics) => { readonly value: number } | { readonly histogram: Histogram };
 
-/** By the other member's id under `label`; by both ids when the label is `Remote`. */
+/** Makes a family with the peer's id under `label`. With the label `Remote`, each series also has this member's id. */
 function byPeer(
   type: Family["type"],
   name: string,

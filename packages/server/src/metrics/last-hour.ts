@@ -34,13 +34,13 @@ export interface LastHourReport {
 }
 
 export interface PeerReport {
-  /** Empty until it has connected. */
+  /** It is empty until the peer has connected. */
   readonly version: string;
   /** Whether this member is connected to it now. */
   readonly isActive: boolean;
   /** See `PeerMetrics.entriesBehind`. */
   readonly entriesBehind: number | null;
-  /** Seconds to it and back, as `logSync`. */
+  /** The round-trip time to the peer in seconds, in the same form as `logSync`. */
   readonly roundTrip: Figures;
 }
 
@@ -63,7 +63,7 @@ export interface LastHourParts {
   readonly metrics: MemberMetrics;
   /** Brings the metrics up to date that mirror a state. */
   readonly refresh: () => void;
-  /** Between two ticks. */
+  /** The interval between two ticks. */
   readonly tickMs: number;
 }
 
@@ -89,8 +89,8 @@ export class LastHour {
   }
 
   /**
-   * To be called at each tick, with the clock's time. How late a tick came is counted for the metrics, too: a timer that
-   * looked for it by itself would wake an idle member as often again.
+   * Call this at each tick, with the clock's time. It also measures how late the tick came, because a separate timer
+   * would wake an idle member twice as often.
    */
   ticked(nowMs: number): void {
     const lateMs = nowMs - (this.#tickedAt ?? nowMs) - this.#parts.tickMs;
@@ -186,7 +186,7 @@ function kindOf({ service, method }: GrpcMethodMetrics): RequestKind {
   return method === "Compact" ? "others" : "writes";
 }
 
-/** By how much numbers have grown since they were looked at last. */
+/** Measures how much numbers have grown since they were last read. */
 class Difference {
   #before: readonly number[];
 
@@ -235,7 +235,7 @@ class RecentValues {
   }
 }
 
-/** To three digits: a screen shows no more, and an hour stays small. */
+/** Rounds to three digits, because a screen shows no more and it keeps an hour's figures small. */
 function rounded(value: number | null): number | null {
   return value === null ? null : Number(value.toPrecision(3));
 }

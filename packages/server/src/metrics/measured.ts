@@ -4,7 +4,7 @@ import type { Batch, Committed, Database } from "../database.js";
 import type { Clock, OnSynced } from "../env.js";
 import type { MemberMetrics, SnapshotMetrics } from "./member-metrics.js";
 
-/** To be told of each synced write of the log. */
+/** Returns a listener that measures each synced write of the WAL. */
 export function syncedWrites(metrics: MemberMetrics): OnSynced {
   return (bytes, writeMs, syncMs) => {
     metrics.walWriteBytes += bytes;

@@ -18,17 +18,17 @@ export interface GrpcMethodMetrics {
   readonly method: string;
   readonly type: "unary" | "client_stream" | "server_stream" | "bidi_stream";
   started: number;
-  /** By gRPC status code. */
+  /** Counts the finished calls by gRPC status code. */
   readonly handled: Float64Array;
   messagesReceived: number;
   messagesSent: number;
-  /** Seconds; undefined unless metrics are extensive. */
+  /** It is undefined unless metrics are extensive. */
   readonly handlingSeconds: Histogram | undefined;
 }
 
 /** Counts of the traffic with one other member. */
 export interface PeerMetrics {
-  /** As the member said when it connected last; "" until then. */
+  /** The version that the peer reported when it last connected. It is empty until then. */
   serverVersion: string;
   active: number;
   /**
@@ -56,9 +56,9 @@ export interface SnapshotMetrics {
 export interface PrefixMetrics {
   /** `with(prefix, "live")` and `with(prefix, "history")`. */
   readonly bytes: LabelledNumbers;
-  /** `with(prefix)`. */
+  /** The label is the prefix. */
   readonly keys: LabelledNumbers;
-  /** Unix time in seconds; 0 = never. */
+  /** Unix time in seconds; 0 means never. */
   readonly measuredSeconds: number;
 }
 
@@ -71,7 +71,7 @@ const applyBounds = exponentialBounds(0.0001, 2, 20);
 const hashBounds = exponentialBounds(0.01, 2, 15);
 
 export interface MemberMetricsOptions {
-  /** Also measures how long gRPC calls take. */
+  /** If it is true, the durations of gRPC calls are measured too. */
   readonly extensive: boolean;
 }
 
@@ -99,7 +99,7 @@ export class MemberMetrics {
   isLeader = 0;
   isLearner = 0;
   leaderChanges = 0;
-  /** `with(reason)`. */
+  /** The label is the reason. */
   readonly learnerPromoteFailures: LabelledNumbers = new LabelledNumbers();
   learnerPromoteSuccesses = 0;
   heartbeatSendFailures = 0;
@@ -124,7 +124,7 @@ export class MemberMetrics {
   readonly requestSeconds: LabelledHistograms = new LabelledHistograms(diskBounds);
   /** `with("Put", "true", "v3")`: operation, success, version. */
   readonly applySeconds: LabelledHistograms = new LabelledHistograms(applyBounds);
-  /** `with("true")`: success. */
+  /** The label says whether the range succeeded, as in `with("true")`. */
   readonly rangeSeconds: LabelledHistograms = new LabelledHistograms(applyBounds);
   slowApplies = 0;
   /** `with(clientApiVersion, type)`; version `unknown` when the client sends none, type `unary` or `stream`. */
@@ -133,11 +133,11 @@ export class MemberMetrics {
   clientReceivedBytes = 0;
   /** `with(api, type)`: `watch` or `lease-keepalive`, `receive` or `send`. */
   readonly streamFailures: LabelledNumbers = new LabelledNumbers();
-  /** By path, e.g. `/etcdserverpb.KV/Put`. */
+  /** The methods are indexed by path, such as `/etcdserverpb.KV/Put`. */
   readonly grpcMethods: ReadonlyMap<string, GrpcMethodMetrics>;
 
   // Pressure of clients.
-  /** By limit. */
+  /** The label is the limit. */
   readonly clientLimitsReached: LabelledNumbers = new LabelledNumbers();
   readonly queues: QueueMetrics = new QueueMetrics();
   connectionsDismissed = 0;
@@ -157,7 +157,7 @@ export class MemberMetrics {
   dataConfirmed = 0;
   dataDisputed = 0;
   autoCompactionEnabled = 0;
-  /** By action. */
+  /** The label is the action. */
   readonly autoMaintenance: LabelledNumbers = new LabelledNumbers();
   checksumFailures = 0;
   /** `blocked` is 1 while no peer is able to send a copy. */
@@ -167,11 +167,14 @@ export class MemberMetrics {
     clusterSize: 0,
     steps: new LabelledNumbers(),
   };
-  /** Of the background check of all rows. Unix time in seconds. */
+  /** Describes the background check of all rows. The time is in Unix seconds. */
   readonly scrub = { bytes: 0, lastCompletedSeconds: 0 };
-  /** Of the backups that the member takes. Unix time in seconds; what the directory has. */
+  /** Describes the backups that the member takes. The time is in Unix seconds, and `bytes` is what the directory holds. */
   readonly backup = { lastSuccessSeconds: 0, revision: 0, bytes: 0, failures: 0, lagSeconds: 0 };
-  /** For the cluster report; undefined when the member takes no backups. `isFailing` is of the last scheduled one. */
+  /**
+   * The cluster report shows this. It is undefined when the member takes no backups. `isFailing` refers to the last
+   * scheduled one.
+   */
   backupState: Pick<BackupView, "kind" | "isFailing" | "obstacle" | "settings"> | undefined;
   /** The largest, as they were measured last. */
   prefixes: PrefixMetrics = { bytes: new LabelledNumbers(), keys: new LabelledNumbers(), measuredSeconds: 0 };

@@ -1,7 +1,7 @@
 import { exponentialBounds } from "./histogram.js";
 import { LabelledHistograms, LabelledNumbers } from "./labelled.js";
 
-/** By the name of the queue; see scheduler/limits.ts. */
+/** Each series is labelled with the name of its queue; see scheduler/limits.ts. */
 export class QueueMetrics {
   readonly depth: LabelledNumbers = new LabelledNumbers();
   readonly rejections: LabelledNumbers = new LabelledNumbers();

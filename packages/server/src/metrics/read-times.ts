@@ -52,7 +52,7 @@ export class ReadTimes {
     return this.#requestMs;
   }
 
-  /** When the read that was timed last began. */
+  /** Returns the start time of the last read that was timed. */
   get beganMs(): number {
     return this.#beganMs;
   }

@@ -7,7 +7,7 @@ import type { Cell } from "../metrics/labelled.js";
 import type { GrpcMethodMetrics, MemberMetrics } from "../metrics/member-metrics.js";
 import { type CallListener, CallListeners } from "./telemetry/call-listeners.js";
 
-/** Milliseconds, monotonic. */
+/** Returns the monotonic time in milliseconds. */
 export type Now = () => number;
 
 /**

@@ -113,7 +113,7 @@ interface Collected {
 }
 
 interface Sample {
-  /** When it differs from the family's. */
+  /** It is set only if the name differs from the family's. */
   readonly metricName?: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;

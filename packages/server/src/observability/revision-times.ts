@@ -4,14 +4,14 @@ import type { Timestamp } from "@etcd-ts/api/backuppb";
 
 export interface RevisionTime {
   readonly revision: number;
-  /** By the member's clock. It is normally at most a second late. */
+  /** The time is taken from the member's clock. It is normally at most a second late. */
   readonly timeMs: number;
   /** The revision is older than the journal, and may have been applied at any time before. */
   readonly isUpperBound: boolean;
 }
 
 export interface JournalTimes {
-  /** Oldest first. */
+  /** The timestamps are sorted oldest first. */
   readonly timestamps: readonly Timestamp[];
   readonly end: { readonly revision: number };
 }

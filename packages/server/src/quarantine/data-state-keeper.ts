@@ -21,7 +21,7 @@ import type { CopySource, Standing } from "./data-state.js";
 type KeeperEnv = Pick<Env, "clock" | "disk" | "logger">;
 
 export interface RecordedDatabase {
-  /** Undefined for a placeholder, of which nothing is stored. */
+  /** It is undefined for a placeholder, of which nothing is stored. */
   readonly directory: string | undefined;
   readonly record: DataRecord;
 }
@@ -143,7 +143,7 @@ export class DataStateKeeper {
   }
 
   /**
-   * To be awaited before the data are copied to the member `id`; resolves with what that member is told. The sender
+   * Await this before the data are copied to the member `id`. It resolves with what that member is told. The sender
    * remembers the copy too, because Go etcd and earlier releases do not.
    */
   async copyingTo(id: bigint): Promise<Standing> {

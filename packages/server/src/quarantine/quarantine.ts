@@ -94,7 +94,7 @@ export class Quarantine {
     return !this.#isWithoutDatabase && membership.voters().every(({ id }) => id === memberId);
   }
 
-  /** Undefined while there is nothing to repair. */
+  /** It is undefined while there is nothing to repair. */
   get repairState(): RepairState | undefined {
     return this.#repairState;
   }
@@ -162,7 +162,7 @@ export class Quarantine {
     this.update();
   }
 
-  /** To be called at the start, and whenever the alarms may have changed. */
+  /** Call this at the start, and whenever the alarms may have changed. */
   update(): void {
     const { clock, logger } = this.#ports;
     this.#ports.avoidLeadership?.(!this.may("lead") && !this.isOnlyVoter && !this.#servesIntactRows);

@@ -1,4 +1,4 @@
-/** By how much a write can let the live keys under each limited prefix grow. */
+/** Computes by how much a write can let the live keys under each limited prefix grow. */
 
 import { latin1FromBytes } from "@etcd-ts/api";
 import type { RequestOp } from "@etcd-ts/api/etcdserverpb";
@@ -8,7 +8,7 @@ import type { Amount, PrefixUsage } from "./prefix-usage.js";
 /** Sizes are those of the key and its value. */
 export interface Put {
   readonly size: number;
-  /** Undefined when the key is not live. */
+  /** It is undefined when the key is not live. */
   readonly present: number | undefined;
 }
 
@@ -18,7 +18,10 @@ export interface Growth extends Amount {
   readonly puts: ReadonlyMap<string, Put>;
 }
 
-/** By prefix. Of a transaction's two branches the larger counts; deletions and shrinking values count as nothing. */
+/**
+ * Computes the growth of each prefix. The larger branch of a transaction counts, and deletions and shrinking values
+ * count as nothing.
+ */
 export function* growthTask(
   op: RequestOp,
   usage: PrefixUsage,

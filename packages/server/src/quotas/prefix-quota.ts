@@ -9,7 +9,7 @@ import type { Violations } from "./violations.js";
 
 export class PrefixQuota {
   readonly rule: PrefixQuotaRule;
-  /** As a latin1 string. */
+  /** The prefix is held as a latin1 string. */
   readonly prefix: string;
   readonly violations: Violations;
   readonly reservations: Reservations = new Reservations();

@@ -30,7 +30,7 @@ interface Change {
   readonly key: string;
   readonly main: number;
   readonly isNew: boolean;
-  /** Undefined for a deletion. */
+  /** It is undefined for a deletion. */
   readonly size: number | undefined;
 }
 

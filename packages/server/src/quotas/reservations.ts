@@ -34,7 +34,7 @@ export class Reservations {
   readonly #keys = new Map<string, PendingKey>();
   readonly #byKey: Amount = { keys: 0, bytes: 0 };
   readonly #byWrite: Amount = { keys: 0, bytes: 0 };
-  /** Of settled writes that the count may not include yet. */
+  /** The amount of settled writes that the count may not include yet. */
   #uncounted: Amount = { keys: 0, bytes: 0 };
 
   /** What is reserved; with `growth`, what would be once that is added. */

@@ -19,7 +19,7 @@ const interval = { lo: quotaKeyPrefix, hi: `${quotaKeyPrefix.slice(0, -1)}0`, po
 export class RuleTable {
   readonly #mvcc: Pick<Mvcc, "currentRevision" | "view">;
   #checkedRevision = 0;
-  /** By key, with the revision at which each was written. */
+  /** Holds the rules by key, with the revision at which each was written. */
   #rules = new Map<string, { readonly revision: number; readonly stored: StoredRule }>();
 
   constructor(mvcc: Pick<Mvcc, "currentRevision" | "view">) {

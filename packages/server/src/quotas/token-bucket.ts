@@ -10,7 +10,7 @@ export class TokenBucket {
     this.#updatedMs = nowMs;
   }
 
-  /** Milliseconds until there is a token; 0 if there is one. */
+  /** Returns the milliseconds until there is a token; 0 if there is one. */
   waitMs(nowMs: number): number {
     const earned = (Math.max(0, nowMs - this.#updatedMs) * this.#perSecond) / 1000;
     this.#tokens = Math.min(this.#perSecond, this.#tokens + earned);

@@ -24,7 +24,7 @@ export class WatchStreams {
     return open;
   }
 
-  /** To be called when the stream may have gained or lost watchers, or was closed. */
+  /** Call this when the stream may have gained or lost watchers, or was closed. */
   update(open: OpenStream): void {
     const { stream, user, counted } = open;
     if (stream.isClosed) this.#streams.delete(open);

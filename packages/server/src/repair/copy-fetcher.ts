@@ -51,7 +51,7 @@ interface Awaited extends WantedCopy {
   readonly token: string;
   readonly save: SaveCopy;
   readonly patience: Patience;
-  /** Set when the copy begins to arrive; never rejects. */
+  /** It is set when the copy begins to arrive; never rejects. */
   result: Promise<Fetched> | undefined;
 }
 

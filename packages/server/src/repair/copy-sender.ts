@@ -81,7 +81,7 @@ export class CopySender {
       .finally(() => this.#serving.delete(to.id));
   }
 
-  /** False when this member is behind. The image checks every row before its last byte leaves. */
+  /** Resolves with false when this member is behind. The image checks every row before its last byte leaves. */
   async #serve(to: RepairPeer, token: string, indexMin: number, request: ServedRequest): Promise<boolean> {
     const { clock, digest, local, logger, network, silenceMsMax } = this.#ports;
     const member = this.#member;

@@ -57,7 +57,7 @@ export function senderOf({ headers }: ServedRequest, local: LocalIdentity): bigi
   return sender === local.memberId ? undefined : sender;
 }
 
-/** Undefined unless the header is a whole number. */
+/** Returns undefined unless the header is a whole number. */
 export function numberIn({ headers }: ServedRequest, name: string): number | undefined {
   const text = headers[name] ?? "";
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined;

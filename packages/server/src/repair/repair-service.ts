@@ -24,7 +24,7 @@ import { Repairer } from "./repairer.js";
 
 export interface RepairServiceOptions extends ProtocolPorts {
   readonly member: Member;
-  /** Set when the member has started without its database: the other members that its log names. */
+  /** It is set when the member has started without its database: the other members that its log names. */
   readonly peerIds: readonly bigint[] | undefined;
   /** Has the Raft transport connect to a member. */
   connect(peer: RepairPeer): void;

@@ -69,7 +69,7 @@ export class Repairer {
     this.#member = ports.member;
   }
 
-  /** To be called once the member runs. */
+  /** Call this once the member runs. */
   start(): void {
     this.#member.quarantine.onFinding = () => this.#member.clock.defer(() => this.#begin());
     this.#begin();
@@ -172,7 +172,7 @@ export class Repairer {
     return [...followers.slice(first), ...followers.slice(0, first), ...peers.filter(({ id }) => id === leader)];
   }
 
-  /** Undefined when the copy was installed. */
+  /** Resolves with undefined when the copy was installed. */
   async #repairFrom(
     peer: RepairPeer,
     { needsConfirmed }: Pick<WantedCopy, "needsConfirmed">,

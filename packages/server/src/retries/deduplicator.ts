@@ -32,7 +32,7 @@ export interface DeduplicatorPorts {
 /** An entry with an id, as those who wait for the same id see it. */
 export interface AppliedWrite {
   readonly id: WriteId;
-  /** Undefined when only `result` can be handed on. */
+  /** It is undefined when only `result` can be handed on. */
   readonly outcome: Outcome | undefined;
   readonly result: WriteResult;
 }
@@ -67,7 +67,10 @@ export class Deduplicator {
     return this.#applying?.name;
   }
 
-  /** Before an entry is applied. Returns what its ranges may cost if only the record needs them; undefined without an id. */
+  /**
+   * Call this before an entry is applied. It returns what the entry's ranges may cost if only the record needs them, or
+   * undefined for an entry without an id.
+   */
   begin(entry: Entry): Budget | undefined {
     this.#applying = writeIdOf(entry);
     if (this.#applying === undefined) return undefined;
@@ -97,7 +100,7 @@ export class Deduplicator {
     return conflict === undefined ? record : { ...conflict, index: 0 };
   }
 
-  /** On the leader: whether a proposal is new, has an entry that is not applied yet, or gets a response without one. */
+  /** Tells the leader whether a proposal is new, has an entry that is not applied yet, or gets a response without one. */
   check(id: WriteId): "new" | "unapplied" | Repeat {
     const recorded = this.recorded(id);
     if (recorded !== undefined) return recorded;

@@ -43,7 +43,7 @@ export function repeatMessage(envelope: Envelope, term: number, requestId: bigin
   return createMessage({ type: repeatType, ...envelope, logTerm: term, context });
 }
 
-/** Undefined for a message that cannot be read. */
+/** Returns undefined for a message that cannot be read. */
 export function repeatIn({ context = emptyBytes }: Message): { requestId: bigint; repeat: Repeat } | undefined {
   try {
     const { requestId, index, revision, fields, code, message } = decodeRepeat(context.slice());

@@ -50,7 +50,7 @@ export const refusedEarlier: WriteResult = failure(
 const tokenRefusals: ReadonlySet<Reason> = new Set(["authOldRevision", "invalidAuthToken", "userEmpty"]);
 const revisionOnly: HeaderParts = { beforeRevision: emptyBytes, afterRevision: emptyBytes };
 
-/** Undefined for an outcome that is not recorded, because the request may be sent again. */
+/** Returns undefined for an outcome that is not recorded, because the request may be sent again. */
 export function resultOf(outcome: Outcome): WriteResult | undefined {
   switch (outcome.kind) {
     case "refused":

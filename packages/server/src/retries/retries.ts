@@ -71,7 +71,7 @@ export class Retries {
     return this.#deduplicator.recorded(id);
   }
 
-  /** On the leader: the proposals of a member, which may be this one, that are to be appended. */
+  /** The leader calls this with the proposals of any member, itself included. It returns those that are to be appended. */
   screen<Proposal extends Pick<Entry, "data">>(from: bigint, proposals: readonly Proposal[]): readonly Proposal[] {
     const { memberId, raft } = this.#parts;
     return screenProposals(this.#deduplicator, proposals, (requestId, repeat) => {

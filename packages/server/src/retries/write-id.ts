@@ -6,7 +6,7 @@ import { decodeWriteId, encodeWriteId, sizeWriteId, type WriteId } from "@etcd-t
 /** Field 20,000 with a length. The requests of etcd have numbers below 10,000. */
 const tag = [0x82, 0xe2, 0x09] as const;
 
-/** Bytes that the id adds to an entry. */
+/** Returns the bytes that the id adds to an entry. */
 export function sizeInEntry(id: WriteId): number {
   return tag.length + sizeLengthPrefixed(sizeWriteId(id));
 }
@@ -21,7 +21,7 @@ export function hasWriteId({ data }: { readonly data: Uint8Array | undefined }):
   return data !== undefined && data[0] === tag[0] && data[1] === tag[1] && data[2] === tag[2];
 }
 
-/** Undefined for an entry without an id, and for an id that cannot be read: apply does not depend on it. */
+/** Returns undefined for an entry without an id, and for an id that cannot be read: apply does not depend on it. */
 export function writeIdOf(entry: { readonly data: Uint8Array | undefined }): WriteId | undefined {
   if (!hasWriteId(entry)) return undefined;
   const data = entry.data as Uint8Array;

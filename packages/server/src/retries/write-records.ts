@@ -19,7 +19,7 @@ export interface WriteRecord extends WriteResult {
 interface Stored extends WriteRecord {
   readonly name: string;
   readonly hasPosition: boolean;
-  /** Monotonic, and whole, so that it needs no heap number. */
+  /** The monotonic time in whole seconds, so that V8 needs no heap number for it. */
   readonly seconds: number;
   readonly flow: FlowRecords;
   older: Stored | undefined;
@@ -106,7 +106,7 @@ export class WriteRecords {
     return this.bytes > this.#bytesMax ? this.#evict() : 0;
   }
 
-  /** To be called at every tick. */
+  /** Call this at every tick. */
   expire(nowMs: number): void {
     let left = expiredPerCallMax;
     for (const record of this.#records.values()) {

@@ -32,7 +32,7 @@ export interface AdmittingMember {
   readonly metrics: MemberMetrics;
   readonly authentication: Pick<Authentication, "callerOf" | "learn" | "permissions">;
   readonly requests: Pick<Requests, "refusalTo">;
-  /** 0n while none is known. */
+  /** It is 0n while no leader is known. */
   readonly leader: bigint;
   /** Whether the next leader is being elected right now, so that a request can wait for it. */
   readonly isChangingLeader?: boolean;
@@ -138,7 +138,7 @@ export class Admission {
   }
 
   #refusal(context: Context, rule: Rule | undefined, request: Uint8Array | undefined): Refusal | undefined {
-    // Also for the member's own calls: it takes its backups through them.
+    // This also applies to the member's own calls, because it takes its backups through them.
     if (isQuarantined(this.#member.quarantine, context.call.path)) return "corrupt";
     if (rule === undefined) return undefined;
     const { learner, access } = rule;
@@ -153,7 +153,7 @@ export class Admission {
 const ignored: StreamReceiver = { onMessage: () => {}, onHalfClose: () => {} };
 
 /**
- * False when the caller cannot be identified synchronously. The member's own client was admitted before (`rule`
+ * Returns false when the caller cannot be identified synchronously. The member's own client was admitted before (`rule`
  * undefined).
  */
 function isKnown(context: Context, rule: Rule | undefined): boolean {

@@ -8,7 +8,7 @@ const reservedFiles = 150;
 const memoryPerConnectionBytes = 64 * 1024;
 
 export interface ConnectionResources {
-  /** 0 where the system reports none. */
+  /** It is 0 where the system reports none. */
   readonly fileLimit: number;
   readonly memoryBytes: number;
   /** The operator's limit, unless it is 0. It replaces the one by memory, but the process still keeps its own files. */

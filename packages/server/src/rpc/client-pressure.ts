@@ -89,7 +89,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
     this.#log.reached(limit, { "remote-addr": call.peer.address, method: call.path, error: message });
   }
 
-  /** For a request that did not become a call. */
+  /** Reports a limit that a request reached before it became a call. */
   reportLimit(limit: ClientLimit, address?: string): void {
     this.#log.reached(limit, address === undefined ? {} : { "remote-addr": address });
   }
@@ -106,7 +106,7 @@ export class ClientPressure implements PlacesObserver, ResponseBudget {
     this.#log.reached(limit, { endpoint: "peer", "remote-ip": address });
   }
 
-  /** For a scrape. */
+  /** Updates the metrics before a scrape. */
   refreshMetrics(): void {
     this.#metrics.answerBytesHeld = this.responseGate.heldBytes;
   }

@@ -15,7 +15,7 @@ import { internalError, statusOf } from "./status.js";
 export interface ContextMember {
   readonly authentication: Pick<Authentication, "callerOf" | "permissions">;
   readonly logger: Logger;
-  /** Absent where nobody can leave responses unread. */
+  /** It is absent where nobody can leave responses unread. */
   readonly room?: ResponseBudget | undefined;
 }
 

@@ -64,7 +64,7 @@ export function electionServices(client: OwnClient): Handlers {
   ]);
 }
 
-/** Who only looks needs no lease. */
+/** A caller that only observes an election needs no lease. */
 function onlooker(client: EtcdClient): LeaseHolder {
   return { client, leaseId: 0n };
 }

@@ -130,7 +130,7 @@ function txn(member: KvMember, context: Context, bytes: Uint8Array, options: KvS
   } else writeTxn(member, context, { request: decoded.message, bytes: decoded.bytes, refusal }, undefined);
 }
 
-/** `bytes` are owned. */
+/** Takes ownership of `bytes`. */
 function largeTxn(member: KvMember, context: Context, bytes: Uint8Array, options: KvServiceOptions): void {
   const check = startTxnCheck(bytes, options.maxTxnOps, options.inspectLargeTxn?.bind(undefined, context));
   member.requests.checkInSlices(context, check, bytes.length, (checked) => {
@@ -188,7 +188,8 @@ function respondTxn(member: KvMember, context: Context, result: TxnResult): void
   member.onTxnRan?.(call, result.succeeded);
   const header = member.headers.parts;
   const sizeBytes = sizeTxnResponse(header, result);
-  // Not left to the transport: a call within the process has no limit, and would be given ranges that were not read.
+  // This check is not left to the transport: a call within the process has no limit, and would be given ranges that
+  // were not read.
   if (sizeBytes > answerBytesMax) {
     const refusal: LimitStatus = { ...tooLargeToSend(sizeBytes, answerBytesMax), limit: "response-size" };
     return context.refuse(refusal);

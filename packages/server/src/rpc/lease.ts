@@ -53,7 +53,7 @@ export function leaseServices(member: LeaseMember): Handlers {
           return respond({ header, id: request.id, ttl: -1 });
         }
         const { ttl, grantedTtl, keys } = result;
-        // Whoever may not read a key must not learn its name.
+        // A user who may not read a key must not learn its name.
         member.requests.whenKeysAllowed(context, "read", { keys }, () => {
           respondList(member.scheduler.queues.bulk, context.call, lease.leaseTimeToLive.response, {
             head: { header, id: request.id, ttl, grantedTtl },

@@ -27,7 +27,7 @@ export function respondWith<M, Init>(call: ServerCall, codec: MessageCodec<M, In
   call.respond(codec.size(response), (target, offset) => void codec.encode(response, target, offset));
 }
 
-/** False as `ServerCall.send`. */
+/** Returns the result of `ServerCall.send`. */
 export function sendWith<M, Init>(call: ServerCall, codec: MessageCodec<M, Init>, response: Init): boolean {
   return call.send(codec.size(response), (target, offset) => void codec.encode(response, target, offset));
 }

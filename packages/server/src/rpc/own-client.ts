@@ -55,7 +55,7 @@ function endingWatches(connection: Connection): Connection {
 
 /** A name is also held as a prefix, as the end of its range and as a key. */
 const copiesOfRequest = 4;
-/** Seconds of a lease that is granted because the caller named none; nobody renews it. */
+/** A caller that names no lease gets one with this TTL, in seconds. Nobody renews it. */
 const sessionTtl = 60;
 /** Names under which a token arrives over gRPC and HTTP. Source: etcd api/v3rpc/rpctypes/metadatafields.go. */
 const tokenNames: ReadonlySet<string> = new Set(["token", "authorization"]);

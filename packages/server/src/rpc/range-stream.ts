@@ -23,7 +23,7 @@ import type { KvMember } from "./kv-member.js";
 import { decodeRequest, type Handler } from "./method.js";
 
 const firstChunkLimit = 10;
-/** RangeStreamResponse.range_response. */
+/** The tag of the field RangeStreamResponse.range_response. */
 const rangeResponseTag = 0x0a;
 
 export function rangeStream(member: KvMember, options: { readonly maxRequestBytes: number }): [string, Handler] {

@@ -59,7 +59,7 @@ class Get implements ShortRead<RangeResult> {
   readonly isSerializable: boolean;
   readonly #member: KvMember;
   readonly #context: Context;
-  /** latin1. */
+  /** The key is held as a latin1 string. */
   readonly #key: string;
   readonly #revision: number;
 

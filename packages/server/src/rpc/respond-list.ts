@@ -14,7 +14,7 @@ const partItems = 1024;
 export interface ListResponse<Init, Item> {
   /** The response without the list. */
   readonly head: Init;
-  /** Or what gathers them in slices. */
+  /** The items, or a function that gathers them in slices. */
   readonly items: readonly Item[] | ((budget: Budget) => Task<readonly Item[]>);
   /** A response with some of the items and nothing else. */
   readonly partOf: (items: readonly Item[]) => Init;

@@ -14,8 +14,8 @@ export interface Rule {
    */
   readonly learner: "serves" | "refuses" | "serializable";
   /**
-   * Who may call it while authentication is on: anybody, whoever says who he is, root alone; or it depends on what the
-   * request touches, which is judged when that is read or when the entry is applied.
+   * Says who may call the method while authentication is on: anybody, any authenticated user, or only root. With
+   * "judged" it depends on what the request touches, which is checked at the read or when the entry is applied.
    */
   readonly access: "anybody" | "user" | "root" | "judged";
 }
@@ -27,7 +27,7 @@ const judged: Rule = { learner: "refuses", access: "judged" };
 const users: Rule = { learner: "refuses", access: "user" };
 const root: Rule = { learner: "refuses", access: "root" };
 
-/** By service and method, as `@etcd-ts/api` names them. */
+/** The rules are indexed by service and method, as `@etcd-ts/api` names them. */
 const rules: { readonly [Name in keyof Services]: { readonly [Method in keyof Services[Name]]: Rule } } = {
   auth: {
     authEnable: root,
@@ -116,7 +116,7 @@ const rulesByPath: ReadonlyMap<string, Rule> = new Map(
   }),
 );
 
-/** Undefined for what is not etcd's own: whoever may connect may call it. */
+/** Returns undefined for a method that is not etcd's own. Any client that may connect may call such a method. */
 export function ruleOf(path: string): Rule | undefined {
   return rulesByPath.get(path);
 }

@@ -49,7 +49,7 @@ async function sendAndLog(
   logger.log("info", "successfully sent database snapshot to client", { ...fields, took });
 }
 
-/** False when the client went away before the end. */
+/** Resolves with false when the client went away before the end. */
 async function sendImage(call: ServerCall, image: DatabaseImage, sum: Sha256): Promise<boolean> {
   const version = image.storageVersion;
   const room = new Room(call);
@@ -82,7 +82,7 @@ class Room {
     call.onCancel(wake);
   }
 
-  /** To be called when `send` has returned false, at once. */
+  /** Call this immediately after `send` has returned false. */
   wait(): Promise<void> {
     return new Promise((resolve) => {
       this.#resolve = resolve;

@@ -12,7 +12,7 @@ import { maintenanceServices } from "./maintenance.js";
 import { ownClient } from "./own-client.js";
 import { watchServices } from "./watch.js";
 
-/** For who owns the member: the program that has embedded it, and the member itself. */
+/** Creates a client for the member itself, or for the program that embeds it. */
 export function trustedOwnClient(member: Member, config: MemberConfig): EtcdClient {
   const { clock, logger, metrics, requests, electionTimeoutMs, authentication, quarantine } = member;
   const owner = {

@@ -23,7 +23,7 @@ import { countStreamFailure, malformedStream } from "./stream-failures.js";
 
 export interface WatchServiceOptions {
   readonly maxRequestBytes: number;
-  /** 0 = the default. */
+  /** With 0, the default interval applies. */
   readonly progressNotifyMs: number;
   readonly quotas?: Quotas | undefined;
   readonly audit?: Pick<AuditLog, "watchHandled"> | undefined;

@@ -1,6 +1,6 @@
 /**
- * Which damage an operator may accept: that in the value of a key. Anything else would change which keys exist, when
- * they expire, who may use them, or who is a member.
+ * Decides which damage an operator may accept: that in the value of a key. Anything else would change which keys exist,
+ * when they expire, who may use them, or who is a member.
  */
 
 import { compareBytes, latin1FromBytes, messageBytes } from "@etcd-ts/api";
@@ -61,7 +61,7 @@ function beyondValue({ key }: StoredRow): string {
   return `${describeRow(keyTable, key)} is damaged in more than its value`;
 }
 
-/** Undefined when no member writes a record in this form, as with an unknown field in place of the lease. */
+/** Returns undefined when no member writes a record in this form, as with an unknown field in place of the lease. */
 function leaseIn({ value }: StoredRow): bigint | undefined {
   try {
     const record = decodeKeyValue(value);

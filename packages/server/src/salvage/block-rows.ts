@@ -31,7 +31,7 @@ interface Candidate {
   read(): Uint8Array;
 }
 
-/** Undefined when the file has no root. `isOutdated`: the root is lost, and the latest one in the file stands in. */
+/** Returns undefined when the file has no root. `isOutdated`: the root is lost, and the latest one in the file stands in. */
 export function openBlockRows(file: RawFile, codec: Codec): { rows: StoredRows; isOutdated: boolean } | undefined {
   const stored = file.get("root", rootKey) ?? emptyBytes;
   const corrected = (): Uint8Array | undefined =>
@@ -59,7 +59,7 @@ class BlockRows implements StoredRows {
   readonly #file: RawFile;
   readonly #codec: Codec;
   readonly #root: Root;
-  /** By id: how to read a block that was not in its place; undefined when it is lost. */
+  /** Maps the id of a block that was not in its place to a function that reads it, or to undefined if the block is lost. */
   readonly #searched = new Map<number, (() => Uint8Array) | undefined>();
   #strays: readonly Candidate[] | undefined;
   #orphans: readonly Candidate[] | undefined;
@@ -179,7 +179,7 @@ class BlockRows implements StoredRows {
   }
 }
 
-/** None when the value cannot be a block. */
+/** Returns no candidate when the value cannot be a block. */
 function candidateOf({ read }: Pick<StrayValue, "read">): readonly Candidate[] {
   const block = new Block(read());
   const firstKey = block.key(0);

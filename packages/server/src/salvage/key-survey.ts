@@ -44,7 +44,7 @@ export class KeySurvey {
   readonly uncertain: Map<string, string> = new Map();
   /** Every key whose last row is at or below this revision is uncertain. */
   doubt: { readonly main: number; readonly reason: string } | undefined;
-  /** Of the last row. */
+  /** The revision of the last row. */
   last: Revision = { main: 0, sub: 0 };
   readonly #index = new KeyIndex();
   /** Keys that were deleted by a lost row. */
@@ -276,7 +276,7 @@ export function lostPutNamed(key: string, { main, sub, isNameInDoubt }: LostPut)
   return [...keyNamed(key), `: the row of revision ${main}.${sub} is damaged${isNameInDoubt ? nameCaveat : ""}`];
 }
 
-/** Undefined when the row is damaged. */
+/** Returns undefined when the row is damaged. */
 function recordIn({ key, value, isDamaged }: StoredRow): StoredRecord | undefined {
   if (isDamaged) return undefined;
   try {

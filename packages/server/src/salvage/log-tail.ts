@@ -10,7 +10,7 @@ import { type ParsedRecord, RecordType } from "../storage/wal/record.js";
 
 export interface Position {
   readonly index: number;
-  /** 0 when it is not known. */
+  /** It is 0 when it is not known. */
   readonly term: number;
 }
 
@@ -18,7 +18,7 @@ export class LogTail {
   metadata: Uint8Array | undefined;
   /** Why the log cannot be read to its end. */
   fault: string | undefined;
-  /** Its last write is incomplete: a crash has torn it, or it was damaged later. */
+  /** It is true if the log's last write is incomplete: a crash has torn it, or it was damaged later. */
   isTorn = false;
   /** The last snapshot record. The member's database had reached it. */
   mark: Position = { index: 0, term: 0 };

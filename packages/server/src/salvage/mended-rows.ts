@@ -21,7 +21,7 @@ import {
 } from "./stored-rows.js";
 
 export interface NamedRows {
-  /** For messages: its data directory. */
+  /** Messages name the source by this data directory. */
   readonly name: string;
   readonly rows: StoredRows;
 }
@@ -35,7 +35,7 @@ export class MendedRows {
   readonly #others: readonly NamedRows[];
   readonly #crc32c: Codec["crc32c"];
   readonly #report: Report;
-  /** By table and key, so that a table can be read again without searching and reporting again. */
+  /** Values are kept by table and key, so that a table can be read again without searching and reporting again. */
   readonly #values = new Map<string, Uint8Array | undefined>();
   readonly #listings = new Map<string, Listing | undefined>();
 
@@ -61,7 +61,7 @@ export class MendedRows {
     }
   }
 
-  /** For rows without a checksum: the directory that has other bytes under this key, if there is one. */
+  /** Returns the directory that has other bytes under this key, if there is one. It is used for rows without a checksum. */
   contradictedBy(table: number, { key, value }: StoredRow): string | undefined {
     const checksum = rowChecksum(this.#crc32c, key, value);
     return this.#others.find(({ rows }) => {

@@ -109,7 +109,7 @@ export async function rebuild(
     });
     database.refresh();
     const commits = { commitIntervalMs: limits.backendBatchIntervalMs, commitOperations: limits.backendBatchLimit };
-    // Whoever waits for a commit hears of its failure.
+    // A failed commit is reported to the caller that awaits it.
     const backend = new BufferedBackend({ clock, digest, database, ...commits, onFailure: () => undefined });
     const state = restoreState(env, { ...source.config, quotaBackendBytes: -1 }, { backend, assigned: undefined });
     const flaws = {

@@ -18,9 +18,9 @@ import { replay, reportUnapplied } from "./replay.js";
 import { openSource, type SalvageEnv, type Source } from "./source.js";
 
 export interface SalvageOptions {
-  /** Their order does not matter. */
+  /** The order of the directories does not matter. */
   readonly directories: readonly MemberConfig[];
-  /** The snapshot. */
+  /** The snapshot is written to this path. */
   readonly file: string;
   /** Exists and is empty. It gets a database of the live keys. */
   readonly scratchDirectory: string;

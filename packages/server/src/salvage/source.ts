@@ -40,7 +40,7 @@ export function clusterIdOf(metadata: Uint8Array): string {
   return decodeMetadata(metadata).clusterId.toString(16);
 }
 
-/** Undefined when not even the list of its tables or its root can be found. */
+/** Returns undefined when not even the list of its tables or its root can be found. */
 export function storedRowsOf(file: RawFile, codec: Codec): { rows: StoredRows; isOutdated: boolean } | undefined {
   const isFormat1 = file.hasTable("key") || file.hasTable("meta");
   return isFormat1 ? { rows: new TableRows(file, codec.crc32c), isOutdated: false } : openBlockRows(file, codec);

@@ -8,7 +8,7 @@ export interface StoredRow {
   readonly kind: "row";
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Of the row as it was written; undefined when that is not known. */
+  /** The checksum that the row had when it was written, if that is known. */
   readonly checksum: number | undefined;
   /** The row is known not to match its checksum. */
   readonly isDamaged: boolean;
@@ -25,7 +25,7 @@ export interface Gap {
 }
 
 export interface StoredRows {
-  /** In order. A gap may reach beyond the bounds, but its remains do not. */
+  /** Yields rows and gaps in order. A gap may reach beyond the bounds, but its remains do not. */
   pieces(table: number, lo?: Uint8Array, hi?: Uint8Array): Iterable<StoredRow | Gap>;
 }
 

@@ -9,7 +9,7 @@ import type { RevocationList } from "./revocation-list.js";
 
 /** A certificate, as far as the rules look at it. */
 export interface ShownCertificate {
-  /** Undefined when the subject has none. */
+  /** It is undefined when the subject has none. */
   readonly commonName: string | undefined;
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
@@ -18,7 +18,7 @@ export interface ShownCertificate {
 }
 
 export interface CertificateRules {
-  /** Empty = any. Not both of these two. */
+  /** An empty list allows any name. At most one of the two lists may have entries. */
   readonly allowedCommonNames: readonly string[];
   readonly allowedHostnames: readonly string[];
 }

@@ -1,6 +1,6 @@
 /** TLS cipher suites by Go's names, which are IANA's, and by OpenSSL's. */
 
-/** Those of TLS 1.3. Naming them changes nothing: Go and so etcd always offers all three. */
+/** These are the suites of TLS 1.3. Naming them changes nothing, because Go, and so etcd, always offers all three. */
 const tls13: readonly string[] = ["TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"];
 
 /**

@@ -3,7 +3,7 @@
  * its own functions. Source: Go crypto/tls alert.go, handshake_server.go.
  */
 
-/** By OpenSSL's reason. */
+/** The texts are indexed by OpenSSL's reason. */
 const own: Readonly<Record<string, string>> = {
   "http request": "tls: first record does not look like a TLS handshake",
   "wrong version number": "tls: first record does not look like a TLS handshake",

@@ -173,7 +173,7 @@ export class SingleRangeBuilder extends RangeBuilder<string | null> {
     return (await this.exec()).count !== "0";
   }
 
-  /** The whole response. */
+  /** Sends the request, and resolves with the whole response. */
   exec(): Promise<IRangeResponse> {
     return this.kv.range(this.namespace.request(this.request), this.callOptions);
   }
@@ -207,7 +207,7 @@ export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
     return this.prefix("");
   }
 
-  /** At most so many keys; 0 = all. */
+  /** Returns at most this many keys; 0 means no limit. */
   limit(count: number): this {
     this.request.limit = Number.isFinite(count) ? count : 0;
     return this;
@@ -459,7 +459,7 @@ export class ComparatorBuilder {
     return this;
   }
 
-  /** Done otherwise. */
+  /** Adds the operations that run if a comparison fails. */
   else(...clauses: (IRequestOp | IOperation)[]): this {
     this.#failure = this.mapOperations(clauses);
     return this;

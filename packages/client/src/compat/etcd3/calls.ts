@@ -2,9 +2,9 @@
 
 import type { CallContext, Services } from "./gen/rpc.js";
 
-/** Of grpc-js's call options, the one that has a meaning here. */
+/** The deadline is the only one of grpc-js's call options that has an effect here. */
 export interface CallOptions {
-  /** When the call times out: a Date, or milliseconds since 1970. Default: never. */
+  /** The call times out at this Date, or at these milliseconds since 1970. By default it never does. */
   deadline?: Date | number | undefined;
 }
 
@@ -44,7 +44,7 @@ export interface IRequestStream<T> {
 /** A call with many messages both ways. */
 export interface IDuplexStream<T, R> extends IRequestStream<T>, IResponseStream<R> {}
 
-/** Milliseconds that a call has; undefined = for as long as it takes. */
+/** Returns a call's timeout in milliseconds, or undefined if it has none. */
 export function timeoutOf(
   own: CallOptions | undefined,
   defaults: CallOptionsFactory | undefined,

@@ -29,7 +29,7 @@ export class Etcd3 extends Namespace {
     this.cluster = new ClusterClient(this.pool);
   }
 
-  /** All roles. */
+  /** Lists all roles. */
   async getRoles(): Promise<Role[]> {
     return (await this.auth.roleList()).roles.map((role) => this.role(role));
   }
@@ -39,7 +39,7 @@ export class Etcd3 extends Namespace {
     return new Role(this.auth, name);
   }
 
-  /** All users. */
+  /** Lists all users. */
   async getUsers(): Promise<User[]> {
     return (await this.auth.userList()).users.map((user) => this.user(user));
   }

@@ -8,7 +8,7 @@ import { EtcdError as ClientError, grpcCodeNames } from "@etcd-ts/api";
 /** Marks errors that are expected to be transient. */
 export const RecoverableError: unique symbol = Symbol("RecoverableError");
 
-/** True for failures of the network or of a server that are expected to be transient. */
+/** Returns true for failures of the network or of a server that are expected to be transient. */
 export function isRecoverableError(error: Error): boolean {
   return RecoverableError in error;
 }
@@ -111,7 +111,7 @@ const byText: readonly (readonly [string, ErrorClass])[] = [
   ["etcdserver: requested lease not found", EtcdLeaseInvalidError],
 ];
 
-/** By gRPC's status codes, from 1 on. */
+/** Lists the error classes in the order of gRPC's status codes, starting at 1. */
 const byCode: readonly ErrorClass[] = [
   GRPCCancelledError,
   GRPCUnknownError,
@@ -151,7 +151,7 @@ export function castGrpcError(error: Error): Error {
   return cast;
 }
 
-/** As grpc-js names them: `INVALID_ARGUMENT`. */
+/** Returns grpc-js's name for a code, such as `INVALID_ARGUMENT`. */
 function codeName(code: number): string {
   if (code === 1) return "CANCELLED";
   return (grpcCodeNames[code] ?? "UNKNOWN").replace(/(?<=[a-z])[A-Z]/g, "_$&").toUpperCase();

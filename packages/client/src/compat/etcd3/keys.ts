@@ -4,7 +4,7 @@ import { prefixRangeEnd } from "@etcd-ts/api";
 import { toBytes } from "../../keys.js";
 
 export const emptyKey: Buffer = Buffer.alloc(0);
-/** As the end of a range: all keys from its start on. */
+/** A range that ends with this key includes all keys from its start on. */
 export const zeroKey: Buffer = Buffer.alloc(1);
 
 export function toBuffer(input: string | Buffer | number): Buffer {

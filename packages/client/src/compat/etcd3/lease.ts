@@ -104,7 +104,7 @@ export class Lease extends EventEmitter {
     return this.#watched(Promise.reject(new EtcdLeaseInvalidError(id)));
   }
 
-  /** True once the lease is known to be lost, or is no longer wanted. */
+  /** Returns true once the lease is known to be lost, or is no longer wanted. */
   revoked(): boolean {
     return this.#state === LeaseState.Revoked;
   }

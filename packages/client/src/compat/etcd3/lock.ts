@@ -25,7 +25,7 @@ export class Lock {
     this.#key = key;
   }
 
-  /** Seconds that others wait when this process is gone. Default 30. */
+  /** Sets how many seconds others wait when this process is gone. The default is 30. */
   ttl(seconds: number): this {
     if (this.#lease !== undefined) throw new Error("Cannot set a lock TTL after acquiring the lock");
     this.#ttl = seconds;

@@ -18,11 +18,11 @@ export interface IOptions {
   auth?: { username: string; password: string; callOptions?: CallOptionsFactory | undefined } | undefined;
   /** Options for every call. A call's own options take precedence. */
   defaultCallOptions?: CallOptionsFactory | undefined;
-  /** Milliseconds for one attempt to connect. Default 30 000. */
+  /** One attempt to connect may take this many milliseconds. Default 30 000. */
   dialTimeout?: number | undefined;
   /**
-   * Of grpc-js's channel options those in `channelOptions` below have an effect: sizes of messages, keepalive, the name in the server's
-   * certificate.
+   * Only the grpc-js options in `channelOptions` below have an effect: message sizes, keepalive, and the name in the
+   * server's certificate.
    */
   grpcOptions?: Readonly<Record<string, unknown>> | undefined;
   /**
@@ -72,7 +72,7 @@ const channelOptions = {
   keepaliveTimeoutMs: "grpc.keepalive_timeout_ms",
 } as const;
 
-/** Those that were given; −1, which is grpc-js's value for "no limit", is left out. */
+/** Returns the limits that were given. It leaves out −1, which is grpc-js's value for "no limit". */
 export function limitsOf({ grpcOptions = {} }: IOptions): Partial<Record<keyof typeof channelOptions, number>> {
   const given = Object.entries(channelOptions).map(([name, option]) => [name, grpcOptions[option]] as const);
   return Object.fromEntries(given.filter(([, value]) => typeof value === "number" && value >= 0));

@@ -34,7 +34,7 @@ export interface ISTMOptions {
   prefetch: string[];
   /** Default `SerializableSnapshot`. */
   isolation: Isolation;
-  /** For the commit. */
+  /** These options apply to the commit. */
   callOptions?: CallOptions | undefined;
 }
 
@@ -95,9 +95,9 @@ export class SoftwareTransaction {
 
 interface Write {
   readonly key: Buffer;
-  /** Absent: one key. */
+  /** It is undefined for a single key. */
   readonly end: Buffer | undefined;
-  /** undefined: deleted. */
+  /** It is undefined for a deletion. */
   readonly value: Buffer | undefined;
   readonly op: IRequestOp;
 }
@@ -114,7 +114,7 @@ const readOptions = [
 class Attempt implements KeyValueService {
   readonly #kv: KVClient;
   readonly #isolation: Isolation;
-  /** By the key as latin1. */
+  /** The reads are indexed by their key as a latin1 string. */
   readonly #reads: Map<string, { readonly key: Buffer; readonly response: Promise<IRangeResponse> }> = new Map();
   #writes: Write[] = [];
   /** The first read, whose revision is that of all others where they must be of one. */
@@ -155,7 +155,7 @@ class Attempt implements KeyValueService {
     return Promise.resolve({ deleted: "1", prev_kvs: [] } as unknown as IDeleteRangeResponse);
   }
 
-  /** False when there was a conflict. */
+  /** Resolves with false when there was a conflict. */
   async commit(options: CallOptions | undefined): Promise<boolean> {
     const transaction = new ComparatorBuilder(this.#kv, noPrefix).options(options);
     if (this.#isolation !== Isolation.ReadCommitted) {
@@ -187,7 +187,7 @@ class Attempt implements KeyValueService {
     return this.#first.then(({ header }) => this.#kv.range({ key, serializable: true, revision: header.revision }));
   }
 
-  /** In the place of earlier writes of the same key: a transaction may write a key only once. */
+  /** Replaces earlier writes of the same key, because a transaction may write a key only once. */
   #add(write: Write): void {
     if (write.end === undefined)
       this.#writes = this.#writes.filter(({ key, end }) => end !== undefined || !key.equals(write.key));

@@ -50,12 +50,12 @@ export class AuditLog implements CallListener {
     return audited;
   }
 
-  /** To be run before a large transaction is proposed or read. Until then its line has only its beginning. */
+  /** Run this before a large transaction is proposed or read. Until then its line has only its beginning. */
   *txnDecoded(call: ServerCall, request: TxnRequest, budget: Budget): Task<void> {
     this.#calls.get(call)?.setRequest(yield* txnJsonTask(request, budget));
   }
 
-  /** To be called before the transaction's response is sent. */
+  /** Call this before the transaction's response is sent. */
   txnRan(call: ServerCall, succeeded: boolean): void {
     this.#calls.get(call)?.txnRan(succeeded);
   }
@@ -144,7 +144,7 @@ function timeText(wallMs: number): string {
 const putSpans = new PutRequestSpans();
 const rangeSpans = new RangeRequestSpans();
 
-/** As `shownMessage` has it; what comes most is not decoded for that. */
+/** Returns the JSON of what `shownMessage` shows. The most frequent requests are scanned instead of decoded. */
 export function requestJson({ path, request }: AnyMethod, message: Uint8Array): string {
   try {
     if (path === kv.put.path) {

@@ -16,7 +16,7 @@ export interface CallRecord {
 
 export interface CallListener {
   hears(method: AnyMethod): boolean;
-  /** Undefined: this call is of no interest. */
+  /** Returns undefined if the listener ignores this call. */
   begin(call: ServerCall, method: AnyMethod): CallRecord | undefined;
 }
 

@@ -13,16 +13,16 @@ import type { Budget, Task } from "@etcd-ts/store";
 export type Shown = { readonly [name: string]: ShownValue };
 export type ShownValue = string | number | boolean | Shown | readonly ShownValue[];
 
-/** Left out altogether. */
+/** Fields with these names are never shown. */
 const secretNames: ReadonlySet<string> = new Set(["password", "hashedPassword", "simple_token", "token"]);
-/** Bytes of a key that are shown; keys may be megabytes. */
+/** Only this many bytes of a key are shown, because a key may have megabytes. */
 const keyBytesMax = 1024;
 /** Operations of a transaction, and the like. */
 const itemsMax = 128;
-/** Of all lists of a summary together: what a transaction without nested ones may have. Nested, they hold 100 000. */
+/** Limits the items in all lists of a summary to what a flat transaction may have. Nested transactions can hold 100 000. */
 const summaryItemsMax = 3 * itemsMax;
 
-/** Of the store's work, for showing one operation. */
+/** Showing one operation costs this many of the store's units of work. */
 const itemUnits = 3;
 
 /** How many items of lists may still be shown. */

@@ -24,10 +24,10 @@ export interface SlowRequestPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly counts: Pick<MemberMetrics, "slowApplies">;
-  /** `--warning-apply-duration` and `--warning-unary-request-duration`. */
+  /** The thresholds come from `--warning-apply-duration` and `--warning-unary-request-duration`. */
   readonly applyMsMax: number;
   readonly unaryMsMax: number;
-  /** When a recent entry was written and committed here. */
+  /** Returns when a recent entry was written and committed here. */
   stagesOf(index: number): Stages;
 }
 
@@ -44,7 +44,7 @@ export interface SlowRead {
   /** The request as text, without values. */
   readonly request: string | (() => string);
   readonly arrivedMs: number;
-  /** When it was confirmed and the reading itself began. */
+  /** The time at which the read was confirmed and the reading itself began. */
   readonly beganMs: number;
   readonly ms: number;
 }
@@ -52,7 +52,10 @@ export interface SlowRead {
 /** One step on a request's way, up to a moment; undefined when that is not known. */
 export type Step = readonly [name: string, untilMs: number | undefined];
 
-/** Of each kind. Under overload every request is slow, and a line costs many times as much as a put. */
+/**
+ * The limit applies to each kind of line. Under overload every request is slow, and a line costs many times as much as
+ * a put.
+ */
 const linesPerSecond = 10;
 
 export class SlowRequests {
@@ -71,7 +74,7 @@ export class SlowRequests {
     this.#lines = { apply: bucket(), steps: bucket(), call: bucket() };
   }
 
-  /** To be told of every entry. */
+  /** Call this for every applied entry. */
   applied(entry: Entry, outcome: Outcome, ms: number): void {
     this.#entry = entry;
     this.#applyMs = ms;
@@ -177,7 +180,7 @@ export class SlowRequests {
   }
 }
 
-/** On the way of a read. */
+/** Returns the steps in the trace of a read. */
 export function readSteps(beganMs: number, endedMs: number): readonly Step[] {
   return [
     ["agreement among raft nodes before linearized reading", beganMs],

@@ -12,9 +12,9 @@ export interface SpanEvent {
 
 /** Times are milliseconds since the Unix epoch, fractional. */
 export interface Span {
-  /** 16 bytes. */
+  /** The id has 16 bytes. */
   readonly traceId: Uint8Array;
-  /** 8 bytes. */
+  /** The id has 8 bytes. */
   readonly spanId: Uint8Array;
   /** 8 bytes, or none. */
   readonly parentSpanId: Uint8Array;

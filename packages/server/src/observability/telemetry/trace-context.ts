@@ -1,7 +1,7 @@
 /** The context that a caller sends along. Source: W3C Trace Context, https://www.w3.org/TR/trace-context/. */
 
 export interface TraceContext {
-  /** 16 bytes. */
+  /** The id has 16 bytes. */
   readonly traceId: Uint8Array;
   /** The caller's: 8 bytes. */
   readonly spanId: Uint8Array;
