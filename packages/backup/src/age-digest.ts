@@ -20,7 +20,7 @@ import { whileRoom } from "./free-space.js";
 
 type Bytes = AsyncIterable<Uint8Array>;
 
-/** `unknown`: the file was written by a release that recorded nothing in the header. */
+/** `unknown` means that the file was written by a release that recorded nothing in the header. */
 export type DigestCheck = "matches" | "differs" | "unknown";
 
 const digestType = "etcd-ts/sha256";

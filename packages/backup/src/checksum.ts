@@ -10,7 +10,7 @@ import { type FileReader, openFile } from "./scratch.js";
 export const checksumBytes = 32;
 const pieceBytes = 1 << 20;
 
-/** What lies before the checksum. */
+/** Gives access to the bytes that precede the checksum. */
 export interface CheckedFile extends ReadableFile {
   readonly sizeBytes: number;
   close(): Promise<void>;
@@ -38,7 +38,7 @@ export async function openChecked(source: FileSource, signal?: CancelSignal): Pr
   }
 }
 
-/** For a file that was checked before, or of which only a description is wanted. */
+/** Opens a file without verifying it. Use it for a file that was checked before, or that only needs to be described. */
 export async function openUnchecked(source: FileSource): Promise<CheckedFile> {
   return (await openSource(source)).file;
 }

@@ -69,7 +69,7 @@ export class Encoding {
     }
   }
 
-  /** What `encode` adds to a file's name. */
+  /** Returns what `encode` adds to a file's name. */
   get extension(): string {
     return this.#recipients.length === 0 ? ".gz" : ".gz.age";
   }

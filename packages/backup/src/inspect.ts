@@ -101,7 +101,7 @@ async function inspect(
   for (const history of id === undefined ? all : [chooseHistory(store.location, standing, id)]) {
     if (checkChain !== undefined) await prefetch(history.files, signal);
     const before = historyBefore(history, all);
-    // What the retention has removed is no gap.
+    // Files that the retention has removed do not count as a gap.
     const hasBeginning =
       before !== undefined && (await readRetention(store, history.id, signal)).hasExpiredFiles !== true;
     const inspection = new Inspection(

@@ -37,7 +37,7 @@ export interface EndFacts {
   readonly header: Pick<FileHeader, "memberId" | "journalId"> | undefined;
 }
 
-/** What can be said without the data. */
+/** Compares the positions alone, without reading the data. */
 export function checkPositions({ position, journal }: MemberFacts, { position: end, header }: EndFacts): Finding {
   if (position.revision < end.revision) return contradicts("the cluster's revisions have gone back");
   // Each revision takes an entry.

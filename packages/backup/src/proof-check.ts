@@ -34,7 +34,7 @@ export function keysDiffer(revision: number): Finding {
 
 /** Checks the spans that lie wholly after a position. */
 export class SpanCheck {
-  /** What is checked is (after, last]. */
+  /** The check covers the range (after, last]. */
   readonly after: number;
   readonly last: number;
   readonly #spans: Spans["spans"];

@@ -25,7 +25,7 @@ export interface ReadableChain extends Moment {
 export interface ReadableEnd {
   /** It is undefined when no full backup can be read. */
   readonly readable: ReadableChain | undefined;
-  /** Why it ends before the last chain does. */
+  /** Says why the readable part ends before the last chain does. */
   readonly unreadable: UnreadableFileError | undefined;
 }
 

@@ -5,7 +5,7 @@ import type { FileHandle } from "node:fs/promises";
 import type { CallOptions, EtcdClient } from "@etcd-ts/client";
 import { checksumBytes } from "./checksum.js";
 
-/** A database is made of pages, the smallest of which have so many bytes. */
+/** A database is made of pages, the smallest of which have this many bytes. */
 const pageBytesMin = 512;
 
 export interface ReceiveOptions extends CallOptions {

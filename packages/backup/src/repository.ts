@@ -149,7 +149,10 @@ export class Repository {
     return this.#upload(file, this.isEncrypting ? await this.headerOf(file, signal) : undefined, signal);
   }
 
-  /** @internal As `upload`, of a full backup and its state file. Both get the proof. Returns the stored full backup. */
+  /**
+   * @internal Works like `upload` for a full backup and its state file, which both get the proof. Returns the stored
+   * full backup.
+   */
   async uploadFull(full: NamedFile, state: NamedFile, signal?: CancelSignal): Promise<NamedFile> {
     const header = await peekHeader(state, signal);
     const stored = await this.#upload(full, header, signal);

@@ -154,7 +154,7 @@ async function search(
   throw new BackupError(failure + adviceOnEarlier(history, histories, revision));
 }
 
-/** Warnings for whoever asks for the latest state of a history, while the cluster may have gone on in another one. */
+/** Returns the warnings for a restore of a history's latest state, if the cluster may have continued in another history. */
 export function laterThan({ id: own, clusterId, newest }: History, histories: readonly History[]): readonly string[] {
   return histories
     .filter((other) => other.newest.takenAt > newest.takenAt)

@@ -13,7 +13,7 @@ import { withTimeLimit } from "./time-limit.js";
 import type { Journal } from "./timeline.js";
 import { watchMember } from "./watch-member.js";
 
-/** What a backup is a backup of. */
+/** Identifies the source of a backup. */
 export interface BackupSource {
   readonly clusterId: bigint;
   readonly memberId: bigint;

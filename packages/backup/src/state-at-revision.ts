@@ -36,7 +36,7 @@ export interface StateAtRevision {
   readonly unreadable: UnreadableFileError | undefined;
 }
 
-/** What is known so far. */
+/** Holds the state that the replay has built so far. */
 interface Replay {
   readonly backup: OpenChain;
   readonly revision: number;

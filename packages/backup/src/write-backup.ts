@@ -21,7 +21,7 @@ export interface BackupContent {
   readonly takenAt: Date;
   readonly position: Position;
   readonly timeline: Timeline;
-  /** What the keys at `position` have to hash to. */
+  /** The keys at `position` must have this hash. */
   readonly keyHash: KeyHash;
   readonly proof: Proof;
 }

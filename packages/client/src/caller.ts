@@ -16,7 +16,7 @@ import { Tokens } from "./tokens.js";
 import type { CallReceiver, CancelSignal, ClientClock, Connection, ConnectionCall, Transport } from "./transport.js";
 import { judgeAttempt, type Sending, WriteAttempts } from "./write-attempts.js";
 
-/** What every method of the client takes. */
+/** Every method of the client takes these options. */
 export interface CallOptions {
   /** Gives the call up: it rejects with the signal's `reason`. Whether a write has happened is then not known. */
   readonly signal?: CancelSignal | undefined;
@@ -75,7 +75,10 @@ const requireLeaderEntry: readonly [string, string] = ["hasleader", "true"];
 const renewalsMax = 3;
 /** The most new connections on which one call tries to get past a learner. */
 const redialsMax = 2;
-/** Longer than the default PING interval and timeout together, so that a probe lets the transport find a dead connection. */
+/**
+ * This is longer than the default PING interval and timeout together, so that a probe lets the transport find a dead
+ * connection.
+ */
 const probeTimeoutMs = 20_000;
 /** The speed of a slow link. A hedged copy of a write that is still being sent would take half of that bandwidth. */
 const slowLinkBytesPerMs = 100;
@@ -458,7 +461,7 @@ interface RetryState {
   readonly attempts: WriteAttempts | undefined;
 }
 
-/** `encodesOnce`: all attempts have the bytes that the request has now, even if the program changes its buffers. */
+/** With `encodesOnce`, all attempts have the bytes that the request has now, even if the program changes its buffers. */
 function wireOf<Request, RequestInit, Response, ResponseInit>(
   { request: encoder, response: decoder }: Method<Request, RequestInit, Response, ResponseInit>,
   request: RequestInit,

@@ -56,7 +56,7 @@ export interface EtcdClientOptions {
    * Default true.
    */
   readonly retryWrites?: boolean | undefined;
-  /** A PING goes out after so many milliseconds of silence while calls are open; 0 means never. Default 10 000. */
+  /** A PING goes out after this many milliseconds of silence while calls are open; 0 means never. Default 10 000. */
   readonly keepaliveTimeMs?: number | undefined;
   /**
    * The connection is closed if the server does not acknowledge the PING within this many milliseconds. Default 5 000.

@@ -54,7 +54,7 @@ export function closedError(): EtcdError {
   return canceledError(new Error("the client is closed"));
 }
 
-/** What is thrown when a signal has ended the wait: the signal's own reason, as by `fetch`. */
+/** Returns the error for a wait that a signal has ended. As with `fetch`, it is the signal's own reason. */
 export function abortReason({ reason }: CancelSignal): unknown {
   return markAsCanceled(reason) ?? canceledError();
 }

@@ -29,7 +29,7 @@ export class HistoryChangedError extends EtcdError {
   }
 }
 
-/** Enough of an event to recognise it later, without keeping its value in memory. */
+/** Holds enough of an event to recognise it later, without keeping its value in memory. */
 interface Fingerprint {
   readonly key: Uint8Array;
   readonly modRevision: number;

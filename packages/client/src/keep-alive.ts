@@ -148,7 +148,7 @@ export class KeepAliveStream {
   readonly #streams: RenewalStreams;
   #timer: Timer | undefined;
   #timerAt = 0;
-  /** What the stream last ended with. */
+  /** Says why the stream last ended. */
   #why = "";
 
   constructor(caller: Caller, dialTimeoutMs: number) {

@@ -33,7 +33,7 @@ import { wholeCall } from "./whole-call.js";
 const repeatable = { repeatable: true };
 /** Whether it happened may be unknown when it fails: it is never sent twice. */
 const once = { repeatable: false };
-/** As `once`, except where the cluster deduplicates it. */
+/** A write is treated like `once`, except where the cluster deduplicates it. */
 const write = { repeatable: false, takesKey: true };
 
 /** Says which pairs are read, how, and how old they may be. */
@@ -46,7 +46,7 @@ export interface ReadOptions extends GetOptions {
   readonly notBefore?: number | undefined;
 }
 
-/** What is read, in pages of which size. */
+/** Says which keys are read, and how large the pages are. */
 export interface PageOptions extends Omit<ReadOptions, "sort" | "countOnly"> {
   /** Pairs in one page; default 1000. */
   readonly pageLimit?: number;

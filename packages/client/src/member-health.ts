@@ -97,7 +97,7 @@ export class MemberHealth {
     return this.#find((other) => !this.#isAvoided(other)) !== undefined;
   }
 
-  /** Also probes the member, so that it is used again once it has recovered. */
+  /** It also probes the member, so that it is used again once it has recovered. */
   #isAvoided(connection: Connection): boolean {
     if (!this.isSilent(connection, silenceMsMax)) return false;
     this.#startProbe(connection, this.#stateOf(connection));

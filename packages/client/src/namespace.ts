@@ -22,7 +22,7 @@ import type { CallReceiver, Connection, ConnectionCall, Transport } from "./tran
 
 type Rewrite = (message: Uint8Array) => Uint8Array;
 
-/** What becomes of the messages of a method. */
+/** Says how a namespace translates the messages of one method. */
 interface Translation {
   readonly request: Rewrite;
   readonly response: Rewrite;

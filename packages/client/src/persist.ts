@@ -55,7 +55,7 @@ export async function persistently<T>(
   }
 }
 
-/** As `bounded`, and also ended with the client's current `scope`. */
+/** Works like `bounded`, but the work also ends with the client's current `scope`. */
 export function boundedInScope<T>(client: EtcdClient, wait: Wait, work: (bounds: Bounds) => Promise<T>): Promise<T> {
   const { scope } = client;
   return bounded(client.clock, wait, (bounds) => {

@@ -18,7 +18,7 @@ const streamsMax = 3;
 export interface RenewalListener {
   /** A stream is ready for requests. `isFirst`: no other is open. */
   onOpen(isFirst: boolean): void;
-  /** `sentAt`: when the request was sent, on the client's clock. */
+  /** `sentAt` says when the request was sent, on the client's clock. */
   onResponse(response: LeaseKeepAliveResponse, sentAt: number): void;
   onFailure(error: unknown): void;
 }

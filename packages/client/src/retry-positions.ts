@@ -33,7 +33,10 @@ interface Path {
 
 const freshMs = 2_000;
 const usableMs = 60_000;
-/** Longer than the default PING interval and timeout together, so that the transport finds a dead connection first. */
+/**
+ * This is longer than the default PING interval and timeout together, so that the transport finds a dead connection
+ * first.
+ */
 const fetchTimeoutMs = 20_000;
 /** As long as real values can be, and with each kind of character that they have. */
 const samples = {

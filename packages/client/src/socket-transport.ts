@@ -42,9 +42,9 @@ export interface SocketTransportOptions {
   readonly waitForReady: boolean;
   /** Without `waitForReady`, calls wait this long for a server that does not listen yet. The default is 0. */
   readonly startWaitMs?: number;
-  /** A PING goes out after so many milliseconds without traffic while calls are open; 0 means never. */
+  /** A PING goes out after this many milliseconds without traffic while calls are open; 0 means never. */
   readonly keepaliveTimeMs: number;
-  /** The connection is given up when nothing comes within so many milliseconds after the PING. */
+  /** The connection is given up when nothing comes within this many milliseconds after the PING. */
   readonly keepaliveTimeoutMs: number;
   readonly receiveMessageBytesMax?: number | undefined;
   readonly sendMessageBytesMax?: number | undefined;
@@ -269,7 +269,7 @@ class Server {
   #failures = 0;
   #nextRedialAt = Number.NEGATIVE_INFINITY;
   #over = false;
-  /** What the last attempt ended with. */
+  /** Says why the last attempt ended. */
   why = "";
   socketError: Error | undefined;
 

@@ -16,7 +16,10 @@ function plain(name: string): string {
   return name.toLowerCase().replace(/[_-]/g, "");
 }
 
-/** Whether so many insertions, deletions, replacements or swaps of neighbours turn one text into the other. */
+/**
+ * Returns whether at most `edits` insertions, deletions, replacements or swaps of neighbours turn one text into the
+ * other.
+ */
 function isWithin(edits: number, a: string, b: string): boolean {
   let at = 0;
   while (at < a.length && a[at] === b[at]) at++;

@@ -10,7 +10,7 @@ import { queueMicrotask } from "@etcd-ts/grpc/internal";
  */
 export type ConnectionStatus = "idle" | "connected" | "disconnected" | "closed";
 
-/** `detail`: when disconnected, what each endpoint failed with; otherwise empty. */
+/** While the client is disconnected, `detail` says why each endpoint failed. Otherwise it is empty. */
 export type StatusListener = (status: ConnectionStatus, detail: string) => void;
 
 export class StatusEvents {

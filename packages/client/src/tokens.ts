@@ -25,7 +25,7 @@ export class Tokens {
     this.#setToken(token);
   }
 
-  /** What a call that leaves now carries. */
+  /** Returns the metadata for a call that is sent now. */
   get metadata(): MetadataEntries {
     return this.#metadata;
   }

@@ -21,7 +21,7 @@ export interface CancelSignal {
 /** What a call is made with. */
 export interface ConnectionCallOptions {
   readonly metadata?: MetadataEntries;
-  /** The call ends with DEADLINE_EXCEEDED after so many milliseconds. */
+  /** The call ends with DEADLINE_EXCEEDED after this many milliseconds. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: CancelSignal | undefined;
 }
@@ -61,7 +61,7 @@ export interface Connection {
   open(path: string, options: ConnectionCallOptions, receiver: CallReceiver): ConnectionCall;
 }
 
-/** Where to find servers. */
+/** Provides the connections to servers. */
 export interface Transport {
   readonly endpoints: readonly string[];
   /** Replaces the endpoints; connections to others are given up once their calls have ended. */

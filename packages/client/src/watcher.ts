@@ -136,7 +136,7 @@ export class Watcher implements AsyncIterableIterator<WatchResponse> {
     return new WatchedEvents(this.#queue);
   }
 
-  /** As `EtcdClient.requestProgress`, for the watches on the stream of this one. */
+  /** Works like `EtcdClient.requestProgress` for the watches that share this watch's stream. */
   requestProgress(): void {
     this.#host.requestProgress?.();
   }

@@ -56,7 +56,7 @@ export interface RowDigest {
   readonly weighted: number;
 }
 
-/** 1: a row of LMDB for each row. 2: compressed blocks with checksums (storage/blocks/). */
+/** Format 1 stores each row as a row of LMDB. Format 2 stores compressed blocks with checksums (storage/blocks/). */
 export type DataFormat = 1 | 2;
 
 export interface ScrubPosition {
@@ -71,13 +71,13 @@ export interface ScrubStep {
   readonly bytes: number;
 }
 
-/** What a commit came to. */
+/** Describes the result of a commit. */
 export interface Committed extends DatabaseSize {
   /** The time that the database took, without any wait before it. It is absent where there is no disk. */
   readonly took?: {
-    /** Changing the tables in memory. */
+    /** The time spent changing the tables in memory. */
     readonly changeMs: number;
-    /** Writing and syncing what has changed. */
+    /** The time spent writing and syncing what has changed. */
     readonly writeMs: number;
   };
 }
@@ -188,8 +188,8 @@ export interface Database {
    */
   commit(batch: Batch): Promise<Committed>;
   /**
-   * As `commit`, but only `get` and `scan` see the batch. For everything else, and after a crash, it is part of the next
-   * commit. Undefined while the database cannot do that.
+   * Works like `commit`, but only `get` and `scan` see the batch. For everything else, and after a crash, it is part of
+   * the next commit. It is undefined while the database cannot do that.
    */
   readonly stage?: ((batch: Batch) => Promise<Committed>) | undefined;
   /** Moves reads to the last commit. */
@@ -225,7 +225,7 @@ export interface DatabaseOptions {
   readonly isReadOnly?: boolean;
   /** Address space that the file is mapped into at first; the map grows with the file. */
   readonly mapSizeBytes?: number;
-  /** What a commit must leave free on the disk at least; a commit that may not is refused. */
+  /** A commit is refused if it might leave fewer bytes than this free on the disk. */
   readonly freeBytesMin?: number;
   /** The number of bytes of decoded blocks that are kept in memory at most. */
   readonly cacheBytes?: number;

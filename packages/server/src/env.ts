@@ -23,7 +23,7 @@ export interface Clock {
    * iteration by itself.
    */
   defer(callback: () => void): void;
-  /** As `defer`, but after all that is deferred in the iteration has run and its responses have been written. */
+  /** Works like `defer`, but after all that is deferred in the iteration has run and its responses have been written. */
   deferLast?(callback: () => void): void;
 }
 
@@ -60,7 +60,10 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
-/** `removed`: its path leads to no file or to another one. `truncated`: it is shorter than at an earlier check. */
+/**
+ * A file is `removed` if its path leads to no file or to another one, and `truncated` if it is shorter than at an
+ * earlier check.
+ */
 export type FileState = "in place" | "removed" | "truncated";
 
 /** An advisory lock on a file; released by `release` or by the end of the process, however it ends. */
@@ -113,7 +116,7 @@ export interface Disk {
   lock(path: string, options?: { readonly isShared: boolean }): Promise<DiskLock | undefined>;
 }
 
-/** What the codes mean that an operator may meet. */
+/** Explains the error codes that an operator may meet. */
 const meanings: Readonly<Record<string, string>> = {
   ENOSPC: "no space left on device",
   EDQUOT: "disk quota exceeded",
@@ -172,7 +175,7 @@ export interface Bcrypt {
   readonly parallelMax: number;
   /** `$2a$…` of at most 72 bytes; `cost` 4 to 31, each step twice the time. */
   hash(password: Uint8Array, cost: number): Promise<string>;
-  /** Also false if `hash` is not a valid hash. */
+  /** The result is also false if `hash` is not a valid hash. */
   verify(password: Uint8Array, hash: Uint8Array): Promise<boolean>;
 }
 

@@ -53,11 +53,11 @@ export class ContinuousBackup {
   /** When the member was last read for a shipment, by the monotonic clock. */
   #readAt = 0;
   #isStarted = false;
-  /** Why the next step is a full backup. */
+  /** Says why the next step is a full backup. */
   #fullReason: string | undefined;
-  /** Why the member has to leave its history. */
+  /** Says why the member has to leave its history. */
   #foreignFile: ForeignFileError | undefined;
-  /** What is missing or damaged in the last chain. Only a full backup clears it. */
+  /** Says what is missing or damaged in the last chain. Only a full backup clears it. */
   #loss: string | undefined;
   /** Why the last listing, or the search for the history, has failed. */
   #listingFailure: string | undefined;

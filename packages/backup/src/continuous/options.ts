@@ -31,7 +31,7 @@ export interface ContinuousListener {
 export interface ContinuousOptions extends Provenance {
   /** The number of milliseconds after which a full backup is followed by another, if anything has changed. */
   readonly fullIntervalMs: number;
-  /** Any revision of the last so many milliseconds can be restored; 0 means that nothing is removed. */
+  /** Any revision of the last this many milliseconds can be restored; 0 means that nothing is removed. */
   readonly keptMs: number;
   /** Nobody has chosen `keptMs`. The store's recorded retention applies then, and `keptMs` only if this is its only writer. */
   readonly isKeptMsDefault?: boolean | undefined;

@@ -26,7 +26,10 @@ export class ReadBack {
     this.#repository = repository;
   }
 
-  /** As `findDamage`, from the listed sizes: files never change, so it downloads nothing while all is well. */
+  /**
+   * Works like `findDamage`, but compares the listed sizes. Files never change, so it downloads nothing while all is
+   * well.
+   */
   async findResized(history: History | undefined, signal: CancelSignal): Promise<string | undefined> {
     const chain = history?.chains.at(-1);
     const files = chain === undefined ? [] : filesOf(chain);

@@ -28,7 +28,7 @@ export interface ShipmentOptions {
   readonly repository: Repository;
   readonly directory: string;
   readonly history: string;
-  /** Where the history ends. */
+  /** Says where the history ends. */
   readonly position: Position;
   readonly proof: Proof;
   readonly timeoutMs: number;

@@ -65,7 +65,7 @@ export interface SignOfLife {
   readonly timeMs: number;
 }
 
-/** What the names of a listing say. */
+/** Holds the facts that the object names in a listing encode. */
 export interface Notes {
   /** The highest number comes first. */
   readonly records: readonly RecordName[];

@@ -53,7 +53,7 @@ export class Election {
     if (leadership !== undefined) this.#ownership = new Ownership(this.#queue, leadership, undefined, undefined);
   }
 
-  /** What was won by `campaign` and not resigned. */
+  /** Returns the leadership that `campaign` has won, until it is resigned. */
   get leadership(): Leadership | undefined {
     return this.#ownership?.place;
   }

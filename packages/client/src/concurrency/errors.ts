@@ -43,7 +43,7 @@ export class ConcurrencyError extends Error {
   }
 }
 
-/** For a key that would hold a lock for ever: no lease deletes it. */
+/** Creates the error for a key that would hold a lock for ever, because no lease deletes it. */
 export function foreignKeyError(prefix: Uint8Array, key: Uint8Array): ConcurrencyError {
   const [where, what] = [prefix, key].map((bytes) => JSON.stringify(toText(bytes)));
   const advice = "delete the key, or give the lock or election a name under which no data is stored";

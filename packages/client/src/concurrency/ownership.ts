@@ -26,7 +26,7 @@ export class Ownership {
   #isWatching = false;
   #refusedSince: number | undefined;
 
-  /** `header`: of the read that showed the place to be first; undefined when another process saw that. */
+  /** `header` comes from the read that showed the place to be first. It is undefined if another process made that read. */
   constructor(queue: Queue, place: Place, header: ResponseHeader | undefined, metadata: CallOptions["metadata"]) {
     this.place = place;
     this.#queue = queue;

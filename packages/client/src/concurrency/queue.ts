@@ -237,7 +237,7 @@ export function mayJoinAgain(error: unknown, { mayWait, timeoutMs }: Pick<Acquir
   return mayWait ? isTemporary(error) : timeoutMs !== undefined && isTransient(error);
 }
 
-/** `<name>/`: what the keys of a queue begin with. */
+/** Returns `<name>/`, the prefix of a queue's keys. */
 export function queuePrefix(name: Bytes): Uint8Array {
   return concatBytes([toBytes(name), toBytes("/")]);
 }

@@ -26,7 +26,7 @@ export interface StmOptions extends CallOptions {
   readonly isolation?: Isolation | undefined;
   /** Keys that will be read: they are fetched at once. */
   readonly prefetch?: readonly Bytes[] | undefined;
-  /** Rejects with the reason `stmConflict` after so many runs. Default 1000. */
+  /** Rejects with the reason `stmConflict` after this many runs. Default 1000. */
   readonly attemptsMax?: number | undefined;
 }
 
@@ -34,7 +34,7 @@ export interface StmOptions extends CallOptions {
 export interface Transaction {
   /** The value, its own write included; undefined when there is none. Several keys: the first that has a value. */
   get(...keys: readonly Bytes[]): Promise<Uint8Array | undefined>;
-  /** As `get`, the value as text. */
+  /** Works like `get`, but returns the value as text. */
   getText(...keys: readonly Bytes[]): Promise<string | undefined>;
   /** Writes a key when the transaction commits; `get` reads it at once. */
   put(key: Bytes, value: Bytes, options?: Pick<PutOptions, "lease">): void;

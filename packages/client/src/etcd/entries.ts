@@ -20,7 +20,7 @@ export type Change<T> =
   | { readonly type: "put"; readonly entry: Entry<T>; readonly previous?: Entry<T> }
   | { readonly type: "delete"; readonly key: string; readonly revision: number; readonly previous?: Entry<T> };
 
-/** Not enumerable, so that an entry still equals the plain object with its four fields. */
+/** The property is not enumerable, so that an entry still equals the plain object with its four fields. */
 const toJSON: PropertyDescriptor = {
   value(this: Entry<unknown>): object {
     return { ...this, lease: String(this.lease) };

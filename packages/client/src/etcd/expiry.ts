@@ -12,7 +12,7 @@ import { beforeWrite, wholeCall } from "../whole-call.js";
 export interface ExpiryOptions extends CallOptions {
   /** The key is deleted with this lease. */
   readonly lease?: bigint | undefined;
-  /** The key is deleted after so many seconds, unless it is written again. The server raises a TTL below its minimum. */
+  /** The key is deleted after this many seconds, unless it is written again. The server raises a TTL below its minimum. */
   readonly ttl?: number | undefined;
 }
 

@@ -19,7 +19,7 @@ export interface FollowedState<V> {
 /** Makes a value of a pair; undefined leaves the key out. `last` is what the key had before, unless it was deleted since. */
 export type ReadPair<V> = (kv: KeyValue, last: { readonly value: V } | undefined) => { readonly value: V } | undefined;
 
-/** What is followed. */
+/** Describes the keys that are followed. */
 interface Followed<V> {
   /** The keys are named without it. */
   readonly prefix: string;

@@ -278,7 +278,7 @@ export class Keyspace<T> {
     return this.#follow(options, valuesOf);
   }
 
-  /** As `follow`, with the revision of each state. */
+  /** Works like `follow`, with the revision of each state. */
   followWithRevision(options: FollowOptions = {}): Loop<FollowedState<T>> {
     return this.#follow(options, (states) => states);
   }

@@ -13,7 +13,7 @@ import type { Issued, Tokens, WaitForIndex } from "./tokens.js";
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const prefixLength = 16;
-/** Expired tokens are looked for when so many more are there than after the last time. */
+/** Expired tokens are removed whenever the count has grown by this many since the last sweep. */
 const sweepStep = 1000;
 
 interface Assigned {

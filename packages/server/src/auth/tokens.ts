@@ -19,7 +19,7 @@ export interface Tokens {
   issue(user: Sender, assigned: string): Promise<Issued>;
 }
 
-/** `--auth-token ""`: no login succeeds, and no token is valid. */
+/** With `--auth-token ""`, no login succeeds and no token is valid. */
 export const noTokens: Tokens = {
   newPrefix: () => "",
   find: () => undefined,

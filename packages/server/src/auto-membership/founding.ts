@@ -10,7 +10,7 @@ export type FoundingStep =
   | { readonly kind: "agree" | "found"; readonly founding: Founding }
   | { readonly kind: "wait"; readonly reason: string };
 
-/** `founders`: one contact for each founder's URL, this process included, requested after `self` last changed. */
+/** `founders` has one contact for each founder's URL, this process included, requested after `self` last changed. */
 export function nextFoundingStep(self: WaitingStatus, founders: readonly Contact[]): FoundingStep {
   const wait = (reason: string): FoundingStep => ({ kind: "wait", reason });
   const empty: (WaitingStatus & Contact)[] = [];

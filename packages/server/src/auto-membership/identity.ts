@@ -53,7 +53,7 @@ export type Verdict =
   /** Nothing shows that the URLs of its id lead to this process. */
   | { readonly kind: "elsewhere"; readonly reason: string };
 
-/** `earlier`: what has been found before. After a duplicate, a URL is its own only if that leads to this process. */
+/** `earlier` says what has been found before. After a duplicate, a URL is its own only if that leads to this process. */
 export function judgeIdentity(own: OwnIdentity, contacts: readonly Contact[], earlier?: Displacement): Verdict {
   const witnesses = witnessesIn(own, contacts).filter((witness) => isBelieved(own, witness));
   const peers = witnesses.filter((witness) => isSameCluster(own, witness));
@@ -139,7 +139,7 @@ function judgeQuorum(own: OwnIdentity, others: readonly Witness[], contacts: rea
   return { kind: "doubtful", reason };
 }
 
-/** `taken`: where another process has been found under its id. */
+/** `taken` says where another process has been found under its id. */
 function judgeUrls(own: OwnIdentity, peers: readonly Witness[], taken: Place | undefined): Verdict {
   const { urls, index } = currentPlace(own, peers, taken);
   const twin = peers.find((peer) => idOf(peer.id) === own.id && urls.includes(peer.url));

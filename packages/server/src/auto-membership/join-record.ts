@@ -56,7 +56,7 @@ export interface RemovedRecord {
 
 export type JoinRecord = AgreedRecord | FoundedRecord | AdmittedRecord | RemovedRecord | Displacement;
 
-/** `urls`: where members may be, besides those of its table. */
+/** `urls` says where members may be, besides those of its table. */
 export function removedRecord(
   member: Member,
   urls: readonly string[],

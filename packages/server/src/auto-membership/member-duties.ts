@@ -94,7 +94,7 @@ export class MemberDuties {
     });
   }
 
-  /** What the next start has to know. */
+  /** Returns what the next start has to know. */
   #recordOf(verdict: StoppingVerdict): JoinRecord | undefined {
     if (verdict.kind === "doubtful") return undefined;
     if (verdict.kind !== "obsolete") return verdict;

@@ -11,7 +11,7 @@ import { Wal } from "../storage/wal/wal.js";
 
 type Directories = Pick<MemberConfig, "dataDir" | "walDir">;
 
-/** `leftovers`: files of a member, but no write-ahead log. */
+/** `leftovers` means that there are files of a member, but no write-ahead log. */
 export async function memberFiles(disk: Disk, { dataDir, walDir }: Directories): Promise<"log" | "leftovers" | "none"> {
   if (await Wal.exists(disk, walDir ?? `${dataDir}/member/wal`)) return "log";
   return (await disk.list(`${dataDir}/member`)).every((name) => name === "LOCK") ? "none" : "leftovers";

@@ -46,9 +46,9 @@ export interface WaitingStatus {
   readonly isEmpty: boolean;
   /** The settings that all founders must share, as text. */
   readonly settings: string;
-  /** What it has durably agreed to. */
+  /** The founding to which the process has durably agreed. */
   readonly agreed?: Founding | undefined;
-  /** Where a member has just responded to it. */
+  /** The URL at which a member has just responded to the process. */
   readonly memberUrl?: string | undefined;
 }
 
@@ -189,7 +189,7 @@ export function isId(value: unknown): value is string {
   return typeof value === "string" && (parseHexId(value) ?? 0n) !== 0n;
 }
 
-/** For a text that `isId` has accepted. */
+/** Parses a text that `isId` has accepted. */
 export function idOf(text: string): bigint {
   return BigInt(`0x${text}`);
 }

@@ -15,7 +15,7 @@ const applicantsMax = 16;
 interface History {
   readonly healthySince: number | undefined;
   readonly silentSince: number | undefined;
-  /** What it reported, if it runs with `--join`. */
+  /** The status that the member reported, if it runs with `--join`. */
   readonly status: { readonly name: string; readonly clusterSize: number } | undefined;
 }
 

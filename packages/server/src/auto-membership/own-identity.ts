@@ -40,7 +40,7 @@ export interface LoggedMembers {
   readonly learnerIds: readonly bigint[];
 }
 
-/** `admitted`: the table with which it joined, which counts until it has applied its own addition. */
+/** `admitted` is the table with which the member joined. It counts until the member has applied its own addition. */
 export function ownIdentity(
   parts: JoinParts,
   { member, log, firstPeers }: RunningMember,

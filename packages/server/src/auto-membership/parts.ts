@@ -43,7 +43,7 @@ export function advertisedUrls({ config }: Pick<JoinParts, "config">): readonly 
   return config.initialAdvertisePeerUrls.map(({ text }) => text);
 }
 
-/** Then a cluster may run whose members only `callers` can tell of. */
+/** If this is true, a cluster may be running whose members only `callers` knows. */
 export function hasFewFounders({ join, size }: JoinParts): boolean {
   return founderUrls(join.target, size.value).length < size.value;
 }

@@ -18,9 +18,9 @@ export interface ObservedMember extends Candidate {
   readonly isLearner: boolean;
   /** It responds, and runs with `--join`. */
   readonly isManaged: boolean;
-  /** For how long it has responded and kept up with the log; undefined when it does not now. */
+  /** Says how long the member has responded and kept up with the log. It is undefined if it does not now. */
   readonly healthyMs: number | undefined;
-  /** For how long nothing has responded under its id; undefined when it does. */
+  /** Says how long nothing has responded under the member's id. It is undefined while something responds. */
   readonly silentMs: number | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface Situation {
   /** Processes that ask to be added, and have just confirmed it at their own address. */
   readonly applicants: readonly Candidate[];
   readonly clusterSize: number;
-  /** For how long the size has been the same. */
+  /** Says how long the size has been the same. */
   readonly clusterSizeAgeMs: number;
   readonly stableMs: number;
   readonly deadMs: number;

@@ -14,7 +14,10 @@ import {
   witnessesIn,
 } from "./witnesses.js";
 
-/** `isDisputeLasting`: a removal has been in dispute for longer than it takes a removed member to lose its leader. */
+/**
+ * `isDisputeLasting` means that a removal has been in dispute for longer than it takes a removed member to lose its
+ * leader.
+ */
 export function rivalsOf(
   own: OwnIdentity,
   contacts: readonly Contact[],

@@ -32,7 +32,7 @@ export interface StartCheckPorts {
 
 export type StartOutcome =
   | (Extract<Verdict, { readonly kind: "obsolete" }> & { readonly urls: readonly string[] })
-  /** `hasMoved`: the member table has to get the advertised URLs. `committed`: see `latestCommitted`. */
+  /** With `hasMoved`, the member table has to get the advertised URLs. For `committed`, see `latestCommitted`. */
   | { readonly kind: "start"; readonly hasMoved: boolean; readonly committed: EntryId | undefined };
 
 /** Waits for as long as the identity is in doubt. Rejects as `noteDisplacement` does. */

@@ -131,7 +131,7 @@ async function earlierRecord(
   }
 }
 
-/** What can be told without an owner. */
+/** Looks for signs of another history that do not depend on the database's owner record. */
 function describeOtherHistory(database: DatabaseFacts, mark: SnapshotMark, log: LogContents): string | undefined {
   const { index, term } = database.applied;
   const applied = log.entries.slice(0, index - mark.index);

@@ -28,7 +28,7 @@ import type { OpenedStorage, StorageOptions } from "./open-storage.js";
 import { restoreState } from "./restore-state.js";
 
 export interface Placeholder {
-  /** Why the database cannot be used. */
+  /** Says why the database cannot be used. */
   readonly cause: Error;
   /** The other members, as far as the log tells. */
   readonly peerIds: readonly bigint[];

@@ -1,4 +1,4 @@
-/** What a database says, brought into memory. */
+/** Loads the replicated state from a database into memory. */
 
 import { decodeUtf8, encodeUtf8 } from "@etcd-ts/api";
 import {

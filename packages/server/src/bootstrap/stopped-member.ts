@@ -43,7 +43,7 @@ export interface StoppedMember {
 /** The log is ignored, and the database has applied nothing. */
 export class EmptyDatabaseError extends BootstrapError {}
 
-/** What is done with the data: an image of the database, and the members as of its last entry. */
+/** Receives an image of the database, and the members as of its last entry. */
 export type UseOfData<Result> = (image: DatabaseImage, membership: Membership) => Promise<Result>;
 
 /**

@@ -38,7 +38,7 @@ export interface BuildOptions {
   readonly fromFile: boolean;
 }
 
-/** What there is to warn of goes into `notes`. */
+/** Warnings are added to `notes`. */
 export function buildConfig(values: FlagValues, options: BuildOptions, notes: Note[]): Parsed<MemberConfig> {
   try {
     return accepted(build(values, options, notes));

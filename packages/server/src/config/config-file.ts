@@ -50,7 +50,7 @@ export function readConfigFile(content: string | Uint8Array, notes: Note[]): Par
 /** This key has no flag either. An operator who sets it relies on other clients being refused. */
 const clientCommonNames = "client-transport-security.allowed-cn";
 
-/** What is wrong with a path that is no flag's: it lies above or below one that is, or must not be passed over. */
+/** Returns the error for a path that belongs to no flag, if it lies above or below a flag's path or must not be ignored. */
 function misplaced(path: string, leaf: unknown): string | undefined {
   const isSet = (Array.isArray(leaf) || typeof leaf === "string") && leaf.length > 0;
   if (path === clientCommonNames && isSet) return `${path} is not supported yet`;

@@ -49,7 +49,7 @@ export interface BuildFacts {
   /** The etcd version that is spoken, e.g. `3.7.3`. */
   readonly version: string;
   readonly build: Build;
-  /** As `process.version`, `process.platform` and `process.arch` give them. */
+  /** These are the values of `process.version`, `process.platform` and `process.arch`. */
   readonly nodeVersion: string;
   readonly platform: string;
   readonly architecture: string;

@@ -130,7 +130,7 @@ export interface MemberConfig {
   readonly log: LogConfig;
   /** `stderr` or a path; "" = none. */
   readonly auditLog: string;
-  /** "" = the member takes no backups. */
+  /** If it is empty, the member takes no backups. */
   readonly backupDir: string;
   /** If it is empty, no command copies the backups. */
   readonly backupCopyCommand: string;
@@ -145,7 +145,7 @@ export interface MemberConfig {
   readonly backupRecipients?: readonly string[];
   /** The backups that a founder without data starts from; "" = it starts empty. */
   readonly restoreFrom?: string;
-  /** "" = the only current history. */
+  /** If it is empty, the only current history is restored. */
   readonly restoreHistory?: string;
   readonly restoreIdentityFile?: string;
   /** With 0, the latest revision is restored. */
@@ -161,7 +161,7 @@ export interface JoinConfig {
   readonly target: JoinTarget;
   /** The number of voters to keep. */
   readonly size: { readonly kind: "fixed"; readonly count: number } | { readonly kind: "file"; readonly path: string };
-  /** "" = peer certificates authenticate. */
+  /** If it is empty, peer certificates authenticate the members. */
   readonly tokenFile: string;
   readonly stableMs: number;
   readonly deadMs: number;
@@ -202,7 +202,7 @@ export interface DiscoveryConfig {
   readonly cert: string;
   readonly key: string;
   readonly caCert: string;
-  /** "" = no user. */
+  /** It is empty if no user signs in. */
   readonly user: string;
   readonly password: string;
 }

@@ -38,7 +38,7 @@ type PlainSettings = Omit<
   | "tlsMinVersion"
 >;
 
-/** What there is to warn of goes into `notes`. */
+/** Warnings are added to `notes`. */
 export function buildPlainSettings(values: FlagValues, notes: Note[]): PlainSettings {
   return {
     auditLog: values.get("audit-log"),

@@ -7,7 +7,7 @@ import { hexId } from "../peers/identity.js";
 import { type AssembledMember, type AssemblyOptions, assembleMember } from "./assembly.js";
 
 export interface EntryOptions extends AssemblyOptions {
-  /** Where the peer port is served. */
+  /** The peer port listens at these URLs. */
   readonly listenUrls: readonly string[];
   /** Gives a founder its data from a backup, unless it has some. */
   restore(config: MemberConfig): Promise<void>;

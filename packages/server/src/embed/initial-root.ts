@@ -1,4 +1,4 @@
-/** `--initial-root-password-file`: turns authentication on before the member serves its first client. */
+/** `--initial-root-password-file` turns authentication on before the member serves its first client. */
 
 import { decodeUtf8, isEtcdError } from "@etcd-ts/api";
 import { BootstrapError } from "../config/bootstrap-error.js";

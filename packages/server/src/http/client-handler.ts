@@ -39,9 +39,9 @@ export interface RaftStatus {
   }[];
 }
 
-/** What the process tells of itself at `/debug/vars`. */
+/** `/debug/vars` reports these facts about the process. */
 export interface ProcessFacts {
-  /** What runs the process, with its version. */
+  /** Names the runtime and its version. */
   readonly runtimeVersion: string;
   readonly commandLine: readonly string[];
   readonly fileDescriptorLimit: number;

@@ -89,7 +89,7 @@ export function revisionsHandler(report: (revisions: readonly number[]) => strin
   };
 }
 
-/** For the path `/console/` and what is below it. */
+/** Serves `/console/` and the paths below it. */
 export function createConsole({ read, lastHour, cluster, revisionTimes = notFound }: ConsoleParts): MemberHandler {
   const files = new Map<string, Promise<ConsoleFile | undefined>>();
   return (exchange) => {

@@ -61,7 +61,7 @@ function decodeBase64(text: string): Uint8Array | number {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }
 
-/** `grpc-metadata-foo` as Go prints it: `Grpc-Metadata-Foo`. */
+/** Spells a header name as Go prints it: `grpc-metadata-foo` becomes `Grpc-Metadata-Foo`. */
 function canonical(name: string): string {
   return name.replace(/(^|-)[a-z]/g, (start) => start.toUpperCase());
 }

@@ -34,7 +34,7 @@ export function guarding(handler: MemberHandler, logger: Logger): HttpHandler {
   };
 }
 
-/** What such a call is told over gRPC, too. */
+/** A call over gRPC gets the same status for an internal error. */
 const internalError = { code: StatusCode.internal, message: "etcdserver: internal error" };
 
 class GuardedExchange implements MemberExchange {

@@ -50,7 +50,7 @@ export class JsonResponse {
   readonly #shape: ResponseShape;
   readonly #tools: ResponseTools;
   readonly #listener: ResponseListener;
-  /** Not written to their end, the first one perhaps in part. */
+  /** These messages are not completely written yet. The first one may be written in part. */
   #messages: Message[] = [];
   #isFirstBegun = false;
   /** The JSON so far of a streamed message that is longer than `chunk`. */

@@ -69,7 +69,7 @@ export class JsonValueSplitter {
     return undefined;
   }
 
-  /** What is left when no more will come: a number or a word, or the beginning of something cut off; or nothing. */
+  /** Returns the bytes that remain at the end of the input, if any: a number, a word, or the start of a truncated value. */
   rest(): Uint8Array | undefined {
     return this.#start === undefined ? undefined : this.#take(this.#start, this.#end);
   }

@@ -15,7 +15,7 @@ export interface ShipperPorts {
   };
   /** Called for each period of leadership, after the backup of the last one has been closed. */
   create(listener: ContinuousListener): Pick<ContinuousBackup, "start" | "finish">;
-  /** What all members have to agree on. */
+  /** All members have to agree on these settings. */
   readonly settings?: BackupView["settings"];
   /** Called when the store has a history of this cluster. */
   started?(history: string): void;

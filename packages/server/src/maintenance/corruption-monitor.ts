@@ -47,7 +47,7 @@ export interface DigestComparison {
   readonly needsHashes: boolean;
 }
 
-/** What of a member is needed. */
+/** The monitor uses this part of the member. */
 export interface CheckedMember {
   readonly memberId: bigint;
   readonly isLeader: boolean;

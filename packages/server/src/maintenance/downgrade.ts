@@ -13,7 +13,7 @@ import type { ReadDone } from "../consensus/read-index.js";
 import type { Logger } from "../env.js";
 import type { Refusal } from "../refusal.js";
 
-/** What a downgrade needs of the member. */
+/** A downgrade uses this part of the member. */
 export interface DowngradingMember {
   readonly logger: Logger;
   readonly membership: Membership;

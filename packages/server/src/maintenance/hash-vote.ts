@@ -30,7 +30,7 @@ export interface VotingMember {
   readonly isLearner: boolean;
 }
 
-/** `ballots`: of the members that could be compared, or have said that they are damaged. */
+/** `ballots` come from the members that could be compared, or have said that they are damaged. */
 export function judge(ballots: ReadonlyMap<bigint, Ballot>, members: readonly VotingMember[]): Verdict {
   const voters = members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
   const cast = [...ballots].filter(([, { opinion }]) => opinion !== "damaged");

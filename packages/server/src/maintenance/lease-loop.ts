@@ -63,7 +63,7 @@ export class LeaseLoop {
     const checkpoints = lessor.takeCheckpoints(clock.now());
     if (expired.length === 0 && checkpoints.length === 0) return;
     this.#ports.confirmLeadership((leads) => {
-      // What is given up here is handed out again after the lessor's retry interval.
+      // Leases that are skipped here are handed out again after the lessor's retry interval.
       if (!leads || this.#stopped || this.#ports.isTransferring?.() === true) return;
       if (checkpoints.length > 0) this.#ports.checkpoint(checkpoints);
       for (const id of expired) this.#queue.push(id);

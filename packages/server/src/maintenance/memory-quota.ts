@@ -70,7 +70,7 @@ export class MemoryQuota {
     return this.#readBytesBeside(reservedBytes);
   }
 
-  /** What one read may gather while the others wait. */
+  /** Returns what one read may gather while the others wait. */
   get aloneBytesMax(): number {
     return this.#readBytesBeside(programBytes);
   }

@@ -36,10 +36,10 @@ export class SpaceSurvey {
   #timer: Timer | undefined;
   #read: SlicedRead<readonly PrefixUsage[]> | undefined;
   #beganMs = 0;
-  /** What the store was when the last reading began. */
+  /** Identifies the state of the store when the last survey began. */
   #measured = "";
 
-  /** `prefixesMax`: how many the metrics tell of. */
+  /** The metrics show at most `prefixesMax` prefixes. */
   constructor(member: SurveyedMember, prefixesMax: number) {
     this.#member = member;
     this.#prefixesMax = prefixesMax;

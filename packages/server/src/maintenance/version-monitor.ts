@@ -12,7 +12,7 @@ import type { Quarantine } from "../quarantine/quarantine.js";
 import { clusterVersionOf, isOlderLine, minClusterVersion, serverVersion } from "../version.js";
 import { cancelDowngrade, type DowngradingMember, isOneMinorBelow } from "./downgrade.js";
 
-/** What the monitor needs of the member. */
+/** The monitor uses this part of the member. */
 export interface VersionedMember extends DowngradingMember {
   readonly clock: Clock;
   readonly isLeader: boolean;

@@ -45,7 +45,7 @@ export interface MemberSettings extends ConsensusSettings {
   readonly warningUnaryRequestMs: number;
 }
 
-/** A learner that is to vote. */
+/** A request to promote a learner to a voter. */
 export interface Promotion {
   readonly id: bigint;
   /** The caller's token, which a Go leader checks again; undefined if it has none. */
@@ -55,7 +55,7 @@ export interface Promotion {
 /** The members afterwards, or why it does not vote. */
 export type Promoted = { readonly members: readonly ClusterMember[] } | { readonly refusal: Refusal };
 
-/** How messages reach other members. A member without any has none. */
+/** Carries messages to the other members. A member without peers has no transport. */
 export interface PeerTransport {
   send(messages: readonly Message[]): void;
   membershipChanged(effect: MembershipEffect): void;
@@ -87,7 +87,7 @@ export interface Live {
   readonly database: LiveDatabase;
 }
 
-/** What is replicated, alike on every member; all of it lives in the backend. */
+/** This state is replicated, so it is the same on every member. All of it lives in the backend. */
 export interface MemberState {
   readonly mvcc: Mvcc;
   readonly lessor: Lessor;
@@ -118,7 +118,7 @@ export interface MemberParts extends MemberState {
   readonly watch: Omit<WatchHubOptions, "onWork">;
   readonly received: ReceivedSnapshots;
   readonly defragmentation: Defragmentation;
-  /** @internal Shared by all that build a second database. */
+  /** @internal Everything that builds a second database shares this. */
   readonly diskSpace?: DiskSpace;
   readonly repairFiles?: RepairFiles;
   /** Without it the index has no checkpoint. */
@@ -127,7 +127,7 @@ export interface MemberParts extends MemberState {
   readonly memoryLimits?: MemoryLimits | undefined;
   /** Revokes the tokens that are kept in memory. */
   forgetTokens?(): void;
-  /** What serves a database that a snapshot brought. */
+  /** Creates the backend for a database that came with a snapshot. */
   makeLive(database: Database): Live;
   readonly metrics: MemberMetrics;
   readonly transport: PeerTransport | undefined;

@@ -83,7 +83,7 @@ export class Member {
   readonly flushQueue: FlushQueue;
   readonly watchSends: WatchSendTimes;
   readonly headers: MemberHeaders;
-  /** What calls may ask. */
+  /** Serves the reads and writes of clients. */
   readonly requests: Requests;
   /** @internal */
   readonly retries: Retries;
@@ -144,7 +144,7 @@ export class Member {
     this.journal = this.#database.journal;
   }
 
-  // What earlier releases offered.
+  // These members remain for programs that were written against earlier releases.
 
   /** @deprecated Use `headers.parts`. */
   get headerParts(): MemberHeaders["parts"] {
@@ -201,12 +201,15 @@ export class Member {
     this.quarantine.startedWithoutDatabase(cause);
   }
 
-  /** An entry or a commit has met damage: apply waits for a repair. False for the only voter, which cannot go on. */
+  /**
+   * Suspends applying until a repair, after an entry or a commit has met damage. Returns false for the only voter,
+   * which cannot go on.
+   */
   halt(error: DatabaseDamagedError): boolean {
     return this.#database.halt(error);
   }
 
-  // What this member knows.
+  // State.
 
   /** Replaces the database. */
   get installer(): SnapshotInstaller {
@@ -291,7 +294,7 @@ export class Member {
     return this.#consensus.proposalsPending;
   }
 
-  /** What consensus knows: terms, indexes, who leads. */
+  /** Returns what consensus knows: terms, indexes, who leads. */
   raftStatus(): Status {
     return this.#consensus.status();
   }
@@ -301,17 +304,17 @@ export class Member {
     mirrorState(this, this.#parts.metrics);
   }
 
-  /** Called whenever the leader that this member knows changes; returns a function that ends it. */
+  /** Calls `listener` whenever the leader that this member knows changes. The returned function unsubscribes it. */
   onLeaderChange(listener: () => void): () => void {
     return this.#consensus.leadership.onLeaderChange(listener);
   }
 
-  /** Called when the first entry of a leader's term has been applied; returns a function that ends it. */
+  /** Calls `listener` when the first entry of a leader's term has been applied. The returned function unsubscribes it. */
   onTermBegan(listener: () => void): () => void {
     return this.#consensus.leadership.onTermBegan(listener);
   }
 
-  // What it can be asked to do.
+  // Operations.
 
   /** Proposes a request of the member's own; see `Consensus.propose`. */
   propose(field: InternalField, request: Uint8Array, done: ProposalDone): void {
@@ -334,7 +337,7 @@ export class Member {
     return this.#consensus.leadership.hasHeardFrom(id);
   }
 
-  /** What this member knows of its connections to the others. */
+  /** Returns what this member knows of its connections to the others. */
   get connections(): Connections {
     const activeSince = (id: bigint): number | undefined => this.#parts.transport?.activeSince(id);
     return {
@@ -412,7 +415,7 @@ export class Member {
     return this.#database.commit();
   }
 
-  /** A message from another member. */
+  /** Handles a message from another member. */
   receive(message: Message): void {
     this.#consensus.receive(message);
   }
@@ -438,7 +441,7 @@ export class Member {
     return this.#consensus.holdLog();
   }
 
-  /** A message to this member was lost. Raft sends it one append at a time until it responds. */
+  /** Reports that a message to the member `id` was lost. Raft sends it one append at a time until it responds. */
   reportUnreachable(id: bigint): void {
     this.#consensus.reportUnreachable(id);
   }
@@ -453,7 +456,7 @@ export class Member {
     this.#consensus.peerDisconnected(id);
   }
 
-  /** Whether a snapshot has reached this member. */
+  /** Reports whether a snapshot has reached the member `id`. */
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void {
     this.#consensus.reportSnapshot(id, outcome);
   }

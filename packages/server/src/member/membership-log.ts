@@ -1,4 +1,7 @@
-/** What the log tells of members that come, change and go. Texts and keys: etcd server/etcdserver/api/membership/cluster.go. */
+/**
+ * Logs members that are added, changed and removed. The texts and keys are those of etcd
+ * server/etcdserver/api/membership/cluster.go.
+ */
 
 import { shownUrl } from "@etcd-ts/cli/internal";
 import type { MembershipEffect } from "@etcd-ts/store";

@@ -1,4 +1,4 @@
-/** What a member proposes by itself. */
+/** Builds the requests that a member proposes by itself. */
 
 import { InternalField, kv, lease, maintenance, messageBytes } from "@etcd-ts/api";
 import {

@@ -25,7 +25,7 @@ export interface Write<Kind extends Outcome["kind"]> {
   readonly bytes: Uint8Array;
   /** The number of bytes by which it may let the database grow; with 0, the quota is not checked. */
   readonly costBytes: number;
-  /** Why it is invalid. The quota is checked first, as in etcd. */
+  /** Says why the write is invalid. The quota is checked first, as in etcd. */
   readonly refusal: Reason | undefined;
   /** Its response may be much larger than the request, so it waits for the response budget, as reads do. */
   readonly returnsKeys?: boolean;
@@ -36,7 +36,7 @@ export interface Write<Kind extends Outcome["kind"]> {
 }
 
 export interface WritePorts {
-  /** `arrivedMs`: when the request came. */
+  /** `arrivedMs` says when the request came. */
   propose(
     field: InternalField,
     request: Uint8Array,

@@ -9,7 +9,7 @@ import type { Flow } from "../scheduler/fair-queue.js";
 export type Caller = Sender;
 
 export interface RequestContext {
-  /** Where it comes from, for the log; absent for what is no call. */
+  /** Tells the log where the request comes from. It is absent for a request that is not a call. */
   readonly call?: { readonly path: string; readonly peer: { readonly address: string } };
   /** The monotonic time at which the request arrived. */
   readonly arrivedMs: number;

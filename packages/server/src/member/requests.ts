@@ -45,11 +45,11 @@ export type { Write };
 export interface Read {
   /** May be served from what this member has applied, however old that is. */
   readonly isSerializable: boolean;
-  /** What it keeps in memory while it waits. */
+  /** The read keeps this many bytes in memory while it waits. */
   readonly keptBytes: number;
   /** Why the caller may not see what is read; asked only while authentication is on. */
   refusal(auth: AuthPort, caller: Caller): Reason | undefined;
-  /** What is read, for the log. */
+  /** Describes the read for the log. */
   describe(): string;
 }
 

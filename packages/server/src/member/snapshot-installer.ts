@@ -23,7 +23,7 @@ import {
 import type { RepairFiles } from "../storage/snapshot/repair-files.js";
 import type { Live } from "./member-parts.js";
 
-/** Where a copy stands in the log. */
+/** Says where a copy stands in the log. */
 export interface CopyPosition {
   readonly index: number;
   readonly term: number;
@@ -105,7 +105,7 @@ export class SnapshotInstaller {
     this.#ports.applier.resume();
   }
 
-  /** Why a copy cannot be installed now. */
+  /** Returns why a copy cannot be installed now. */
   obstacleTo(copy: CopyPosition): string | undefined {
     if (this.isReplacing) return "a snapshot of the leader is being received";
     if (copy.index < this.#ports.machine.applied.index) return "this member has applied more than the copy holds";

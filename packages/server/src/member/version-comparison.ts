@@ -13,7 +13,7 @@ export class VersionComparison {
   readonly #backend: () => Pick<BufferedBackend, "getRecord">;
   #lastRevision: number;
 
-  /** `lastRevision`: the member's own. */
+  /** `lastRevision` is this member's own last revision. */
   constructor(backend: () => Pick<BufferedBackend, "getRecord">, lastRevision: number) {
     this.#backend = backend;
     this.#lastRevision = lastRevision;

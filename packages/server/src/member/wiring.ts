@@ -33,7 +33,7 @@ export function makeSlowRequests(parts: MemberParts, stagesOf: Consensus["stages
   });
 }
 
-/** Longer than a member normally lags behind the one that has issued a token. */
+/** This is longer than a member normally lags behind the one that has issued a token. */
 const tokenWaitMs = 250;
 
 export function makeAuthentication(

@@ -12,7 +12,7 @@ export class Histogram {
     this.counts = new Float64Array(bounds.length + 1);
   }
 
-  /** `times`: how many values of this size there were. */
+  /** `times` says how many values of this size there were. */
   observe(value: number, times = 1): void {
     let bucket = 0;
     // Values cluster in the low buckets, where a scan is quicker than halving.

@@ -9,7 +9,7 @@ import type { MemberMetrics } from "./member-metrics.js";
 
 const quietMs = 60_000;
 
-/** What is logged, by the label of the metric. */
+/** Maps the metric's label to the message that is logged. */
 export const limitMessages: Readonly<Record<ClientLimit, string>> = {
   "abandoned-streams": "slowed down a connection: its client cancels requests at a very high rate",
   "concurrent-streams": "refused a stream: its connection has reached --max-concurrent-streams",

@@ -77,7 +77,7 @@ export interface MemberMetricsOptions {
 
 export class MemberMetrics {
   // Identity.
-  /** Lower-case hexadecimal; "" until known. */
+  /** The id is in lower-case hexadecimal. It is empty until it is known. */
   memberId = "";
   serverVersion = "";
   /** `major.minor`; "" until known. */
@@ -120,9 +120,9 @@ export class MemberMetrics {
   readIndexesFailed = 0;
 
   // Requests.
-  /** `with("true", "Put")`: success, type. */
+  /** The labels are success and type, as in `with("true", "Put")`. */
   readonly requestSeconds: LabelledHistograms = new LabelledHistograms(diskBounds);
-  /** `with("Put", "true", "v3")`: operation, success, version. */
+  /** The labels are operation, success and version, as in `with("Put", "true", "v3")`. */
   readonly applySeconds: LabelledHistograms = new LabelledHistograms(applyBounds);
   /** The label says whether the range succeeded, as in `with("true")`. */
   readonly rangeSeconds: LabelledHistograms = new LabelledHistograms(applyBounds);
@@ -131,7 +131,7 @@ export class MemberMetrics {
   readonly clientRequests: LabelledNumbers = new LabelledNumbers();
   clientSentBytes = 0;
   clientReceivedBytes = 0;
-  /** `with(api, type)`: `watch` or `lease-keepalive`, `receive` or `send`. */
+  /** The labels are the API (`watch` or `lease-keepalive`) and the direction (`receive` or `send`). */
   readonly streamFailures: LabelledNumbers = new LabelledNumbers();
   /** The methods are indexed by path, such as `/etcdserverpb.KV/Put`. */
   readonly grpcMethods: ReadonlyMap<string, GrpcMethodMetrics>;

@@ -40,7 +40,7 @@ export function countCalls(
 /** Series of client versions that are kept apart; a cluster's clients have a handful. */
 const clientVersionsMax = 64;
 
-/** What the calls of one method add to. */
+/** Counts the calls of one method. */
 class CallCounts implements CallObserver {
   readonly #metrics: MemberMetrics;
   readonly #method: GrpcMethodMetrics;

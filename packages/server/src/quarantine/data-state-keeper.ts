@@ -30,7 +30,7 @@ const retryMs = 5000;
 /** Each takes the space of a database. */
 const keptMax = 4;
 
-/** `directory`: that of a database. */
+/** `directory` is the database's own directory. */
 export async function loadRecordedDatabase(env: KeeperEnv, directory: string): Promise<RecordedDatabase> {
   const record = await readDataRecord(env.disk, directory).catch((error: unknown) => {
     if (error instanceof DiskError) return "unreadable" as const;

@@ -27,7 +27,7 @@ export interface QuarantinePorts {
   readonly alarms: Pick<AlarmStore, "get">;
   readonly membership: Pick<Membership, "voters">;
   isLeader(): boolean;
-  /** What the leader knows of the other members. */
+  /** Returns what the leader knows of the other members. */
   progress(): Status["progress"];
   isConnected(id: bigint): boolean;
   /** Calls `done` when the transfer has succeeded or failed. */

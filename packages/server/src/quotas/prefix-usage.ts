@@ -22,7 +22,7 @@ interface Counter extends Amount {
   /** The revision at which it is counted. Later rows are added. */
   since: number;
   isCounted: boolean;
-  /** What was known before it had to be counted again. */
+  /** The amount that was known before the prefix had to be counted again. */
   before: Amount;
 }
 
@@ -90,7 +90,7 @@ export class PrefixUsage {
     return record === undefined ? undefined : key.length + decodeKeyValue(record).value.length;
   }
 
-  /** Works for about so many units. True when all counts are those of the current revision. */
+  /** Works for about this many units. Returns true when all counts are those of the current revision. */
   step(units: number): boolean {
     if (this.#counters.size === 0) return true;
     const hasFollowed = this.follow(units);
@@ -105,7 +105,7 @@ export class PrefixUsage {
     return hasFollowed && this.#uncounted.length === 0;
   }
 
-  /** Reads rows for about so many units. True when it has read all. */
+  /** Reads rows for about this many units. Returns true when it has read all. */
   follow(units: number): boolean {
     const current = this.#store.currentRevision();
     if (this.#cursor.main > current) return true;

@@ -32,7 +32,7 @@ const ruleCheckIntervalMs = 10;
 const pauseMs = { behind: 2, following: 100, idle: 1000 } as const;
 /** What a write may spend on bringing the counts up to date, and as much again before it is refused. */
 const recheckUnits = 1000;
-/** A request that is checked in slices may do that so many times. */
+/** A request that is checked in slices may do that this many times. */
 const catchUpRoundsMax = 500;
 
 export class Quotas {

@@ -37,7 +37,7 @@ export class Reservations {
   /** The amount of settled writes that the count may not include yet. */
   #uncounted: Amount = { keys: 0, bytes: 0 };
 
-  /** What is reserved; with `growth`, what would be once that is added. */
+  /** Returns the reserved amount. With `growth`, it returns what would be reserved once that is added. */
   total(growth?: Growth): Amount {
     const [byKey, byWrite] = [{ ...this.#byKey }, { ...this.#byWrite }];
     if (growth !== undefined) {

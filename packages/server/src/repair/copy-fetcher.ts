@@ -33,8 +33,8 @@ import {
 export type Fetched =
   | ({ readonly kind: "copy" } & CopyPosition)
   /**
-   * `unsupported`: Go etcd or an earlier release. `unconfirmed`: its data are, and confirmed ones were needed.
-   * `unavailable`: no byte of a copy came. `failed`: the copy was bad.
+   * `unsupported` means that the peer is Go etcd or an earlier release, and `unconfirmed` that it lacks the confirmed
+   * data that were needed. With `unavailable` no byte of a copy came, and with `failed` the copy was bad.
    */
   | { readonly kind: "unsupported" | "damaged" | "unconfirmed" | "unavailable" | "failed"; readonly error: string };
 

@@ -49,9 +49,7 @@ export class Admission {
   readonly #leaderless: LeaderMonitor;
   readonly #listeners: readonly CallListener[];
 
-  /**
-   * `room`: where there are clients that may leave responses unread. `listeners` hear of each call.
-   */
+  /** `room` is given where clients may leave responses unread. `listeners` are notified of each call. */
   constructor(member: AdmittingMember, room?: ResponseBudget, listeners: readonly CallListener[] = []) {
     this.#member = member;
     this.#listeners = listeners;

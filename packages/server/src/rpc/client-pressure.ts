@@ -25,7 +25,7 @@ export type PressureMetrics = Pick<
   "answerBytesHeld" | "clientLimitsReached" | "connectionsDismissed" | "connectionsRefused"
 >;
 
-/** For a program that is not a member. */
+/** Creates the metrics for a program that is not a member. */
 export function createPressureMetrics(): PressureMetrics {
   const clientLimitsReached = new LabelledNumbers();
   return { answerBytesHeld: 0, clientLimitsReached, connectionsDismissed: 0, connectionsRefused: 0 };

@@ -43,7 +43,7 @@ export class Context implements RequestContext {
   #identified: Caller | undefined;
   #permissions = -1;
 
-  /** `credentials`: what identifies the caller, unless the call itself does. */
+  /** `credentials` identify the caller. By default they are those of the call. */
   constructor(call: ServerCall, member: ContextMember, credentials: Credentials = call) {
     this.call = call;
     this.#member = member;

@@ -180,7 +180,7 @@ function readOnlyTxn(member: KvMember, context: Context, request: TxnRequest, ke
   member.requests.readLong(context, read, (result) => respondTxn(member, context, result));
 }
 
-/** What only reads attaches nothing. */
+/** A read-only transaction attaches no key to a lease. */
 const noLeases = { keysOf: (): readonly string[] => [] };
 
 function respondTxn(member: KvMember, context: Context, result: TxnResult): void {

@@ -32,7 +32,7 @@ export class QuotaChecks implements CallListener {
     this.#quotas = quotas;
   }
 
-  /** `own`: for the calls that the member makes on a client's behalf, whose outer call has met the rate limits. */
+  /** `own` is for the calls that the member makes on a client's behalf, whose outer call has met the rate limits. */
   guard(handlers: Handlers, caller: "client" | "own"): Handlers {
     const quotas = this.#quotas;
     const guarded = (path: string, handler: Handler): Handler => {

@@ -127,7 +127,7 @@ class RangeStream {
     return this.#sent - result.kvCount + result.count;
   }
 
-  /** `size`: bytes of the rows. */
+  /** `size` is the size of the rows in bytes. */
   #advance(result: RangeResult, size: number): void {
     const revision = this.#request.revision > 0 ? this.#request.revision : this.#headerRevision;
     this.#request = { ...this.#request, key: nextKey(bytesFromLatin1(result.lastKey ?? "")), revision };

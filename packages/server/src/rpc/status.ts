@@ -4,7 +4,7 @@ import { isDecodeError } from "@etcd-ts/api";
 import { type Status, StatusCode } from "@etcd-ts/grpc";
 import { plainStatusOf, type Refusal } from "../refusal.js";
 
-/** What a client is told of a bug; the log says more. */
+/** A client gets this status for a bug. The log has the details. */
 export const internalError: Status = { code: StatusCode.internal, message: "etcdserver: internal error" };
 
 export function statusOf(refusal: Refusal): Status {

@@ -12,7 +12,7 @@ const clientsOwn: ReadonlySet<StatusCode> = new Set([
   StatusCode.unavailable,
 ]);
 
-/** `status`: why the stream was cancelled. Source: etcd server/etcdserver/api/v3rpc/util.go isClientCtxErr. */
+/** `status` says why the stream was cancelled. Source: etcd server/etcdserver/api/v3rpc/util.go isClientCtxErr. */
 export function countStreamFailure(
   { streamFailures }: Pick<MemberMetrics, "streamFailures">,
   api: "watch" | "lease-keepalive",

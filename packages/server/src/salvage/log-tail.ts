@@ -16,7 +16,7 @@ export interface Position {
 
 export class LogTail {
   metadata: Uint8Array | undefined;
-  /** Why the log cannot be read to its end. */
+  /** Says why the log cannot be read to its end. */
   fault: string | undefined;
   /** It is true if the log's last write is incomplete: a crash has torn it, or it was damaged later. */
   isTorn = false;

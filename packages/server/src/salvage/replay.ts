@@ -20,7 +20,7 @@ interface Keys {
   readonly rangeEnd?: Uint8Array;
 }
 
-/** What is wrong with the state before the entries. */
+/** Describes the flaws that the state has before the entries are replayed. */
 export interface Flaws {
   /** Alarms, permissions or leases are lost, so a request that succeeds now may have been refused. */
   readonly hasLostState: boolean;

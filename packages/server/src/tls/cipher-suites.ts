@@ -33,7 +33,7 @@ const tls12: ReadonlyMap<string, string | undefined> = new Map([
   ["TLS_ECDHE_ECDSA_WITH_RC4_128_SHA", undefined],
 ]);
 
-/** What is wrong with a suite's name; undefined when it can be offered. */
+/** Returns what is wrong with a suite's name, or undefined if the suite can be offered. */
 export function cipherSuiteFault(name: string): string | undefined {
   if (tls13.includes(name) || tls12.get(name) !== undefined) return undefined;
   if (tls12.has(name)) return `TLS cipher suite ${JSON.stringify(name)} is not supported here`;

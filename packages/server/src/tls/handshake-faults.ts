@@ -12,7 +12,7 @@ const own: Readonly<Record<string, string>> = {
   "no shared cipher": "tls: no cipher suite supported by both client and server",
 };
 
-/** What the other side says, as OpenSSL names it. */
+/** These are the alerts that the other side can send, under OpenSSL's names. */
 const alerts: Readonly<Record<string, string>> = {
   "bad certificate": "bad certificate",
   "certificate expired": "expired certificate",

@@ -65,7 +65,7 @@ export class Role {
     return this;
   }
 
-  /** What the role permits. */
+  /** Lists the role's permissions. */
   async permissions(options?: CallOptions): Promise<IPermissionResult[]> {
     const { perm } = await this.#client.roleGet({ role: this.name }, options);
     return perm.map(({ permType, key, range_end: end }) => ({ permission: permType, range: new Range(key, end) }));

@@ -25,7 +25,7 @@ import { type Rangable, Range } from "./range.js";
 /** What builders do their requests with: the client, or a software transaction. */
 export type KeyValueService = Pick<KVClient, "range" | "put" | "deleteRange">;
 
-/** What can be done within a transaction. */
+/** An operation that can be part of a transaction. */
 export interface IOperation {
   /** The operation as it is sent within a transaction. */
   op(): Promise<IRequestOp>;
@@ -357,7 +357,7 @@ export class PutBuilder extends Awaitable<IPutResponse> implements IOperation {
     this.#request = { key: toBuffer(key) };
   }
 
-  /** What is written; numbers as text. */
+  /** Sets the value to write. A number is written as text. */
   value(value: string | Buffer | number): this {
     this.#request.value = toBuffer(value);
     return this;

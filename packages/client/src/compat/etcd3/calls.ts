@@ -4,7 +4,7 @@ import type { CallContext, Services } from "./gen/rpc.js";
 
 /** The deadline is the only one of grpc-js's call options that has an effect here. */
 export interface CallOptions {
-  /** The call times out at this Date, or at these milliseconds since 1970. By default it never does. */
+  /** The call times out at this time, given as a Date or in milliseconds since 1970. By default it never does. */
   deadline?: Date | number | undefined;
 }
 

@@ -44,7 +44,7 @@ export class Election {
   readonly #ttl: number;
   readonly #namespace: Namespace;
 
-  /** `ttl`: seconds after which others lead when a leader's process is gone. Default 60. */
+  /** Another candidate can lead `ttl` seconds after the leader's process is gone. The default is 60. */
   constructor(parent: Namespace, name: string, ttl: number = defaultTtl) {
     this.name = name;
     this.#ttl = ttl;

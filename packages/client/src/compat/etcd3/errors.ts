@@ -1,6 +1,6 @@
 /**
- * What is thrown: a class for each kind of failure. `cause` is the client's own error where there is one, whose `outcome`
- * says whether a write may have happened.
+ * There is an error class for each kind of failure. `cause` is the client's own error where there is one, whose
+ * `outcome` says whether a write may have happened.
  */
 
 import { EtcdError as ClientError, grpcCodeNames } from "@etcd-ts/api";

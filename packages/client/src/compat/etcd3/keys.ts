@@ -16,7 +16,7 @@ export function endOfPrefix(prefix: Buffer): Buffer {
   return Buffer.from(prefixRangeEnd(toBytes(prefix)));
 }
 
-/** What requests have in common that name keys. */
+/** All requests that name keys have these fields. */
 interface KeyRange {
   key?: Buffer | undefined;
   range_end?: Buffer | undefined;

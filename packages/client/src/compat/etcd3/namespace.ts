@@ -100,7 +100,7 @@ export class Namespace {
     return new Namespace(this.#prefix.key(prefix), this.pool);
   }
 
-  /** `ttl`: seconds after which others lead when a leader's process is gone. Default 60. */
+  /** Another candidate can lead `ttl` seconds after the leader's process is gone. The default is 60. */
   election(name: string, ttl?: number): Election {
     return new Election(this, name, ttl);
   }

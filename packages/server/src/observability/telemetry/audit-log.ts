@@ -60,7 +60,7 @@ export class AuditLog implements CallListener {
     this.#calls.get(call)?.txnRan(succeeded);
   }
 
-  /** `refusal`: why the watcher that the request asks for was not created. */
+  /** `refusal` says why the watcher that the request asks for was not created. */
   watchHandled(call: ServerCall, request: Uint8Array, refusal: string | undefined): void {
     this.#calls.get(call)?.watchHandled(request, refusal);
   }

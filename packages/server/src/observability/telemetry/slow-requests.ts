@@ -37,7 +37,7 @@ export interface SlowCall {
   readonly peer: { readonly address: string };
 }
 
-/** What was read slowly; monotonic milliseconds. */
+/** Describes a slow read. Its times are monotonic milliseconds. */
 export interface SlowRead {
   /** Go's name of the operation: `range` or `transaction`. */
   readonly operation: "range" | "transaction";
@@ -59,7 +59,7 @@ export type Step = readonly [name: string, untilMs: number | undefined];
 const linesPerSecond = 10;
 
 export class SlowRequests {
-  /** What takes no longer is of no interest here. */
+  /** A request that takes no longer than this is never logged as slow. */
   readonly msMax: number;
   readonly #ports: SlowRequestPorts;
   /** The entry that was applied last, and how long that took. */

@@ -25,6 +25,6 @@ export interface Span {
   readonly endMs: number;
   readonly attributes: Attributes;
   readonly events: readonly SpanEvent[];
-  /** "" if it succeeded, or the outcome is unknown. */
+  /** It is empty if the operation succeeded, or if its outcome is unknown. */
   readonly error: string;
 }

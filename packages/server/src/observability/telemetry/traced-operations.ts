@@ -133,7 +133,7 @@ const operations: ReadonlyMap<string, Describe> = new Map<string, Describe>([
   [watch.watch.path, (message) => watched(watch.watch.request.decode(message))],
 ]);
 
-/** Returns undefined for calls that have no span but their own, and for what is no message. */
+/** Returns undefined for calls that have no span but their own, and for bytes that cannot be decoded. */
 export function tracedOperation(path: string, message: Uint8Array): TracedOperation | undefined {
   try {
     return operations.get(path)?.(message);

@@ -62,7 +62,7 @@ class TracedCall implements CallRecord {
   readonly #common: Pick<Span, "traceId" | "traceState">;
   readonly #parentSpanId: Uint8Array;
   readonly #spanId: Uint8Array;
-  /** Where the clock's milliseconds began. */
+  /** The wall time at which the monotonic clock read 0. */
   readonly #epochMs: number;
   #operation: TracedOperation | undefined;
 

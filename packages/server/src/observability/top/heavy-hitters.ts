@@ -10,7 +10,7 @@ export type Counts = Omit<{ -readonly [Name in keyof Traffic]: Traffic[Name] }, 
 
 const rowsMax = 1024;
 const nameBytesMax = 256;
-/** A request weighs as much as so many bytes. */
+/** A request weighs as much as this many bytes. */
 const requestBytes = 1024;
 
 export function noTraffic(): Counts {
