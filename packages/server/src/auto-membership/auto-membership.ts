@@ -10,7 +10,6 @@ import type { JoinConfig, MemberConfig } from "../config/member-config.js";
 import type { Env } from "../env.js";
 import type { MemberMetrics } from "../metrics/member-metrics.js";
 import { hexId } from "../peers/identity.js";
-import { isUnreadableWal } from "../storage/recovery-advice.js";
 import { WalError } from "../storage/wal/errors.js";
 import { Callers } from "./callers.js";
 import { clusterNameOf } from "./cluster-name.js";
@@ -38,7 +37,6 @@ import { type JoinParts, longListenMs, type RunningMember } from "./parts.js";
 import { SharedPeerPort } from "./shared-peer-port.js";
 import { checkAtStart, type StartOutcome } from "./start-check.js";
 import { StepLog } from "./step-log.js";
-import { confirmUnreadable, LogReadableAgain } from "./unreadable-log.js";
 
 export interface OpenPorts<Opened> {
   /** Where the peer port is served. */
@@ -148,17 +146,6 @@ export class AutoMembership {
   }
 
   async #openUnderLock<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Checked<Opened>> {
-    for (;;) {
-      try {
-        return await this.#openFiles(ports);
-      } catch (error) {
-        if (!(error instanceof LogReadableAgain)) throw error;
-        this.#newcomer = undefined;
-      }
-    }
-  }
-
-  async #openFiles<Opened extends RunningMember>(ports: OpenPorts<Opened>): Promise<Checked<Opened>> {
     const { env, config, history } = this.#parts;
     await history.load();
     const record = await readRecord(env.disk, config.dataDir);
@@ -181,10 +168,6 @@ export class AutoMembership {
     try {
       opened = await this.#assemble(ports, isForced ? undefined : decision);
     } catch (error) {
-      if (!isForced && isUnreadableWal(error)) {
-        await confirmUnreadable(this.#parts, error);
-        return this.#enterAgain(ports, error.message, { unreadablePath: error.path });
-      }
       if (isForced || !hasLostRecords(error)) throw error;
       return this.#enterAgain(ports, error.message);
     }
@@ -256,13 +239,13 @@ export class AutoMembership {
   async #enterAgain<Opened extends RunningMember>(
     ports: OpenPorts<Opened>,
     reason: string,
-    { contacts = [], forceId, unreadablePath }: Pick<NewcomerOptions, "contacts" | "forceId" | "unreadablePath"> = {},
+    { contacts = [], forceId }: Pick<NewcomerOptions, "contacts" | "forceId"> = {},
   ): Promise<Checked<Opened>> {
     const message = "automatic membership: this member needs a new id; its files stay until the cluster admits it";
     const { env, config } = this.#parts;
     env.logger.log("warn", message, { reason });
     const formerClusterId = await loggedClusterId(env, config);
-    return this.#enter(ports, { isEmpty: false, contacts, forceId, formerClusterId, unreadablePath });
+    return this.#enter(ports, { isEmpty: false, contacts, forceId, formerClusterId });
   }
 
   async #enter<Opened extends RunningMember>(
@@ -360,7 +343,7 @@ function founderConfig(config: MemberConfig, { initialCluster, ids }: Founding):
   return { ...config, initialCluster, initialClusterState: "new", initialClusterToken: ids.join("-") };
 }
 
-/** Whether the start was refused because the member has forgotten what it told the others. */
+/** Whether the start was refused because the member has forgotten what it told the others. An I/O error may pass. */
 function hasLostRecords(error: unknown): error is Error {
   if (error instanceof WalError) return error.code === "corrupt" || error.code === "incomplete";
   return error instanceof LostRecordsError;

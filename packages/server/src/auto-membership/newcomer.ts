@@ -13,7 +13,6 @@ import { completedFounding, nextFoundingStep, survivorUrls } from "./founding.js
 import { type AdmittedRecord, type AgreedRecord, type FoundedRecord, writeRecord } from "./join-record.js";
 import { type Contact, type Founding, idOf, type MemberStatus, tableOf, type WaitingStatus } from "./messages.js";
 import { advertisedUrls, hasFewFounders, type JoinParts, longListenMs, sleep } from "./parts.js";
-import { checkUnreadable } from "./unreadable-log.js";
 
 const reminderMs = 30_000;
 const contactsMax = 32;
@@ -29,8 +28,6 @@ export interface NewcomerOptions {
   readonly agreed?: AgreedRecord | undefined;
   /** Peer URLs to try besides the founders'. */
   readonly contacts?: readonly string[];
-  /** The segment whose I/O error is the only reason for a new id. */
-  readonly unreadablePath?: string | undefined;
 }
 
 type Decision = FoundedRecord | AdmittedRecord;
@@ -38,7 +35,6 @@ type Decision = FoundedRecord | AdmittedRecord;
 export class Newcomer {
   readonly #parts: JoinParts;
   readonly #isEmpty: boolean;
-  readonly #unreadablePath: string | undefined;
   readonly #peerUrls: readonly string[];
   readonly #firstContacts: readonly string[];
   readonly #formerClusterId: bigint | undefined;
@@ -54,11 +50,9 @@ export class Newcomer {
   #listensUntil = 0;
   #logged = { reason: "", at: 0 };
 
-  constructor(parts: JoinParts, options: NewcomerOptions) {
-    const { isEmpty, agreed, contacts = [], formerClusterId, forceId } = options;
+  constructor(parts: JoinParts, { isEmpty, agreed, contacts = [], formerClusterId, forceId }: NewcomerOptions) {
     this.#parts = parts;
     this.#isEmpty = isEmpty;
-    this.#unreadablePath = options.unreadablePath;
     this.#peerUrls = advertisedUrls(parts);
     this.#firstContacts = contacts;
     this.#formerClusterId = formerClusterId;
@@ -88,7 +82,7 @@ export class Newcomer {
     return this.#logged.reason === "" ? waitingToJoin : `${waitingToJoin} (${this.#logged.reason})`;
   }
 
-  /** The decision is durable when this resolves. Rejects with `DiskError` or `LogReadableAgain`. */
+  /** The decision is durable when this resolves. Rejects with `DiskError`. */
   async decide(): Promise<Decision> {
     const { env, config, size, intervalMs } = this.#parts;
     this.#listensUntil = env.clock.now() + longListenMs(this.#parts);
@@ -101,7 +95,6 @@ export class Newcomer {
       this.#logWaiting(outcome);
       await sleep(env.clock, intervalMs);
       await size.refresh();
-      if (this.#unreadablePath !== undefined) await checkUnreadable(env.disk, this.#unreadablePath);
     }
   }
 

@@ -15,7 +15,12 @@ export const replaceOrKeepDatabase: string =
   `${replace}; otherwise ${restore}, or a snapshot of this database ("etcdutl snapshot save --without-wal"); ` +
   `see ${guide}`;
 
-/** The same when the data is consistent, but the member has forgotten what it told the others. */
+/** An I/O error may pass, so only the operator gives the files up. */
+const retryOrReplace =
+  "check the disk and start the member again. If the error stays, a member with --join rejoins a cluster that has a " +
+  `quorum once you move its data directory and any --wal-dir aside. In other cases: ${replaceOrKeepDatabase}`;
+
+/** The way out when the data is consistent, but the member has forgotten what it told the others. */
 export const replaceOrForce: string =
   `${replace}; otherwise ${restore}, or accept the loss of committed writes with --force-new-cluster or ` +
   `--unsafe-rejoin; see ${guide}`;
@@ -32,8 +37,8 @@ export function withAdvice(finding: string, advice: string = replaceOrRestore): 
   return `${finding}. No data was deleted. To recover: ${advice}`;
 }
 
-/** Whether a segment of the log has a bad sector. A failed write does not count, because the records are still there. */
-export function isUnreadableWal(error: unknown): error is DiskError {
+/** Whether a segment of the log cannot be read. A failed write does not count, because the records are still there. */
+function isUnreadableWal(error: unknown): error is DiskError {
   return (
     error instanceof DiskError && error.operation === "read" && error.code === "EIO" && error.path.endsWith(".wal")
   );
@@ -41,7 +46,9 @@ export function isUnreadableWal(error: unknown): error is DiskError {
 
 /** Adds the advice to the error of a damaged log; returns any other error as it is. */
 export function explainWalError(error: unknown): unknown {
-  if (isUnreadableWal(error) || (error instanceof WalError && error.code !== "locked" && error.code !== "exists")) {
+  if (isUnreadableWal(error)) {
+    error.message = withAdvice(error.message, retryOrReplace);
+  } else if (error instanceof WalError && error.code !== "locked" && error.code !== "exists") {
     error.message = withAdvice(error.message, replaceOrKeepDatabase);
   }
   return error;
