@@ -313,6 +313,19 @@ test("a new member with another --join list joins the cluster that has most of i
   await scenario.settled([a, b, d]);
 });
 
+test.each([
+  [1, { "initial-cluster-token": "production" }],
+  [3, {}],
+])("%i members grow by two with a longer --join list, and without a restart (%j)", async (size, flags) => {
+  const [scenario, ...nodes] = await production(size, flags);
+  const before = livesOf(nodes);
+  const added = ["x1", "x2"].map((name) => scenario.add(name, size + 2));
+  for (const node of added) node.flags = { ...joinOf(...nodes, ...added), ...flags };
+  scenario.start(...added);
+  await scenario.settled();
+  expect(livesOf(nodes)).toEqual(before);
+});
+
 test.each([2, 3])("%i founders do not join a neighbour that has the address of one of them", async (size) => {
   const [scenario, neighbour] = await production(1);
   const founders = ["x2", "x3"].slice(0, size - 1).map((name) => scenario.add(name, size));
