@@ -12,7 +12,7 @@ import type { Diagnosis } from "./output.js";
 import { type Survey, surveyCluster } from "./survey.js";
 
 export async function diagnose(invocation: Context, connected: Connected): Promise<Diagnosis> {
-  const survey = await surveyCluster(connected);
+  const survey = await surveyCluster(connected, (line) => invocation.io.error(line));
   const { state, probes } = survey;
   const measured = state.members.flatMap((member): Measured[] => {
     const probe = probes.get(member.id);

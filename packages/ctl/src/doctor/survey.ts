@@ -5,6 +5,7 @@ import {
   type ClusterMember,
   type ClusterState,
   findingsIn,
+  isSevere,
   knownPeersIn,
   type MemberView,
   quorumOf,
@@ -28,14 +29,30 @@ export interface Survey {
 
 /** With the default timeouts, an election is over after this, and a leader without a quorum has stepped down. */
 const settleMs = 2500;
+/** A new backup history becomes current after 20 seconds. These surveys take 30, after which the finding is reported. */
+const historySurveysMax = 12;
 /** Clusters have up to nine members, with one or two URLs each. */
 const advertisedUrlsMax = 64;
 
-export async function surveyCluster(connected: Connected): Promise<Survey> {
-  const first = await surveyOnce(connected);
-  if (!isUnsettled(first.state)) return first;
-  await delay(settleMs);
-  return surveyOnce(connected);
+/** Waits out the states that end by themselves. `notify` gets a line for the user before a long wait. */
+export async function surveyCluster(connected: Connected, notify: (line: string) => void): Promise<Survey> {
+  const again = (): Promise<Survey> => delay(settleMs).then(() => surveyOnce(connected));
+  let survey = await surveyOnce(connected);
+  if (isUnsettled(survey.state)) survey = await again();
+  for (let count = 0; count < historySurveysMax && awaitsHistory(survey.state); count++) {
+    if (count === 0) notify("Waiting up to 30 seconds for the cluster's new backup history to become current.\n");
+    survey = await again();
+  }
+  return survey;
+}
+
+/** A severe finding is reported without delay. */
+function awaitsHistory(state: ClusterState): boolean {
+  const findings = findingsIn(state, undefined);
+  return (
+    !findings.some(({ kind }) => isSevere(kind)) &&
+    findings.some((finding) => finding.kind === "backupNotRestored" && finding.obstacle.kind === "waiting")
+  );
 }
 
 function isUnsettled(state: ClusterState): boolean {
